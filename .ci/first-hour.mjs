@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { tryOperations, tryStateMachines } from './guides.mjs';
-import { ask, blocks, expectIn, Terminals, type } from './newcomer.mjs';
+import { codeBlocks, expectIn, fetchWithRetry, runShell, Terminals } from './newcomer.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const work = mkdtempSync(join(tmpdir(), 'kontiki-first-hour-'));
@@ -14,33 +14,34 @@ const first = join(work, 'first');
 const readme = join(checkout, 'README.md');
 
 function installAndRunFirstProgram() {
-  type(`git clone --quiet ${root} kontiki`, work);
-  const [install] = blocks(readme, 'Install', 'sh');
+  runShell(`git clone --quiet ${root} kontiki`, work);
+  const [install] = codeBlocks(readme, 'Install', 'sh');
   const steps = install.trimEnd().split('\n');
   const last = steps.pop();
-  type(steps.join('\n'), checkout);
-  const beganAt = performance.now();
-  const { stderr } = type(last, first);
+  runShell(steps.join('\n'), checkout);
+  const startedAt = performance.now();
+  const { stderr } = runShell(last, first);
   if (/warn/i.test(stderr)) throw new Error(`npm install printed a warning:\n${stderr}`);
-  const [program] = blocks(readme, 'First program', 'js');
+  const [program] = codeBlocks(readme, 'First program', 'js');
   writeFileSync(join(first, 'first.mjs'), program);
-  const promised = /console\.log\(.*\); \/\/ (.*)/.exec(program)[1];
-  expectIn(type('node first.mjs', first).stdout, promised);
-  const seconds = ((performance.now() - beganAt) / 1000).toFixed(1);
+  const expectedOutput = /console\.log\(.*\); \/\/ (.*)/.exec(program)[1];
+  expectIn(runShell('node first.mjs', first).stdout, expectedOutput);
+  const seconds = ((performance.now() - startedAt) / 1000).toFixed(1);
   console.log(`${seconds} s from npm install to the first replicated value`);
 }
 
 async function tryNextSteps() {
-  for (const command of blocks(readme, 'Next steps', 'sh')[0].trimEnd().split('\n')) type(command, first);
+  for (const command of codeBlocks(readme, 'Next steps', 'sh')[0].trimEnd().split('\n'))
+    runShell(command, first);
   const project = join(first, 'counters');
-  type('node --test', project);
+  runShell('node --test', project);
   const terminals = new Terminals(project);
   try {
     terminals.start('cluster.mjs');
-    const value = await ask('http://127.0.0.1:8001/apples?by=5', 'POST');
+    const value = await fetchWithRetry('http://127.0.0.1:8001/apples?by=5', 'POST');
     // Request an unusual path that names no counter. No request may crash a server.
-    for (const port of [8001, 8002, 8003]) await ask(`http://127.0.0.1:${port}//:x`);
-    expectIn(await ask('http://127.0.0.1:8002/apples'), value);
+    for (const port of [8001, 8002, 8003]) await fetchWithRetry(`http://127.0.0.1:${port}//:x`);
+    expectIn(await fetchWithRetry('http://127.0.0.1:8002/apples'), value);
     await terminals.stop('cluster.mjs');
   } finally {
     terminals.killAll();
@@ -50,11 +51,11 @@ async function tryNextSteps() {
 
 /** Checks that a fresh clone of the generated project can be installed and passes its tests. */
 function cloneProject(project) {
-  type(
+  runShell(
     'git init --quiet && git add . && git -c user.name=n -c user.email=n commit --quiet --message first',
     project,
   );
-  type(
+  runShell(
     `git clone --quiet ${project} elsewhere && cd elsewhere && npm install --ignore-scripts && node --test`,
     work,
   );
@@ -67,8 +68,8 @@ function cloneProject(project) {
 function compileAndLint() {
   const folder = join(work, 'typed');
   cpSync(join(root, '.ci', 'typed-program.ts'), join(folder, 'program.mts'));
-  type('npm init -y', folder);
-  type(
+  runShell('npm init -y', folder);
+  runShell(
     'npm install --ignore-scripts ../kontiki/kontiki-*.tgz @types/node@20 prom-client@15 @opentelemetry/api@1 ' +
       'oldest@npm:typescript@5.0.4 newest@npm:typescript@7.0.2 publint@0.3.25 @arethetypeswrong/cli@0.18.5',
     folder,
@@ -79,24 +80,24 @@ function compileAndLint() {
       nodenext: 'nodenext',
       bundler: 'esnext',
     })) {
-      type(
+      runShell(
         `node node_modules/${compiler}/bin/tsc --noEmit --strict --skipLibCheck false --exactOptionalPropertyTypes ` +
           `--target es2022 --types node --module ${module} --moduleResolution ${resolution} program.mts`,
         folder,
       );
     }
   }
-  type('npx publint --strict ../kontiki/kontiki-*.tgz', folder);
+  runShell('npx publint --strict ../kontiki/kontiki-*.tgz', folder);
   // The package contains only ES modules, which every supported Node.js version can also `require`.
-  type('npx attw --profile esm-only ../kontiki/kontiki-*.tgz', folder);
+  runShell('npx attw --profile esm-only ../kontiki/kontiki-*.tgz', folder);
 }
 
 function installFromGit() {
   const folder = join(work, 'from-git');
   mkdirSync(folder);
-  type('npm init -y', folder);
-  type(`npm install git+file://${checkout}`, folder);
-  expectIn(type('npx kontiki list', folder).stdout, 'partition-leader');
+  runShell('npm init -y', folder);
+  runShell(`npm install git+file://${checkout}`, folder);
+  expectIn(runShell('npx kontiki list', folder).stdout, 'partition-leader');
 }
 
 try {

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 
 /** Returns the code blocks in the given language from one section of a Markdown page. */
-export function blocks(page, section, language) {
+export function codeBlocks(page, section, language) {
   const text = sectionOf(page, section);
   const found = [...text.matchAll(new RegExp(`\`\`\`${language}\\n([\\s\\S]*?)\`\`\``, 'g'))];
   if (found.length === 0) throw new Error(`${page} has no ${language} code block under "${section}"`);
@@ -20,16 +20,16 @@ export function sectionOf(page, section) {
 }
 
 /** Writes to `folder` each code block that the section introduces with "Save this as". */
-export function save(page, section, folder) {
+export function saveFiles(page, section, folder) {
   const files = sectionOf(page, section).matchAll(/Save this as `([^`]+)`[\s\S]*?```\w*\n([\s\S]*?)```/g);
   for (const [, name, text] of files) writeFileSync(join(folder, name), text);
 }
 
 /** Runs a shell command and returns its output. Throws unless it exits with `expectedStatus`. */
-export function type(command, folder, expectedStatus = 0) {
-  const beganAt = performance.now();
+export function runShell(command, folder, expectedStatus = 0) {
+  const startedAt = performance.now();
   const { status, stdout, stderr } = spawnSync('bash', ['-ec', command], { cwd: folder, encoding: 'utf8' });
-  const seconds = ((performance.now() - beganAt) / 1000).toFixed(1).padStart(5);
+  const seconds = ((performance.now() - startedAt) / 1000).toFixed(1).padStart(5);
   console.log(`${seconds} s  ${command.trimEnd().replaceAll('\n', '; ')}`);
   if (status !== expectedStatus)
     throw new Error(`the command exited with code ${status}:\n${stdout}\n${stderr}`);
@@ -44,7 +44,7 @@ export function expectIn(text, wanted) {
  * Retries a request for up to a minute and returns the response body. A cluster takes a moment to start
  * listening.
  */
-export async function ask(url, method = 'GET') {
+export async function fetchWithRetry(url, method = 'GET') {
   for (let second = 0; second < 60; second += 1) {
     const response = await fetch(url, { method }).catch(() => null);
     if (response?.ok) return response.text();
@@ -62,16 +62,16 @@ export class Terminals {
     this.#folder = folder;
   }
 
-  start(...words) {
-    const child = spawn(process.execPath, words, { cwd: this.#folder, stdio: 'inherit', detached: true });
-    this.#running.set(words.join(' '), { child, ended: once(child, 'exit') });
+  start(...args) {
+    const child = spawn(process.execPath, args, { cwd: this.#folder, stdio: 'inherit', detached: true });
+    this.#running.set(args.join(' '), { child, ended: once(child, 'exit') });
   }
 
   /** Sends SIGINT to the program's process group, as Ctrl-C in a terminal does, and waits for it to exit. */
-  async stop(...words) {
-    const { child } = this.#running.get(words.join(' '));
+  async stop(...args) {
+    const { child } = this.#running.get(args.join(' '));
     if (child.exitCode === null) process.kill(-child.pid, 'SIGINT');
-    await this.ended(...words);
+    await this.ended(...args);
   }
 
   async stopAll() {
@@ -79,8 +79,8 @@ export class Terminals {
   }
 
   /** Waits for the program to exit, and throws unless its exit code is 0. */
-  async ended(...words) {
-    const name = words.join(' ');
+  async ended(...args) {
+    const name = args.join(' ');
     const { ended } = this.#running.get(name);
     this.#running.delete(name);
     const [code, signal] = await ended;

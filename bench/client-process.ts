@@ -1,10 +1,10 @@
 // A child process that runs a client, which is not a cluster member. The parent controls it over IPC.
 import { type Client, connect } from 'kontiki/client';
-import { answersParent } from './child.ts';
+import { serveParent } from './child.ts';
 import { type LoadSettings, type Measured, measureLoad } from './load.ts';
 import type { Certificate } from './replica-process.ts';
 
-export type ClientAsk =
+export type ClientRequest =
   | {
       readonly kind: 'connect';
       readonly members: readonly { readonly id: string; readonly address: string }[];
@@ -15,16 +15,18 @@ export type ClientAsk =
 
 let client: Client<Uint8Array, number, null, number> | null = null;
 
-answersParent(answer);
+serveParent(handleRequest);
 
-async function answer(ask: ClientAsk): Promise<Measured | { readonly kind: 'connected' | 'closed' }> {
-  if (ask.kind === 'connect') {
-    client = connect<Uint8Array, number, null, number>({ members: ask.members, tls: ask.tls });
+async function handleRequest(
+  request: ClientRequest,
+): Promise<Measured | { readonly kind: 'connected' | 'closed' }> {
+  if (request.kind === 'connect') {
+    client = connect<Uint8Array, number, null, number>({ members: request.members, tls: request.tls });
     await client.waitForLeader();
     return { kind: 'connected' };
   }
-  if (client === null) throw new Error(`received a ${ask.kind} request before connect`);
-  if (ask.kind === 'measure') return measureLoad(client, ask);
+  if (client === null) throw new Error(`received a ${request.kind} request before connect`);
+  if (request.kind === 'measure') return measureLoad(client, request);
   await client.close();
   return { kind: 'closed' };
 }

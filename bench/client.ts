@@ -5,10 +5,10 @@ import { fork } from 'node:child_process';
 import { access, constants, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { asks } from './child.ts';
-import type { ClientAsk } from './client-process.ts';
+import { callChild } from './child.ts';
+import type { ClientRequest } from './client-process.ts';
 import { startEtcd } from './etcd.ts';
-import { type Contender, type Figures, medianOf, told } from './figures.ts';
+import { type Contender, type Figures, formatFigures, medianOf } from './figures.ts';
 import { type LoadSettings, type Measured, WARM_SECONDS } from './load.ts';
 import { median } from './percentile.ts';
 import type { Certificate } from './replica-process.ts';
@@ -41,8 +41,8 @@ export async function benchClient(scratch: string, rounds: number): Promise<void
       const certificates = await readCertificates(['n1', 'n2', 'n3', 'client']);
       const contenders: Contender[] = [];
       try {
-        contenders.push(await startOurs(join(directory, 'plain'), {}));
-        contenders.push(await startOurs(join(directory, 'encrypted'), certificates));
+        contenders.push(await startKontiki(join(directory, 'plain'), {}));
+        contenders.push(await startKontiki(join(directory, 'encrypted'), certificates));
         const etcd = await startEtcd(join(directory, 'etcd'), etcdload);
         if (etcd !== null) contenders.push(etcd);
         row(
@@ -99,8 +99,12 @@ async function compare(contenders: readonly Contender[], load: LoadSettings, cou
     ).toFixed(2);
   row(
     `${load.operation}, ${load.callers} caller${load.callers === 1 ? '' : 's'}`,
-    ...[...told(medianOf(rounds, plain)), ...told(medianOf(rounds, encrypted)), ratio(encrypted, plain)],
-    ...(contenders.length > etcd ? [...told(medianOf(rounds, etcd)), ratio(plain, etcd)] : []),
+    ...[
+      ...formatFigures(medianOf(rounds, plain)),
+      ...formatFigures(medianOf(rounds, encrypted)),
+      ratio(encrypted, plain),
+    ],
+    ...(contenders.length > etcd ? [...formatFigures(medianOf(rounds, etcd)), ratio(plain, etcd)] : []),
   );
 }
 
@@ -121,22 +125,22 @@ async function readCertificates(owners: readonly string[]): Promise<Record<strin
  *
  * @param certificates - The certificates by replica id, plus `client`. If empty, connections use plain TCP.
  */
-async function startOurs(
+async function startKontiki(
   directory: string,
   certificates: Readonly<Record<string, Certificate>>,
 ): Promise<Contender> {
   const processes = await ReplicaProcesses.open('files', directory, certificates);
   const client = fork(fileURLToPath(new URL('./client-process.js', import.meta.url)));
-  await asks<ClientAsk, object>(client, {
+  await callChild<ClientRequest, object>(client, {
     kind: 'connect',
     members: processes.members,
     tls: certificates.client,
   });
   return {
-    measure: (load) => asks<ClientAsk, Measured>(client, { kind: 'measure', ...load }),
+    measure: (load) => callChild<ClientRequest, Measured>(client, { kind: 'measure', ...load }),
     async close() {
       try {
-        await asks<ClientAsk, object>(client, { kind: 'close' });
+        await callChild<ClientRequest, object>(client, { kind: 'close' });
         await processes.close();
       } finally {
         client.kill('SIGKILL');

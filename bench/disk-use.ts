@@ -9,7 +9,7 @@ const SECTOR_BYTES = 512;
  */
 export interface BytesWritten {
   /** The bytes that this process passed to write calls, whether to files or not: `wchar` in /proc/self/io. */
-  readonly handedOver: number | null;
+  readonly submitted: number | null;
   /** The bytes of the pages that this process dirtied: `write_bytes` in /proc/self/io. */
   readonly dirtied: number | null;
   /**
@@ -20,23 +20,23 @@ export interface BytesWritten {
 }
 
 export function bytesWritten(directory: string): BytesWritten {
-  const own = textOf('/proc/self/io');
+  const processIo = tryReadFile('/proc/self/io');
   const field = (name: string): number | null => {
-    const value = new RegExp(`^${name}: (\\d+)$`, 'm').exec(own ?? '')?.[1];
+    const value = new RegExp(`^${name}: (\\d+)$`, 'm').exec(processIo ?? '')?.[1];
     return value === undefined ? null : Number(value);
   };
-  return { handedOver: field('wchar'), dirtied: field('write_bytes'), device: deviceBytes(directory) };
+  return { submitted: field('wchar'), dirtied: field('write_bytes'), device: deviceBytes(directory) };
 }
 
 /** Returns the disk space allocated to all files under a directory. Partly filled blocks count in full. */
-export function bytesBelow(directory: string): number {
+export function diskUsage(directory: string): number {
   let bytes = 0;
   for (const name of readdirSync(directory)) {
     const path = join(directory, name);
     // The file may have been removed since the directory was listed.
-    const found = statSync(path, { throwIfNoEntry: false });
-    if (found === undefined) continue;
-    bytes += found.isDirectory() ? bytesBelow(path) : found.blocks * SECTOR_BYTES;
+    const stats = statSync(path, { throwIfNoEntry: false });
+    if (stats === undefined) continue;
+    bytes += stats.isDirectory() ? diskUsage(path) : stats.blocks * SECTOR_BYTES;
   }
   return bytes;
 }
@@ -50,11 +50,11 @@ function deviceBytes(directory: string): number | null {
   // In Linux user space, a device number holds 12 bits of the major number above the low 8 bits of the minor
   // number.
   const [major, minor] = [(dev >> 8) & 0xfff, (dev & 0xff) | ((dev >> 12) & 0xfff00)];
-  const sectors = textOf(`/sys/dev/block/${major}:${minor}/stat`)?.trim().split(/\s+/)[6];
+  const sectors = tryReadFile(`/sys/dev/block/${major}:${minor}/stat`)?.trim().split(/\s+/)[6];
   return sectors === undefined ? null : Number(sectors) * SECTOR_BYTES;
 }
 
-function textOf(path: string): string | null {
+function tryReadFile(path: string): string | null {
   try {
     return readFileSync(path, 'utf8');
   } catch {

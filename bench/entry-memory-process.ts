@@ -2,7 +2,7 @@
 // with --expose-gc, and reports to its parent over IPC.
 import { msgpackCodec } from '../src/node/command-codec.ts';
 import type { Entry } from '../src/raft/log/entry.ts';
-import { heldBytes } from '../src/raft/log/entry-size.ts';
+import { entryMemoryBytes } from '../src/raft/log/entry-size.ts';
 import { append, type LogState } from '../src/raft/log/log.ts';
 import { defaultFrameBytesMax, FrameReader, frameHeadBytes, sealFrame } from '../src/transport/frame.ts';
 import { decodeEnvelope, encodeEnvelope } from '../src/transport/wire.ts';
@@ -31,15 +31,15 @@ const log: LogState = {
 const codec = msgpackCodec<Uint8Array>();
 const value = new Uint8Array(valueBytes);
 const reader = new FrameReader(defaultFrameBytesMax);
-const before = held(gc);
+const before = residentBytesAfterGc(gc);
 while (log.lastIndex < ENTRIES) {
   const proposed = Array.from({ length: Math.max(1, perMessage) }, (_, at) =>
     commandAt(log.lastIndex + 1 + at),
   );
   for (const entry of perMessage === 0 ? proposed : received(proposed)) append(log, entry);
 }
-const bytes = (held(gc) - before) / log.cache.length;
-process.send?.({ bytes, countedBytes: heldBytes(commandAt(1)) } satisfies EntryMemory);
+const bytes = (residentBytesAfterGc(gc) - before) / log.cache.length;
+process.send?.({ bytes, countedBytes: entryMemoryBytes(commandAt(1)) } satisfies EntryMemory);
 process.disconnect();
 
 function commandAt(index: number): Entry {
@@ -77,7 +77,7 @@ function received(entries: readonly Entry[]): readonly Entry[] {
   return message.kind === 'AppendEntries' ? message.entries : [];
 }
 
-function held(collect: () => void): number {
+function residentBytesAfterGc(collect: () => void): number {
   // Collect twice, because dead buffers found by the first collection are only freed after it.
   collect();
   collect();

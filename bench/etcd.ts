@@ -5,7 +5,7 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { freePorts } from '../lab/world/processes/free-ports.ts';
-import { type Contender, type Figures, figuresOf } from './figures.ts';
+import { type Contender, type Figures, parseFiguresLine } from './figures.ts';
 import type { LoadSettings } from './load.ts';
 
 const run = promisify(execFile);
@@ -28,7 +28,7 @@ export async function startEtcd(directory: string, etcdload?: string): Promise<E
   if (!(await build(program))) return null;
   const ports = (await freePorts(6)).map(String);
   const callers = spawn(program, [directory, ...ports], { stdio: ['pipe', 'pipe', 'inherit'] });
-  const ended = once(callers, 'exit');
+  const exited = once(callers, 'exit');
   const lines = createInterface(callers.stdout)[Symbol.asyncIterator]();
   // Ignore write errors. If the load generator has exited, `nextLine` reports it.
   callers.stdin.on('error', () => {});
@@ -41,13 +41,13 @@ export async function startEtcd(directory: string, etcdload?: string): Promise<E
   return {
     name: etcdload === undefined ? 'etcd' : 'etcdload',
     async measure(load) {
-      if (etcdload !== undefined) return measureBy(etcdload, leader, load);
+      if (etcdload !== undefined) return measureWithEtcdload(etcdload, leader, load);
       callers.stdin.write(`${load.operation} ${load.callers} ${load.seconds}\n`);
-      return figuresOf(await nextLine());
+      return parseFiguresLine(await nextLine());
     },
     async close() {
       callers.stdin.end();
-      await ended;
+      await exited;
     },
   };
 }
@@ -56,13 +56,13 @@ export async function startEtcd(directory: string, etcdload?: string): Promise<E
  * Measures one load with the `etcdload` program. Its arguments are `ENDPOINT put|get SECONDS CONNECTIONS
  * CALLERS`. It opens new connections on each run and starts counting after half a second.
  */
-async function measureBy(etcdload: string, leader: string, load: LoadSettings): Promise<Figures> {
+async function measureWithEtcdload(etcdload: string, leader: string, load: LoadSettings): Promise<Figures> {
   const { operation, seconds, callers } = load;
   const sizes = [seconds, Math.min(callers, CONNECTIONS), callers].map(String);
   const { stdout } = await run(etcdload, [leader, operation === 'propose' ? 'put' : 'get', ...sizes]);
-  const found = /ops\/s=(\S+) p50=(\S+)ms p99=(\S+)ms errs=0$/m.exec(stdout);
-  if (found === null) throw new Error(`${etcdload} did not report an error-free run: ${stdout.trim()}`);
-  return figuresOf(found.slice(1).join(' '));
+  const match = /ops\/s=(\S+) p50=(\S+)ms p99=(\S+)ms errs=0$/m.exec(stdout);
+  if (match === null) throw new Error(`${etcdload} did not report an error-free run: ${stdout.trim()}`);
+  return parseFiguresLine(match.slice(1).join(' '));
 }
 
 async function build(program: string): Promise<boolean> {

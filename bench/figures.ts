@@ -14,18 +14,18 @@ export interface Contender {
  * second, then p50 and p99 latency in milliseconds.
  */
 export function parseFigures(printed: string): Figures[] {
-  return printed.trim().split('\n').map(figuresOf);
+  return printed.trim().split('\n').map(parseFiguresLine);
 }
 
-export function figuresOf(line: string): Figures {
+export function parseFiguresLine(line: string): Figures {
   const [perSecond = Number.NaN, p50Ms = Number.NaN, p99Ms = Number.NaN] = line.split(' ').map(Number);
   return { perSecond, p50Ms, p99Ms };
 }
 
 /** Returns the medians, across all rounds, of the figures at index `position` of each round. */
-export function medianOf(rounds: readonly (readonly Figures[])[], place: number): Figures {
+export function medianOf(rounds: readonly (readonly Figures[])[], position: number): Figures {
   const middle = (of: (figures: Figures) => number): number =>
-    median(rounds.flatMap((figures) => figures[place] ?? []).map(of));
+    median(rounds.flatMap((figures) => figures[position] ?? []).map(of));
   return {
     perSecond: middle(({ perSecond }) => perSecond),
     p50Ms: middle(({ p50Ms }) => p50Ms),
@@ -34,7 +34,7 @@ export function medianOf(rounds: readonly (readonly Figures[])[], place: number)
 }
 
 /** Formats the throughput and the p99 latency as two table columns. */
-export function told({ perSecond, p99Ms }: Figures): [perSecond: string, p99: string] {
+export function formatFigures({ perSecond, p99Ms }: Figures): [perSecond: string, p99: string] {
   return [`${Math.round(perSecond).toLocaleString('en')}/s`, `${p99Ms.toFixed(2)} ms`];
 }
 

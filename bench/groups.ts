@@ -6,8 +6,8 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '../lab/world/processes/free-ports.ts';
-import { asks } from './child.ts';
-import type { GroupsAsk } from './groups-process.ts';
+import { callChild } from './child.ts';
+import type { GroupsRequest } from './groups-process.ts';
 import { row } from './table.ts';
 
 const BUSY = 100;
@@ -38,57 +38,64 @@ export async function benchGroups(scratch: string, idle: number): Promise<void> 
       hosts.map((host, at) => {
         const self = members[at];
         if (self === undefined) throw new Error('a host has no id and address');
-        return asks<GroupsAsk, object>(host, { kind: 'start', self, directory: join(directory, self.id) });
+        return callChild<GroupsRequest, object>(host, {
+          kind: 'start',
+          self,
+          directory: join(directory, self.id),
+        });
       }),
     );
     const open = (from: number, to: number): Promise<object> =>
-      all(hosts, { kind: 'open', members, from, to });
+      callAll(hosts, { kind: 'open', members, from, to });
     await open(0, 1);
-    const one = await restOf(hosts, SECONDS);
-    await measured(hosts, 1);
+    const one = await measureIdle(hosts, SECONDS);
+    await measureBusy(hosts, 1);
     await open(1, BUSY);
-    await measured(hosts, BUSY);
+    await measureBusy(hosts, BUSY);
     // Open the groups in batches. Holding all elections at once would overload three processes on one
     // machine.
     for (let from = BUSY; from < idle; from += STEP) await open(from, Math.min(from + STEP, idle));
-    const many = await restOf(hosts, IDLE_SECONDS);
+    const many = await measureIdle(hosts, IDLE_SECONDS);
     row(
       `${idle.toLocaleString('en')} idle groups`,
       `${(100 * many.share).toFixed(1)}% of a core in each process`,
     );
     const bytesEach = (many.residentBytes - one.residentBytes) / (idle - 1);
     row('memory per idle group', `${Math.round(bytesEach / 1024)} KiB in each process`);
-    const ended = hosts.map((host) => once(host, 'exit'));
-    await all(hosts, { kind: 'close' });
-    await Promise.all(ended);
+    const exited = hosts.map((host) => once(host, 'exit'));
+    await callAll(hosts, { kind: 'close' });
+    await Promise.all(exited);
   } finally {
     for (const host of hosts) host.kill('SIGKILL');
     await rm(directory, { recursive: true, force: true });
   }
 }
 
-function all<Told extends object>(hosts: readonly ChildProcess[], ask: GroupsAsk): Promise<Told[]> {
-  return Promise.all(hosts.map((host) => asks<GroupsAsk, Told>(host, ask)));
+function callAll<Reply extends object>(
+  hosts: readonly ChildProcess[],
+  request: GroupsRequest,
+): Promise<Reply[]> {
+  return Promise.all(hosts.map((host) => callChild<GroupsRequest, Reply>(host, request)));
 }
 
 /** Returns the highest idle CPU share and the highest resident memory among the hosts. */
-async function restOf(
+async function measureIdle(
   hosts: readonly ChildProcess[],
   seconds: number,
 ): Promise<{ share: number; residentBytes: number }> {
   // Give the groups time to quiesce before measuring.
-  await all(hosts, { kind: 'idle', seconds: SECONDS });
-  const rested = await all<{ share: number }>(hosts, { kind: 'idle', seconds });
-  const weighed = await all<{ residentBytes: number }>(hosts, { kind: 'memory' });
+  await callAll(hosts, { kind: 'idle', seconds: SECONDS });
+  const cpu = await callAll<{ share: number }>(hosts, { kind: 'idle', seconds });
+  const memory = await callAll<{ residentBytes: number }>(hosts, { kind: 'memory' });
   return {
-    share: Math.max(...rested.map(({ share }) => share)),
-    residentBytes: Math.max(...weighed.map(({ residentBytes }) => residentBytes)),
+    share: Math.max(...cpu.map(({ share }) => share)),
+    residentBytes: Math.max(...memory.map(({ residentBytes }) => residentBytes)),
   };
 }
 
-async function measured(hosts: readonly ChildProcess[], groups: number): Promise<void> {
-  const ask = { kind: 'measure', groups, callers: CALLERS, seconds: SECONDS } as const;
-  const told = await all<{ perSecond: number }>(hosts, ask);
-  const perSecond = told.reduce((sum, one) => sum + one.perSecond, 0);
+async function measureBusy(hosts: readonly ChildProcess[], groups: number): Promise<void> {
+  const request = { kind: 'measure', groups, callers: CALLERS, seconds: SECONDS } as const;
+  const replies = await callAll<{ perSecond: number }>(hosts, request);
+  const perSecond = replies.reduce((sum, one) => sum + one.perSecond, 0);
   row(`${groups} busy group${groups === 1 ? '' : 's'}`, `${Math.round(perSecond).toLocaleString('en')}/s`);
 }

@@ -2,54 +2,54 @@
 import { RaftNode } from 'kontiki';
 import { fileStorage } from 'kontiki/storage';
 import { tcpTransport } from 'kontiki/transport';
-import { answersParent } from './child.ts';
+import { serveParent } from './child.ts';
 import { type LoadSettings, type Measured, measureLoad } from './load.ts';
-import type { OpenAsk } from './open-ask.ts';
+import type { OpenRequest } from './open-ask.ts';
 
 /** A request from the parent process. */
-export type Ask =
-  | OpenAsk
+export type ParentRequest =
+  | OpenRequest
   | ({ readonly kind: 'measure' } & LoadSettings)
   | { readonly kind: 'status' }
   | { readonly kind: 'close' };
 
 /** A reply to the parent process. */
-export type Answer = Measured | Status | { readonly kind: 'closed' };
+export type Reply = Measured | Status | { readonly kind: 'closed' };
 
 export interface Status {
   readonly kind: 'status';
-  readonly leads: boolean;
+  readonly isLeader: boolean;
   readonly term: number;
   readonly appliedIndex: number;
   /** The CPU time used since the process started. */
-  readonly processorMs: number;
+  readonly cpuMs: number;
   readonly peakBytes: number;
 }
 
 let node: RaftNode<Uint8Array, number, null, number> | null = null;
 
-answersParent(answer);
+serveParent(handleRequest);
 
-async function answer(ask: Ask): Promise<Answer> {
-  if (ask.kind === 'open') {
-    const self = ask.members.find(({ id }) => id === ask.id);
+async function handleRequest(request: ParentRequest): Promise<Reply> {
+  if (request.kind === 'open') {
+    const self = request.members.find(({ id }) => id === request.id);
     node = await RaftNode.open<Uint8Array, number, null, number>({
-      id: ask.id,
-      storage: fileStorage({ directory: ask.directory }),
+      id: request.id,
+      storage: fileStorage({ directory: request.directory }),
       transport: tcpTransport({ listen: self?.address ?? '' }),
       stateMachine: { apply: (_, { index }) => index, query: () => 0 },
       // Take no snapshots, so that a lagging follower catches up from log entries.
       snapshots: { due: () => false },
-      bootstrap: { members: ask.members },
+      bootstrap: { members: request.members },
       // Use long timeouts, because many processes share few CPUs.
       raft: { electionTimeoutMinMs: 5_000, electionTimeoutMaxMs: 6_000 },
     });
     await node.waitForLeader({ timeoutMs: 60_000 });
     return status(node);
   }
-  if (node === null) throw new Error(`received a ${ask.kind} request before open`);
-  if (ask.kind === 'measure') return measureLoad(node, ask);
-  if (ask.kind === 'status') return status(node);
+  if (node === null) throw new Error(`received a ${request.kind} request before open`);
+  if (request.kind === 'measure') return measureLoad(node, request);
+  if (request.kind === 'status') return status(node);
   await node.close();
   return { kind: 'closed' };
 }
@@ -59,10 +59,10 @@ function status(replica: RaftNode<Uint8Array, number, null, number>): Status {
   const { user, system } = process.cpuUsage();
   return {
     kind: 'status',
-    leads: role === 'leader',
+    isLeader: role === 'leader',
     term,
     appliedIndex,
-    processorMs: (user + system) / 1000,
+    cpuMs: (user + system) / 1000,
     peakBytes: process.resourceUsage().maxRSS * 1024,
   };
 }

@@ -3,13 +3,13 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '../lab/world/processes/free-ports.ts';
-import { asks } from './child.ts';
-import type { Answer, Ask, Status } from './growth-process.ts';
+import { callChild } from './child.ts';
+import type { ParentRequest, Reply, Status } from './growth-process.ts';
 import type { LoadSettings, Measured } from './load.ts';
 
 /** The results of a load, plus the CPU time that the leader's process used per applied entry. */
-export interface Spent extends Measured {
-  readonly processorMsEach: number;
+export interface MeasuredWithCpu extends Measured {
+  readonly cpuMsPerEntry: number;
 }
 
 /** A cluster of any number of replica processes over TCP. Each replica can be stopped and restarted. */
@@ -44,7 +44,7 @@ export class GrowthProcesses {
     const child = fork(fileURLToPath(new URL('./growth-process.js', import.meta.url)));
     this.#children[replica] = child;
     const id = this.members[replica]?.id ?? '';
-    await this.#ask(replica, {
+    await this.#call(replica, {
       kind: 'open',
       id,
       members: this.members,
@@ -61,13 +61,13 @@ export class GrowthProcesses {
   }
 
   /** Measures a proposal load whose callers run inside the leader's process. */
-  async measure(load: Omit<LoadSettings, 'operation'>): Promise<Spent> {
+  async measure(load: Omit<LoadSettings, 'operation'>): Promise<MeasuredWithCpu> {
     const before = await this.leaderStatus();
-    const told = await this.#ask(this.#leader, { kind: 'measure', operation: 'propose', ...load });
+    const reply = await this.#call(this.#leader, { kind: 'measure', operation: 'propose', ...load });
     const after = await this.leaderStatus();
-    if (told.kind !== 'measured') throw new Error(`expected a measurement, got ${told.kind}`);
+    if (reply.kind !== 'measured') throw new Error(`expected a measurement, got ${reply.kind}`);
     const done = after.appliedIndex - before.appliedIndex;
-    return { ...told, processorMsEach: (after.processorMs - before.processorMs) / done };
+    return { ...reply, cpuMsPerEntry: (after.cpuMs - before.cpuMs) / done };
   }
 
   leaderStatus(): Promise<Status> {
@@ -75,9 +75,9 @@ export class GrowthProcesses {
   }
 
   async status(replica: number): Promise<Status> {
-    const told = await this.#ask(replica, { kind: 'status' });
-    if (told.kind !== 'status') throw new Error(`expected a status, got ${told.kind}`);
-    return told;
+    const reply = await this.#call(replica, { kind: 'status' });
+    if (reply.kind !== 'status') throw new Error(`expected a status, got ${reply.kind}`);
+    return reply;
   }
 
   /** Kills all replica processes, whatever state they are in. */
@@ -87,13 +87,13 @@ export class GrowthProcesses {
 
   async #findLeader(): Promise<void> {
     const all = await Promise.all(this.members.map((_, replica) => this.status(replica)));
-    this.#leader = all.findIndex(({ leads }) => leads);
+    this.#leader = all.findIndex(({ isLeader }) => isLeader);
     if (this.#leader === -1) throw new Error('no replica process is the leader');
   }
 
-  #ask(replica: number, ask: Ask): Promise<Answer> {
+  #call(replica: number, request: ParentRequest): Promise<Reply> {
     const child = this.#children[replica];
     if (child === undefined) throw new Error(`replica ${replica} was not started`);
-    return asks<Ask, Answer>(child, ask);
+    return callChild<ParentRequest, Reply>(child, request);
   }
 }

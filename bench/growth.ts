@@ -19,28 +19,28 @@ export async function benchGrowth(scratch: string, behind: number): Promise<void
   console.log('\nGrowth: replica processes over TCP, logs on disk, no snapshots');
   for (const count of REPLICAS) {
     await withProcesses(scratch, count, async (processes) => {
-      const { perSecond, processorMsEach } = await processes.measure({
+      const { perSecond, cpuMsPerEntry } = await processes.measure({
         callers: 64,
         valueBytes: 256,
         seconds: SECONDS,
       });
       row(
         `${count} replicas`,
-        `${whole(perSecond)}/s`,
-        `leader CPU ${whole(processorMsEach * 1000)} us per entry`,
+        `${formatInteger(perSecond)}/s`,
+        `leader CPU ${formatInteger(cpuMsPerEntry * 1000)} us per entry`,
       );
     });
   }
   for (const valueBytes of COMMAND_BYTES) {
     await withProcesses(scratch, 3, async (processes) => {
-      const told = await processes.measure({ callers: 32, valueBytes, seconds: SECONDS });
+      const result = await processes.measure({ callers: 32, valueBytes, seconds: SECONDS });
       const { peakBytes } = await processes.leaderStatus();
       const mebibytes = valueBytes / 1024 / 1024;
       row(
-        `commands of ${whole(valueBytes / 1024)} KiB`,
-        `${whole(told.perSecond * mebibytes)} MiB/s`,
-        `leader CPU ${whole(told.processorMsEach / mebibytes)} ms per MiB`,
-        `peak ${whole(peakBytes / 1024 / 1024)} MiB`,
+        `commands of ${formatInteger(valueBytes / 1024)} KiB`,
+        `${formatInteger(result.perSecond * mebibytes)} MiB/s`,
+        `leader CPU ${formatInteger(result.cpuMsPerEntry / mebibytes)} ms per MiB`,
+        `peak ${formatInteger(peakBytes / 1024 / 1024)} MiB`,
       );
     });
   }
@@ -51,23 +51,31 @@ async function benchBehind(processes: GrowthProcesses, behind: number): Promise<
   const { follower } = processes;
   await processes.stop(follower);
   const load = { callers: 16, valueBytes: 100, seconds: 1 };
-  const alone = await processes.measure(load);
+  const before = await processes.measure(load);
   while ((await processes.leaderStatus()).appliedIndex < behind) {
     await processes.measure({ ...load, callers: 1000 });
   }
   const target = (await processes.leaderStatus()).appliedIndex;
-  const beganAt = performance.now();
+  const startedAt = performance.now();
   await processes.start(follower);
   let tookMs = 0;
   const catchingUp = (async () => {
     while ((await processes.status(follower)).appliedIndex < target) await sleep(50);
-    tookMs = performance.now() - beganAt;
+    tookMs = performance.now() - startedAt;
   })();
-  const meanwhile = await processes.measure(load);
+  const during = await processes.measure(load);
   await catchingUp;
-  row(`${whole(target)} entries behind`, `caught up in ${whole(tookMs)} ms`);
-  row('16 callers before catch-up', `${whole(alone.perSecond)}/s`, `p99 ${whole(alone.p99Ms)} ms`);
-  row('16 callers during catch-up', `${whole(meanwhile.perSecond)}/s`, `p99 ${whole(meanwhile.p99Ms)} ms`);
+  row(`${formatInteger(target)} entries behind`, `caught up in ${formatInteger(tookMs)} ms`);
+  row(
+    '16 callers before catch-up',
+    `${formatInteger(before.perSecond)}/s`,
+    `p99 ${formatInteger(before.p99Ms)} ms`,
+  );
+  row(
+    '16 callers during catch-up',
+    `${formatInteger(during.perSecond)}/s`,
+    `p99 ${formatInteger(during.p99Ms)} ms`,
+  );
 }
 
 async function withProcesses(
@@ -86,4 +94,4 @@ async function withProcesses(
   }
 }
 
-const whole = (value: number): string => Math.round(value).toLocaleString('en');
+const formatInteger = (value: number): string => Math.round(value).toLocaleString('en');

@@ -18,7 +18,7 @@ export interface Measured {
 }
 
 /** The `RaftNode` or `Client` that receives the load. */
-export interface Callee {
+export interface LoadTarget {
   propose(value: Uint8Array): Promise<unknown>;
   read(query: null, options: { readonly consistency: 'linearizable' | 'lease' | 'local' }): Promise<unknown>;
 }
@@ -32,27 +32,27 @@ export const WARM_SECONDS = 15;
 const clock = nodeClock();
 
 export async function measureLoad(
-  callee: Callee,
+  target: LoadTarget,
   { operation, callers, valueBytes = 0, seconds }: LoadSettings,
 ): Promise<Measured> {
   const value = new Uint8Array(valueBytes).fill(120);
-  const load = async (untilMs: number, latencies: number[]): Promise<void> => {
+  const runCaller = async (untilMs: number, latencies: number[]): Promise<void> => {
     while (clock.now() < untilMs) {
       const calledAt = clock.now();
-      if (operation === 'propose') await callee.propose(value);
-      else await callee.read(null, { consistency: operation });
+      if (operation === 'propose') await target.propose(value);
+      else await target.read(null, { consistency: operation });
       latencies.push(clock.now() - calledAt);
     }
   };
-  const all = async (durationMs: number): Promise<number[]> => {
+  const runCallers = async (durationMs: number): Promise<number[]> => {
     const latencies: number[] = [];
     const untilMs = clock.now() + durationMs;
-    await Promise.all(Array.from({ length: callers }, () => load(untilMs, latencies)));
+    await Promise.all(Array.from({ length: callers }, () => runCaller(untilMs, latencies)));
     return latencies;
   };
-  await all(500);
+  await runCallers(500);
   const startedAt = clock.now();
-  const latencies = Float64Array.from(await all(seconds * 1000));
+  const latencies = Float64Array.from(await runCallers(seconds * 1000));
   const perSecond = (latencies.length / (clock.now() - startedAt)) * 1000;
   return {
     kind: 'measured',

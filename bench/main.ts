@@ -17,7 +17,7 @@ import { benchSnapshot } from './snapshot.ts';
 import { benchStorage } from './storage.ts';
 import { benchSustained } from './sustained.ts';
 import { benchToxiproxy } from './toxiproxy.ts';
-import { tellingWithheldTime } from './withheld-time.ts';
+import { reportingStealTime } from './withheld-time.ts';
 
 /**
  * The directory for benchmark data. It is inside the checkout, so the benchmarks measure the checkout's disk.
@@ -40,20 +40,20 @@ const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>
   simulator: () => benchSimulator(),
   toxiproxy: () => benchToxiproxy(),
 };
-const asked = new Map(process.argv.slice(2).map((argument) => sectionOf(argument)));
-const unknown = [...asked.keys()].filter((name) => !(name in sections));
+const requested = new Map(process.argv.slice(2).map((argument) => parseSection(argument)));
+const unknown = [...requested.keys()].filter((name) => !(name in sections));
 if (unknown.length > 0) {
   console.error(`unknown section ${unknown.join(', ')}; expected one of ${Object.keys(sections).join(', ')}`);
   process.exitCode = 2;
 } else {
   console.log(`Node ${process.version}, ${cpus().length} x ${cpus()[0]?.model ?? 'unknown processor'}`);
   for (const [name, run] of Object.entries(sections)) {
-    if (asked.size === 0 || asked.has(name)) await tellingWithheldTime(() => run(asked.get(name)));
+    if (requested.size === 0 || requested.has(name)) await reportingStealTime(() => run(requested.get(name)));
   }
 }
 
 /** Parses an argument such as `snapshot` or `snapshot=256`. */
-function sectionOf(argument: string): [name: string, size: number | undefined] {
+function parseSection(argument: string): [name: string, size: number | undefined] {
   const [, name = '', size] = /^([a-z]+)(?:=([1-9][0-9]*))?$/.exec(argument) ?? [null, argument];
   return [name, size === undefined ? undefined : Number(size)];
 }

@@ -3,7 +3,7 @@
 import { Trio } from './trio.ts';
 
 /** The bytes of JavaScript heap and buffers that one core uses after about `committed` entries. */
-export interface Held {
+export interface CoreMemory {
   readonly committed: number;
   readonly bytesPerCore: number;
 }
@@ -17,14 +17,17 @@ const counts = process.argv.slice(2).map(Number);
 const { gc } = globalThis;
 if (gc === undefined) throw new Error('this process must be run with --expose-gc');
 
-const before = held(gc);
+const before = usedBytesAfterGc(gc);
 const trio = new Trio(COMPACTION);
 const leader = trio.leader();
 for (const committed of counts) {
   // Measure halfway to the next snapshot, because memory use is at its lowest right after one.
   const until = committed + COMPACTION.everyEntries / 2;
   while (leader.state.commitIndex < until) propose(Math.min(BATCH, until - leader.state.commitIndex));
-  process.send?.({ committed, bytesPerCore: (held(gc) - before) / trio.cores.size } satisfies Held);
+  process.send?.({
+    committed,
+    bytesPerCore: (usedBytesAfterGc(gc) - before) / trio.cores.size,
+  } satisfies CoreMemory);
 }
 process.disconnect();
 
@@ -40,7 +43,7 @@ function propose(count: number): void {
   trio.pump();
 }
 
-function held(collect: () => void): number {
+function usedBytesAfterGc(collect: () => void): number {
   // Collect twice, because dead buffers found by the first collection are only freed after it.
   collect();
   collect();

@@ -4,7 +4,7 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import type { EntryMemory } from './entry-memory-process.ts';
-import type { Held } from './memory-process.ts';
+import type { CoreMemory } from './memory-process.ts';
 import { row } from './table.ts';
 
 const COUNTS = [10_000, 100_000, 1_000_000, 10_000_000];
@@ -15,30 +15,30 @@ const PER_MESSAGE = [0, 1, 64];
 /** Runs the `memory` benchmark and prints its results. */
 export async function benchMemory(): Promise<void> {
   console.log('\nMemory per core, three cores in one thread, a snapshot every 10,000 entries of 128 bytes');
-  await inProcess('./memory-process.js', COUNTS, ({ committed, bytesPerCore }: Held) => {
+  await runChild('./memory-process.js', COUNTS, ({ committed, bytesPerCore }: CoreMemory) => {
     row(`${committed.toLocaleString('en')} committed`, `${Math.round(bytesPerCore / 1024)} KiB`);
   });
   console.log('\nMemory per entry, with a million entries in the cache of a replica');
   for (const valueBytes of VALUE_BYTES) {
     for (const perMessage of PER_MESSAGE) {
       const from = perMessage === 0 ? 'proposed' : `received, ${perMessage} per message`;
-      await inProcess('./entry-memory-process.js', [valueBytes, perMessage], (told: EntryMemory) => {
-        const counted = `counted as ${told.countedBytes}`;
-        row(`${valueBytes} bytes, ${from}`, `${Math.round(told.bytes)} bytes`, counted);
+      await runChild('./entry-memory-process.js', [valueBytes, perMessage], (result: EntryMemory) => {
+        const counted = `counted as ${result.countedBytes}`;
+        row(`${valueBytes} bytes, ${from}`, `${Math.round(result.bytes)} bytes`, counted);
       });
     }
   }
 }
 
-async function inProcess<Told>(
+async function runChild<Result>(
   program: string,
   settings: readonly number[],
-  onTold: (told: Told) => void,
+  onResult: (result: Result) => void,
 ): Promise<void> {
   const process = fork(fileURLToPath(new URL(program, import.meta.url)), settings.map(String), {
     execArgv: ['--expose-gc'],
   });
-  process.on('message', onTold);
+  process.on('message', onResult);
   const [code] = await once(process, 'exit');
   if (code !== 0) throw new Error(`the child process of the memory benchmark exited with code ${code}`);
 }

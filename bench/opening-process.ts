@@ -5,7 +5,7 @@ import type { Entry } from '../src/raft/log/entry.ts';
 import { fileStorage } from '../src/storage/index.ts';
 
 /** The time and memory that it took to open a log. */
-export interface Opened {
+export interface OpeningCost {
   readonly tookMs: number;
   /** The growth in resident memory right after opening. `peakBytes` is the growth at its peak. */
   readonly residentBytes: number;
@@ -15,7 +15,7 @@ export interface Opened {
 const PAYLOAD_BYTES = 128;
 const BATCH = 64;
 /** The number of concurrent writes: somewhat more than the storage puts into one commit. */
-const UNDER_WAY = 64;
+const WRITES_IN_FLIGHT = 64;
 
 const [mode, directory = '', backend, count] = process.argv.slice(2);
 const entries = Number(count);
@@ -49,20 +49,20 @@ async function write(): Promise<void> {
       await log.write({ writeId: { boot: 1, sequence: next }, entries: batch });
     }
   };
-  await Promise.all(Array.from({ length: UNDER_WAY }, writer));
+  await Promise.all(Array.from({ length: WRITES_IN_FLIGHT }, writer));
   await instance.close();
 }
 
 async function open(): Promise<void> {
   const before = process.memoryUsage.rss();
-  const beganAt = performance.now();
+  const startedAt = performance.now();
   const instance = await storage.open({ id: 'n1' });
   const log = await instance.openLog('main');
-  const tookMs = performance.now() - beganAt;
+  const tookMs = performance.now() - startedAt;
   if (log.recovered.lastIndex !== entries)
     throw new Error(`the log has the wrong last index: ${log.recovered.lastIndex}`);
   const residentBytes = process.memoryUsage.rss() - before;
   const peakBytes = process.resourceUsage().maxRSS * 1024 - before;
-  process.send?.({ tookMs, residentBytes, peakBytes } satisfies Opened);
+  process.send?.({ tookMs, residentBytes, peakBytes } satisfies OpeningCost);
   await instance.close();
 }

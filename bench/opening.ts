@@ -3,7 +3,7 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import type { Opened } from './opening-process.ts';
+import type { OpeningCost } from './opening-process.ts';
 import { row } from './table.ts';
 
 const COUNTS = [10_000, 100_000, 1_000_000, 10_000_000];
@@ -21,8 +21,8 @@ export async function benchOpening(scratch: string, entriesMax: number): Promise
     for (const entries of COUNTS) {
       if (entries > entriesMax) continue;
       const directory = `${scratch}/opening`;
-      await inProcess('write', directory, backend, entries);
-      const opened = await inProcess('open', directory, backend, entries);
+      await runChild('write', directory, backend, entries);
+      const opened = await runChild('open', directory, backend, entries);
       if (opened === null) throw new Error('the process that opened the log reported no result');
       const { tookMs, residentBytes, peakBytes } = opened;
       row(
@@ -37,26 +37,26 @@ export async function benchOpening(scratch: string, entriesMax: number): Promise
 }
 
 /** Runs a child process and returns its result. In `write` mode there is none, so this returns null. */
-async function inProcess(
+async function runChild(
   mode: 'write' | 'open',
   directory: string,
   backend: string,
   entries: number,
-): Promise<Opened | null> {
+): Promise<OpeningCost | null> {
   const child = fork(fileURLToPath(new URL('./opening-process.js', import.meta.url)), [
     mode,
     directory,
     backend,
     String(entries),
   ]);
-  let told: Opened | null = null;
-  child.on('message', (opened: Opened) => {
-    told = opened;
+  let result: OpeningCost | null = null;
+  child.on('message', (opened: OpeningCost) => {
+    result = opened;
   });
   // The result can arrive after the `exit` event, but always arrives before `disconnect`.
   const [[code]] = await Promise.all([once(child, 'exit'), once(child, 'disconnect')]);
   if (code !== 0) throw new Error(`the child process of the opening benchmark exited with code ${code}`);
-  return told;
+  return result;
 }
 
 const mebibytes = (bytes: number): string => String(Math.round(bytes / 1024 / 1024));

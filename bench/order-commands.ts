@@ -8,7 +8,7 @@ const WORDS = ['please', 'leave', 'at', 'the', 'door', 'ring', 'twice', 'gift', 
  * same ones.
  */
 export function orderCommands(count: number): Uint8Array[] {
-  const random = numbers(1);
+  const random = seededRandom(1);
   return Array.from({ length: count }, () => orderCommand(random));
 }
 
@@ -22,13 +22,13 @@ function orderCommand(random: (below: number) => number): Uint8Array {
     placedAt: new Date(1.7e12 + random(1e9)).toISOString(),
     note: '',
   };
-  const room = COMMAND_BYTES - JSON.stringify(order).length;
-  while (order.note.length < room) order.note += `${WORDS[random(WORDS.length)]} `;
-  order.note = order.note.slice(0, room);
+  const noteLength = COMMAND_BYTES - JSON.stringify(order).length;
+  while (order.note.length < noteLength) order.note += `${WORDS[random(WORDS.length)]} `;
+  order.note = order.note.slice(0, noteLength);
   return Buffer.from(JSON.stringify(order));
 }
 
-function numbers(seed: number): (below: number) => number {
+function seededRandom(seed: number): (below: number) => number {
   let state = seed;
   return (below) => {
     state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;

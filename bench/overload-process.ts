@@ -3,12 +3,12 @@ import { Overloaded, RaftNode } from 'kontiki';
 import { fileStorage } from 'kontiki/storage';
 import { tcpTransport } from 'kontiki/transport';
 import { nodeClock } from '../src/doors/node-clock.ts';
-import { answersParent } from './child.ts';
-import type { OpenAsk } from './open-ask.ts';
+import { serveParent } from './child.ts';
+import type { OpenRequest } from './open-ask.ts';
 
 /** A request from the parent process. */
-export type Ask =
-  | OpenAsk
+export type ParentRequest =
+  | OpenRequest
   /** Measures the throughput with `callers` callers that each wait for a result before proposing again. */
   | { readonly kind: 'capacity'; readonly callers: number; readonly seconds: number }
   /** Proposes `perSecond` commands per second, without waiting for earlier proposals to finish. */
@@ -18,8 +18,8 @@ export type Ask =
   | { readonly kind: 'close' };
 
 /** A reply to the parent process. */
-export type Answer =
-  | { readonly kind: 'role'; readonly leads: boolean }
+export type Reply =
+  | { readonly kind: 'role'; readonly isLeader: boolean }
   | { readonly kind: 'capacity'; readonly perSecond: number }
   | {
       readonly kind: 'burst';
@@ -28,13 +28,13 @@ export type Answer =
       /** The number of proposals refused with `Overloaded`, keyed by the limit that was reached. */
       readonly refused: Readonly<Record<string, number>>;
       /** The number of proposals that failed with any other error, keyed by error name. */
-      readonly otherwise: Readonly<Record<string, number>>;
+      readonly otherErrors: Readonly<Record<string, number>>;
     }
   | { readonly kind: 'peak'; readonly rssBytes: number }
   | { readonly kind: 'closed' };
 
 const VALUE = new Uint8Array(1024).fill(120);
-const LOOK_EVERY_MS = 20;
+const SAMPLE_EVERY_MS = 20;
 const OFFER_EVERY_MS = 5;
 /** One event-loop turn proposes at most this many milliseconds' worth of the load. */
 const AT_ONCE_MS = 20;
@@ -43,27 +43,27 @@ let node: RaftNode<Uint8Array, number, null, number> | null = null;
 let peakBytes = 0;
 let closing = false;
 
-look();
+sampleMemory();
 
-answersParent(answer);
+serveParent(handleRequest);
 
-function look(): void {
+function sampleMemory(): void {
   peakBytes = Math.max(peakBytes, process.memoryUsage.rss());
-  if (!closing) clock.setTimer(LOOK_EVERY_MS, look);
+  if (!closing) clock.setTimer(SAMPLE_EVERY_MS, sampleMemory);
 }
 
-async function answer(ask: Ask): Promise<Answer> {
-  if (ask.kind === 'peak') {
+async function handleRequest(request: ParentRequest): Promise<Reply> {
+  if (request.kind === 'peak') {
     const rssBytes = peakBytes;
     peakBytes = process.memoryUsage.rss();
     return { kind: 'peak', rssBytes };
   }
-  if (ask.kind === 'open') {
+  if (request.kind === 'open') {
     let applied = 0;
-    const self = ask.members.find(({ id }) => id === ask.id);
+    const self = request.members.find(({ id }) => id === request.id);
     node = await RaftNode.open<Uint8Array, number, null, number>({
-      id: ask.id,
-      storage: fileStorage({ directory: ask.directory }),
+      id: request.id,
+      storage: fileStorage({ directory: request.directory }),
       transport: tcpTransport({ listen: self?.address ?? '' }),
       stateMachine: {
         apply: () => {
@@ -72,14 +72,14 @@ async function answer(ask: Ask): Promise<Answer> {
         },
         query: () => applied,
       },
-      bootstrap: { members: ask.members },
+      bootstrap: { members: request.members },
     });
     const leader = await node.waitForLeader({ timeoutMs: 30_000 });
-    return { kind: 'role', leads: leader.id === ask.id };
+    return { kind: 'role', isLeader: leader.id === request.id };
   }
-  if (node === null) throw new Error(`received a ${ask.kind} request before open`);
-  if (ask.kind === 'capacity') return capacity(node, ask);
-  if (ask.kind === 'burst') return burst(node, ask);
+  if (node === null) throw new Error(`received a ${request.kind} request before open`);
+  if (request.kind === 'capacity') return capacity(node, request);
+  if (request.kind === 'burst') return burst(node, request);
   closing = true;
   await node.close();
   return { kind: 'closed' };
@@ -87,8 +87,8 @@ async function answer(ask: Ask): Promise<Answer> {
 
 async function capacity(
   leader: RaftNode<Uint8Array, number, null, number>,
-  { callers, seconds }: Extract<Ask, { kind: 'capacity' }>,
-): Promise<Answer> {
+  { callers, seconds }: Extract<ParentRequest, { kind: 'capacity' }>,
+): Promise<Reply> {
   let count = 0;
   const startedAt = clock.now();
   const call = async (): Promise<void> => {
@@ -103,13 +103,13 @@ async function capacity(
 
 async function burst(
   leader: RaftNode<Uint8Array, number, null, number>,
-  { perSecond, seconds }: Extract<Ask, { kind: 'burst' }>,
-): Promise<Answer> {
+  { perSecond, seconds }: Extract<ParentRequest, { kind: 'burst' }>,
+): Promise<Reply> {
   let offered = 0;
   let acknowledged = 0;
-  const otherwise: Record<string, number> = {};
+  const otherErrors: Record<string, number> = {};
   const refused: Record<string, number> = {};
-  const all = new Set<Promise<void>>();
+  const pending = new Set<Promise<void>>();
   const offer = (): void => {
     // Copy the value for each proposal, so that pending commands really occupy memory.
     const outcome = leader.propose(new Uint8Array(VALUE)).then(
@@ -120,12 +120,12 @@ async function burst(
         if (error instanceof Overloaded) refused[error.reason] = (refused[error.reason] ?? 0) + 1;
         else {
           const name = error instanceof Error ? error.name : String(error);
-          otherwise[name] = (otherwise[name] ?? 0) + 1;
+          otherErrors[name] = (otherErrors[name] ?? 0) + 1;
         }
       },
     );
-    const ended = outcome.finally(() => all.delete(ended));
-    all.add(ended);
+    const settled = outcome.finally(() => pending.delete(settled));
+    pending.add(settled);
     offered += 1;
   };
   const atOnceMax = Math.ceil((perSecond * AT_ONCE_MS) / 1000);
@@ -148,6 +148,6 @@ async function burst(
     };
     round();
   });
-  await Promise.all(all);
-  return { kind: 'burst', offered, acknowledged, refused, otherwise };
+  await Promise.all(pending);
+  return { kind: 'burst', offered, acknowledged, refused, otherErrors };
 }

@@ -5,8 +5,8 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '../lab/world/processes/free-ports.ts';
-import { asks } from './child.ts';
-import type { Answer, Ask } from './overload-process.ts';
+import { callChild } from './child.ts';
+import type { ParentRequest, Reply } from './overload-process.ts';
 import { row } from './table.ts';
 
 const CALLERS = 256;
@@ -20,37 +20,37 @@ export async function benchOverload(scratch: string, seconds: number): Promise<v
   const ports = await freePorts(3);
   const members = ports.map((port, i) => ({ id: `n${i + 1}`, address: `127.0.0.1:${port}` }));
   const children = members.map(() => fork(fileURLToPath(new URL('./overload-process.js', import.meta.url))));
-  const ask = (child: (typeof children)[number], asked: Ask): Promise<Answer> =>
-    asks<Ask, Answer>(child, asked);
+  const call = (child: (typeof children)[number], request: ParentRequest): Promise<Reply> =>
+    callChild<ParentRequest, Reply>(child, request);
   try {
     console.log(`\nA burst of ${TIMES} times the capacity of three replica processes, commands of 1 KiB`);
     const roles = await Promise.all(
       children.map((child, i) =>
-        ask(child, { kind: 'open', id: `n${i + 1}`, members, directory: join(directory, `n${i + 1}`) }),
+        call(child, { kind: 'open', id: `n${i + 1}`, members, directory: join(directory, `n${i + 1}`) }),
       ),
     );
-    const leads = roles.findIndex((role) => role.kind === 'role' && role.leads);
-    const leader = children[leads];
+    const leaderIndex = roles.findIndex((role) => role.kind === 'role' && role.isLeader);
+    const leader = children[leaderIndex];
     if (leader === undefined) throw new Error('no replica process is the leader');
-    const could = await ask(leader, { kind: 'capacity', callers: CALLERS, seconds: CAPACITY_SECONDS });
-    if (could.kind !== 'capacity') throw new Error('the leader did not report its capacity');
-    row(`${CALLERS} callers`, `${Math.round(could.perSecond).toLocaleString('en')} proposals/s`);
+    const capacity = await call(leader, { kind: 'capacity', callers: CALLERS, seconds: CAPACITY_SECONDS });
+    if (capacity.kind !== 'capacity') throw new Error('the leader did not report its capacity');
+    row(`${CALLERS} callers`, `${Math.round(capacity.perSecond).toLocaleString('en')} proposals/s`);
 
-    const before = await peaks(children, ask);
-    const perSecond = Math.round(could.perSecond * TIMES);
-    const told = await ask(leader, { kind: 'burst', perSecond, seconds });
-    if (told.kind !== 'burst') throw new Error('the leader did not report the outcome of the burst');
-    const after = await peaks(children, ask);
-    const { offered, acknowledged, refused, otherwise } = told;
+    const before = await peaks(children, call);
+    const perSecond = Math.round(capacity.perSecond * TIMES);
+    const reply = await call(leader, { kind: 'burst', perSecond, seconds });
+    if (reply.kind !== 'burst') throw new Error('the leader did not report the outcome of the burst');
+    const after = await peaks(children, call);
+    const { offered, acknowledged, refused, otherErrors } = reply;
     row('offered', `${Math.round(offered / seconds).toLocaleString('en')}/s`);
     row('acknowledged', `${Math.round(acknowledged / seconds).toLocaleString('en')}/s`);
     for (const [reason, count] of Object.entries(refused)) {
       row(`refused, ${reason}`, `${Math.round(count / seconds).toLocaleString('en')}/s`);
     }
-    for (const [name, count] of Object.entries(otherwise))
+    for (const [name, count] of Object.entries(otherErrors))
       row(`failed with ${name}`, count.toLocaleString('en'));
     for (const [i, bytes] of after.entries()) {
-      const name = i === leads ? 'leader' : 'follower';
+      const name = i === leaderIndex ? 'leader' : 'follower';
       row(
         `${name}, peak increase`,
         `${mebibytes(bytes - (before[i] ?? 0))} MiB`,
@@ -71,10 +71,10 @@ export async function benchOverload(scratch: string, seconds: number): Promise<v
 
 async function peaks<Child>(
   children: readonly Child[],
-  ask: (child: Child, asked: Ask) => Promise<Answer>,
+  call: (child: Child, request: ParentRequest) => Promise<Reply>,
 ): Promise<number[]> {
-  const told = await Promise.all(children.map((child) => ask(child, { kind: 'peak' })));
-  return told.map((one) => (one.kind === 'peak' ? one.rssBytes : 0));
+  const reply = await Promise.all(children.map((child) => call(child, { kind: 'peak' })));
+  return reply.map((one) => (one.kind === 'peak' ? one.rssBytes : 0));
 }
 
 function mebibytes(bytes: number): string {

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { freePorts } from '../lab/world/processes/free-ports.ts';
-import { type Figures, medianOf, parseFigures, ratio, told } from './figures.ts';
+import { type Figures, formatFigures, medianOf, parseFigures, ratio } from './figures.ts';
 import { WARM_SECONDS } from './load.ts';
 import { ReplicaProcesses } from './replica-processes.ts';
 import { inScratchDirectory } from './scratch-directory.ts';
@@ -87,5 +87,10 @@ const measureCRaft =
   };
 
 function print(callers: number, ours: Figures, theirs: Figures): void {
-  row(`${callers} caller${callers === 1 ? '' : 's'}`, ...told(ours), ...told(theirs), ratio(ours, theirs));
+  row(
+    `${callers} caller${callers === 1 ? '' : 's'}`,
+    ...formatFigures(ours),
+    ...formatFigures(theirs),
+    ratio(ours, theirs),
+  );
 }

@@ -18,12 +18,12 @@ export async function benchReads(scratch: string): Promise<void> {
     for (const where of ['leader', 'follower'] as const) {
       for (const operation of ['linearizable', 'lease', 'local'] as const) {
         for (const callers of CALLERS) {
-          const told = await processes.measure(processes[where], { operation, callers, seconds: SECONDS });
+          const result = await processes.measure(processes[where], { operation, callers, seconds: SECONDS });
           row(
             `${where}, ${operation}, ${callers} caller${callers === 1 ? '' : 's'}`,
-            `${Math.round(told.perSecond).toLocaleString('en')}/s`,
-            `p50 ${told.p50Ms.toFixed(3)} ms`,
-            `p99 ${told.p99Ms.toFixed(3)} ms`,
+            `${Math.round(result.perSecond).toLocaleString('en')}/s`,
+            `p50 ${result.p50Ms.toFixed(3)} ms`,
+            `p99 ${result.p99Ms.toFixed(3)} ms`,
           );
         }
       }

@@ -3,9 +3,9 @@
 import { RaftNode } from 'kontiki';
 import { fileStorage } from 'kontiki/storage';
 import { tcpTransport } from 'kontiki/transport';
-import { answersParent } from './child.ts';
+import { serveParent } from './child.ts';
 import { type LoadSettings, type Measured, measureLoad } from './load.ts';
-import type { OpenAsk } from './open-ask.ts';
+import type { OpenRequest } from './open-ask.ts';
 
 /** TLS credentials as PEM strings, so that they can be sent to another process. */
 export interface Certificate {
@@ -15,8 +15,8 @@ export interface Certificate {
 }
 
 /** A request from the parent process. */
-export type Ask =
-  | (OpenAsk & {
+export type ParentRequest =
+  | (OpenRequest & {
       readonly backend: 'files' | 'level';
       /** The replica's TLS credentials. Without them it uses plain TCP. */
       readonly tls?: Certificate | undefined;
@@ -25,25 +25,25 @@ export type Ask =
   | { readonly kind: 'close' };
 
 /** A reply to the parent process. */
-export type Answer =
-  | { readonly kind: 'role'; readonly leads: boolean }
+export type Reply =
+  | { readonly kind: 'role'; readonly isLeader: boolean }
   | Measured
   | { readonly kind: 'closed' };
 
 let node: RaftNode<Uint8Array, number, null, number> | null = null;
 
-answersParent(answer);
+serveParent(handleRequest);
 
-async function answer(ask: Ask): Promise<Answer> {
-  if (ask.kind === 'open') {
+async function handleRequest(request: ParentRequest): Promise<Reply> {
+  if (request.kind === 'open') {
     let applied = 0;
-    const self = ask.members.find(({ id }) => id === ask.id);
+    const self = request.members.find(({ id }) => id === request.id);
     node = await RaftNode.open<Uint8Array, number, null, number>({
-      id: ask.id,
-      storage: fileStorage({ directory: ask.directory, backend: ask.backend }),
+      id: request.id,
+      storage: fileStorage({ directory: request.directory, backend: request.backend }),
       transport: tcpTransport({
         listen: self?.address ?? '',
-        ...(ask.tls === undefined ? {} : { tls: ask.tls }),
+        ...(request.tls === undefined ? {} : { tls: request.tls }),
       }),
       serveClients: true,
       stateMachine: {
@@ -53,14 +53,14 @@ async function answer(ask: Ask): Promise<Answer> {
         },
         query: () => applied,
       },
-      bootstrap: { members: ask.members },
+      bootstrap: { members: request.members },
       raft: { clockDriftMaxRatio: 0.1 },
     });
     const leader = await node.waitForLeader({ timeoutMs: 30_000 });
-    return { kind: 'role', leads: leader.id === ask.id };
+    return { kind: 'role', isLeader: leader.id === request.id };
   }
-  if (node === null) throw new Error(`received a ${ask.kind} request before open`);
-  if (ask.kind === 'measure') return measureLoad(node, ask);
+  if (node === null) throw new Error(`received a ${request.kind} request before open`);
+  if (request.kind === 'measure') return measureLoad(node, request);
   await node.close();
   return { kind: 'closed' };
 }

@@ -3,9 +3,9 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '../lab/world/processes/free-ports.ts';
-import { asks } from './child.ts';
+import { callChild } from './child.ts';
 import type { LoadSettings, Measured } from './load.ts';
-import type { Answer, Ask, Certificate } from './replica-process.ts';
+import type { Certificate, ParentRequest, Reply } from './replica-process.ts';
 
 /** A cluster of three replica processes over TCP, with an elected leader. */
 export class ReplicaProcesses {
@@ -42,7 +42,7 @@ export class ReplicaProcesses {
     const children = members.map(() => fork(program));
     const roles = await Promise.all(
       children.map((child, i) =>
-        asks<Ask, Answer>(child, {
+        callChild<ParentRequest, Reply>(child, {
           kind: 'open',
           id: `n${i + 1}`,
           members,
@@ -52,26 +52,28 @@ export class ReplicaProcesses {
         }),
       ),
     );
-    const leads = (child: ChildProcess): boolean => {
+    const isLeader = (child: ChildProcess): boolean => {
       const role = roles[children.indexOf(child)];
-      return role?.kind === 'role' && role.leads;
+      return role?.kind === 'role' && role.isLeader;
     };
-    const leader = children.find(leads);
-    const follower = children.find((child) => !leads(child));
+    const leader = children.find(isLeader);
+    const follower = children.find((child) => !isLeader(child));
     if (leader === undefined || follower === undefined) throw new Error('no replica process is the leader');
     return new ReplicaProcesses(members, children, leader, follower);
   }
 
-  async measure(child: ChildProcess, ask: LoadSettings): Promise<Measured> {
-    const told = await asks<Ask, Answer>(child, { kind: 'measure', ...ask });
-    if (told.kind !== 'measured') throw new Error(`expected a measurement, got ${told.kind}`);
-    return told;
+  async measure(child: ChildProcess, load: LoadSettings): Promise<Measured> {
+    const reply = await callChild<ParentRequest, Reply>(child, { kind: 'measure', ...load });
+    if (reply.kind !== 'measured') throw new Error(`expected a measurement, got ${reply.kind}`);
+    return reply;
   }
 
   async close(): Promise<void> {
-    const ended = this.#children.map((child) => once(child, 'exit'));
-    await Promise.all(this.#children.map((child) => asks<Ask, Answer>(child, { kind: 'close' })));
-    await Promise.all(ended);
+    const exited = this.#children.map((child) => once(child, 'exit'));
+    await Promise.all(
+      this.#children.map((child) => callChild<ParentRequest, Reply>(child, { kind: 'close' })),
+    );
+    await Promise.all(exited);
   }
 
   /** Kills all replica processes, whatever state they are in. */

@@ -21,25 +21,25 @@ export async function benchReplication(scratch: string): Promise<void> {
   const directory = await mkdtemp(join(scratch, 'replication-'));
   try {
     console.log(`\nDurable proposals of ${VALUE_BYTES} bytes, three replica processes over TCP`);
-    const floor = await benchDisk(directory);
+    const syncMs = await benchDisk(directory);
     row(
       'one file, append + sync',
-      `${Math.round(1000 / floor)}/s`,
-      `p50 ${floor.toFixed(3)} ms`,
+      `${Math.round(1000 / syncMs)}/s`,
+      `p50 ${syncMs.toFixed(3)} ms`,
       '(no replication)',
     );
     for (const backend of ['files', 'level'] as const)
-      await benchBackend(backend, join(directory, backend), floor);
+      await benchBackend(backend, join(directory, backend), syncMs);
   } finally {
     await rm(directory, { recursive: true, force: true });
   }
 }
 
-async function benchBackend(backend: 'files' | 'level', directory: string, floorMs: number): Promise<void> {
+async function benchBackend(backend: 'files' | 'level', directory: string, syncMs: number): Promise<void> {
   const processes = await ReplicaProcesses.open(backend, directory);
   try {
     for (const callers of CALLERS) {
-      const told = await processes.measure(processes.leader, {
+      const result = await processes.measure(processes.leader, {
         operation: 'propose',
         callers,
         valueBytes: VALUE_BYTES,
@@ -47,10 +47,10 @@ async function benchBackend(backend: 'files' | 'level', directory: string, floor
       });
       row(
         `${backend}, ${callers} caller${callers === 1 ? '' : 's'}`,
-        `${Math.round(told.perSecond).toLocaleString('en')}/s`,
-        `p50 ${told.p50Ms.toFixed(3)} ms`,
-        `p99 ${told.p99Ms.toFixed(3)} ms`,
-        `${(told.p50Ms / floorMs).toFixed(1)}x one sync`,
+        `${Math.round(result.perSecond).toLocaleString('en')}/s`,
+        `p50 ${result.p50Ms.toFixed(3)} ms`,
+        `p99 ${result.p99Ms.toFixed(3)} ms`,
+        `${(result.p50Ms / syncMs).toFixed(1)}x one sync`,
       );
     }
     await processes.close();

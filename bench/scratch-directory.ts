@@ -16,7 +16,7 @@ export async function inScratchDirectory<T>(
   body: (directory: string) => Promise<T>,
 ): Promise<T> {
   await mkdir(scratch, { recursive: true });
-  await refuseWithoutSpace(scratch, bytesFree);
+  await requireFreeSpace(scratch, bytesFree);
   const directory = await mkdtemp(join(scratch, `${name}-`));
   const remove = (): void => rmSync(directory, { recursive: true, force: true, maxRetries: 3 });
   const onSignal = (signal: keyof typeof signals): void => {
@@ -34,7 +34,7 @@ export async function inScratchDirectory<T>(
   }
 }
 
-async function refuseWithoutSpace(directory: string, bytes: number): Promise<void> {
+async function requireFreeSpace(directory: string, bytes: number): Promise<void> {
   const { bavail, bsize } = await statfs(directory);
   if (bavail * bsize >= bytes) return;
   const gigabytes = (count: number): string => (count / 1e9).toFixed(1);

@@ -3,11 +3,11 @@ import { RaftNode, snapshotPolicy } from 'kontiki';
 import { fileStorage } from 'kontiki/storage';
 import { tcpTransport } from 'kontiki/transport';
 import { nodeClock } from '../src/doors/node-clock.ts';
-import { answersParent } from './child.ts';
+import { serveParent } from './child.ts';
 import { GeneratedState } from './generated-state.ts';
 
 /** A request from the parent process. */
-export type Ask =
+export type ParentRequest =
   | {
       readonly kind: 'open';
       readonly id: string;
@@ -27,54 +27,56 @@ export type Ask =
   | { readonly kind: 'close' };
 
 /** A reply to the parent process. */
-export type Answer =
+export type Reply =
   | { readonly kind: 'done'; readonly ms: number }
   | { readonly kind: 'memory'; readonly rssBytes: number; readonly peakRssBytes: number };
 
 const WAIT_MS = 30 * 60_000;
 const clock = nodeClock();
 let node: RaftNode<null, null, null, number> | null = null;
-let tellRestored = (): void => {};
+let resolveRestored = (): void => {};
 const restored = new Promise<void>((resolve) => {
-  tellRestored = resolve;
+  resolveRestored = resolve;
 });
 
-answersParent(answer);
+serveParent(handleRequest);
 
-async function answer(ask: Ask): Promise<Answer> {
-  if (ask.kind === 'memory') {
+async function handleRequest(request: ParentRequest): Promise<Reply> {
+  if (request.kind === 'memory') {
     const { maxRSS } = process.resourceUsage();
     return { kind: 'memory', rssBytes: process.memoryUsage.rss(), peakRssBytes: maxRSS * 1024 };
   }
   const startedAt = clock.now();
-  await carryOut(ask);
+  await execute(request);
   return { kind: 'done', ms: clock.now() - startedAt };
 }
 
-async function carryOut(ask: Exclude<Ask, { kind: 'memory' }>): Promise<void> {
-  if (ask.kind === 'open') {
-    node = await open(ask);
+async function execute(request: Exclude<ParentRequest, { kind: 'memory' }>): Promise<void> {
+  if (request.kind === 'open') {
+    node = await open(request);
     return;
   }
-  if (node === null) throw new Error(`received a ${ask.kind} request before open`);
-  if (ask.kind === 'snapshot') {
+  if (node === null) throw new Error(`received a ${request.kind} request before open`);
+  if (request.kind === 'snapshot') {
     if ((await node.snapshot()) === null) throw new Error('there was nothing to take a snapshot of');
-  } else if (ask.kind === 'admit') {
-    await node.changeMembership({ add: [{ id: ask.id, role: 'learner' }] }, { timeoutMs: WAIT_MS });
-  } else if (ask.kind === 'restored') {
+  } else if (request.kind === 'admit') {
+    await node.changeMembership({ add: [{ id: request.id, role: 'learner' }] }, { timeoutMs: WAIT_MS });
+  } else if (request.kind === 'restored') {
     await restored;
   } else {
     await node.close();
   }
 }
 
-async function open(ask: Extract<Ask, { kind: 'open' }>): Promise<RaftNode<null, null, null, number>> {
-  const { id, address, directory, seed } = ask;
+async function open(
+  request: Extract<ParentRequest, { kind: 'open' }>,
+): Promise<RaftNode<null, null, null, number>> {
+  const { id, address, directory, seed } = request;
   const opened = await RaftNode.open<null, null, null, number>({
     id,
     storage: fileStorage({ directory }),
     transport: tcpTransport({ listen: address }),
-    stateMachine: new GeneratedState(ask.stateBytes, tellRestored),
+    stateMachine: new GeneratedState(request.stateBytes, resolveRestored),
     // Take snapshots only on request. Keep no entries behind a snapshot, so that a joining replica needs the
     // snapshot.
     snapshots: snapshotPolicy({ entries: Number.MAX_SAFE_INTEGER, keepEntries: 0 }),

@@ -6,8 +6,8 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '../lab/world/processes/free-ports.ts';
-import { asks } from './child.ts';
-import type { Answer, Ask } from './snapshot-process.ts';
+import { callChild } from './child.ts';
+import type { ParentRequest, Reply } from './snapshot-process.ts';
 import { row } from './table.ts';
 
 const MIB = 1024 * 1024;
@@ -34,10 +34,10 @@ export async function benchSnapshot(scratch: string, mebibytes: number): Promise
       seed,
     });
 
-    const writtenMs = await leader.done({ kind: 'snapshot' });
+    const writtenMs = await leader.run({ kind: 'snapshot' });
     row('written', rate(mebibytes, writtenMs));
-    const restored = learner.done({ kind: 'restored' });
-    const admitted = leader.done({ kind: 'admit', id: 'n2' });
+    const restored = learner.run({ kind: 'restored' });
+    const admitted = leader.run({ kind: 'admit', id: 'n2' });
     // Wait for the restore, but fail at once if the membership change fails.
     await Promise.race([restored, admitted.then(() => restored)]);
     row('transferred and restored', rate(mebibytes, await restored));
@@ -67,30 +67,30 @@ class ReplicaProcess {
   readonly #child = fork(fileURLToPath(new URL('./snapshot-process.js', import.meta.url)));
   #idleBytes = 0;
 
-  async open(ask: Omit<Extract<Ask, { kind: 'open' }>, 'kind'>): Promise<void> {
-    await this.done({ kind: 'open', ...ask });
-    const memory = await asks<Ask, Answer>(this.#child, { kind: 'memory' });
+  async open(request: Omit<Extract<ParentRequest, { kind: 'open' }>, 'kind'>): Promise<void> {
+    await this.run({ kind: 'open', ...request });
+    const memory = await callChild<ParentRequest, Reply>(this.#child, { kind: 'memory' });
     if (memory.kind === 'memory') this.#idleBytes = memory.rssBytes;
   }
 
   /** Sends a request and returns how many milliseconds it took, as measured by the child process. */
-  async done(ask: Exclude<Ask, { kind: 'memory' }>): Promise<number> {
-    const answer = await asks<Ask, Answer>(this.#child, ask);
-    if (answer.kind !== 'done') throw new Error(`expected a "done" reply to the ${ask.kind} request`);
-    return answer.ms;
+  async run(request: Exclude<ParentRequest, { kind: 'memory' }>): Promise<number> {
+    const reply = await callChild<ParentRequest, Reply>(this.#child, request);
+    if (reply.kind !== 'done') throw new Error(`expected a "done" reply to the ${request.kind} request`);
+    return reply.ms;
   }
 
   /** Returns the resident memory in bytes, right after opening (`idle`) and at its peak. */
   async memory(): Promise<{ idle: number; peak: number }> {
-    const answer = await asks<Ask, Answer>(this.#child, { kind: 'memory' });
-    if (answer.kind !== 'memory') throw new Error('expected a "memory" reply');
-    return { idle: this.#idleBytes, peak: answer.peakRssBytes };
+    const reply = await callChild<ParentRequest, Reply>(this.#child, { kind: 'memory' });
+    if (reply.kind !== 'memory') throw new Error('expected a "memory" reply');
+    return { idle: this.#idleBytes, peak: reply.peakRssBytes };
   }
 
   async close(): Promise<void> {
-    const ended = once(this.#child, 'exit');
-    await this.done({ kind: 'close' });
-    await ended;
+    const exited = once(this.#child, 'exit');
+    await this.run({ kind: 'close' });
+    await exited;
   }
 
   kill(): void {

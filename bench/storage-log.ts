@@ -13,10 +13,10 @@ export class StorageLog {
   }
 
   static async begin(log: LogStorage, commands: readonly Uint8Array[]): Promise<StorageLog> {
-    const begun = new StorageLog(log, commands);
+    const created = new StorageLog(log, commands);
     const hardState = { term: 1, votedFor: null };
-    await log.write({ writeId: begun.#nextId(), hardState, entries: [] });
-    return begun;
+    await log.write({ writeId: created.#nextId(), hardState, entries: [] });
+    return created;
   }
 
   /**

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { nodeClock } from '../src/doors/node-clock.ts';
 import { nodeWork } from '../src/doors/node-work.ts';
-import { nodesWithZstd } from '../src/doors/work.ts';
+import { nodeVersionsWithZstd } from '../src/doors/work.ts';
 import { fileStorage, type StorageInstance } from '../src/storage/index.ts';
 import { fileSystemOf } from './file-system.ts';
 import { COMMAND_BYTES, orderCommands } from './order-commands.ts';
@@ -26,7 +26,7 @@ const CODECS = ['none', 'gzip', 'zstd'] as const;
 const ROUNDS = 5;
 const TURN_MS = 120;
 const BATCHES = [1, 128] as const;
-const WRITES_A_TURN = 100;
+const WRITES_PER_TURN = 100;
 const PLAIN_ROUNDS = 21;
 /**
  * The number of unmeasured warm-up writes. The first thousand writes of a new process take ten times as long.
@@ -47,7 +47,7 @@ export async function benchStorage(scratch: string): Promise<void> {
     console.log(`\nThe log storage, commands of ${COMMAND_BYTES} bytes, on ${await fileSystemOf(directory)}`);
     for (const batch of BATCHES) await benchPlain(join(directory, `plain-${batch}`), batch);
     await benchShards(directory);
-    for (const commandsAWrite of [1, 64]) await benchCodecs(directory, commandsAWrite);
+    for (const commandsPerWrite of [1, 64]) await benchCodecs(directory, commandsPerWrite);
   } finally {
     await rm(directory, { recursive: true, force: true });
   }
@@ -72,7 +72,7 @@ async function benchPlain(directory: string, batch: number): Promise<void> {
   const times: Record<'plain' | 'log', number[]> = { plain: [], log: [] };
   const ratios: number[] = [];
   for (let round = 0; round < PLAIN_ROUNDS; round += 1) {
-    const requests = Array.from({ length: WRITES_A_TURN }, () => log.request(batch));
+    const requests = Array.from({ length: WRITES_PER_TURN }, () => log.request(batch));
     const tasks = {
       plain: requests.map(() => plain),
       log: requests.map((request) => () => log.write(request)),
@@ -97,9 +97,9 @@ async function benchPlain(directory: string, batch: number): Promise<void> {
 async function timesOf(tasks: readonly (() => Promise<void>)[]): Promise<number[]> {
   const times: number[] = [];
   for (const task of tasks) {
-    const beganAt = clock.now();
+    const startedAt = clock.now();
     await task();
-    times.push(clock.now() - beganAt);
+    times.push(clock.now() - startedAt);
   }
   return times;
 }
@@ -126,9 +126,9 @@ async function benchShards(directory: string): Promise<void> {
     }
     const byCallers: number[][] = [];
     for (const callers of CALLERS) byCallers.push(await rates(contenders, callers, 1));
-    for (const [place, { name, instance }] of contenders.entries()) {
+    for (const [position, { name, instance }] of contenders.entries()) {
       const cells = byCallers.map((all) => {
-        const rate = all[place] ?? Number.NaN;
+        const rate = all[position] ?? Number.NaN;
         return `${thousands(rate)} ${(rate / (all[0] ?? Number.NaN)).toFixed(2)}x`;
       });
       row(name, ...cells);
@@ -137,22 +137,24 @@ async function benchShards(directory: string): Promise<void> {
   }
 }
 
-async function benchCodecs(directory: string, commandsAWrite: number): Promise<void> {
+async function benchCodecs(directory: string, commandsPerWrite: number): Promise<void> {
   const callers = 64;
-  const what = commandsAWrite === 1 ? 'one command' : `${commandsAWrite} commands`;
-  console.log(`\n  Codecs, one group, ${callers} callers with ${what} per write: writes/s and log size`);
+  const commandsLabel = commandsPerWrite === 1 ? 'one command' : `${commandsPerWrite} commands`;
+  console.log(
+    `\n  Codecs, one group, ${callers} callers with ${commandsLabel} per write: writes/s and log size`,
+  );
   const work = nodeWork();
   const contenders: Contender[] = [];
   for (const codec of CODECS) {
     if (codec === 'zstd' && work.zstd === null) continue;
-    const folder = join(directory, `${codec}-${commandsAWrite}`);
+    const folder = join(directory, `${codec}-${commandsPerWrite}`);
     contenders.push(
       await contender(codec, await fileStorage({ directory: folder, codec }).open({ id: 'n1' }), 1),
     );
   }
-  const measured = await rates(contenders, callers, commandsAWrite);
-  for (const [place, { name, instance }] of contenders.entries()) {
-    const rate = measured[place] ?? Number.NaN;
+  const measured = await rates(contenders, callers, commandsPerWrite);
+  for (const [position, { name, instance }] of contenders.entries()) {
+    const rate = measured[position] ?? Number.NaN;
     const { rawBytes, bytesWritten, blocks } = instance.stats();
     row(
       name,
@@ -163,7 +165,7 @@ async function benchCodecs(directory: string, commandsAWrite: number): Promise<v
     );
     await instance.close();
   }
-  if (work.zstd === null) row('zstd', `needs ${nodesWithZstd}`);
+  if (work.zstd === null) row('zstd', `needs ${nodeVersionsWithZstd}`);
 }
 
 async function contender(name: string, instance: StorageInstance, groups: number): Promise<Contender> {
@@ -178,30 +180,34 @@ async function contender(name: string, instance: StorageInstance, groups: number
 async function rates(
   contenders: readonly Contender[],
   callers: number,
-  commandsAWrite: number,
+  commandsPerWrite: number,
 ): Promise<number[]> {
   const samples: number[][] = contenders.map(() => []);
-  for (const { logs } of contenders) await rateOf(logs, callers, commandsAWrite);
+  for (const { logs } of contenders) await rateOf(logs, callers, commandsPerWrite);
   for (let round = 0; round < ROUNDS; round += 1) {
-    for (const [place, { logs }] of contenders.entries()) {
-      samples[place]?.push(await rateOf(logs, callers, commandsAWrite));
+    for (const [position, { logs }] of contenders.entries()) {
+      samples[position]?.push(await rateOf(logs, callers, commandsPerWrite));
     }
   }
   return samples.map(median);
 }
 
-async function rateOf(logs: readonly StorageLog[], callers: number, commandsAWrite: number): Promise<number> {
-  const beganAt = clock.now();
+async function rateOf(
+  logs: readonly StorageLog[],
+  callers: number,
+  commandsPerWrite: number,
+): Promise<number> {
+  const startedAt = clock.now();
   let writes = 0;
   const call = async (caller: number): Promise<void> => {
     const log = logs[caller % logs.length];
-    while (log !== undefined && clock.now() - beganAt < TURN_MS) {
-      await log.write(log.request(commandsAWrite));
+    while (log !== undefined && clock.now() - startedAt < TURN_MS) {
+      await log.write(log.request(commandsPerWrite));
       writes += 1;
     }
   };
   await Promise.all(Array.from({ length: callers }, (_, caller) => call(caller)));
-  return (writes / (clock.now() - beganAt)) * 1000;
+  return (writes / (clock.now() - startedAt)) * 1000;
 }
 
 function thousands(rate: number): string {

@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { nodeClock } from '../src/doors/node-clock.ts';
 import { emptyConfiguration } from '../src/raft/membership/configuration.ts';
 import { fileStorage, type SnapshotStorage, type StorageInstance } from '../src/storage/index.ts';
-import { type BytesWritten, bytesBelow, bytesWritten } from './disk-use.ts';
+import { type BytesWritten, bytesWritten, diskUsage } from './disk-use.ts';
 import { fileSystemOf } from './file-system.ts';
 import { RandomBytes } from './random-bytes.ts';
 import { inScratchDirectory } from './scratch-directory.ts';
@@ -16,10 +16,10 @@ import { row } from './table.ts';
 const GB = 1e9;
 const MIB = 1024 * 1024;
 const COMMAND_BYTES = 256;
-const COMMANDS_A_WRITE = 16;
+const COMMANDS_PER_WRITE = 16;
 const CALLERS = 64;
 /** This value and `KEEP_ENTRIES` match the default snapshot policy of a node. */
-const SNAPSHOT_EACH_BYTES = 64 * MIB;
+const SNAPSHOT_EVERY_BYTES = 64 * MIB;
 const KEEP_ENTRIES = 1_000;
 const STATE_BYTES = MIB;
 const COMPACTIONS_MIN = 10;
@@ -27,7 +27,7 @@ const LEVEL_GB = 2;
 /** The bytes written to the plain file per sync. One commit of the storage writes at most this much. */
 const PLAIN_SYNC_BYTES = 256 * 1024;
 const PLAIN_BYTES = 512 * MIB;
-const LOOK_EACH_MS = 50;
+const SAMPLE_EVERY_MS = 50;
 const SPARE_BYTES = 2 * GB;
 
 const clock = nodeClock();
@@ -44,22 +44,22 @@ export async function benchSustained(scratch: string, gigabytes: number): Promis
   await inScratchDirectory({ scratch, name: 'sustained', bytesFree }, async (directory) => {
     console.log(
       `\nSustained writing of ${gigabytes} GB, pseudo-random commands of ${COMMAND_BYTES} bytes, ${CALLERS} callers with ` +
-        `${COMMANDS_A_WRITE} commands per write, on ${await fileSystemOf(directory)}.\n` +
-        `  A snapshot of ${mebibytes(STATE_BYTES)} MiB every ${mebibytes(SNAPSHOT_EACH_BYTES)} MiB of commands, then compaction that keeps ` +
+        `${COMMANDS_PER_WRITE} commands per write, on ${await fileSystemOf(directory)}.\n` +
+        `  A snapshot of ${mebibytes(STATE_BYTES)} MiB every ${mebibytes(SNAPSHOT_EVERY_BYTES)} MiB of commands, then compaction that keeps ` +
         `${KEEP_ENTRIES.toLocaleString('en')} entries behind it. MB/s counts command bytes.`,
     );
-    row('plain file, before', `${await plainRate(directory)} MB/s`, what);
+    row('plain file, before', `${await plainRate(directory)} MB/s`, plainDescription);
     for (const backend of ['files', 'level'] as const) {
       const size = backend === 'files' ? gigabytes : Math.min(LEVEL_GB, gigabytes);
       const folder = join(directory, backend);
       await new Sustained(folder, size).measure(backend);
       fs.rmSync(folder, { recursive: true });
     }
-    row('plain file, after', `${await plainRate(directory)} MB/s`, what);
+    row('plain file, after', `${await plainRate(directory)} MB/s`, plainDescription);
   });
 }
 
-const what = `append and fdatasync of ${mebibytes(PLAIN_BYTES)} MiB, ${PLAIN_SYNC_BYTES / 1024} KiB per sync`;
+const plainDescription = `append and fdatasync of ${mebibytes(PLAIN_BYTES)} MiB, ${PLAIN_SYNC_BYTES / 1024} KiB per sync`;
 
 /**
  * Returns the disk's throughput in MB/s for a single writer that only appends to a plain file and syncs it.
@@ -69,12 +69,12 @@ async function plainRate(directory: string): Promise<number> {
   const path = join(directory, 'plain');
   const bytes = new RandomBytes().take(PLAIN_SYNC_BYTES);
   const fd = fs.openSync(path, 'w');
-  const beganAt = clock.now();
+  const startedAt = clock.now();
   for (let end = 0; end < PLAIN_BYTES; end += bytes.length) {
     fs.writeSync(fd, bytes, 0, bytes.length, end);
     await fdatasync(fd);
   }
-  const rate = PLAIN_BYTES / 1000 / (clock.now() - beganAt);
+  const rate = PLAIN_BYTES / 1000 / (clock.now() - startedAt);
   fs.closeSync(fd);
   fs.rmSync(path);
   return Math.round(rate);
@@ -104,16 +104,16 @@ class Sustained {
     console.log(
       `\n  ${backend}, ${this.#gigabytes} GB: one row per GB written; "disk" is the peak usage during that GB`,
     );
-    const looking = setInterval(() => this.#look(), LOOK_EACH_MS);
+    const sampler = setInterval(() => this.#sampleDiskUsage(), SAMPLE_EVERY_MS);
     const before = bytesWritten(this.#directory);
-    const beganAt = clock.now();
+    const startedAt = clock.now();
     let largest = 0;
     try {
       for (let gigabyte = 1; gigabyte <= this.#gigabytes; gigabyte += 1) {
         const fromMs = clock.now();
         const fromBytes = this.#commandBytes;
         await this.#write(log, instance.snapshots('main'), gigabyte * GB);
-        this.#look();
+        this.#sampleDiskUsage();
         row(
           `${backend}, GB ${gigabyte}`,
           `${rate(this.#commandBytes - fromBytes, clock.now() - fromMs)} MB/s`,
@@ -123,11 +123,11 @@ class Sustained {
         largest = Math.max(largest, this.#largest);
         this.#largest = 0;
       }
-      const tookMs = clock.now() - beganAt;
+      const tookMs = clock.now() - startedAt;
       await this.#compacting;
       row(`${backend}, all`, `${rate(this.#commandBytes, tookMs)} MB/s`, `disk ${mebibytes(largest)} MiB`);
     } finally {
-      clearInterval(looking);
+      clearInterval(sampler);
       await instance.close();
     }
     this.#printSizes();
@@ -136,17 +136,17 @@ class Sustained {
 
   /** Writes commands until a total of `upToBytes` command bytes is durable. */
   async #write(log: StorageLog, snapshots: SnapshotStorage, upToBytes: number): Promise<void> {
-    let begun = this.#commandBytes;
+    let submittedBytes = this.#commandBytes;
     const call = async (): Promise<void> => {
-      while (begun < upToBytes) {
+      while (submittedBytes < upToBytes) {
         const commands = this.#nextCommands();
         const bytes = commands.length * COMMAND_BYTES;
-        begun += bytes;
+        submittedBytes += bytes;
         const request = log.requestOf(commands);
         await log.write(request);
         this.#commandBytes += bytes;
         this.#lastIndex = Math.max(this.#lastIndex, request.entries.at(-1)?.index ?? 0);
-        if (this.#commandBytes - this.#snapshotAtBytes < SNAPSHOT_EACH_BYTES || this.#compacting !== null)
+        if (this.#commandBytes - this.#snapshotAtBytes < SNAPSHOT_EVERY_BYTES || this.#compacting !== null)
           continue;
         this.#compacting = this.#compact(log, snapshots).then(() => {
           this.#compacting = null;
@@ -159,8 +159,8 @@ class Sustained {
   }
 
   #nextCommands(): Uint8Array[] {
-    const bytes = this.#random.take(COMMAND_BYTES * COMMANDS_A_WRITE);
-    return Array.from({ length: COMMANDS_A_WRITE }, (_, at) =>
+    const bytes = this.#random.take(COMMAND_BYTES * COMMANDS_PER_WRITE);
+    return Array.from({ length: COMMANDS_PER_WRITE }, (_, at) =>
       bytes.subarray(at * COMMAND_BYTES, (at + 1) * COMMAND_BYTES),
     );
   }
@@ -174,12 +174,12 @@ class Sustained {
     const at = { index: this.#lastIndex, term: 1, configuration: emptyConfiguration };
     await snapshots.write(at, [this.#random.take(STATE_BYTES)]);
     await log.write(log.requestFloor({ ...at, index: at.index - KEEP_ENTRIES }));
-    this.#look();
-    this.#compacted.push(bytesBelow(this.#directory));
+    this.#sampleDiskUsage();
+    this.#compacted.push(diskUsage(this.#directory));
   }
 
-  #look(): void {
-    this.#largest = Math.max(this.#largest, bytesBelow(this.#directory));
+  #sampleDiskUsage(): void {
+    this.#largest = Math.max(this.#largest, diskUsage(this.#directory));
   }
 
   /**
@@ -206,15 +206,15 @@ class Sustained {
     const { bytesWritten: logBytes, blocks } = instance.stats();
     console.log('  Bytes written, and write amplification relative to the command bytes');
     const commands = this.#commandBytes;
-    const line = (name: string, bytes: number | null, how: string): void => {
+    const line = (name: string, bytes: number | null, note: string): void => {
       if (bytes === null) row(name, 'not reported by this OS');
-      else row(name, `${(bytes / GB).toFixed(3)} GB`, (bytes / commands).toFixed(3), ` ${how}`);
+      else row(name, `${(bytes / GB).toFixed(3)} GB`, (bytes / commands).toFixed(3), ` ${note}`);
     };
     line('commands', commands, 'payloads only');
     line('log', logBytes, `blocks of ${Math.round(logBytes / blocks / 1024)} KiB, as counted by the storage`);
     line(
       'all files',
-      since(after.handedOver, before.handedOver),
+      since(after.submitted, before.submitted),
       'log, durability watermark, compaction point, snapshots: wchar in /proc/self/io',
     );
     line(

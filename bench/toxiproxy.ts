@@ -36,8 +36,8 @@ export async function benchToxiproxy(): Promise<void> {
       direct.push(await measure(port));
       proxied.push(await measure(proxyPort));
     }
-    tell('direct', direct);
-    tell('through a proxy', proxied);
+    printRow('direct', direct);
+    printRow('through a proxy', proxied);
   } finally {
     child.kill('SIGINT');
     server.close();
@@ -53,11 +53,11 @@ async function openProxy(child: ChildProcess, port: number): Promise<number> {
   if (child.stdout === null) throw new Error('the proxy process has no stdout');
   const [line] = (await once(createInterface(child.stdout), 'line')) as [string];
   const url = /http:\S+\d/.exec(line)?.[0];
-  const answer = await fetch(`${url}/proxies`, {
+  const response = await fetch(`${url}/proxies`, {
     method: 'POST',
     body: JSON.stringify({ name: 'bench', listen: '127.0.0.1:0', upstream: `127.0.0.1:${port}` }),
   });
-  const { listen } = (await answer.json()) as { listen: string };
+  const { listen } = (await response.json()) as { listen: string };
   return Number(listen.split(':').at(-1));
 }
 
@@ -66,10 +66,10 @@ async function measure(port: number): Promise<Measured> {
   await once(socket, 'connect');
   const samples = new Float64Array(ROUND_TRIPS);
   for (let at = 0; at < ROUND_TRIPS; at += 1) {
-    const beganAt = performance.now();
+    const startedAt = performance.now();
     socket.write('x');
     await once(socket, 'data');
-    samples[at] = performance.now() - beganAt;
+    samples[at] = performance.now() - startedAt;
   }
   const megabytesPerSecond = await load(socket);
   socket.destroy();
@@ -78,14 +78,14 @@ async function measure(port: number): Promise<Measured> {
 
 async function load(socket: Socket): Promise<number> {
   const megabyte = Buffer.alloc(1_000_000);
-  const beganAt = performance.now();
+  const startedAt = performance.now();
   for (let sent = 0; sent < MEGABYTES; sent += 1) {
     if (!socket.write(megabyte)) await once(socket, 'drain');
   }
-  return (MEGABYTES * 1000) / (performance.now() - beganAt);
+  return (MEGABYTES * 1000) / (performance.now() - startedAt);
 }
 
-function tell(name: string, measured: readonly Measured[]): void {
+function printRow(name: string, measured: readonly Measured[]): void {
   row(
     name,
     `p50 ${(median(measured.map(({ roundTripMs }) => roundTripMs)) * 1000).toFixed(0)} µs`,

@@ -34,7 +34,7 @@ export class Trio {
     const clusterId = 'c'.repeat(16);
     for (const id of IDS) {
       const entry = { kind: 'configuration', index: 1, term: 1, clusterId, configuration } as const;
-      let draw = 0;
+      let randomCalls = 0;
       const core = new Raft(
         {
           self: { id, incarnation: incarnation(id), boot: 1 },
@@ -53,7 +53,7 @@ export class Trio {
           appliedIndex: 0,
         },
         // Give each core a different, deterministic election timeout, so that n1 always campaigns first.
-        { integer: (from, to) => Math.min(to - 1, from + 200 * IDS.indexOf(id) + (draw++ % 2)) },
+        { integer: (from, to) => Math.min(to - 1, from + 200 * IDS.indexOf(id) + (randomCalls++ % 2)) },
       );
       this.cores.set(id, core);
     }

@@ -5,18 +5,18 @@ import { readFileSync } from 'node:fs';
  * virtual machine's CPUs waiting. Steal time hurts most in code that often sleeps and wakes, so it also skews
  * ratios. Only Linux reports it.
  */
-export async function tellingWithheldTime(section: () => void | Promise<void>): Promise<void> {
+export async function reportingStealTime(section: () => void | Promise<void>): Promise<void> {
   const before = readTicks();
   await section();
   const after = readTicks();
-  if (before === null || after === null || after.withheld === before.withheld) return;
-  const percent = (100 * (after.withheld - before.withheld)) / (after.all - before.all);
+  if (before === null || after === null || after.steal === before.steal) return;
+  const percent = (100 * (after.steal - before.steal)) / (after.all - before.all);
   console.log(`  CPU steal time: the hypervisor withheld ${percent.toFixed(1)}% of this machine's CPU time.`);
 }
 
-function readTicks(): { readonly all: number; readonly withheld: number } | null {
+function readTicks(): { readonly all: number; readonly steal: number } | null {
   if (process.platform !== 'linux') return null;
   // cpu user nice system idle iowait irq softirq steal
   const ticks = readFileSync('/proc/stat', 'latin1').split(/ +/, 9).slice(1).map(Number);
-  return { all: ticks.reduce((sum, one) => sum + one, 0), withheld: ticks[7] ?? 0 };
+  return { all: ticks.reduce((sum, one) => sum + one, 0), steal: ticks[7] ?? 0 };
 }

@@ -18,7 +18,8 @@ export { type CertifyOptions, certify } from './certification/certify.ts';
 export type { DamageKind } from './certification/damage.ts';
 export type { Verdict } from './certification/judge.ts';
 export type { StorageFactory } from './certification/life.ts';
-export type { Checker, Violation, WorldObservation } from './checkers/checker.ts';
+export type { WorldObservation } from './checkers/checker.ts';
+export type { Checker, ReportedViolation, Violation } from './checkers/public-types.ts';
 export type { FaultKind } from './machines/fault.ts';
 export type {
   AnyStateMachine,
@@ -33,7 +34,7 @@ export { StateMachineAtFault } from './machines/state-machine-at-fault.ts';
 export { underFaults } from './machines/under-faults.ts';
 export type { Injection, RunResult } from './report/run-result.ts';
 export { scenarioJsonSchema } from './scenario/json-schema.ts';
-export { type Mistake, ScenarioError } from './scenario/mistakes.ts';
+export { type Mistake, ScenarioError, type ScenarioProblem } from './scenario/mistakes.ts';
 export { parseScenario } from './scenario/parse.ts';
 export type {
   ClusterSpec,

@@ -8,20 +8,20 @@ import { setFlagsFromString } from 'node:v8';
  * single-threaded, because there is too little work to parallelize. Some flag names differ between Node
  * releases.
  */
-const isOldEngine = Number(process.versions.node.split('.')[0]) < 22;
+const isOldV8 = Number(process.versions.node.split('.')[0]) < 22;
 export const engineFlags: readonly string[] = [
   '--always-sparkplug',
   '--no-flush-bytecode',
   '--max-inlined-bytecode-size-cumulative=150',
   '--min-semi-space-size=16',
   '--no-parallel-scavenge',
-  ...(isOldEngine ? ['--interrupt-budget=200000'] : []),
+  ...(isOldV8 ? ['--interrupt-budget=200000'] : []),
 ];
 
 /**
  * Applies the V8 flags for short runs to this process. They also affect worker threads that are started
  * afterwards.
  */
-export function expectShortRuns(): void {
+export function tuneV8ForShortRuns(): void {
   for (const flag of engineFlags) setFlagsFromString(flag);
 }

@@ -30,9 +30,9 @@ it('every relative link in the documentation points to an existing file and anch
       if (/^https?:/.test(link)) return [];
       const [path = '', anchor] = link.split('#');
       const target = path === '' ? page : relative(root, join(root, dirname(page), path));
-      const leads =
+      const resolves =
         existsSync(join(root, target)) && (anchor === undefined || anchorsOf(target).includes(anchor));
-      return leads ? [] : [`${page}: ${link}`];
+      return resolves ? [] : [`${page}: ${link}`];
     }),
   );
   expect(pages.length).toBeGreaterThan(20);
@@ -50,38 +50,41 @@ it('docs/events.md documents every event', () => {
     ([, name]) => name,
   );
   const rows = read('docs/events.md').match(/^\| `[^|]*/gm) ?? [];
-  const told = rows.flatMap((row) => [...row.matchAll(/`([a-z-]+)`/g)].map(([, name]) => name));
+  const documented = rows.flatMap((row) => [...row.matchAll(/`([a-z-]+)`/g)].map(([, name]) => name));
   expect(declared.length).toBeGreaterThan(20);
-  expect(told.sort()).toEqual(declared.sort());
+  expect(documented.sort()).toEqual(declared.sort());
 });
 
 /** Returns the options in one section of docs/options.md, each with the text of its documented default. */
-function optionsOf(section: string): Map<string, string> {
+function documentedOptions(section: string): Map<string, string> {
   const [, text = ''] = read('docs/options.md').split(`\n## ${section}\n`);
   const rows = [...(text.split('\n## ')[0] ?? '').matchAll(/^\| (`[^|]+) \| ([^|]*?) ?\|/gm)];
   return new Map(
-    rows.flatMap(([, names = '', byDefault = '']) =>
-      [...names.matchAll(/`(\w+)`/g)].map(([, name = '']): [string, string] => [name, byDefault]),
+    rows.flatMap(([, names = '', defaultText = '']) =>
+      [...names.matchAll(/`(\w+)`/g)].map(([, name = '']): [string, string] => [name, defaultText]),
     ),
   );
 }
 
-const words = new Map<string, unknown>([
+const literals = new Map<string, unknown>([
   ['true', true],
   ['false', false],
   ['null', null],
 ]);
 
 /** Converts a documented default, such as `64 MiB` or `10,000`, to its JavaScript value. */
-function defaultOf(text: string): unknown {
+function parseDefault(text: string): unknown {
   const [, number, unit] = /^([\d,]+)(?: (KiB|MiB))?$/.exec(text) ?? [];
-  if (number === undefined) return words.has(text) ? words.get(text) : text;
+  if (number === undefined) return literals.has(text) ? literals.get(text) : text;
   return Number(number.replaceAll(',', '')) * (unit === 'MiB' ? 1024 ** 2 : unit === 'KiB' ? 1024 : 1);
 }
 
 it('docs/options.md lists every Raft option with its default', () => {
-  const told = [...optionsOf('raft')].map(([name, byDefault]) => [name, defaultOf(byDefault)]);
-  expect(Object.fromEntries(told)).toEqual(defaultRaftOptions);
+  const documented = [...documentedOptions('raft')].map(([name, defaultText]) => [
+    name,
+    parseDefault(defaultText),
+  ]);
+  expect(Object.fromEntries(documented)).toEqual(defaultRaftOptions);
 });
 
 it.each([
@@ -98,5 +101,5 @@ it.each([
     return [...body.matchAll(/^ {2}readonly (\w+)\??:/gm)].map(([, name]) => name);
   });
   expect(declared.length).toBeGreaterThan(2);
-  expect([...optionsOf(section).keys()].sort()).toEqual(declared.sort());
+  expect([...documentedOptions(section).keys()].sort()).toEqual(declared.sort());
 });

@@ -21,12 +21,12 @@ it.each([
   const directory = await mkdtemp(join(root, 'dist', 'readme-'));
   try {
     for (const program of programs) {
-      const promised = /console\.log\(.*\); \/\/ (.*)/.exec(program)?.[1];
-      expect(promised).toBeDefined();
+      const expectedOutput = /console\.log\(.*\); \/\/ (.*)/.exec(program)?.[1];
+      expect(expectedOutput).toBeDefined();
       const file = join(directory, 'program.mjs');
       await writeFile(file, program);
       const { stdout } = await promisify(execFile)(process.execPath, [file], { cwd: directory });
-      expect(stdout.trim()).toBe(promised);
+      expect(stdout.trim()).toBe(expectedOutput);
     }
   } finally {
     await rm(directory, { recursive: true });
@@ -85,7 +85,7 @@ it('the code examples in doc comments run in sequence without errors', async () 
 
 it("importing kontiki loads neither the lab's dependencies nor optional peer dependencies", async () => {
   // This module loader throws on any of those packages, with an error that names the package.
-  const refuse = `export async function resolve(specifier, context, next) {
+  const loader = `export async function resolve(specifier, context, next) {
     if (/^(zod|yaml|commander|pure-rand|fast-check|prom-client|@opentelemetry)(\\/|$)/.test(specifier)) {
       throw new Error('loads ' + specifier);
     }
@@ -93,7 +93,7 @@ it("importing kontiki loads neither the lab's dependencies nor optional peer dep
   }`;
   const program = `
     import { register } from 'node:module';
-    register('data:text/javascript,' + encodeURIComponent(${JSON.stringify(refuse)}));
+    register('data:text/javascript,' + encodeURIComponent(${JSON.stringify(loader)}));
     await import('kontiki'); await import('kontiki/storage'); await import('kontiki/transport');
     for (const name of ['kontiki/lab', 'kontiki/opentelemetry']) {
       console.log(await import(name).then(() => 'loads nothing', (error) => error.message));

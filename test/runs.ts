@@ -4,4 +4,4 @@ const TIMES = Number(process.env.KONTIKI_RUNS ?? 1);
  * Returns the number of seeds for a randomized test: `base` times `KONTIKI_RUNS`, which `npm run campaign`
  * raises.
  */
-export const runs = (few: number): number => few * TIMES;
+export const runs = (base: number): number => base * TIMES;

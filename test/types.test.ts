@@ -7,12 +7,12 @@ import { expect, it } from 'vitest';
 
 // These tests also check types. `npm run check` verifies that this file compiles.
 
-const alone = { id: 'a', bootstrap: { members: [{ id: 'a', address: 'a' }] } };
+const singleNode = { id: 'a', bootstrap: { members: [{ id: 'a', address: 'a' }] } };
 
 it("`read()` needs no argument when the state machine's `query` takes none", async () => {
   let total = 0;
   const node = await RaftNode.open({
-    ...alone,
+    ...singleNode,
     storage: memoryStorage(),
     transport: memoryNetwork().transport('a'),
     stateMachine: { apply: (amount: number) => (total += amount), query: () => total },
@@ -25,10 +25,12 @@ it("`read()` needs no argument when the state machine's `query` takes none", asy
 });
 
 /** An object that sets every optional property of `T` to undefined. */
-type Unsaid<T> = { [Name in keyof T as undefined extends T[Name] ? Name : never]-?: undefined };
+type UndefinedOptions<T> = { [Name in keyof T as undefined extends T[Name] ? Name : never]-?: undefined };
 
 it('an option set to undefined is treated as omitted', async () => {
-  const unsaid: Unsaid<Omit<RaftNodeOptions<number, number, null, number>, 'bootstrap'>> = {
+  const undefinedNodeOptions: UndefinedOptions<
+    Omit<RaftNodeOptions<number, number, null, number>, 'bootstrap'>
+  > = {
     join: undefined,
     address: undefined,
     metadata: undefined,
@@ -48,6 +50,7 @@ it('an option set to undefined is treated as omitted', async () => {
     storageStallMs: undefined,
     applyStallMs: undefined,
     logger: undefined,
+    platform: undefined,
     doors: undefined,
     observer: undefined,
     sessionTimeoutMs: undefined,
@@ -56,7 +59,7 @@ it('an option set to undefined is treated as omitted', async () => {
     sessionResultBytesMax: undefined,
     sessionTimeStepMaxMs: undefined,
   };
-  const unsaidOfTcp: Unsaid<TcpTransportOptions> = {
+  const undefinedTcpOptions: UndefinedOptions<TcpTransportOptions> = {
     advertise: undefined,
     queueBytesMax: undefined,
     frameBytesMax: undefined,
@@ -64,9 +67,10 @@ it('an option set to undefined is treated as omitted', async () => {
     keepAliveMs: undefined,
     reconnect: undefined,
     tls: undefined,
+    platform: undefined,
     doors: undefined,
   };
-  const unsaidOfFiles: Unsaid<FileStorageOptions> = {
+  const undefinedStorageOptions: UndefinedOptions<FileStorageOptions> = {
     backend: undefined,
     codec: undefined,
     shards: undefined,
@@ -74,21 +78,22 @@ it('an option set to undefined is treated as omitted', async () => {
     scrubIntervalMs: undefined,
     scrubBytesPerSecond: undefined,
     reserveBytes: undefined,
+    platform: undefined,
     doors: undefined,
   };
-  const call: Unsaid<ProposeOptions> = {
+  const call: UndefinedOptions<ProposeOptions> = {
     timeoutMs: undefined,
     signal: undefined,
     forward: undefined,
     whenNoLeader: undefined,
   };
-  fileStorage({ directory: 'not-opened', ...unsaidOfFiles });
+  fileStorage({ directory: 'not-opened', ...undefinedStorageOptions });
   snapshotPolicy({ entries: undefined, bytes: undefined, keepEntries: undefined });
   const node = await RaftNode.open({
-    ...alone,
-    ...unsaid,
+    ...singleNode,
+    ...undefinedNodeOptions,
     storage: memoryStorage(),
-    transport: tcpTransport({ listen: '127.0.0.1:0', ...unsaidOfTcp }),
+    transport: tcpTransport({ listen: '127.0.0.1:0', ...undefinedTcpOptions }),
     stateMachine: { apply: (amount: number) => amount, query: () => null },
   });
   await node.waitForLeader({ signal: undefined, timeoutMs: undefined });

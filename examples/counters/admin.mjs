@@ -10,7 +10,7 @@ import { members } from './members.mjs';
  * There is no authentication: anyone who can reach the server can use these routes. Restrict access to
  * `/admin`.
  */
-export async function administer(node, request, response) {
+export async function handleAdminRequest(node, request, response) {
   switch (`${request.method} ${request.url}`) {
     // Readiness check. A 200 means that this server is ready, so it can cover for another server that you
     // stop.
@@ -48,8 +48,9 @@ export async function administer(node, request, response) {
 
 async function changeMembers(node, change, request, response) {
   const { id } = await node.waitForLeader();
-  const elsewhere = id === node.id ? undefined : httpOf(node, id);
-  if (elsewhere) return response.writeHead(307, { location: `http://${elsewhere}${request.url}` }).end();
+  const leaderAddress = id === node.id ? undefined : httpAddressOf(node, id);
+  if (leaderAddress)
+    return response.writeHead(307, { location: `http://${leaderAddress}${request.url}` }).end();
   try {
     const { voters } = await node.changeMembership(change);
     response.end(`members: ${voters.map(({ id }) => id).join(', ')}\n`);
@@ -61,9 +62,9 @@ async function changeMembers(node, change, request, response) {
 }
 
 /** Returns a server's HTTP address: from its metadata if it joined later, and otherwise from members.mjs. */
-function httpOf(node, id) {
-  const joined = node.status().configuration.voters.find((voter) => voter.id === id)?.metadata;
-  return joined?.http ?? members.find((member) => member.id === id)?.http;
+function httpAddressOf(node, id) {
+  const metadata = node.status().configuration.voters.find((voter) => voter.id === id)?.metadata;
+  return metadata?.http ?? members.find((member) => member.id === id)?.http;
 }
 
 /**
@@ -71,16 +72,16 @@ function httpOf(node, id) {
  * reason changes. The cluster cannot serve reads or writes without a majority, so the reason names the
  * missing servers.
  */
-export function tellWhoIsMissing(node) {
-  let seconds = 0;
-  let told = null;
-  const look = () => {
+export function logWhileLeaderless(node) {
+  let secondsWithoutLeader = 0;
+  let lastLogged = null;
+  const check = () => {
     const { leader, notReady } = node.status();
-    seconds = leader === null ? seconds + 1 : 0;
-    if (leader !== null) told = null;
-    if (seconds <= 3 || notReady === told) return;
-    told = notReady;
+    secondsWithoutLeader = leader === null ? secondsWithoutLeader + 1 : 0;
+    if (leader !== null) lastLogged = null;
+    if (secondsWithoutLeader <= 3 || notReady === lastLogged) return;
+    lastLogged = notReady;
     console.log(`${node.id} is waiting: ${notReady}`);
   };
-  setInterval(look, 1_000).unref();
+  setInterval(check, 1_000).unref();
 }

@@ -33,8 +33,8 @@ export class Counters {
   }
 
   async restore(chunks) {
-    const read = [];
-    for await (const chunk of chunks) read.push(chunk);
-    this.values = new Map(JSON.parse(Buffer.concat(read).toString()));
+    const parts = [];
+    for await (const chunk of chunks) parts.push(chunk);
+    this.values = new Map(JSON.parse(Buffer.concat(parts).toString()));
   }
 }

@@ -3,13 +3,15 @@ import { createServer } from 'node:http';
 import { CommandRefused, InvalidOptions, KontikiError, RaftNode, Removed } from 'kontiki';
 import { fileStorage } from 'kontiki/storage';
 import { tcpTransport } from 'kontiki/transport';
-import { administer, tellWhoIsMissing } from './admin.mjs';
+import { handleAdminRequest, logWhileLeaderless } from './admin.mjs';
 import { Counters } from './counters.mjs';
 import { members } from './members.mjs';
 
 const self = members.find(({ id }) => id === process.argv[2]);
 if (self === undefined) {
-  endWith(`Pass the id of a server listed in members.mjs, for example: node server.mjs ${members[0].id}`);
+  exitWithError(
+    `Pass the id of a server listed in members.mjs, for example: node server.mjs ${members[0].id}`,
+  );
 }
 
 // Set the HOST environment variable to listen on a different host than the one in members.mjs, as in a
@@ -34,13 +36,13 @@ const node = await RaftNode.open({
   stateMachine: new Counters(),
   // A follower forwards commands to the leader, so clients can write to any server.
   forwardProposals: true,
-}).catch((error) => endWith(`${self.id} cannot start: ${error.message}`));
+}).catch((error) => exitWithError(`${self.id} cannot start: ${error.message}`));
 
 node.on('leader-changed', ({ leader, term }) => {
   if (leader === self.id) console.log(`${self.id} is the leader in term ${term}`);
 });
 
-tellWhoIsMissing(node);
+logWhileLeaderless(node);
 
 // GET /apples reads the counter "apples", and POST /apples?by=5 adds 5 to it. Every server handles both.
 const server = createServer(async (request, response) => {
@@ -48,7 +50,7 @@ const server = createServer(async (request, response) => {
   const { pathname, searchParams } = new URL(`http://${self.http}${request.url}`);
   const name = pathname.slice(1);
   try {
-    if (await administer(node, request, response)) return;
+    if (await handleAdminRequest(node, request, response)) return;
     const command = { name, by: Number(searchParams.get('by') ?? 1) };
     const unknown = [...searchParams.keys()].filter((key) => !Object.hasOwn(command, key));
     if (unknown.length > 0) return response.writeHead(400).end(`unknown query parameter: ${unknown}\n`);
@@ -58,8 +60,8 @@ const server = createServer(async (request, response) => {
     response.end(`${value}\n`);
   } catch (error) {
     if (response.headersSent) return response.destroy();
-    const isMistaken = error instanceof InvalidOptions || error instanceof SyntaxError;
-    response.statusCode = isMistaken ? 400 : error instanceof CommandRefused ? 409 : 503;
+    const isBadRequest = error instanceof InvalidOptions || error instanceof SyntaxError;
+    response.statusCode = isBadRequest ? 400 : error instanceof CommandRefused ? 409 : 503;
     // If `outcomeKnown` is false, the command may have been applied, so retrying it could apply it twice.
     const unknown = error instanceof KontikiError && !error.outcomeKnown;
     response.end(`${error.message}${unknown ? ' (the command may have been applied)' : ''}\n`);
@@ -84,7 +86,7 @@ node.once('stopped', ({ error }) => {
   server.close();
 });
 
-function endWith(message) {
+function exitWithError(message) {
   console.error(message);
   process.exit(1);
 }

@@ -37,9 +37,9 @@ export class Inventory implements StateMachine<Order, Reserved, void, Record<str
   }
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    const read: Uint8Array[] = [];
-    for await (const chunk of chunks) read.push(chunk);
-    this.bySku = new Map(JSON.parse(Buffer.concat(read).toString()));
+    const parts: Uint8Array[] = [];
+    for await (const chunk of chunks) parts.push(chunk);
+    this.bySku = new Map(JSON.parse(Buffer.concat(parts).toString()));
     this.reserved = [...this.bySku.values()].reduce((sum, held) => sum + held, 0);
   }
 }

@@ -18,7 +18,7 @@ const REFUSED_FOR_MS = 10_000;
  * The exit code is 0 after a signal, or if the cluster removed this replica. It is 1 if the replica cannot
  * continue, in which case a supervisor should alert an operator.
  */
-export function runUntilItEnds(node: KvNode, server: Server, logger: Logger): void {
+export function handleShutdown(node: KvNode, server: Server, logger: Logger): void {
   const close = async (exitCode: number): Promise<void> => {
     process.exitCode = exitCode;
     server.close();
@@ -45,8 +45,8 @@ export function runUntilItEnds(node: KvNode, server: Server, logger: Logger): vo
       void close(1);
     }
   });
-  onRefused(node, (why) => {
-    logger.error(`kv replica ${node.id} is refused by the cluster and is exiting: ${why}`);
+  onRefused(node, (reason) => {
+    logger.error(`kv replica ${node.id} is refused by the cluster and is exiting: ${reason}`);
     void close(1);
   });
   // Handle repeated signals, because Ctrl-C reaches this process from both the terminal and cluster.js.
@@ -57,20 +57,20 @@ export function runUntilItEnds(node: KvNode, server: Server, logger: Logger): vo
  * Calls `callback` once this replica's requests to join have been refused for `REFUSED_FOR_MS`, because
  * another running replica has the same id or the address belongs to another cluster.
  */
-function onRefused(node: KvNode, refused: (why: string) => void): void {
+function onRefused(node: KvNode, callback: (reason: string) => void): void {
   let timer: NodeJS.Timeout | null = null;
-  const forget = (): void => {
+  const cancelTimer = (): void => {
     if (timer !== null) clearTimeout(timer);
     timer = null;
   };
   node.on('joining', ({ from, answer }) => {
     if (answer === 'member-is-alive' || answer === 'other-cluster') {
-      const why = `${from} answered ${answer}; check --id, --dir and the addresses`;
-      timer ??= setTimeout(() => refused(why), REFUSED_FOR_MS).unref();
-    } else if (answer !== 'ask-leader') forget();
+      const reason = `${from} answered ${answer}; check --id, --dir and the addresses`;
+      timer ??= setTimeout(() => callback(reason), REFUSED_FOR_MS).unref();
+    } else if (answer !== 'ask-leader') cancelTimer();
   });
   node.on('leader-changed', ({ leader }) => {
-    if (leader !== null) forget();
+    if (leader !== null) cancelTimer();
   });
-  node.once('stopped', forget);
+  node.once('stopped', cancelTimer);
 }

@@ -8,13 +8,13 @@ import {
   Overloaded,
 } from 'kontiki';
 import type { HttpAddresses } from './http-addresses.ts';
-import { BadRequest, json } from './http-message.ts';
+import { BadRequest, sendJson } from './http-message.ts';
 
 /**
  * Sends the HTTP response for a failed request. The status code shows the client whether to follow a
  * redirect, retry or give up.
  */
-export function tellFailure(
+export function sendError(
   request: IncomingMessage,
   response: ServerResponse,
   error: unknown,
@@ -24,28 +24,28 @@ export function tellFailure(
     response.destroy();
     return;
   }
-  const told = { error: error instanceof Error ? error.message : String(error), code: codeOf(error) };
-  const elsewhere = leaderInsteadOf(error);
-  if (elsewhere !== undefined) {
-    const address = elsewhere === null ? null : addresses.of(elsewhere);
+  const body = { error: error instanceof Error ? error.message : String(error), code: codeOf(error) };
+  const leaderId = leaderHintOf(error);
+  if (leaderId !== undefined) {
+    const address = leaderId === null ? null : addresses.of(leaderId);
     if (address !== null) response.setHeader('location', `http://${address}${request.url}`);
     else response.setHeader('retry-after', '1');
-    json(response, address === null ? 503 : 307, { ...told, leader: elsewhere });
+    sendJson(response, address === null ? 503 : 307, { ...body, leader: leaderId });
   } else if (error instanceof BadRequest) {
-    json(response, error.status, told);
+    sendJson(response, error.status, body);
   } else if (error instanceof MembershipRefused) {
-    json(response, 409, { ...told, reason: error.reason });
+    sendJson(response, 409, { ...body, reason: error.reason });
   } else if (error instanceof MembershipAborted) {
-    json(response, 409, { ...told, reason: 'aborted' });
+    sendJson(response, 409, { ...body, reason: 'aborted' });
   } else if (error instanceof Overloaded) {
-    json(response, 429, told);
+    sendJson(response, 429, body);
   } else if (error instanceof KontikiError || error instanceof InvariantViolation) {
     // 504 means that the request may still take effect. 503 means that it definitely will not.
-    const unknown = error instanceof KontikiError && !error.outcomeKnown;
+    const outcomeUnknown = error instanceof KontikiError && !error.outcomeKnown;
     response.setHeader('retry-after', '1');
-    json(response, unknown ? 504 : 503, told);
+    sendJson(response, outcomeUnknown ? 504 : 503, body);
   } else {
-    json(response, 500, told);
+    sendJson(response, 500, body);
   }
 }
 
@@ -53,10 +53,10 @@ export function tellFailure(
  * For a "not the leader" error, returns the leader's id, or null if no leader is known. Returns undefined for
  * any other error.
  */
-function leaderInsteadOf(error: unknown): string | null | undefined {
-  const isElsewhere =
+function leaderHintOf(error: unknown): string | null | undefined {
+  const isNotLeader =
     error instanceof NotLeader || (error instanceof MembershipRefused && error.reason === 'not-leader');
-  return isElsewhere ? (error.leader?.id ?? null) : undefined;
+  return isNotLeader ? (error.leader?.id ?? null) : undefined;
 }
 
 function codeOf(error: unknown): string | undefined {

@@ -16,7 +16,7 @@ export class BadRequest extends Error {
  *
  * @throws BadRequest with status 413 if the body is longer than `bytesMax`.
  */
-export async function bodyOf(request: IncomingMessage, bytesMax: number): Promise<string> {
+export async function readBody(request: IncomingMessage, bytesMax: number): Promise<string> {
   const chunks: Buffer[] = [];
   let length = 0;
   for await (const chunk of request as AsyncIterable<Buffer>) {
@@ -33,7 +33,7 @@ export async function bodyOf(request: IncomingMessage, bytesMax: number): Promis
  *
  * @throws BadRequest if the encoding is invalid.
  */
-export function decodePart(text: string): string {
+export function decodePathSegment(text: string): string {
   try {
     return decodeURIComponent(text);
   } catch {
@@ -41,11 +41,15 @@ export function decodePart(text: string): string {
   }
 }
 
-export function json(response: ServerResponse, status: number, value: unknown): void {
+export function sendJson(response: ServerResponse, status: number, value: unknown): void {
   response.writeHead(status, { 'content-type': 'application/json' }).end(`${JSON.stringify(value)}\n`);
 }
 
-export function notAllowed(response: ServerResponse, method: string | undefined, allowed: string): void {
+export function sendMethodNotAllowed(
+  response: ServerResponse,
+  method: string | undefined,
+  allowed: string,
+): void {
   response.setHeader('allow', allowed);
-  json(response, 405, { error: `method ${method} is not allowed; use ${allowed}` });
+  sendJson(response, 405, { error: `method ${method} is not allowed; use ${allowed}` });
 }

@@ -1,10 +1,10 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import type { Registry } from 'prom-client';
-import { tellFailure } from './failure.ts';
+import { sendError } from './failure.ts';
 import type { HttpAddresses, KvNode } from './http-addresses.ts';
-import { bodyOf, decodePart, json, notAllowed } from './http-message.ts';
-import { answerMembers } from './members.ts';
+import { decodePathSegment, readBody, sendJson, sendMethodNotAllowed } from './http-message.ts';
+import { handleMembers } from './members.ts';
 import { metricsRegistry } from './metrics.ts';
 import type { Store } from './store.ts';
 
@@ -26,34 +26,37 @@ const VALUE_BYTES_MAX = 1024 * 1024;
 export function kvServer(node: KvNode, store: Store, addresses: HttpAddresses): Server {
   let registry: Promise<Registry> | null = null;
   return createServer((request, response) => {
-    answer(request, response).catch((error: unknown) => tellFailure(request, response, error, addresses));
+    handleRequest(request, response).catch((error: unknown) =>
+      sendError(request, response, error, addresses),
+    );
   });
 
-  async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
+  async function handleRequest(request: IncomingMessage, response: ServerResponse): Promise<void> {
     // Do not parse the path with `URL`, which would treat the key `..` as a parent directory.
     const [path = '/', query = ''] = (request.url ?? '/').split('?', 2);
-    const [, room, part] = /^\/([^/]+)(?:\/([^/]+))?$/.exec(path) ?? [];
-    if (room === 'keys' && part !== undefined) await answerKey(request, response, decodePart(part));
-    else if (room === 'members') {
-      const id = part === undefined ? null : decodePart(part);
-      await answerMembers(node, request, response, { id, parameters: new URLSearchParams(query) });
+    const [, resource, segment] = /^\/([^/]+)(?:\/([^/]+))?$/.exec(path) ?? [];
+    if (resource === 'keys' && segment !== undefined)
+      await handleKey(request, response, decodePathSegment(segment));
+    else if (resource === 'members') {
+      const id = segment === undefined ? null : decodePathSegment(segment);
+      await handleMembers(node, request, response, { id, parameters: new URLSearchParams(query) });
     } else if (request.method === 'GET' && path === '/status') {
-      json(response, 200, { ...node.status(), metrics: node.metrics() });
+      sendJson(response, 200, { ...node.status(), metrics: node.metrics() });
     } else if (request.method === 'GET' && path === '/live') {
-      json(response, 200, { live: true });
+      sendJson(response, 200, { live: true });
     } else if (request.method === 'GET' && path === '/ready') {
       const { notReady } = node.status();
-      json(response, notReady === null ? 200 : 503, { ready: notReady === null, why: notReady });
+      sendJson(response, notReady === null ? 200 : 503, { ready: notReady === null, why: notReady });
     } else if (request.method === 'GET' && path === '/metrics') {
       registry ??= metricsRegistry(node);
-      const told = await registry;
-      response.writeHead(200, { 'content-type': told.contentType }).end(await told.metrics());
+      const loaded = await registry;
+      response.writeHead(200, { 'content-type': loaded.contentType }).end(await loaded.metrics());
     } else if (request.method === 'GET' && path === '/dump') {
-      json(response, 200, { appliedIndex: node.status().appliedIndex, values: JSON.parse(store.dump()) });
+      sendJson(response, 200, { appliedIndex: node.status().appliedIndex, values: JSON.parse(store.dump()) });
     } else if (request.method === 'GET' && path === '/backup') {
-      await answerBackup(response);
+      await handleBackup(response);
     } else {
-      json(response, 404, {
+      sendJson(response, 404, {
         error:
           'expected /keys/:key, /members, /members/:id, /status, /live, /ready, /metrics, /dump or /backup',
       });
@@ -64,7 +67,7 @@ export function kvServer(node: KvNode, store: Store, addresses: HttpAddresses): 
    * Streams a backup. If the backup fails partway, the connection is destroyed, so `curl --fail` reports an
    * error. `kontiki restore` also detects the incomplete file.
    */
-  async function answerBackup(response: ServerResponse): Promise<void> {
+  async function handleBackup(response: ServerResponse): Promise<void> {
     const backup = node.backup();
     try {
       // Read the first chunk before sending headers, so that a backup that cannot start produces an error
@@ -78,24 +81,24 @@ export function kvServer(node: KvNode, store: Store, addresses: HttpAddresses): 
     }
   }
 
-  async function answerKey(request: IncomingMessage, response: ServerResponse, key: string): Promise<void> {
+  async function handleKey(request: IncomingMessage, response: ServerResponse, key: string): Promise<void> {
     switch (request.method) {
       case 'PUT': {
-        const value = await bodyOf(request, VALUE_BYTES_MAX);
-        json(response, 200, await node.propose({ kind: 'put', key, value }));
+        const value = await readBody(request, VALUE_BYTES_MAX);
+        sendJson(response, 200, await node.propose({ kind: 'put', key, value }));
         return;
       }
       case 'DELETE':
-        json(response, 200, await node.propose({ kind: 'delete', key }));
+        sendJson(response, 200, await node.propose({ kind: 'delete', key }));
         return;
       case 'GET': {
         const value = await node.read({ kind: 'get', key });
-        if (value === null) json(response, 404, { error: `no value for key ${JSON.stringify(key)}` });
+        if (value === null) sendJson(response, 404, { error: `no value for key ${JSON.stringify(key)}` });
         else response.writeHead(200, { 'content-type': 'text/plain; charset=utf-8' }).end(value);
         return;
       }
       default:
-        notAllowed(response, request.method, 'GET, PUT, DELETE');
+        sendMethodNotAllowed(response, request.method, 'GET, PUT, DELETE');
     }
   }
 }

@@ -2,7 +2,7 @@ import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { MembershipOptions, RequestedChange } from 'kontiki';
 import { z } from 'zod';
 import type { KvNode } from './http-addresses.ts';
-import { BadRequest, bodyOf, json, notAllowed } from './http-message.ts';
+import { BadRequest, readBody, sendJson, sendMethodNotAllowed } from './http-message.ts';
 
 const BODY_BYTES_MAX = 64 * 1024;
 
@@ -42,30 +42,30 @@ const changeSchema = z
  * `POST` and `DELETE` respond with the new configuration once it is in effect. With `?expected=`, the change
  * is made only if the current configuration has that id. `?timeoutMs=` limits how long the request waits.
  */
-export async function answerMembers(
+export async function handleMembers(
   node: KvNode,
   request: IncomingMessage,
   response: ServerResponse,
-  asked: { readonly id: string | null; readonly parameters: URLSearchParams },
+  route: { readonly id: string | null; readonly parameters: URLSearchParams },
 ): Promise<void> {
-  const change = await changeOf(request, asked.id);
+  const change = await parseChange(request, route.id);
   if (change === null) {
-    if (asked.id !== null) notAllowed(response, request.method, 'DELETE');
-    else if (request.method !== 'GET') notAllowed(response, request.method, 'GET, POST');
+    if (route.id !== null) sendMethodNotAllowed(response, request.method, 'DELETE');
+    else if (request.method !== 'GET') sendMethodNotAllowed(response, request.method, 'GET, POST');
     else {
-      const { leader, configuration, change: underWay, newcomers, quorum } = node.status();
-      json(response, 200, { leader, configuration, change: underWay, newcomers, quorum });
+      const { leader, configuration, change: activeChange, newcomers, quorum } = node.status();
+      sendJson(response, 200, { leader, configuration, change: activeChange, newcomers, quorum });
     }
     return;
   }
-  json(response, 200, await node.changeMembership(change, optionsOf(asked.parameters)));
+  sendJson(response, 200, await node.changeMembership(change, parseOptions(route.parameters)));
 }
 
 /** Returns the membership change that the request asks for, or null if it asks for none. */
-async function changeOf(request: IncomingMessage, id: string | null): Promise<RequestedChange | null> {
+async function parseChange(request: IncomingMessage, id: string | null): Promise<RequestedChange | null> {
   if (id !== null) return request.method === 'DELETE' ? { remove: [id] } : null;
   if (request.method !== 'POST') return null;
-  const body = await bodyOf(request, BODY_BYTES_MAX);
+  const body = await readBody(request, BODY_BYTES_MAX);
   let parsed: unknown;
   try {
     parsed = JSON.parse(body);
@@ -79,7 +79,7 @@ async function changeOf(request: IncomingMessage, id: string | null): Promise<Re
   return checked.data as RequestedChange;
 }
 
-function optionsOf(parameters: URLSearchParams): MembershipOptions {
+function parseOptions(parameters: URLSearchParams): MembershipOptions {
   const expected = parameters.get('expected');
   const timeout = parameters.get('timeoutMs');
   const timeoutMs = Number(timeout);

@@ -6,7 +6,7 @@ import { RaftNode, snapshotPolicy } from 'kontiki';
 import { fileStorage } from 'kontiki/storage';
 import { tcpTransport } from 'kontiki/transport';
 import { pino } from 'pino';
-import { runUntilItEnds } from './ending.ts';
+import { handleShutdown } from './ending.ts';
 import { kvServer } from './http.ts';
 import { HttpAddresses, type KvNode, publishHttpAddresses } from './http-addresses.ts';
 import { type KvMember, type KvSeed, parseAddress, parseMembers, parseSeeds } from './member-list.ts';
@@ -66,7 +66,7 @@ const program = new CommandLine('kv-server')
   .action((options: Options) => serve(options));
 
 async function serve(options: Options): Promise<void> {
-  const self = selfOf(options);
+  const self = resolveSelf(options);
   const logger = pino({ level: options.logLevel });
   const store = new Store();
   const node: KvNode = await RaftNode.open({
@@ -90,7 +90,7 @@ async function serve(options: Options): Promise<void> {
   const addresses = new HttpAddresses(node, [...(options.members ?? []), ...(options.join ?? [])]);
   publishHttpAddresses(node, addresses, logger);
   const server = kvServer(node, store, addresses);
-  runUntilItEnds(node, server, logger);
+  handleShutdown(node, server, logger);
 
   const colon = self.http.lastIndexOf(':');
   server.listen(Number(self.http.slice(colon + 1)), self.http.slice(0, colon));
@@ -107,7 +107,7 @@ async function serve(options: Options): Promise<void> {
  * Returns this replica's id and addresses, from `--members` for a new cluster or from `--raft` and `--http`
  * when joining.
  */
-function selfOf({ id, members, join, raft, http }: Options): KvMember {
+function resolveSelf({ id, members, join, raft, http }: Options): KvMember {
   if ((members === undefined) === (join === undefined)) {
     throw new Error('expected either --members (a new cluster) or --join (an existing one)');
   }

@@ -42,7 +42,7 @@ export class Store implements StateMachine<Command, Result, Query, string | null
    * which lets a new leader resume an interrupted snapshot transfer.
    */
   snapshot(): Iterable<Uint8Array> {
-    return linesOf([...this.#values]);
+    return encodeLines([...this.#values]);
   }
 
   /**
@@ -51,16 +51,17 @@ export class Store implements StateMachine<Command, Result, Query, string | null
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const values = new Map<string, string>();
     const decoder = new TextDecoder('utf-8', { fatal: true });
-    let rest = '';
-    const take = (text: string): void => {
-      const lines = (rest + text).split('\n');
-      rest = lines.pop() ?? '';
+    let partialLine = '';
+    const consume = (text: string): void => {
+      const lines = (partialLine + text).split('\n');
+      partialLine = lines.pop() ?? '';
       for (const line of lines) values.set(...(JSON.parse(line) as Entry));
     };
     // A chunk can end anywhere, even in the middle of a line or a multi-byte character.
-    for await (const chunk of chunks) take(decoder.decode(chunk, { stream: true }));
-    take(decoder.decode());
-    if (rest !== '') throw new Error(`the snapshot ends in the middle of a line: ${rest.slice(0, 80)}`);
+    for await (const chunk of chunks) consume(decoder.decode(chunk, { stream: true }));
+    consume(decoder.decode());
+    if (partialLine !== '')
+      throw new Error(`the snapshot ends in the middle of a line: ${partialLine.slice(0, 80)}`);
     this.#values = values;
   }
 
@@ -72,7 +73,7 @@ export class Store implements StateMachine<Command, Result, Query, string | null
   }
 }
 
-function* linesOf(entries: readonly Entry[]): Generator<Uint8Array> {
+function* encodeLines(entries: readonly Entry[]): Generator<Uint8Array> {
   const encoder = new TextEncoder();
   let lines = '';
   for (const entry of entries) {

@@ -82,7 +82,7 @@ export function formatCertification({ workloads, disks, crashes, damages, failur
     'FAILED',
     `workload: ${failure.workload}`,
     `fault:    ${failure.struck}`,
-    ...failure.journal.map((record, place) => `${place === 0 ? 'journal:' : '        '}  ${record}`),
+    ...failure.journal.map((record, position) => `${position === 0 ? 'journal:' : '        '}  ${record}`),
     `expected: ${failure.expected}`,
     `found:    ${failure.found}`,
     ...lines,

@@ -1,14 +1,14 @@
 import { SimulatedRandom } from '../world/simulated/random.ts';
 import type { Certification, CertificationFailure } from './certification.ts';
 import type { Damage, DamageKind } from './damage.ts';
-import { flips, largeDamages, missingFiles } from './damages.ts';
+import { bitFlips, largeDamages, missingFiles } from './damages.ts';
 import { describeRecord, type JournalRecord } from './journal.ts';
-import { judgeCrash, judgeDamage, type Verdict } from './judge.ts';
+import { checkCrashRecovery, checkDamageRecovery, type Verdict } from './judge.ts';
 import type { StorageFactory } from './life.ts';
-import { Onlooker } from './onlooker.ts';
+import { ImageReader } from './onlooker.ts';
 import { type Recording, record } from './recording.ts';
 import { describeWorkload, isUseful, type Step, steps, type Workload } from './workload.ts';
-import { asWrong, type Wrong } from './wrong.ts';
+import { asCheckFailed, type CheckFailed } from './wrong.ts';
 
 export interface CertifyOptions {
   /** The random seed. The same seed produces the same states. Default: 1. */
@@ -28,7 +28,7 @@ interface Settings extends Required<{ [Name in keyof CertifyOptions]: number }> 
 }
 
 /** The maximum number of states to try at one crash point. If there are more, they are sampled. */
-const STATES_OF_A_MOMENT = 48;
+const STATES_PER_CRASH_POINT = 48;
 /** The maximum number of bit flips to try per stopped storage, for short and for long workloads. */
 const FLIPS_OF_SHORT = 100;
 const FLIPS_OF_LONG = 400;
@@ -70,7 +70,7 @@ export function certifyAfter(
 }
 
 /** Thrown to abort the certification at the first failure. */
-class Failed extends Error {
+class CertificationFailed extends Error {
   readonly failure: CertificationFailure;
   constructor(failure: CertificationFailure) {
     super(failure.found);
@@ -82,58 +82,58 @@ class Certifier {
   readonly #factory: StorageFactory;
   readonly #options: Settings;
   readonly #random: SimulatedRandom;
-  readonly #onlooker: Onlooker;
+  readonly #reader: ImageReader;
   #workloads = 0;
   readonly #crashes = { states: 0, moments: 0, completeMoments: 0 };
   #damaged = 0;
   #foundByReading = 0;
   readonly #verdicts: Partial<Record<DamageKind, Partial<Record<Verdict, number>>>> = {};
 
-  readonly #inVain = new Map<string, number>();
+  readonly #needlessReports = new Map<string, number>();
 
   constructor(factory: StorageFactory, options: Settings) {
     this.#factory = factory;
     this.#options = options;
     this.#random = SimulatedRandom.fromSeed(options.seed);
-    this.#onlooker = new Onlooker(factory, this.#random.stream('onlooker'));
+    this.#reader = new ImageReader(factory, this.#random.stream('onlooker'));
   }
 
   async run(): Promise<Certification> {
     let failure: CertificationFailure | null = null;
     try {
-      await this.#shortOnes();
-      await this.#longOnes();
+      await this.#runShortWorkloads();
+      await this.#runLongWorkloads();
     } catch (error) {
-      if (!(error instanceof Failed)) throw error;
+      if (!(error instanceof CertificationFailed)) throw error;
       failure = error.failure;
     }
     return {
       workloads: this.#workloads,
-      disks: this.#onlooker.disks,
+      disks: this.#reader.disks,
       crashes: this.#crashes,
       damages: {
         states: this.#damaged,
         foundByReading: this.#foundByReading,
         verdicts: this.#verdicts,
-        inVain: Object.fromEntries(this.#inVain),
+        inVain: Object.fromEntries(this.#needlessReports),
       },
       failure,
     };
   }
 
-  async #shortOnes(): Promise<void> {
+  async #runShortWorkloads(): Promise<void> {
     const { crashStates, damagedStates, after } = this.#options;
-    for (const workload of byLength(after)) {
+    for (const workload of workloadsByLength(after)) {
       const crashes = this.#crashes.states < crashStates / 2;
       const damages = this.#damaged < damagedStates / 2;
       if (!crashes && !damages) return;
       const recording = await this.#record(workload);
-      if (crashes) await this.#crash(recording);
-      if (damages) await this.#damage(recording, FLIPS_OF_SHORT);
+      if (crashes) await this.#checkCrashStates(recording);
+      if (damages) await this.#checkDamagedStates(recording, FLIPS_OF_SHORT);
     }
   }
 
-  async #longOnes(): Promise<void> {
+  async #runLongWorkloads(): Promise<void> {
     const { crashStates, damagedStates, after } = this.#options;
     for (let number = 1; ; number += 1) {
       const random = this.#random.stream(`workload ${number}`);
@@ -141,9 +141,11 @@ class Certifier {
       while (workload.length < after.length + LONG_STEPS) {
         const useful = steps.filter((step) => isUseful(workload, step));
         workload.push(useful[random.integer(0, useful.length)] ?? 'append');
-        if (this.#crashes.states < crashStates) await this.#crash(await this.#record([...workload]));
+        if (this.#crashes.states < crashStates)
+          await this.#checkCrashStates(await this.#record([...workload]));
       }
-      if (this.#damaged < damagedStates) await this.#damage(await this.#record(workload), FLIPS_OF_LONG);
+      if (this.#damaged < damagedStates)
+        await this.#checkDamagedStates(await this.#record(workload), FLIPS_OF_LONG);
       if (this.#crashes.states >= crashStates && this.#damaged >= damagedStates) return;
     }
   }
@@ -151,39 +153,39 @@ class Certifier {
   async #record(workload: Workload): Promise<Recording> {
     this.#workloads += 1;
     const { seed } = this.#options;
-    const recording = await record(this.#factory, workload, { seed, statesMax: STATES_OF_A_MOMENT });
+    const recording = await record(this.#factory, workload, { seed, statesMax: STATES_PER_CRASH_POINT });
     if (recording.failure === null) return recording;
     throw failed(recording, 'none; the storage was only closed, killed and reopened', recording.failure);
   }
 
-  async #crash(recording: Recording): Promise<void> {
+  async #checkCrashStates(recording: Recording): Promise<void> {
     for (const { position, states, complete, expectation } of recording.moments) {
       this.#crashes.moments += 1;
       if (complete) this.#crashes.completeMoments += 1;
       for (const state of states) {
         this.#crashes.states += 1;
         try {
-          judgeCrash(await this.#onlooker.look(state.image), expectation);
+          checkCrashRecovery(await this.#reader.read(state.image), expectation);
         } catch (error) {
           const of = recording.journal.length;
           const struck = `power loss after record ${position} of ${of} leaves: ${state.describe()}`;
-          throw failed(recording, struck, asWrong(error), position);
+          throw failed(recording, struck, asCheckFailed(error), position);
         }
       }
     }
   }
 
-  async #damage(recording: Recording, flipsMax: number): Promise<void> {
+  async #checkDamagedStates(recording: Recording, flipsMax: number): Promise<void> {
     const random = this.#random.stream(`damage ${describeWorkload(recording.workload)}`);
     for (const how of ['closed', 'killed'] as const) {
       const stopped = recording[how];
-      const dispensable = await this.#dispensable(recording, how);
+      const dispensable = await this.#findDispensableFiles(recording, how);
       for (const damage of largeDamages(stopped.image, random)) {
-        await this.#judgeDamage(recording, how, { damage, dispensable });
+        await this.#checkDamage(recording, how, { damage, dispensable });
       }
       const left = Math.max(0, this.#options.damagedStates - this.#damaged);
-      for (const make of drawn(flips(stopped.image, random), Math.min(flipsMax, left), random)) {
-        await this.#judgeDamage(recording, how, { damage: make(), dispensable });
+      for (const make of sample(bitFlips(stopped.image, random), Math.min(flipsMax, left), random)) {
+        await this.#checkDamage(recording, how, { damage: make(), dispensable });
       }
     }
   }
@@ -192,33 +194,33 @@ class Certifier {
    * Returns the files that can be deleted without the storage losing anything. Reporting damage in such a
    * file is safe but unnecessary.
    */
-  async #dispensable(recording: Recording, how: 'closed' | 'killed'): Promise<ReadonlySet<string>> {
+  async #findDispensableFiles(recording: Recording, how: 'closed' | 'killed'): Promise<ReadonlySet<string>> {
     const dispensable = new Set<string>();
     for (const damage of missingFiles(recording[how].image)) {
-      const verdict = await this.#judgeDamage(recording, how, { damage, dispensable });
+      const verdict = await this.#checkDamage(recording, how, { damage, dispensable });
       if (verdict === 'clean') dispensable.add(damage.path);
     }
     return dispensable;
   }
 
-  async #judgeDamage(
+  async #checkDamage(
     recording: Recording,
     how: 'closed' | 'killed',
     { damage, dispensable }: { readonly damage: Damage; readonly dispensable: ReadonlySet<string> },
   ): Promise<Verdict> {
     this.#damaged += 1;
-    const { image, kind, path, what } = damage;
+    const { image, kind, path, description } = damage;
     try {
-      const look = await this.#onlooker.look(image);
-      if (look.isSecond) this.#foundByReading += 1;
-      const verdict = judgeDamage(look, recording[how].expectation);
+      const result = await this.#reader.read(image);
+      if (result.isSecond) this.#foundByReading += 1;
+      const verdict = checkDamageRecovery(result, recording[how].expectation);
       if (verdict !== 'clean' && dispensable.has(path))
-        this.#inVain.set(path, (this.#inVain.get(path) ?? 0) + 1);
+        this.#needlessReports.set(path, (this.#needlessReports.get(path) ?? 0) + 1);
       const verdicts = this.#verdicts[kind] ?? {};
       this.#verdicts[kind] = { ...verdicts, [verdict]: (verdicts[verdict] ?? 0) + 1 };
       return verdict;
     } catch (error) {
-      throw failed(recording, `${what}, after the storage was ${how}`, asWrong(error));
+      throw failed(recording, `${description}, after the storage was ${how}`, asCheckFailed(error));
     }
   }
 }
@@ -226,18 +228,24 @@ class Certifier {
 function failed(
   { workload, journal }: { readonly workload: Workload; readonly journal: readonly JournalRecord[] },
   struck: string,
-  { expected, found }: Wrong,
+  { expected, found }: CheckFailed,
   position = journal.length,
-): Failed {
+): CertificationFailed {
   const from = Math.max(0, position - JOURNAL_LINES);
   const lines = journal
     .slice(from, position)
-    .map((one, place) => `${from + place + 1} ${describeRecord(one)}`);
-  return new Failed({ workload: describeWorkload(workload), struck, journal: lines, expected, found });
+    .map((one, offset) => `${from + offset + 1} ${describeRecord(one)}`);
+  return new CertificationFailed({
+    workload: describeWorkload(workload),
+    struck,
+    journal: lines,
+    expected,
+    found,
+  });
 }
 
 /** Yields every workload that starts with the steps in `after`, shortest first. */
-function* byLength(after: Workload): Generator<Workload> {
+function* workloadsByLength(after: Workload): Generator<Workload> {
   let ofLength: Workload[] = [after];
   while (true) {
     yield* ofLength;
@@ -247,7 +255,7 @@ function* byLength(after: Workload): Generator<Workload> {
   }
 }
 
-function drawn<T>(all: readonly T[], countMax: number, random: SimulatedRandom): T[] {
+function sample<T>(all: readonly T[], countMax: number, random: SimulatedRandom): T[] {
   if (all.length <= countMax) return [...all];
   const left = [...all];
   return Array.from({ length: countMax }, () => left.splice(random.integer(0, left.length), 1)).flat();

@@ -68,9 +68,9 @@ export function floorBelow(log: LogState): Request {
 }
 
 export function floorAt(log: LogState, { index, term }: ExpectedSnapshot): Request {
-  const own = Math.max(term, log.hardState.term);
+  const hardStateTerm = Math.max(term, log.hardState.term);
   return {
-    ...(own > log.hardState.term ? { hardState: { term: own, votedFor: null } } : {}),
+    ...(hardStateTerm > log.hardState.term ? { hardState: { term: hardStateTerm, votedFor: null } } : {}),
     entries: [],
     floor: { index, term, configuration },
   };

@@ -1,8 +1,8 @@
 import type { SimulatedRandom } from '../world/simulated/random.ts';
 import type { DatabaseImage, Image } from './image.ts';
 import { describeRecord } from './journal.ts';
-import { imageOf, type Medium, type MediumFolder, type MediumNode, type NameChange } from './medium.ts';
-import type { MediumFile } from './medium-file.ts';
+import { type DiskModel, imageOf, type ModelFolder, type ModelNode, type NameChange } from './medium.ts';
+import type { ModelFile } from './medium-file.ts';
 import { outcomesOf } from './torn-write.ts';
 
 export interface CrashState {
@@ -38,18 +38,18 @@ interface Decision {
  * unsynced batches survives. If there are more than `statesMax` states, a sample is returned: nothing kept,
  * everything kept, each single item lost or kept, and then random combinations.
  */
-export function crashStates(medium: Medium, random: SimulatedRandom, statesMax: number): CrashStates {
-  const files = [...medium.unsyncedFiles].map((file) => new FileDecision(file, random));
-  const names = nameDecisions(medium);
-  const databases = [...medium.databases]
+export function crashStates(model: DiskModel, random: SimulatedRandom, statesMax: number): CrashStates {
+  const files = [...model.unsyncedFiles].map((file) => new FileDecision(file, random));
+  const names = nameDecisions(model);
+  const databases = [...model.databases]
     .filter(([, { unsynced }]) => unsynced > 0)
     .map(([path, database]) => new DatabaseDecision(path, (kept) => database.image(kept), database.unsynced));
   const decisions: Decision[] = [...files, ...names, ...databases];
   const vectors = choicesOf(decisions, random, statesMax);
   const states = vectors.map((vector): CrashState => {
-    const choiceOf = new Map(decisions.map((decision, place) => [decision, vector[place] ?? 0]));
+    const choiceOf = new Map(decisions.map((decision, position) => [decision, vector[position] ?? 0]));
     const contents = new Map(files.map((file) => [file.file, file.contents[choiceOf.get(file) ?? 0]]));
-    const overlay = new Map<MediumFolder, Map<string, MediumNode>>();
+    const overlay = new Map<ModelFolder, Map<string, ModelNode>>();
     const happened = names.flatMap((decision) => decision.happened(choiceOf.get(decision) ?? 0));
     for (const { steps } of happened.sort((a, b) => a.number - b.number)) {
       for (const { folder, name, node } of steps) {
@@ -63,10 +63,10 @@ export function crashStates(medium: Medium, random: SimulatedRandom, statesMax: 
       }
     }
     const image = imageOf({
-      folder: medium.root,
+      folder: model.root,
       namesOf: (folder) => overlay.get(folder) ?? folder.durable,
       bytesOf: (file) => contents.get(file) ?? file.durable,
-      databases: [...medium.databases].map(([path, database]) => {
+      databases: [...model.databases].map(([path, database]) => {
         const decision = databases.find((one) => one.path === path);
         return [path, decision?.imageOf(choiceOf.get(decision) ?? 0) ?? database.image(0)];
       }),
@@ -98,8 +98,8 @@ function choicesOf(
   const [none, all] = [decisions.map(() => 0), decisions.map(({ choices }) => choices - 1)];
   for (const base of [none, all]) add(base);
   for (const base of [none, all]) {
-    for (const [place, { choices }] of decisions.entries()) {
-      for (let choice = 0; choice < choices; choice += 1) add(base.with(place, choice));
+    for (const [position, { choices }] of decisions.entries()) {
+      for (let choice = 0; choice < choices; choice += 1) add(base.with(position, choice));
     }
   }
   for (let tries = 0; vectors.size < statesMax && tries < 2 * statesMax; tries += 1) {
@@ -114,11 +114,11 @@ function productOf(decisions: readonly Decision[]): number {
 
 function describe(decisions: readonly Decision[], vector: readonly number[]): string {
   if (decisions.length === 0) return 'everything was synced';
-  return decisions.map((decision, place) => decision.describe(vector[place] ?? 0)).join('; ');
+  return decisions.map((decision, position) => decision.describe(vector[position] ?? 0)).join('; ');
 }
 
 class FileDecision implements Decision {
-  readonly file: MediumFile;
+  readonly file: ModelFile;
   readonly contents: readonly Uint8Array[];
   /**
    * The file's durable and cached bytes at the crash point. They are captured here because the file continues
@@ -127,7 +127,7 @@ class FileDecision implements Decision {
   readonly #durable: Uint8Array;
   readonly #cached: Uint8Array;
 
-  constructor(file: MediumFile, random: SimulatedRandom) {
+  constructor(file: ModelFile, random: SimulatedRandom) {
     this.file = file;
     this.#durable = file.durable;
     this.#cached = file.cached;
@@ -167,7 +167,7 @@ class NameDecision implements Decision {
   }
 
   happened(choice: number): NameChange[] {
-    return (this.#subsets[choice] ?? []).flatMap((place) => this.#changes[place] ?? []);
+    return (this.#subsets[choice] ?? []).flatMap((position) => this.#changes[position] ?? []);
   }
 
   describe(choice: number): string {
@@ -201,8 +201,8 @@ class DatabaseDecision implements Decision {
   }
 }
 
-function nameDecisions({ unsyncedNames }: Medium): NameDecision[] {
-  const byFolder = new Map<MediumFolder | undefined, NameChange[]>();
+function nameDecisions({ unsyncedNames }: DiskModel): NameDecision[] {
+  const byFolder = new Map<ModelFolder | undefined, NameChange[]>();
   for (const change of unsyncedNames) {
     const folder = change.steps[0]?.folder;
     byFolder.set(folder, [...(byFolder.get(folder) ?? []), change]);
@@ -215,13 +215,15 @@ function nameDecisions({ unsyncedNames }: Medium): NameDecision[] {
  * set. For a large count, only the prefixes and the subsets that lack one position are returned.
  */
 function subsetsOf(count: number): number[][] {
-  const places = Array.from({ length: count }, (_, place) => place);
+  const positions = Array.from({ length: count }, (_, position) => position);
   if (count <= EVERY_SUBSET_UP_TO) {
-    return Array.from({ length: 2 ** count }, (_, bits) => places.filter((place) => (bits >> place) & 1));
+    return Array.from({ length: 2 ** count }, (_, bits) =>
+      positions.filter((position) => (bits >> position) & 1),
+    );
   }
-  const prefixes = Array.from({ length: count }, (_, length) => places.slice(0, length));
-  const lackOne = places.slice(0, -1).map((lost) => places.filter((place) => place !== lost));
-  return [...prefixes, ...lackOne, places];
+  const prefixes = Array.from({ length: count }, (_, length) => positions.slice(0, length));
+  const lackOne = positions.slice(0, -1).map((lost) => positions.filter((position) => position !== lost));
+  return [...prefixes, ...lackOne, positions];
 }
 
 function distinct(contents: readonly Uint8Array[]): Uint8Array[] {
@@ -233,9 +235,9 @@ function distinct(contents: readonly Uint8Array[]): Uint8Array[] {
   return [...seen.values()];
 }
 
-function sample(contents: Uint8Array[], whole: Uint8Array, random: SimulatedRandom): Uint8Array[] {
+function sample(contents: Uint8Array[], complete: Uint8Array, random: SimulatedRandom): Uint8Array[] {
   if (contents.length <= CONTENTS_MAX) return contents;
-  const kept = contents.filter((bytes, place) => place === 0 || isSame(bytes, whole));
+  const kept = contents.filter((bytes, position) => position === 0 || isSame(bytes, complete));
   const others = contents.filter((bytes) => !kept.includes(bytes));
   while (kept.length < CONTENTS_MAX && others.length > 0) {
     kept.push(...others.splice(random.integer(0, others.length), 1));
@@ -247,8 +249,8 @@ function isSame(a: Uint8Array, b: Uint8Array): boolean {
   return a === b || (a.length === b.length && Buffer.compare(a, b) === 0);
 }
 
-function differences(bytes: Uint8Array, whole: Uint8Array): string {
-  const places = [...whole.keys()].filter((at) => bytes[at] !== whole[at]);
-  const [first, last] = [places[0], places.at(-1)];
+function differences(bytes: Uint8Array, complete: Uint8Array): string {
+  const positions = [...complete.keys()].filter((at) => bytes[at] !== complete[at]);
+  const [first, last] = [positions[0], positions.at(-1)];
   return first === undefined ? 'nothing differs' : `bytes ${first} to ${last} differ`;
 }

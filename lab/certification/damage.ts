@@ -19,5 +19,5 @@ export interface Damage {
   readonly path: string;
   readonly image: Image;
   /** A description of the kind of damage and its location. */
-  readonly what: string;
+  readonly description: string;
 }

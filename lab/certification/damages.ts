@@ -2,7 +2,7 @@ import type { SimulatedRandom } from '../world/simulated/random.ts';
 import type { Damage } from './damage.ts';
 import { databaseDamages } from './database-damages.ts';
 import type { DatabaseImage, Image } from './image.ts';
-import { changed, written } from './medium-file.ts';
+import { withChange, withWrite } from './medium-file.ts';
 import { SECTOR_BYTES } from './torn-write.ts';
 
 /**
@@ -13,7 +13,7 @@ const EVERY_BYTE_UP_TO = 16 * 1024;
 /**
  * The number of random offsets to flip, besides the non-zero bytes, in a file larger than `EVERY_BYTE_UP_TO`.
  */
-const PLACES = 512;
+const RANDOM_OFFSETS = 512;
 
 /**
  * Returns one damage per file, in which that file is deleted. If a storage works without a file, damage in
@@ -24,7 +24,7 @@ export function missingFiles(image: Image): Damage[] {
     kind: 'missing file',
     path,
     image: withFile(image, path, null),
-    what: `${path} is missing`,
+    description: `${path} is missing`,
   }));
 }
 
@@ -39,11 +39,11 @@ export function largeDamages(image: Image, random: SimulatedRandom): Damage[] {
   ]);
   const databases = [...image.databases].flatMap(([path, database]) =>
     databaseDamages(database, random).map(
-      ({ kind, what, damaged }): Damage => ({
+      ({ kind, description, damaged }): Damage => ({
         kind,
         path,
         image: withDatabase(image, path, damaged),
-        what: `in database ${path}, ${what}`,
+        description: `in database ${path}, ${description}`,
       }),
     ),
   );
@@ -51,13 +51,13 @@ export function largeDamages(image: Image, random: SimulatedRandom): Damage[] {
 }
 
 /** Returns one function per bit flip. Each builds its damaged image only when it is called. */
-export function flips(image: Image, random: SimulatedRandom): (() => Damage)[] {
+export function bitFlips(image: Image, random: SimulatedRandom): (() => Damage)[] {
   return [...image.files].flatMap(([path, bytes]) =>
     bitsOf(bytes, random).map(({ at, bit }) => () => ({
       kind: 'flipped bit',
       path,
-      image: withFile(image, path, written(bytes, at, Uint8Array.of((bytes[at] ?? 0) ^ (1 << bit)))),
-      what: `bit ${bit} of byte ${at} of ${path} is flipped`,
+      image: withFile(image, path, withWrite(bytes, at, Uint8Array.of((bytes[at] ?? 0) ^ (1 << bit)))),
+      description: `bit ${bit} of byte ${at} of ${path} is flipped`,
     })),
   );
 }
@@ -66,29 +66,30 @@ function bitsOf(bytes: Uint8Array, random: SimulatedRandom): { readonly at: numb
   if (bytes.length <= EVERY_BIT_UP_TO) {
     return [...bytes.keys()].flatMap((at) => Array.from({ length: 8 }, (_, bit) => ({ at, bit })));
   }
-  const places = new Set<number>();
+  const offsets = new Set<number>();
   const isLong = bytes.length > EVERY_BYTE_UP_TO;
   // In a large file, concentrate on the written (non-zero) bytes rather than on the unused space.
-  for (const [at, byte] of bytes.entries()) if (byte !== 0 || !isLong) places.add(at);
-  for (let place = 0; isLong && place < PLACES; place += 1) places.add(random.integer(0, bytes.length));
-  return [...places].map((at) => ({ at, bit: random.integer(0, 8) }));
+  for (const [at, byte] of bytes.entries()) if (byte !== 0 || !isLong) offsets.add(at);
+  for (let count = 0; isLong && count < RANDOM_OFFSETS; count += 1)
+    offsets.add(random.integer(0, bytes.length));
+  return [...offsets].map((at) => ({ at, bit: random.integer(0, 8) }));
 }
 
 function zeroed(image: Image, path: string, bytes: Uint8Array): Damage[] {
   const damages: Damage[] = [];
   if (bytes.length > 0) {
-    const now = withFile(image, path, new Uint8Array(bytes.length));
-    damages.push({ kind: 'zeroed file', path, image: now, what: `${path} reads as zeros` });
+    const damagedImage = withFile(image, path, new Uint8Array(bytes.length));
+    damages.push({ kind: 'zeroed file', path, image: damagedImage, description: `${path} reads as zeros` });
   }
   for (let at = 0; at < bytes.length; at += SECTOR_BYTES) {
     const sector = bytes.subarray(at, at + SECTOR_BYTES);
     if (sector.every((byte) => byte === 0)) continue;
-    const now = withFile(image, path, written(bytes, at, new Uint8Array(sector.length)));
+    const damagedImage = withFile(image, path, withWrite(bytes, at, new Uint8Array(sector.length)));
     damages.push({
       kind: 'zeroed sector',
       path,
-      image: now,
-      what: `the sector at ${at} of ${path} reads as zeros`,
+      image: damagedImage,
+      description: `the sector at ${at} of ${path} reads as zeros`,
     });
   }
   return damages;
@@ -103,8 +104,8 @@ function truncated(image: Image, path: string, bytes: Uint8Array): Damage[] {
     .map((length) => ({
       kind: 'truncated file',
       path,
-      image: withFile(image, path, changed(bytes, { kind: 'resize', length, number: 0 })),
-      what: `${path} ends after ${length} of ${bytes.length} bytes`,
+      image: withFile(image, path, withChange(bytes, { kind: 'resize', length, number: 0 })),
+      description: `${path} ends after ${length} of ${bytes.length} bytes`,
     }));
 }
 

@@ -6,7 +6,7 @@ import type { DatabaseImage } from './image.ts';
 export interface DatabaseDamage {
   readonly kind: DamageKind;
   readonly damaged: DatabaseImage;
-  readonly what: string;
+  readonly description: string;
 }
 
 /** The maximum number of bit flips to try in one value. */
@@ -20,11 +20,11 @@ const FLIPS_MAX = 64;
 export function databaseDamages({ batches }: DatabaseImage, random: SimulatedRandom): DatabaseDamage[] {
   if (batches.length === 0) return [];
   return [
-    { kind: 'an empty database', damaged: { batches: [], opens: true }, what: 'all records are gone' },
+    { kind: 'an empty database', damaged: { batches: [], opens: true }, description: 'all records are gone' },
     {
       kind: 'a corrupt database',
       damaged: { batches, opens: false },
-      what: 'opening fails with a corruption error',
+      description: 'opening fails with a corruption error',
     },
     ...vanishedRuns(batches),
     ...olderValues(batches),
@@ -37,8 +37,8 @@ function vanishedRuns(batches: DatabaseImage['batches']): DatabaseDamage[] {
   for (let from = 0; from < batches.length; from += 1) {
     for (let to = from + 1; to <= batches.length; to += 1) {
       const left = [...batches.slice(0, from), ...batches.slice(to)];
-      const what = `records ${from + 1} to ${to} of ${batches.length} vanished`;
-      damages.push({ kind: 'records vanished', damaged: { batches: left, opens: true }, what });
+      const description = `records ${from + 1} to ${to} of ${batches.length} vanished`;
+      damages.push({ kind: 'records vanished', damaged: { batches: left, opens: true }, description });
     }
   }
   return damages;
@@ -56,7 +56,7 @@ function olderValues(batches: DatabaseImage['batches']): DatabaseDamage[] {
     return older.map(({ value }) => ({
       kind: 'an older value',
       damaged: { batches: [...batches, [{ key, value }]], opens: true },
-      what: `an older value of key ${hex(key)} has reappeared`,
+      description: `an older value of key ${hex(key)} has reappeared`,
     }));
   });
 }
@@ -66,16 +66,16 @@ function changedValues(batches: DatabaseImage['batches'], random: SimulatedRando
   for (const { key, value } of batches.flat()) values.set(key, value);
   return [...values].flatMap(([key, value]): DatabaseDamage[] => {
     if (value === null || value.length === 0) return [];
-    const places = Array.from({ length: Math.min(FLIPS_MAX, value.length) }, () =>
+    const offsets = Array.from({ length: Math.min(FLIPS_MAX, value.length) }, () =>
       random.integer(0, value.length),
     );
-    return [...new Set(places)].map((at) => {
-      const now = new Uint8Array(value);
-      now[at] = (now[at] ?? 0) ^ (1 << random.integer(0, 8));
+    return [...new Set(offsets)].map((at) => {
+      const flipped = new Uint8Array(value);
+      flipped[at] = (flipped[at] ?? 0) ^ (1 << random.integer(0, 8));
       return {
         kind: 'a changed value',
-        damaged: { batches: [...batches, [{ key, value: now }]], opens: true },
-        what: `byte ${at} of the value of key ${hex(key)} is ${now[at]}, not ${value[at]}`,
+        damaged: { batches: [...batches, [{ key, value: flipped }]], opens: true },
+        description: `byte ${at} of the value of key ${hex(key)} is ${flipped[at]}, not ${value[at]}`,
       };
     });
   });

@@ -25,13 +25,13 @@ export interface GroupExpectation {
   readonly admissible: readonly {
     readonly log: LogState;
     readonly write: number;
-    readonly isWhole: boolean;
+    readonly isComplete: boolean;
   }[];
   /** Every state that the log has ever had, oldest first. Losing the log's tail can leave any of them. */
   readonly past: readonly LogState[];
   /** The last snapshot whose write was acknowledged, or null. */
   readonly snapshot: ExpectedSnapshot | null;
-  readonly snapshotsUnderWay: readonly ExpectedSnapshot[];
+  readonly pendingSnapshots: readonly ExpectedSnapshot[];
   /** Every snapshot ever written. After damage, the storage may fall back to any of them. */
   readonly snapshots: readonly ExpectedSnapshot[];
 }
@@ -41,14 +41,14 @@ export interface ExpectedSnapshot extends Pick<SnapshotMeta, 'index' | 'term' | 
 }
 
 const emptyGroup: GroupExpectation = {
-  admissible: [{ log: emptyLog, write: 0, isWhole: true }],
+  admissible: [{ log: emptyLog, write: 0, isComplete: true }],
   past: [emptyLog],
   snapshot: null,
-  snapshotsUnderWay: [],
+  pendingSnapshots: [],
   snapshots: [],
 };
 
-export function expectNothing(groups: readonly GroupId[]): Expectation {
+export function emptyExpectation(groups: readonly GroupId[]): Expectation {
   return {
     incarnation: null,
     boot: 0,
@@ -70,20 +70,20 @@ export function submitted(expectation: Expectation, group: GroupId, request: Wri
   const { admissible, past } = groupOf(expectation, group);
   const write = (admissible.at(-1)?.write ?? 0) + 1;
   const steps = stepsOf(latestLog(expectation, group), request);
-  const next = steps.map((log, place) => ({ log, write, isWhole: place === steps.length - 1 }));
+  const next = steps.map((log, position) => ({ log, write, isComplete: position === steps.length - 1 }));
   return withGroup(expectation, group, { admissible: [...admissible, ...next], past: [...past, ...steps] });
 }
 
 export function acknowledged(expectation: Expectation, group: GroupId, write: number): Expectation {
   const { admissible } = groupOf(expectation, group);
-  const first = admissible.findIndex((one) => one.write === write && one.isWhole);
+  const first = admissible.findIndex((one) => one.write === write && one.isComplete);
   if (first === -1) throw new Error(`write ${write} of group ${group} was acknowledged out of order`);
   return withGroup(expectation, group, { admissible: admissible.slice(first) });
 }
 
 /** Makes a recovered log the only acceptable log of its group, which discards all pending writes. */
-export function found(expectation: Expectation, group: GroupId, log: LogState): Expectation {
-  return withGroup(expectation, group, { admissible: [{ log, write: 0, isWhole: true }] });
+export function withRecoveredLog(expectation: Expectation, group: GroupId, log: LogState): Expectation {
+  return withGroup(expectation, group, { admissible: [{ log, write: 0, isComplete: true }] });
 }
 
 export function withGroup(

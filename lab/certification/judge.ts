@@ -4,19 +4,25 @@ import type { Entry } from '../../src/raft/log/entry.ts';
 import type { StorageIdentity } from '../../src/storage/contract.ts';
 import { StorageFailed, StorageRefused } from '../../src/storage/errors.ts';
 import { groups } from './content.ts';
-import { type Expectation, type ExpectedSnapshot, expectNothing, groupOf, latestLog } from './expectation.ts';
+import {
+  type Expectation,
+  type ExpectedSnapshot,
+  emptyExpectation,
+  groupOf,
+  latestLog,
+} from './expectation.ts';
 import {
   describeLog,
   emptyLog,
-  exactEntry,
-  exactly,
   type LogState,
   lastIndexOf,
+  serializeEntry,
+  serializeLog,
   termAt,
 } from './log-state.ts';
-import type { Look } from './look.ts';
-import type { Shown, ShownGroup, ShownSnapshot } from './shown.ts';
-import { asWrong, Wrong } from './wrong.ts';
+import type { OpenResult } from './look.ts';
+import type { RecoveredGroup, RecoveredSnapshot, RecoveredState } from './shown.ts';
+import { asCheckFailed, CheckFailed } from './wrong.ts';
 
 /**
  * How a storage handled a damaged disk. `clean` means that it recovered everything. `refused` and `failed`
@@ -40,12 +46,12 @@ export type Verdict =
  *
  * @throws CheckFailed if it does not.
  */
-export function judgeCrash(look: Look, expectation: Expectation): void {
-  if (look.shown === null) throw asWrong(look.error);
-  if (look.isSecond)
-    throw new Wrong({ expected: 'a storage that can be read', found: 'the first read failed' });
-  checkWhole(look.shown, expectation);
-  if (look.onward !== null) throw look.onward;
+export function checkCrashRecovery(result: OpenResult, expectation: Expectation): void {
+  if (result.shown === null) throw asCheckFailed(result.error);
+  if (result.isSecond)
+    throw new CheckFailed({ expected: 'a storage that can be read', found: 'the first read failed' });
+  checkIntact(result.shown, expectation);
+  if (result.followUpFailure !== null) throw result.followUpFailure;
 }
 
 /**
@@ -55,19 +61,19 @@ export function judgeCrash(look: Look, expectation: Expectation): void {
  *
  * @throws CheckFailed if it does neither.
  */
-export function judgeDamage(look: Look, expectation: Expectation): Verdict {
-  const { shown, error } = look;
+export function checkDamageRecovery(result: OpenResult, expectation: Expectation): Verdict {
+  const { shown, error } = result;
   if (shown === null) {
-    if (look.replacement !== null) {
-      judgeReplacement(look.replacement, expectation);
+    if (result.replacement !== null) {
+      checkReplacement(result.replacement, expectation);
       return 'put aside';
     }
     if (error instanceof StorageRefused && error.reason === 'damaged') return 'refused';
     if (error instanceof StorageFailed) return 'failed';
-    throw asWrong(error);
+    throw asCheckFailed(error);
   }
   if (isUnused(expectation) && shown.identity.incarnation !== expectation.incarnation) {
-    judgeCrash(look, expectNothing(groups));
+    checkCrashRecovery(result, emptyExpectation(groups));
     return 'made anew';
   }
   checkIdentity(expectation, shown.identity);
@@ -82,11 +88,13 @@ export function judgeDamage(look: Look, expectation: Expectation): Verdict {
     }
     if (!isNewest(expectation, group, one.snapshot)) {
       if (verdict === 'clean') verdict = 'snapshot lost';
-      const known = groupOf(expectation, group).snapshots.some((written) => isIt(written, one.snapshot));
+      const known = groupOf(expectation, group).snapshots.some((written) =>
+        isSameSnapshot(written, one.snapshot),
+      );
       if (one.snapshot !== null && !known) throw neverWritten(group, one.snapshot);
     }
   }
-  if (look.onward !== null) throw look.onward;
+  if (result.followUpFailure !== null) throw result.followUpFailure;
   return verdict;
 }
 
@@ -94,25 +102,28 @@ export function judgeDamage(look: Look, expectation: Expectation): Verdict {
  * Checks the storage that replaces a quarantined one. It must have a new incarnation, report where the old
  * data was moved, be empty, and not belong to a different cluster.
  */
-function judgeReplacement(
-  { shown, error, onward }: NonNullable<Look['replacement']>,
+function checkReplacement(
+  { shown, error, followUpFailure }: NonNullable<OpenResult['replacement']>,
   before: Expectation,
 ): void {
-  if (shown === null) throw asWrong(error);
+  if (shown === null) throw asCheckFailed(error);
   const { incarnation, clusterId, putAside } = shown.identity;
   if (incarnation === before.incarnation) {
-    throw new Wrong({
+    throw new CheckFailed({
       expected: 'a new incarnation',
       found: `${incarnation} again, although its durable state is lost`,
     });
   }
   if (putAside === undefined)
-    throw new Wrong({ expected: 'the location of the quarantined data', found: 'nothing' });
+    throw new CheckFailed({ expected: 'the location of the quarantined data', found: 'nothing' });
   if (![null, ...before.clusterIds].includes(clusterId)) {
-    throw new Wrong({ expected: `cluster ${before.clusterIds.join(' or ')}`, found: `cluster ${clusterId}` });
+    throw new CheckFailed({
+      expected: `cluster ${before.clusterIds.join(' or ')}`,
+      found: `cluster ${clusterId}`,
+    });
   }
-  checkWhole(shown, expectNothing(groups));
-  if (onward !== null) throw onward;
+  checkIntact(shown, emptyExpectation(groups));
+  if (followUpFailure !== null) throw followUpFailure;
 }
 
 /**
@@ -120,16 +131,16 @@ function judgeReplacement(
  *
  * @throws CheckFailed if it does not.
  */
-export function checkWhole(shown: Shown, expectation: Expectation): void {
+export function checkIntact(shown: RecoveredState, expectation: Expectation): void {
   checkIdentity(expectation, shown.identity);
   for (const [group, one] of shown.groups) {
     if (one.damage !== null) {
-      throw new Wrong({ expected: `an intact log of ${group}`, found: `damage: ${one.damage.report}` });
+      throw new CheckFailed({ expected: `an intact log of ${group}`, found: `damage: ${one.damage.report}` });
     }
     checkLog(expectation, group, one);
     if (isNewest(expectation, group, one.snapshot)) continue;
     const { snapshot } = groupOf(expectation, group);
-    throw new Wrong({
+    throw new CheckFailed({
       expected:
         snapshot === null ? 'no snapshot' : `the snapshot of ${group} at ${snapshot.index}, or a newer one`,
       found: one.snapshot === null ? 'none' : `a snapshot at ${one.snapshot.meta.index}`,
@@ -142,26 +153,36 @@ function checkIdentity(expectation: Expectation, identity: StorageIdentity): voi
   const { incarnation, boot, clusterIds } = expectation;
   if (incarnation === null) return;
   if (identity.incarnation !== incarnation) {
-    throw new Wrong({ expected: `incarnation ${incarnation}`, found: `incarnation ${identity.incarnation}` });
+    throw new CheckFailed({
+      expected: `incarnation ${incarnation}`,
+      found: `incarnation ${identity.incarnation}`,
+    });
   }
   if (identity.boot <= boot) {
-    throw new Wrong({
+    throw new CheckFailed({
       expected: `a boot number above ${boot}, which was already used`,
       found: `boot ${identity.boot}`,
     });
   }
   if (clusterIds.includes(identity.clusterId)) return;
-  throw new Wrong({ expected: `cluster ${clusterIds.join(' or ')}`, found: `cluster ${identity.clusterId}` });
+  throw new CheckFailed({
+    expected: `cluster ${clusterIds.join(' or ')}`,
+    found: `cluster ${identity.clusterId}`,
+  });
 }
 
 /** Checks that the log equals the acknowledged log, possibly with a prefix of the pending writes applied. */
-function checkLog(expectation: Expectation, group: GroupId, { log }: ShownGroup): void {
+function checkLog(expectation: Expectation, group: GroupId, { log }: RecoveredGroup): void {
   const { admissible } = groupOf(expectation, group);
-  const text = exactly(log);
-  if (admissible.some((one) => exactly(one.log) === text)) return;
-  const [sure, ...later] = admissible.map((one) => describeLog(one.log));
-  const underWay = later.length === 0 ? '' : `, or, with pending writes: ${[...new Set(later)].join(' | ')}`;
-  throw new Wrong({ expected: `in ${group}: ${sure}${underWay}`, found: `in ${group}: ${describeLog(log)}` });
+  const text = serializeLog(log);
+  if (admissible.some((one) => serializeLog(one.log) === text)) return;
+  const [acknowledged, ...later] = admissible.map((one) => describeLog(one.log));
+  const pendingText =
+    later.length === 0 ? '' : `, or, with pending writes: ${[...new Set(later)].join(' | ')}`;
+  throw new CheckFailed({
+    expected: `in ${group}: ${acknowledged}${pendingText}`,
+    found: `in ${group}: ${describeLog(log)}`,
+  });
 }
 
 /**
@@ -170,30 +191,30 @@ function checkLog(expectation: Expectation, group: GroupId, { log }: ShownGroup)
  * the write that replaced that state may be lost too. Losing the floor (compaction point) turns everything
  * below it into a hole. Losing the snapshot does the same, starting from an older snapshot if one exists.
  */
-function checkDamagedLog(expectation: Expectation, group: GroupId, shown: ShownGroup): void {
+function checkDamagedLog(expectation: Expectation, group: GroupId, shown: RecoveredGroup): void {
   const { log, damage, beyond } = shown;
   const expected = latestLog(expectation, group);
   const { past: logs, snapshots } = groupOf(expectation, group);
   const past = [...logs, ...snapshots.map(afterSnapshot)];
   const last = lastIndexOf(expected);
   checkStart(group, shown);
-  const isRight = damage?.end === null ? isBeginningOfAny : isPartOf;
-  if (!isSameHardState(log, expected) || !isRight({ log, beyond }, expected, past)) {
-    throw new Wrong({
+  const isValid = damage?.end === null ? isPrefixOfAny : isPartOf;
+  if (!isSameHardState(log, expected) || !isValid({ log, beyond }, expected, past)) {
+    throw new CheckFailed({
       expected: `in ${group}, a part of: ${describeLog(expected)}`,
       found: `in ${group}: ${describeLog(log)}, reported as intact up to this damage: ${damage?.report}`,
     });
   }
   const end = damage?.end ?? null;
   if (end !== null && (end.index !== last || end.term !== termAt(expected, last))) {
-    throw new Wrong({
+    throw new CheckFailed({
       expected: `the end of ${group} at ${last}`,
       found: `${end.index} of term ${end.term}`,
     });
   }
-  for (const [place, { from, to }] of (damage?.holes ?? []).entries()) {
-    if (from > (damage?.holes[place - 1]?.to ?? lastIndexOf(log)) && from <= to && to <= last) continue;
-    throw new Wrong({
+  for (const [position, { from, to }] of (damage?.holes ?? []).entries()) {
+    if (from > (damage?.holes[position - 1]?.to ?? lastIndexOf(log)) && from <= to && to <= last) continue;
+    throw new CheckFailed({
       expected: `holes in order up to entry ${last}`,
       found: `a hole from ${from} to ${to}`,
     });
@@ -204,10 +225,10 @@ function checkDamagedLog(expectation: Expectation, group: GroupId, shown: ShownG
  * Checks that a snapshot covers all entries up to the log's floor (compaction point). A storage that lost its
  * snapshot must instead lower the floor and report the entries as missing.
  */
-function checkStart(group: GroupId, { log, snapshot }: ShownGroup): void {
+function checkStart(group: GroupId, { log, snapshot }: RecoveredGroup): void {
   const covered = snapshot?.meta.index ?? 0;
   if (log.floor.index <= covered) return;
-  throw new Wrong({
+  throw new CheckFailed({
     expected: `in ${group}: a snapshot at entry ${log.floor.index} or later, or a report that it is lost`,
     found: `in ${group}: ${snapshot === null ? 'no snapshot' : `a snapshot at entry ${covered}`}, and no such report`,
   });
@@ -218,19 +239,20 @@ function afterSnapshot({ index, term, configuration }: ExpectedSnapshot): LogSta
   return { ...emptyLog, floor: { index, term, configuration } };
 }
 
-type Held = Pick<ShownGroup, 'log' | 'beyond'>;
+type Held = Pick<RecoveredGroup, 'log' | 'beyond'>;
 
-function isBeginningOfAny({ log, beyond }: Held, _expected: LogState, past: readonly LogState[]): boolean {
+function isPrefixOfAny({ log, beyond }: Held, _expected: LogState, past: readonly LogState[]): boolean {
   const last = lastIndexOf(log);
   const { hardState } = log;
-  const isBeginningOf = ({ floor, entries }: LogState): boolean =>
-    exactly(log) === exactly({ hardState, floor, entries: entries.filter(({ index }) => index <= last) });
-  return beyond.length === 0 && past.some(isBeginningOf);
+  const isPrefixOf = ({ floor, entries }: LogState): boolean =>
+    serializeLog(log) ===
+    serializeLog({ hardState, floor, entries: entries.filter(({ index }) => index <= last) });
+  return beyond.length === 0 && past.some(isPrefixOf);
 }
 
 function isPartOf({ log, beyond }: Held, expected: LogState, past: readonly LogState[]): boolean {
   const isIn = (entry: Entry, { entries }: LogState): boolean =>
-    entries.some((one) => one.index === entry.index && exactEntry(one) === exactEntry(entry));
+    entries.some((one) => one.index === entry.index && serializeEntry(one) === serializeEntry(entry));
   const isHeld = (entry: Entry): boolean =>
     isIn(entry, expected) ||
     (entry.index <= expected.floor.index && past.some((before) => isIn(entry, before)));
@@ -239,27 +261,29 @@ function isPartOf({ log, beyond }: Held, expected: LogState, past: readonly LogS
 }
 
 function isSameHardState({ hardState }: LogState, expected: LogState): boolean {
-  return exactly({ ...emptyLog, hardState }) === exactly({ ...emptyLog, hardState: expected.hardState });
+  return (
+    serializeLog({ ...emptyLog, hardState }) === serializeLog({ ...emptyLog, hardState: expected.hardState })
+  );
 }
 
 /** Returns whether the storage has no term, vote, entries or snapshots in any group. */
 function isUnused(expectation: Expectation): boolean {
   return groups.every((group) => {
     const { snapshots } = groupOf(expectation, group);
-    return snapshots.length === 0 && exactly(latestLog(expectation, group)) === exactly(emptyLog);
+    return snapshots.length === 0 && serializeLog(latestLog(expectation, group)) === serializeLog(emptyLog);
   });
 }
 
 /**
  * Returns whether the recovered snapshot is the last acknowledged one or a later one whose write was pending.
  */
-function isNewest(expectation: Expectation, group: GroupId, shown: ShownSnapshot | null): boolean {
-  const { snapshot, snapshotsUnderWay } = groupOf(expectation, group);
+function isNewest(expectation: Expectation, group: GroupId, shown: RecoveredSnapshot | null): boolean {
+  const { snapshot, pendingSnapshots } = groupOf(expectation, group);
   if (shown === null) return snapshot === null;
-  return [snapshot, ...snapshotsUnderWay].some((one) => one !== null && isIt(one, shown));
+  return [snapshot, ...pendingSnapshots].some((one) => one !== null && isSameSnapshot(one, shown));
 }
 
-function isIt(written: ExpectedSnapshot, shown: ShownSnapshot | null): boolean {
+function isSameSnapshot(written: ExpectedSnapshot, shown: RecoveredSnapshot | null): boolean {
   if (shown === null) return false;
   const { meta, content } = shown;
   return (
@@ -271,8 +295,8 @@ function isIt(written: ExpectedSnapshot, shown: ShownSnapshot | null): boolean {
   );
 }
 
-function neverWritten(group: GroupId, { meta }: ShownSnapshot): Wrong {
+function neverWritten(group: GroupId, { meta }: RecoveredSnapshot): CheckFailed {
   const { index, term, size } = meta;
   const found = `a snapshot of ${group} at ${index} of term ${term} with ${size} bytes that was never written`;
-  return new Wrong({ expected: 'a snapshot that was written', found });
+  return new CheckFailed({ expected: 'a snapshot that was written', found });
 }

@@ -1,9 +1,9 @@
 import type { Storage, StorageDoors, StorageInstance, StorageOpenRequest } from '../../src/storage/index.ts';
 import type { SimulatedRandom } from '../world/simulated/random.ts';
-import type { Medium } from './medium.ts';
-import { mediumDatabases } from './medium-databases.ts';
-import { mediumDisk } from './medium-disk.ts';
-import { packingWork } from './packing-work.ts';
+import type { DiskModel } from './medium.ts';
+import { modelDatabases } from './medium-databases.ts';
+import { modelDisk } from './medium-disk.ts';
+import { inlineWork } from './packing-work.ts';
 import { Process, Turn } from './process.ts';
 import { ProcessClock } from './process-clock.ts';
 
@@ -11,44 +11,44 @@ import { ProcessClock } from './process-clock.ts';
  * Creates the storage under test from simulated platform interfaces. It is called once for each simulated
  * process that opens the storage.
  */
-export type StorageFactory = (doors: StorageDoors) => Storage;
+export type StorageFactory = (platform: StorageDoors) => Storage;
 
 /**
  * After this many idle event-loop turns, the storage is assumed to be waiting for a timer, and the clock is
  * advanced.
  */
-const QUIET_TURNS = 20;
+const IDLE_TURNS = 20;
 const TURNS_MAX = 10_000;
 
 /** One simulated process that runs the storage on a disk model, from its start until it is killed. */
-export class Life {
+export class StorageProcess {
   readonly process = new Process();
   readonly clock = new ProcessClock();
   readonly #storage: Storage;
-  #dies: () => void = () => {};
+  #resolveKilled: () => void = () => {};
   /** Resolves when the process is killed. */
-  readonly #death = new Promise<typeof DEAD>((resolve) => {
-    this.#dies = () => resolve(DEAD);
+  readonly #killed = new Promise<typeof DEAD>((resolve) => {
+    this.#resolveKilled = () => resolve(DEAD);
   });
 
-  constructor(factory: StorageFactory, medium: Medium, random: SimulatedRandom) {
+  constructor(factory: StorageFactory, model: DiskModel, random: SimulatedRandom) {
     this.#storage = factory({
-      disk: mediumDisk(medium, this.process),
-      openDatabase: mediumDatabases(medium, this.process),
+      disk: modelDisk(model, this.process),
+      openDatabase: modelDatabases(model, this.process),
       clock: this.clock,
       random,
-      work: packingWork,
+      work: inlineWork,
     });
   }
 
   open(request: Omit<StorageOpenRequest, 'id'> = {}): Promise<StorageInstance> {
-    return this.driven(this.#storage.open({ id: 'n1', ...request }));
+    return this.drive(this.#storage.open({ id: 'n1', ...request }));
   }
 
   /** Kills the process immediately, like SIGKILL. */
   kill(): void {
     this.process.alive = false;
-    this.#dies();
+    this.#resolveKilled();
   }
 
   /**
@@ -57,21 +57,21 @@ export class Life {
    *
    * @throws Killed if the process is killed in the meantime, or Error if the operation hangs.
    */
-  async driven<T>(work: Promise<T>): Promise<T> {
+  async drive<T>(work: Promise<T>): Promise<T> {
     let settled = false;
     const settling = work.finally(() => {
       settled = true;
     });
     settling.catch(() => {});
-    let quiet = 0;
+    let idleTurns = 0;
     for (let turns = 0; turns < TURNS_MAX; turns += 1) {
       const next = new Turn();
-      await Promise.race([settling.catch(() => {}), this.#death, next.come]);
+      await Promise.race([settling.catch(() => {}), this.#killed, next.reached]);
       next.cancel();
       if (!this.process.alive) throw new Killed();
       if (settled) return settling;
-      quiet = this.process.syncs > 0 ? 0 : quiet + 1;
-      if (quiet >= QUIET_TURNS && this.clock.runNext()) quiet = 0;
+      idleTurns = this.process.syncs > 0 ? 0 : idleTurns + 1;
+      if (idleTurns >= IDLE_TURNS && this.clock.runNext()) idleTurns = 0;
     }
     throw new Error('the storage does not respond, and is not waiting for a timer');
   }

@@ -56,14 +56,14 @@ export function stepsOf(before: LogState, request: WriteRequest): LogState[] {
 }
 
 /** Serializes a log so that two logs give the same string if and only if they are equal. */
-export function exactly({ hardState, floor, entries }: LogState): string {
+export function serializeLog({ hardState, floor, entries }: LogState): string {
   const { term, votedFor } = hardState;
   const vote = votedFor === null ? '-' : `${votedFor.id}/${votedFor.incarnation}`;
   const configuration = floor.configuration === null ? '-' : JSON.stringify(floor.configuration);
-  return `${term} ${vote} ${floor.index} ${floor.term} ${configuration}\n${entries.map(exactEntry).join('\n')}`;
+  return `${term} ${vote} ${floor.index} ${floor.term} ${configuration}\n${entries.map(serializeEntry).join('\n')}`;
 }
 
-export function exactEntry(entry: Entry): string {
+export function serializeEntry(entry: Entry): string {
   const { kind, index, term } = entry;
   const content =
     entry.kind === 'configuration'

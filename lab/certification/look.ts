@@ -1,10 +1,10 @@
-import type { Shown } from './shown.ts';
-import type { Wrong } from './wrong.ts';
+import type { RecoveredState } from './shown.ts';
+import type { CheckFailed } from './wrong.ts';
 
 /** The result of opening a storage on one disk image, before it is compared with any expectation. */
-export interface Look {
+export interface OpenResult {
   /** The recovered state, or null if opening or reading the storage failed with `error`. */
-  readonly shown: Shown | null;
+  readonly shown: RecoveredState | null;
   /**
    * True if the storage first opened normally and failed only when it was read. This result then comes from
    * opening it a second time.
@@ -15,10 +15,10 @@ export interface Look {
    * The failure, if any, from writing to the recovered storage and reopening it. This test is skipped if a
    * log reports damage.
    */
-  readonly onward: Wrong | null;
+  readonly followUpFailure: CheckFailed | null;
   /**
    * The result of reopening with quarantine enabled, after the storage refused to open because its durable
    * state was lost. Null if there was no such refusal.
    */
-  readonly replacement: Omit<Look, 'replacement'> | null;
+  readonly replacement: Omit<OpenResult, 'replacement'> | null;
 }

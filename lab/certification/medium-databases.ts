@@ -1,13 +1,13 @@
 import type { OpenDatabase } from '../../src/doors/database.ts';
 import { levelError, SimulatedDatabase } from '../world/simulated/database.ts';
 import { normalizePath } from '../world/simulated/file-tree.ts';
-import type { Medium } from './medium.ts';
+import type { DiskModel } from './medium.ts';
 import type { Process } from './process.ts';
 import { RecordedDatabase } from './recorded-database.ts';
 
 /** Creates one process's simulated LevelDB, backed by a disk model. */
-export function mediumDatabases(medium: Medium, process: Process): OpenDatabase {
-  const takesTime = medium.onRecord !== null;
+export function modelDatabases(model: DiskModel, process: Process): OpenDatabase {
+  const takesTime = model.onRecord !== null;
   return (given) => {
     const directory = normalizePath(given);
     return new SimulatedDatabase({
@@ -18,11 +18,11 @@ export function mediumDatabases(medium: Medium, process: Process): OpenDatabase 
       submit: (operation) => {
         const syncs = operation.kinds.includes('sync');
         const body = (): ReturnType<typeof operation.apply> => {
-          const before = medium.databases.get(directory)?.batchCount ?? 0;
+          const before = model.databases.get(directory)?.batchCount ?? 0;
           const result = operation.apply();
-          const database = medium.databases.get(directory);
+          const database = model.databases.get(directory);
           if (database !== undefined && database.batchCount > before) {
-            medium.writtenToDatabase(directory, { changes: database.lastBatchSize, synced: syncs });
+            model.writtenToDatabase(directory, { changes: database.lastBatchSize, synced: syncs });
           }
           return result;
         };
@@ -32,7 +32,7 @@ export function mediumDatabases(medium: Medium, process: Process): OpenDatabase 
         if (!process.lock(`${directory}/LOCK`)) {
           throw levelError('LEVEL_LOCKED', `IO error: lock ${directory}/LOCK: already held by process`);
         }
-        let database = medium.databases.get(directory);
+        let database = model.databases.get(directory);
         if (database === undefined && !createIfMissing) {
           throw new Error(`Invalid argument: ${directory}: does not exist (create_if_missing is false)`);
         }
@@ -41,7 +41,7 @@ export function mediumDatabases(medium: Medium, process: Process): OpenDatabase 
           throw levelError('LEVEL_CORRUPTION', `Corruption: ${directory}: missing files`);
         }
         database ??= new RecordedDatabase({ batches: [], opens: true });
-        medium.databases.set(directory, database);
+        model.databases.set(directory, database);
         return database;
       },
       release: () => process.unlock(`${directory}/LOCK`),

@@ -1,9 +1,9 @@
 import type { Disk, DiskFile } from '../../src/doors/disk.ts';
 import { readOnlyFile } from '../world/simulated/disk-file.ts';
 import { normalizePath } from '../world/simulated/file-tree.ts';
-import type { Medium } from './medium.ts';
-import { mediumError } from './medium-error.ts';
-import type { MediumFile } from './medium-file.ts';
+import type { DiskModel } from './medium.ts';
+import { modelError } from './medium-error.ts';
+import type { ModelFile } from './medium-file.ts';
 import type { Process } from './process.ts';
 
 /**
@@ -16,71 +16,71 @@ const ZEROS_AHEAD_BYTES = 2048;
  * Implements the `Disk` interface for one process on top of a disk model. Each change is applied to the model
  * immediately, and becomes durable when a sync completes.
  */
-export function mediumDisk(medium: Medium, process: Process): Disk {
-  const takesTime = medium.onRecord !== null;
+export function modelDisk(model: DiskModel, process: Process): Disk {
+  const takesTime = model.onRecord !== null;
   return {
     zerosAheadBytes: ZEROS_AHEAD_BYTES,
     open: (given, options = {}) =>
-      process.answer(() => {
+      process.run(() => {
         const path = normalizePath(given);
-        const exists = medium.has(path);
-        if (exists && options.exclusive === true) throw mediumError('EEXIST', `open '${path}'`);
+        const exists = model.has(path);
+        if (exists && options.exclusive === true) throw modelError('EEXIST', `open '${path}'`);
         const isNew = !exists && options.create === true;
-        const file = openFile(medium, process, {
+        const file = openFile(model, process, {
           path,
-          file: isNew ? medium.create(path) : medium.file(path),
+          file: isNew ? model.create(path) : model.file(path),
         });
         return options.readOnly === true ? readOnlyFile(file, path) : file;
       }),
-    list: (given) => process.answer(() => [...medium.folder(normalizePath(given)).names.keys()].sort()),
-    makeDirectory: (given) => process.answer(() => medium.makeFolder(normalizePath(given))),
-    rename: (from, to) => process.answer(() => medium.rename(normalizePath(from), normalizePath(to))),
-    remove: (given) => process.answer(() => medium.remove(normalizePath(given))),
-    removeDirectory: (given) => process.answer(() => medium.removeFolder(normalizePath(given))),
+    list: (given) => process.run(() => [...model.folder(normalizePath(given)).names.keys()].sort()),
+    makeDirectory: (given) => process.run(() => model.makeFolder(normalizePath(given))),
+    rename: (from, to) => process.run(() => model.rename(normalizePath(from), normalizePath(to))),
+    remove: (given) => process.run(() => model.remove(normalizePath(given))),
+    removeDirectory: (given) => process.run(() => model.removeFolder(normalizePath(given))),
     syncDirectory: (given) => {
       // The sync does not cover changes made after this call.
-      const upTo = medium.lastChange;
-      return process.sync(takesTime, () => medium.syncFolder(normalizePath(given), upTo));
+      const upTo = model.lastChange;
+      return process.sync(takesTime, () => model.syncFolder(normalizePath(given), upTo));
     },
     // The disk model never runs out of space.
     space: () =>
-      process.answer(() => ({
+      process.run(() => ({
         freeBytes: Number.POSITIVE_INFINITY,
         totalBytes: Number.POSITIVE_INFINITY,
       })),
     lock: (given) =>
-      process.answer(() => {
+      process.run(() => {
         const path = normalizePath(given);
-        medium.folder(path);
-        if (!process.lock(path)) throw mediumError('ELOCKED', `lock '${path}'`);
-        return { release: () => process.answer(() => process.unlock(path)) };
+        model.folder(path);
+        if (!process.lock(path)) throw modelError('ELOCKED', `lock '${path}'`);
+        return { release: () => process.run(() => process.unlock(path)) };
       }),
   };
 }
 
 /** Returns a file handle. As in POSIX, the handle keeps working after the file is removed or renamed. */
 function openFile(
-  medium: Medium,
+  model: DiskModel,
   process: Process,
-  place: { readonly path: string; readonly file: MediumFile },
+  target: { readonly path: string; readonly file: ModelFile },
 ): DiskFile {
-  const { file, path } = place;
-  const takesTime = medium.onRecord !== null;
+  const { file, path } = target;
+  const takesTime = model.onRecord !== null;
   let isOpen = true;
   const answer = <T>(body: () => T): Promise<T> =>
-    process.answer(() => {
-      if (!isOpen) throw mediumError('EBADF', `use '${path}', which is closed`);
+    process.run(() => {
+      if (!isOpen) throw modelError('EBADF', `use '${path}', which is closed`);
       return body();
     });
   return {
     size: () => answer(() => file.cached.length),
     read: (offset, length) => answer(() => Buffer.from(file.cached.subarray(offset, offset + length))),
-    append: (data) => answer(() => medium.write(place, file.cached.length, data)),
-    write: (offset, data) => answer(() => medium.write(place, offset, data)),
-    truncate: (length) => answer(() => medium.truncate(place, length)),
+    append: (data) => answer(() => model.write(target, file.cached.length, data)),
+    write: (offset, data) => answer(() => model.write(target, offset, data)),
+    truncate: (length) => answer(() => model.truncate(target, length)),
     sync: () => {
-      const upTo = medium.lastChange;
-      return process.sync(takesTime, () => medium.sync(place, upTo));
+      const upTo = model.lastChange;
+      return process.sync(takesTime, () => model.sync(target, upTo));
     },
     close: () =>
       answer(() => {

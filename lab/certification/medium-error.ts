@@ -4,7 +4,7 @@ import { deviceError } from '../world/simulated/device.ts';
  * Creates a file system error without a stack trace. Every open of a storage probes for files that do not
  * exist, and capturing the stacks would cost more than all the other work.
  */
-export function mediumError(code: string, what: string): NodeJS.ErrnoException {
+export function modelError(code: string, what: string): NodeJS.ErrnoException {
   const { stackTraceLimit } = Error;
   Error.stackTraceLimit = 0;
   try {

@@ -8,7 +8,7 @@ export type FileChange = { readonly number: number } & (
  * The model of one file: the bytes that programs see, the bytes that are durable, and the unsynced changes
  * between the two. Byte arrays are never mutated, so disk images can share them.
  */
-export class MediumFile {
+export class ModelFile {
   /** The path at which the file was created, used in descriptions. */
   readonly path: string;
   cached: Uint8Array;
@@ -22,7 +22,7 @@ export class MediumFile {
   }
 
   change(change: FileChange): void {
-    this.cached = changed(this.cached, change);
+    this.cached = withChange(this.cached, change);
     this.unsynced.push(change);
   }
 
@@ -30,7 +30,7 @@ export class MediumFile {
   sync(upTo: number): void {
     const later: FileChange[] = [];
     for (const change of this.unsynced) {
-      if (change.number <= upTo) this.durable = changed(this.durable, change);
+      if (change.number <= upTo) this.durable = withChange(this.durable, change);
       else later.push(change);
     }
     this.unsynced = later;
@@ -39,27 +39,27 @@ export class MediumFile {
   }
 }
 
-export function changed(bytes: Uint8Array, change: FileChange): Uint8Array {
-  if (change.kind === 'write') return written(bytes, change.offset, change.data);
-  return grown(bytes.subarray(0, change.length), change.length);
+export function withChange(bytes: Uint8Array, change: FileChange): Uint8Array {
+  if (change.kind === 'write') return withWrite(bytes, change.offset, change.data);
+  return copyWithLength(bytes.subarray(0, change.length), change.length);
 }
 
 /**
  * Returns a copy of `bytes` with `data` written at `offset`. A gap between the old end and the write is
  * filled with zeros.
  */
-export function written(bytes: Uint8Array, offset: number, data: Uint8Array): Uint8Array {
-  const now = grown(bytes, Math.max(bytes.length, offset + data.length));
-  now.set(data, offset);
-  return now;
+export function withWrite(bytes: Uint8Array, offset: number, data: Uint8Array): Uint8Array {
+  const result = copyWithLength(bytes, Math.max(bytes.length, offset + data.length));
+  result.set(data, offset);
+  return result;
 }
 
 /**
  * Returns a copy of `bytes`, padded with zeros to `length`. It uses Node's buffer pool, because separate
  * allocations would cost more than all the work done on them.
  */
-function grown(bytes: Uint8Array, length: number): Uint8Array {
-  const now = Buffer.allocUnsafe(length);
-  now.set(bytes);
-  return now.fill(0, bytes.length);
+function copyWithLength(bytes: Uint8Array, length: number): Uint8Array {
+  const result = Buffer.allocUnsafe(length);
+  result.set(bytes);
+  return result.fill(0, bytes.length);
 }

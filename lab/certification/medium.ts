@@ -1,16 +1,16 @@
 import type { DatabaseImage, Image } from './image.ts';
 import type { JournalRecord } from './journal.ts';
-import { mediumError } from './medium-error.ts';
-import { MediumFile } from './medium-file.ts';
+import { modelError } from './medium-error.ts';
+import { ModelFile } from './medium-file.ts';
 import { RecordedDatabase } from './recorded-database.ts';
 
-export type MediumNode = MediumFile | MediumFolder;
+export type ModelNode = ModelFile | ModelFolder;
 
-export class MediumFolder {
+export class ModelFolder {
   /** The directory entries that programs see. */
-  readonly names = new Map<string, MediumNode>();
+  readonly names = new Map<string, ModelNode>();
   /** The directory entries that are durable. */
-  readonly durable = new Map<string, MediumNode>();
+  readonly durable = new Map<string, ModelNode>();
 }
 
 /**
@@ -28,10 +28,10 @@ export interface NameChange {
 }
 
 export interface NameStep {
-  readonly folder: MediumFolder;
+  readonly folder: ModelFolder;
   readonly name: string;
   /** The node that the name now refers to, or null if the name is removed. */
-  readonly node: MediumNode | null;
+  readonly node: ModelNode | null;
 }
 
 /**
@@ -39,18 +39,18 @@ export interface NameStep {
  * that is durable, and all unsynced changes between the two. It provides exactly the guarantees of the `Disk`
  * interface, and no more.
  */
-export class Medium {
-  readonly root = new MediumFolder();
+export class DiskModel {
+  readonly root = new ModelFolder();
   readonly databases = new Map<string, RecordedDatabase>();
   unsyncedNames: NameChange[] = [];
-  readonly unsyncedFiles = new Set<MediumFile>();
+  readonly unsyncedFiles = new Set<ModelFile>();
   /** Called for each change, immediately after the change takes effect. */
   onRecord: ((record: JournalRecord) => void) | null = null;
   #lastChange = 0;
 
   constructor(image: Image) {
-    for (const path of image.folders) this.#restore(path, new MediumFolder());
-    for (const [path, bytes] of image.files) this.#restore(path, new MediumFile(path, bytes));
+    for (const path of image.folders) this.#restore(path, new ModelFolder());
+    for (const [path, bytes] of image.files) this.#restore(path, new ModelFile(path, bytes));
     for (const [path, database] of image.databases) this.databases.set(path, new RecordedDatabase(database));
   }
 
@@ -63,27 +63,27 @@ export class Medium {
   }
 
   /** @throws ENOENT, ENOTDIR, EISDIR. */
-  file(path: string): MediumFile {
+  file(path: string): ModelFile {
     const node = this.#find(path);
-    if (node instanceof MediumFolder) throw mediumError('EISDIR', `open '${path}'`);
+    if (node instanceof ModelFolder) throw modelError('EISDIR', `open '${path}'`);
     return node;
   }
 
   /** @throws ENOENT, ENOTDIR. */
-  folder(path: string): MediumFolder {
+  folder(path: string): ModelFolder {
     const node = this.#find(path);
-    if (node instanceof MediumFile) throw mediumError('ENOTDIR', `open '${path}'`);
+    if (node instanceof ModelFile) throw modelError('ENOTDIR', `open '${path}'`);
     return node;
   }
 
   has(path: string): boolean {
-    const { folder, name } = this.#place(path);
+    const { folder, name } = this.#locate(path);
     return folder.names.has(name);
   }
 
-  create(path: string): MediumFile {
-    const file = new MediumFile(path, new Uint8Array());
-    this.#changeNames({ kind: 'create', path }, [{ ...this.#place(path), node: file }]);
+  create(path: string): ModelFile {
+    const file = new ModelFile(path, new Uint8Array());
+    this.#changeNames({ kind: 'create', path }, [{ ...this.#locate(path), node: file }]);
     return file;
   }
 
@@ -91,25 +91,25 @@ export class Medium {
     let made = '';
     for (const name of segments(path)) {
       made += `/${name}`;
-      const place = this.#place(made);
-      const node = place.folder.names.get(name);
-      if (node instanceof MediumFile) throw mediumError('ENOTDIR', `mkdir '${path}'`);
+      const location = this.#locate(made);
+      const node = location.folder.names.get(name);
+      if (node instanceof ModelFile) throw modelError('ENOTDIR', `mkdir '${path}'`);
       if (node !== undefined) continue;
-      this.#changeNames({ kind: 'make folder', path: made }, [{ ...place, node: new MediumFolder() }]);
+      this.#changeNames({ kind: 'make folder', path: made }, [{ ...location, node: new ModelFolder() }]);
     }
   }
 
   rename(from: string, to: string): void {
     const node = this.#find(from);
-    const [source, target] = [this.#place(from), this.#place(to)];
+    const [source, target] = [this.#locate(from), this.#locate(to)];
     const what = `rename '${from}' -> '${to}'`;
     const replaced = target.folder.names.get(target.name);
     if (node === replaced) return;
-    if (node instanceof MediumFolder) {
-      if (`${to}/`.startsWith(`${from}/`)) throw mediumError('EINVAL', what);
-      if (replaced instanceof MediumFile) throw mediumError('ENOTDIR', what);
-      if (replaced !== undefined && replaced.names.size > 0) throw mediumError('ENOTEMPTY', what);
-    } else if (replaced instanceof MediumFolder) throw mediumError('EISDIR', what);
+    if (node instanceof ModelFolder) {
+      if (`${to}/`.startsWith(`${from}/`)) throw modelError('EINVAL', what);
+      if (replaced instanceof ModelFile) throw modelError('ENOTDIR', what);
+      if (replaced !== undefined && replaced.names.size > 0) throw modelError('ENOTEMPTY', what);
+    } else if (replaced instanceof ModelFolder) throw modelError('EISDIR', what);
     this.#changeNames({ kind: 'rename', path: from, to }, [
       { ...target, node },
       { ...source, node: null },
@@ -123,30 +123,34 @@ export class Medium {
 
   remove(path: string): void {
     this.file(path);
-    this.#changeNames({ kind: 'remove', path }, [{ ...this.#place(path), node: null }]);
+    this.#changeNames({ kind: 'remove', path }, [{ ...this.#locate(path), node: null }]);
   }
 
   removeFolder(path: string): void {
-    if (this.folder(path).names.size > 0) throw mediumError('ENOTEMPTY', `rmdir '${path}'`);
-    this.#changeNames({ kind: 'remove folder', path }, [{ ...this.#place(path), node: null }]);
+    if (this.folder(path).names.size > 0) throw modelError('ENOTEMPTY', `rmdir '${path}'`);
+    this.#changeNames({ kind: 'remove folder', path }, [{ ...this.#locate(path), node: null }]);
   }
 
-  write(place: { readonly file: MediumFile; readonly path: string }, offset: number, data: Uint8Array): void {
-    place.file.change({ number: this.#next(), kind: 'write', offset, data: Buffer.from(data) });
-    this.unsyncedFiles.add(place.file);
-    this.#record({ kind: 'write', path: place.path, offset, length: data.length });
+  write(
+    location: { readonly file: ModelFile; readonly path: string },
+    offset: number,
+    data: Uint8Array,
+  ): void {
+    location.file.change({ number: this.#next(), kind: 'write', offset, data: Buffer.from(data) });
+    this.unsyncedFiles.add(location.file);
+    this.#record({ kind: 'write', path: location.path, offset, length: data.length });
   }
 
-  truncate(place: { readonly file: MediumFile; readonly path: string }, length: number): void {
-    place.file.change({ number: this.#next(), kind: 'resize', length });
-    this.unsyncedFiles.add(place.file);
-    this.#record({ kind: 'truncate', path: place.path });
+  truncate(location: { readonly file: ModelFile; readonly path: string }, length: number): void {
+    location.file.change({ number: this.#next(), kind: 'resize', length });
+    this.unsyncedFiles.add(location.file);
+    this.#record({ kind: 'truncate', path: location.path });
   }
 
-  sync(place: { readonly file: MediumFile; readonly path: string }, upTo: number): void {
-    place.file.sync(upTo);
-    if (place.file.unsynced.length === 0) this.unsyncedFiles.delete(place.file);
-    this.#record({ kind: 'sync', path: place.path });
+  sync(location: { readonly file: ModelFile; readonly path: string }, upTo: number): void {
+    location.file.sync(upTo);
+    if (location.file.unsynced.length === 0) this.unsyncedFiles.delete(location.file);
+    this.#record({ kind: 'sync', path: location.path });
   }
 
   /**
@@ -186,8 +190,8 @@ export class Medium {
     });
   }
 
-  #restore(path: string, node: MediumNode): void {
-    const { folder, name } = this.#place(path);
+  #restore(path: string, node: ModelNode): void {
+    const { folder, name } = this.#locate(path);
     folder.names.set(name, node);
     folder.durable.set(name, node);
   }
@@ -207,20 +211,20 @@ export class Medium {
     this.onRecord?.(record);
   }
 
-  #find(path: string): MediumNode {
-    let node: MediumNode = this.root;
+  #find(path: string): ModelNode {
+    let node: ModelNode = this.root;
     for (const name of segments(path)) {
-      if (node instanceof MediumFile) throw mediumError('ENOTDIR', `open '${path}'`);
-      const next: MediumNode | undefined = node.names.get(name);
-      if (next === undefined) throw mediumError('ENOENT', `open '${path}'`);
+      if (node instanceof ModelFile) throw modelError('ENOTDIR', `open '${path}'`);
+      const next: ModelNode | undefined = node.names.get(name);
+      if (next === undefined) throw modelError('ENOENT', `open '${path}'`);
       node = next;
     }
     return node;
   }
 
-  #place(path: string): { readonly folder: MediumFolder; readonly name: string } {
-    const cut = path.lastIndexOf('/');
-    return { folder: this.folder(path.slice(0, cut)), name: path.slice(cut + 1) };
+  #locate(path: string): { readonly folder: ModelFolder; readonly name: string } {
+    const slash = path.lastIndexOf('/');
+    return { folder: this.folder(path.slice(0, slash)), name: path.slice(slash + 1) };
   }
 }
 
@@ -229,18 +233,18 @@ export class Medium {
  * and each file's bytes.
  */
 export function imageOf(view: {
-  readonly folder: MediumFolder;
-  readonly namesOf: (folder: MediumFolder) => ReadonlyMap<string, MediumNode>;
-  readonly bytesOf: (file: MediumFile) => Uint8Array;
+  readonly folder: ModelFolder;
+  readonly namesOf: (folder: ModelFolder) => ReadonlyMap<string, ModelNode>;
+  readonly bytesOf: (file: ModelFile) => Uint8Array;
   readonly databases: Iterable<readonly [string, DatabaseImage]>;
 }): Image {
   const folders: string[] = [];
   const files = new Map<string, Uint8Array>();
-  const walk = (folder: MediumFolder, at: string): void => {
+  const walk = (folder: ModelFolder, at: string): void => {
     // Sort by name, because a Map's insertion order reflects history that a disk does not keep.
     for (const [name, node] of [...view.namesOf(folder)].sort(([a], [b]) => (a < b ? -1 : 1))) {
       const path = `${at}/${name}`;
-      if (node instanceof MediumFile) files.set(path, view.bytesOf(node));
+      if (node instanceof ModelFile) files.set(path, view.bytesOf(node));
       else {
         folders.push(path);
         walk(node, path);

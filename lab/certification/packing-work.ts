@@ -10,4 +10,4 @@ const compressor = (magic: number): Compressor => ({
  * Implements the `Work` platform interface without threads. Its compressors shorten long entries, as real
  * ones do.
  */
-export const packingWork: Work = { gzip: compressor(magics.gzip), zstd: compressor(magics.zstd) };
+export const inlineWork: Work = { gzip: compressor(magics.gzip), zstd: compressor(magics.zstd) };

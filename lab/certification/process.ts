@@ -19,7 +19,7 @@ export class Process {
     this.#locks.delete(path);
   }
 
-  async answer<T>(body: () => T): Promise<T> {
+  async run<T>(body: () => T): Promise<T> {
     return this.alive ? body() : never();
   }
 
@@ -31,9 +31,9 @@ export class Process {
     if (!this.alive) return never();
     if (!takesTime) return body();
     this.syncs += 1;
-    await new Turn().come;
+    await new Turn().reached;
     this.syncs -= 1;
-    return this.answer(body);
+    return this.run(body);
   }
 }
 
@@ -41,11 +41,11 @@ export class Process {
  * A wait for the next event-loop turn. By then, all code that depends only on other promises has finished.
  */
 export class Turn {
-  readonly come: Promise<void>;
+  readonly reached: Promise<void>;
   #immediate: NodeJS.Immediate | null = null;
 
   constructor() {
-    this.come = new Promise((resolve) => {
+    this.reached = new Promise((resolve) => {
       this.#immediate = setImmediate(resolve);
     });
   }

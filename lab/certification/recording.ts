@@ -7,22 +7,22 @@ import {
   acknowledged,
   type Expectation,
   type ExpectedSnapshot,
-  expectNothing,
-  found,
+  emptyExpectation,
   groupOf,
   latestLog,
   submitted,
   withGroup,
+  withRecoveredLog,
 } from './expectation.ts';
 import { emptyImage, type Image } from './image.ts';
 import type { JournalRecord } from './journal.ts';
-import { checkWhole } from './judge.ts';
-import { Killed, Life, type StorageFactory } from './life.ts';
-import { Medium } from './medium.ts';
+import { checkIntact } from './judge.ts';
+import { Killed, type StorageFactory, StorageProcess } from './life.ts';
+import { DiskModel } from './medium.ts';
 import { Turn } from './process.ts';
-import { show } from './shown.ts';
+import { readRecoveredState } from './shown.ts';
 import { describeWorkload, type Step, type Workload } from './workload.ts';
-import { asWrong, type Wrong } from './wrong.ts';
+import { asCheckFailed, type CheckFailed } from './wrong.ts';
 
 /**
  * The simulated duration of a `wait` step. It is long enough for any background work that a storage does when
@@ -35,7 +35,7 @@ const [first] = content.groups;
  * The disk states that a power loss could leave after one journal record, and the state that the storage must
  * recover from them.
  */
-export interface Moment {
+export interface CrashPoint {
   /** The number of journal records before the power loss. */
   readonly position: number;
   readonly states: readonly CrashState[];
@@ -54,14 +54,14 @@ export interface Recording {
   /**
    * The crash points in the workload's last step. Those in earlier steps are covered by shorter workloads.
    */
-  readonly moments: readonly Moment[];
+  readonly moments: readonly CrashPoint[];
   readonly killed: Stopped;
   readonly closed: Stopped;
   /**
    * A failure that occurred while running the workload itself, before any crash state or damage was tried.
    * Null if there was none.
    */
-  readonly failure: Wrong | null;
+  readonly failure: CheckFailed | null;
 }
 
 /**
@@ -83,17 +83,17 @@ class Recorder {
   readonly #statesMax: number;
   readonly #random: SimulatedRandom;
   readonly #journal: JournalRecord[] = [];
-  readonly #moments: Moment[] = [];
-  #expectation = expectNothing(content.groups);
+  readonly #crashPoints: CrashPoint[] = [];
+  #expectation = emptyExpectation(content.groups);
   #enumerates = false;
   /** If set, the process loses power at the next journal record that matches this predicate. */
-  #cutsAt: ((record: JournalRecord) => boolean) | null = null;
-  #medium: Medium;
-  #life: Life;
+  #losesPowerAt: ((record: JournalRecord) => boolean) | null = null;
+  #model: DiskModel;
+  #storageProcess: StorageProcess;
   #instance: StorageInstance | null = null;
   readonly #logs = new Map<GroupId, LogStorage>();
   #sequence = 0;
-  #lives = 0;
+  #processCount = 0;
 
   constructor(
     factory: StorageFactory,
@@ -104,50 +104,50 @@ class Recorder {
     this.#workload = workload;
     this.#statesMax = statesMax;
     this.#random = SimulatedRandom.fromSeed(seed);
-    this.#medium = this.#mediumOf(emptyImage);
-    this.#life = this.#bear();
+    this.#model = this.#modelOf(emptyImage);
+    this.#storageProcess = this.#startProcess();
   }
 
   async run(): Promise<Recording> {
     let killed = this.#stopped();
     let closed = killed;
-    let failure: Wrong | null = null;
+    let failure: CheckFailed | null = null;
     try {
-      await this.#work();
+      await this.#runWorkload();
       killed = this.#stopped();
-      await this.#life.driven(this.#opened().close());
+      await this.#storageProcess.drive(this.#opened().close());
       closed = this.#stopped();
     } catch (error) {
-      failure = asWrong(error);
+      failure = asCheckFailed(error);
     }
-    this.#life.kill();
+    this.#storageProcess.kill();
     return {
       workload: this.#workload,
       journal: this.#journal,
-      moments: this.#moments,
+      moments: this.#crashPoints,
       killed,
       closed,
       failure,
     };
   }
 
-  async #work(): Promise<void> {
+  async #runWorkload(): Promise<void> {
     this.#enumerates = this.#workload.length === 0;
     if (this.#enumerates) this.#enumerate();
     await this.#open();
-    for (const [place, step] of this.#workload.entries()) {
-      if (place === this.#workload.length - 1) this.#enumerates = true;
-      await this.#take(step, place);
+    for (const [stepIndex, step] of this.#workload.entries()) {
+      if (stepIndex === this.#workload.length - 1) this.#enumerates = true;
+      await this.#runStep(step, stepIndex);
     }
-    this.#judgeLastMomentBy(this.#expectation);
+    this.#updateLastExpectation(this.#expectation);
     this.#enumerates = false;
   }
 
   #stopped(): Stopped {
-    return { image: this.#medium.image(), expectation: this.#expectation };
+    return { image: this.#model.image(), expectation: this.#expectation };
   }
 
-  async #take(step: Step, place: number): Promise<void> {
+  async #runStep(step: Step, stepIndex: number): Promise<void> {
     const log = latestLog(this.#expectation, first);
     switch (step) {
       case 'append':
@@ -178,25 +178,26 @@ class Recorder {
       case 'wait':
         return this.#wait();
       case 'reopen':
-        await this.#life.driven(this.#opened().close());
-        return this.#begin(this.#medium);
+        await this.#storageProcess.drive(this.#opened().close());
+        return this.#restart(this.#model);
       case 'kill':
-        return this.#begin(this.#medium);
+        return this.#restart(this.#model);
       case 'cut the power':
-        return this.#cutThePower(place);
+        return this.#losePower(stepIndex);
     }
   }
 
   async #open(): Promise<void> {
-    const instance = await this.#life.open();
+    const instance = await this.#storageProcess.open();
     this.#instance = instance;
-    const { shown, logs } = await show(this.#life, instance);
-    checkWhole(shown, this.#expectation);
+    const { shown, logs } = await readRecoveredState(this.#storageProcess, instance);
+    checkIntact(shown, this.#expectation);
     const { incarnation, boot, clusterId } = instance.identity;
     this.#expectation = { ...this.#expectation, incarnation, boot, clusterIds: [clusterId] };
     this.#logs.clear();
     for (const [group, log] of logs) this.#logs.set(group, log);
-    for (const [group, { log }] of shown.groups) this.#expectation = found(this.#expectation, group, log);
+    for (const [group, { log }] of shown.groups)
+      this.#expectation = withRecoveredLog(this.#expectation, group, log);
   }
 
   async #write(group: GroupId, request: Omit<WriteRequest, 'writeId'>): Promise<void> {
@@ -206,7 +207,7 @@ class Recorder {
     const number = groupOf(this.#expectation, group).admissible.at(-1)?.write ?? 0;
     const log = this.#logs.get(group);
     if (log === undefined) throw new Error(`the log of ${group} is not open`);
-    await this.#life.driven(
+    await this.#storageProcess.drive(
       log.write(write).then(() => {
         this.#expectation = acknowledged(this.#expectation, group, number);
       }),
@@ -217,95 +218,96 @@ class Recorder {
     const log = latestLog(this.#expectation, first);
     const snapshot = content.snapshotOf(log, first);
     if (snapshot.index === 0) return;
-    await this.#keep(snapshot);
+    await this.#writeSnapshot(snapshot);
     await this.#write(first, content.floorBelow(log));
   }
 
   async #install(snapshot: ExpectedSnapshot): Promise<void> {
-    await this.#keep(snapshot);
+    await this.#writeSnapshot(snapshot);
     await this.#write(first, content.floorAt(latestLog(this.#expectation, first), snapshot));
   }
 
-  async #keep(snapshot: ExpectedSnapshot): Promise<void> {
-    const { snapshots, snapshotsUnderWay } = groupOf(this.#expectation, first);
+  async #writeSnapshot(snapshot: ExpectedSnapshot): Promise<void> {
+    const { snapshots, pendingSnapshots } = groupOf(this.#expectation, first);
     this.#expectation = withGroup(this.#expectation, first, {
       snapshots: [...snapshots, snapshot],
-      snapshotsUnderWay: [...snapshotsUnderWay, snapshot],
+      pendingSnapshots: [...pendingSnapshots, snapshot],
     });
-    await this.#life.driven(this.#opened().snapshots(first).write(snapshot, [snapshot.content]));
-    this.#expectation = withGroup(this.#expectation, first, { snapshot, snapshotsUnderWay: [] });
+    await this.#storageProcess.drive(this.#opened().snapshots(first).write(snapshot, [snapshot.content]));
+    this.#expectation = withGroup(this.#expectation, first, { snapshot, pendingSnapshots: [] });
   }
 
   async #adopt(): Promise<void> {
     const { clusterIds } = this.#expectation;
     this.#expectation = { ...this.#expectation, clusterIds: [...clusterIds, content.cluster] };
-    await this.#life.driven(this.#opened().adoptCluster(content.cluster));
+    await this.#storageProcess.drive(this.#opened().adoptCluster(content.cluster));
     this.#expectation = { ...this.#expectation, clusterIds: [content.cluster] };
   }
 
   async #wait(): Promise<void> {
-    const { clock } = this.#life;
+    const { clock } = this.#storageProcess;
     const byMs = clock.now() + WAIT_MS;
     do {
-      for (let turns = 0; turns < 2 || this.#life.process.syncs > 0; turns += 1) await new Turn().come;
+      for (let turns = 0; turns < 2 || this.#storageProcess.process.syncs > 0; turns += 1)
+        await new Turn().reached;
     } while (clock.runNext(byMs));
   }
 
   /**
    * Simulates power loss while a long entry is being written, and restarts on a randomly chosen crash state.
    */
-  async #cutThePower(place: number): Promise<void> {
-    const chance = this.#random.stream(describeWorkload(this.#workload.slice(0, place + 1)));
-    this.#cutsAt = ({ kind }) => kind === 'write' || kind === 'database write';
+  async #losePower(stepIndex: number): Promise<void> {
+    const random = this.#random.stream(describeWorkload(this.#workload.slice(0, stepIndex + 1)));
+    this.#losesPowerAt = ({ kind }) => kind === 'write' || kind === 'database write';
     try {
       await this.#write(first, content.appendTo(latestLog(this.#expectation, first), first, true));
     } catch (error) {
       if (!(error instanceof Killed)) throw error;
     }
-    this.#cutsAt = null;
-    const { states } = crashStates(this.#medium, chance, this.#statesMax);
-    const state = states[chance.integer(0, states.length)];
-    await this.#begin(this.#mediumOf(state?.image ?? this.#medium.durableImage()));
+    this.#losesPowerAt = null;
+    const { states } = crashStates(this.#model, random, this.#statesMax);
+    const state = states[random.integer(0, states.length)];
+    await this.#restart(this.#modelOf(state?.image ?? this.#model.durableImage()));
   }
 
   /** Kills the current process and opens the storage in a new one. */
-  async #begin(medium: Medium): Promise<void> {
-    this.#life.kill();
-    this.#medium = medium;
-    this.#life = this.#bear();
+  async #restart(model: DiskModel): Promise<void> {
+    this.#storageProcess.kill();
+    this.#model = model;
+    this.#storageProcess = this.#startProcess();
     await this.#open();
   }
 
-  #bear(): Life {
-    this.#lives += 1;
-    return new Life(this.#factory, this.#medium, this.#random.stream(`life ${this.#lives}`));
+  #startProcess(): StorageProcess {
+    this.#processCount += 1;
+    return new StorageProcess(this.#factory, this.#model, this.#random.stream(`life ${this.#processCount}`));
   }
 
-  #mediumOf(image: Image): Medium {
-    const medium = new Medium(image);
-    medium.onRecord = (record) => {
-      this.#judgeLastMomentBy(this.#expectation);
+  #modelOf(image: Image): DiskModel {
+    const model = new DiskModel(image);
+    model.onRecord = (record) => {
+      this.#updateLastExpectation(this.#expectation);
       this.#journal.push(record);
       if (this.#enumerates) this.#enumerate();
-      if (this.#cutsAt?.(record) === true) this.#life.kill();
+      if (this.#losesPowerAt?.(record) === true) this.#storageProcess.kill();
     };
-    return medium;
+    return model;
   }
 
   #enumerate(): void {
     const position = this.#journal.length;
-    const chance = this.#random.stream(`${describeWorkload(this.#workload)} ${position}`);
-    const { states, complete } = crashStates(this.#medium, chance, this.#statesMax);
-    this.#moments.push({ position, states, complete, expectation: this.#expectation });
+    const random = this.#random.stream(`${describeWorkload(this.#workload)} ${position}`);
+    const { states, complete } = crashStates(this.#model, random, this.#statesMax);
+    this.#crashPoints.push({ position, states, complete, expectation: this.#expectation });
   }
 
   /**
    * Updates the expectation of the latest crash point. Power may be lost just before the next journal record,
    * so every write acknowledged until then must survive.
    */
-  #judgeLastMomentBy(expectation: Expectation): void {
-    const last = this.#moments.pop();
-    if (last !== undefined) this.#moments.push({ ...last, expectation });
+  #updateLastExpectation(expectation: Expectation): void {
+    const last = this.#crashPoints.pop();
+    if (last !== undefined) this.#crashPoints.push({ ...last, expectation });
   }
 
   #opened(): StorageInstance {

@@ -1,4 +1,4 @@
-import { changed, type FileChange, written } from './medium-file.ts';
+import { type FileChange, withChange, withWrite } from './medium-file.ts';
 
 /** The size of a sector, the unit that a disk writes atomically. */
 export const SECTOR_BYTES = 512;
@@ -15,7 +15,7 @@ const EVERY_SUBSET_UP_TO = 3;
  * then reads as zeros, or the file may end anywhere within the new bytes.
  */
 export function outcomesOf(bytes: Uint8Array, change: FileChange): Uint8Array[] {
-  if (change.kind === 'resize') return [bytes, changed(bytes, change)];
+  if (change.kind === 'resize') return [bytes, withChange(bytes, change)];
   const { offset, data } = change;
   const end = offset + data.length;
   const sectors = sectorsOf(offset, data);
@@ -24,17 +24,17 @@ export function outcomesOf(bytes: Uint8Array, change: FileChange): Uint8Array[] 
     let torn = bytes;
     for (const position of kept) {
       const sector = sectors[position];
-      if (sector !== undefined) torn = written(torn, sector.offset, sector.data);
+      if (sector !== undefined) torn = withWrite(torn, sector.offset, sector.data);
     }
     outcomes.push(torn);
-    if (end > torn.length) outcomes.push(changed(torn, { kind: 'resize', length: end, number: 0 }));
+    if (end > torn.length) outcomes.push(withChange(torn, { kind: 'resize', length: end, number: 0 }));
   }
   for (const length of [1, data.length >> 1, data.length - 1]) {
     if (length > 0 && offset + length > bytes.length) {
-      outcomes.push(written(bytes, offset, data.subarray(0, length)));
+      outcomes.push(withWrite(bytes, offset, data.subarray(0, length)));
     }
   }
-  outcomes.push(written(bytes, offset, data));
+  outcomes.push(withWrite(bytes, offset, data));
   return outcomes;
 }
 
@@ -53,16 +53,18 @@ function sectorsOf(
 
 /** Returns subsets of the positions 0 to `count - 1`, starting with the empty set. */
 function subsets(count: number): number[][] {
-  const places = Array.from({ length: count }, (_, place) => place);
+  const positions = Array.from({ length: count }, (_, position) => position);
   if (count <= EVERY_SUBSET_UP_TO) {
-    return Array.from({ length: 2 ** count }, (_, bits) => places.filter((place) => (bits >> place) & 1));
+    return Array.from({ length: 2 ** count }, (_, bits) =>
+      positions.filter((position) => (bits >> position) & 1),
+    );
   }
   const chosen = [[] as number[]];
-  for (const place of places) {
+  for (const position of positions) {
     chosen.push(
-      places.slice(0, place + 1),
-      [place],
-      places.filter((other) => other !== place),
+      positions.slice(0, position + 1),
+      [position],
+      positions.filter((other) => other !== position),
     );
   }
   return chosen;

@@ -1,5 +1,5 @@
 /** Thrown when the storage under test violates the storage contract. */
-export class Wrong extends Error {
+export class CheckFailed extends Error {
   readonly expected: string;
   readonly found: string;
   constructor({ expected, found }: { readonly expected: string; readonly found: string }) {
@@ -13,8 +13,8 @@ export class Wrong extends Error {
  * Converts any error to a `CheckFailed`. Use it where the storage is required to open, read and write without
  * errors.
  */
-export function asWrong(error: unknown): Wrong {
-  if (error instanceof Wrong) return error;
+export function asCheckFailed(error: unknown): CheckFailed {
+  if (error instanceof CheckFailed) return error;
   const found = error instanceof Error ? `${error.name}: ${error.message}` : String(error);
-  return new Wrong({ expected: 'a storage that opens, reads and writes', found });
+  return new CheckFailed({ expected: 'a storage that opens, reads and writes', found });
 }

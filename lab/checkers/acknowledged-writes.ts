@@ -51,8 +51,8 @@ export class AcknowledgedWrites implements Checker {
         this.#applied.delete(replica);
         return null;
       case 'applied': {
-        const sentence = this.#apply(replica, observation);
-        return sentence === null ? null : { checker: this.name, sentence, atMs };
+        const message = this.#apply(replica, observation);
+        return message === null ? null : { checker: this.name, message, atMs };
       }
       default:
         return null;
@@ -64,10 +64,10 @@ export class AcknowledgedWrites implements Checker {
     for (const operation of this.#history.operations) {
       const { call, outcome } = operation;
       if (call.kind === 'read' || outcome?.kind !== 'ok') continue;
-      const lost = this.#whereLost(call.value);
+      const lost = this.#explainLoss(call.value);
       if (lost !== null) {
-        const sentence = `${describeOperation(operation)} was acknowledged at ${outcome.atMs} ms and is lost: ${lost}`;
-        return { checker: this.name, sentence, atMs };
+        const message = `${describeOperation(operation)} was acknowledged at ${outcome.atMs} ms and is lost: ${lost}`;
+        return { checker: this.name, message, atMs };
       }
     }
     return null;
@@ -97,7 +97,7 @@ export class AcknowledgedWrites implements Checker {
   }
 
   /** Explains how the write of this value was lost. Returns null if the write is intact. */
-  #whereLost(value: number): string | null {
+  #explainLoss(value: number): string | null {
     const index = this.#indexOf.get(value);
     if (index === undefined) return 'no replica ever applied it';
     let reached = false;

@@ -1,7 +1,7 @@
 import type { Observation } from '../../src/node/observing/observation.ts';
-import { BookedChecker } from './booked-checker.ts';
+import { ShadowStateChecker } from './booked-checker.ts';
 import type { Checker, Violation, WorldObservation } from './checker.ts';
-import { ReplicaBooks } from './replica-book.ts';
+import { ShadowStates } from './replica-book.ts';
 
 /** The result of one checker in one run. */
 export interface CheckerResult {
@@ -16,16 +16,17 @@ export interface CheckerResult {
  */
 export class CheckerSet {
   readonly #all: readonly Checker[];
-  #asked: readonly Checker[];
+  #active: readonly Checker[];
   /** A cache of the active checkers that watch each kind of replica observation. */
-  readonly #watching = new Map<Observation['kind'], readonly Checker[]>();
+  readonly #byObservationKind = new Map<Observation['kind'], readonly Checker[]>();
   readonly #violations: Violation[] = [];
-  readonly #books = new ReplicaBooks();
+  readonly #shadows = new ShadowStates();
 
   constructor(checkers: readonly Checker[]) {
     this.#all = checkers;
-    this.#asked = checkers;
-    for (const checker of checkers) if (checker instanceof BookedChecker) checker.books = this.#books;
+    this.#active = checkers;
+    for (const checker of checkers)
+      if (checker instanceof ShadowStateChecker) checker.shadows = this.#shadows;
   }
 
   /** All violations found so far, oldest first. */
@@ -36,13 +37,13 @@ export class CheckerSet {
   /** @returns The first violation found for this observation, or null. */
   observe(observation: WorldObservation): Violation | null {
     let first: Violation | null = null;
-    for (const checker of this.#askedAbout(observation)) {
+    for (const checker of this.#checkersFor(observation)) {
       const violation = checker.observe(observation);
       if (violation === null) continue;
-      this.#note(checker, violation);
+      this.#recordViolation(checker, violation);
       first ??= violation;
     }
-    this.#books.observe(observation);
+    this.#shadows.observe(observation);
     return first;
   }
 
@@ -53,10 +54,10 @@ export class CheckerSet {
    */
   finish(atMs: number): Violation | null {
     let first: Violation | null = null;
-    for (const checker of this.#asked) {
+    for (const checker of this.#active) {
       const violation = checker.finish(atMs);
       if (violation === null) continue;
-      this.#note(checker, violation);
+      this.#recordViolation(checker, violation);
       first ??= violation;
     }
     return first;
@@ -71,13 +72,13 @@ export class CheckerSet {
    * Returns the checkers that watch this kind of observation. Filtering saves time, because there are
    * thousands of observations per second and most checkers watch only a few kinds.
    */
-  #askedAbout(world: WorldObservation): readonly Checker[] {
-    if (world.kind !== 'replica') return this.#asked;
+  #checkersFor(world: WorldObservation): readonly Checker[] {
+    if (world.kind !== 'replica') return this.#active;
     const { kind } = world.observation;
-    let watching = this.#watching.get(kind);
+    let watching = this.#byObservationKind.get(kind);
     if (watching === undefined) {
-      watching = this.#asked.filter(({ watches }) => watches === undefined || watches.includes(kind));
-      this.#watching.set(kind, watching);
+      watching = this.#active.filter(({ watches }) => watches === undefined || watches.includes(kind));
+      this.#byObservationKind.set(kind, watching);
     }
     return watching;
   }
@@ -86,9 +87,9 @@ export class CheckerSet {
    * Records a violation and deactivates its checker. The list of active checkers is replaced, not mutated,
    * because the caller is iterating over it.
    */
-  #note(checker: Checker, violation: Violation): void {
+  #recordViolation(checker: Checker, violation: Violation): void {
     this.#violations.push(violation);
-    this.#asked = this.#asked.filter((other) => other !== checker);
-    this.#watching.clear();
+    this.#active = this.#active.filter((other) => other !== checker);
+    this.#byObservationKind.clear();
   }
 }

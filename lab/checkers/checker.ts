@@ -1,6 +1,6 @@
 import type { Observation } from '../../src/node/observing/observation.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
-import type { RottenFiles } from '../scenario/scenario.ts';
+import type { RotTarget } from '../scenario/scenario.ts';
 
 /**
  * One event of a run, passed to the checkers in a single total order. `replica` names the machine on which
@@ -23,7 +23,7 @@ export type WorldObservation =
       readonly atMs: number;
       readonly replica: NodeId;
       readonly kind: 'rotted';
-      readonly what: RottenFiles;
+      readonly what: RotTarget;
       readonly places: number;
     }
   /**
@@ -48,7 +48,7 @@ export function endsProcess({ kind }: WorldObservation): boolean {
  */
 export interface Violation {
   readonly checker: string;
-  readonly sentence: string;
+  readonly message: string;
   readonly atMs: number;
   /** Set if the result is inconclusive: the checker could neither confirm nor refute the property. */
   readonly undecided?: true;
@@ -65,7 +65,7 @@ export interface Violation {
  * Checks one property after every step of a cluster. Checking is incremental: the cost of one observation
  * does not grow with the length of the run. A checker that reports a violation is not called again.
  */
-export interface Checker {
+export interface Checker<Found = Violation> {
   /** The checker's name in kebab-case, for example `election-safety`. */
   readonly name: string;
   /** The checked property in one sentence, with a reference to its source. */
@@ -75,7 +75,7 @@ export interface Checker {
    * crashes and wipes, are always delivered.
    */
   readonly watches?: readonly Observation['kind'][];
-  observe(observation: WorldObservation): Violation | null;
+  observe(observation: WorldObservation): Found | null;
   /** Runs the final check. Called after the run, when all faults are healed and the cluster is idle. */
-  finish(atMs: number): Violation | null;
+  finish(atMs: number): Found | null;
 }

@@ -5,11 +5,11 @@ import type { Configuration, ConfigurationId } from '../../src/raft/membership/c
 import { configurationIdOf, emptyConfiguration, members } from '../../src/raft/membership/configuration.ts';
 import type { Envelope } from '../../src/raft/message.ts';
 import type { RaftState } from '../../src/raft/state.ts';
-import { BookedChecker } from './booked-checker.ts';
+import { ShadowStateChecker } from './booked-checker.ts';
 import { type Checker, endsProcess, type Violation, type WorldObservation } from './checker.ts';
 import { ConfigurationLog, type LoggedConfiguration } from './configuration-log.ts';
 import { configurationDigest } from './entry-digest.ts';
-import { disjointQuorums, isQuorum, mayFollow, pairOf } from './quorums.ts';
+import { disjointQuorums, identityKey, isQuorum, mayFollow } from './quorums.ts';
 
 /**
  * Checks the conditions that make membership changes safe (dissertation, chapter 4):
@@ -26,7 +26,7 @@ import { disjointQuorums, isQuorum, mayFollow, pairOf } from './quorums.ts';
  * Does not check: commits (commit-quorum does, with the same voter sets), or whether a requested change
  * completes.
  */
-export class ConfigurationOverlap extends BookedChecker implements Checker {
+export class ConfigurationOverlap extends ShadowStateChecker implements Checker {
   readonly name = 'configuration-overlap';
   readonly property =
     'The quorums of successive configurations overlap, and all replicas agree on the configurations (dissertation 4.1 to 4.3).';
@@ -41,21 +41,21 @@ export class ConfigurationOverlap extends BookedChecker implements Checker {
   readonly #retired = new Set<string>();
   /** The member identities that granted their vote, keyed by term and candidate. */
   readonly #votes = new Map<string, Set<string>>();
-  readonly #seen = new Map<NodeId, Seen>();
+  readonly #seen = new Map<NodeId, LastStep>();
 
   observe(world: WorldObservation): Violation | null {
     const { replica, atMs } = world;
-    const sentence = this.#judge(world);
+    const message = this.#check(world);
     if (endsProcess(world)) this.#seen.delete(replica);
     if (world.kind === 'wiped' || world.kind === 'rolled-back') this.#logs.delete(replica);
-    return sentence === null ? null : { checker: this.name, sentence, atMs };
+    return message === null ? null : { checker: this.name, message, atMs };
   }
 
   finish(): Violation | null {
     return null;
   }
 
-  #judge(world: WorldObservation): string | null {
+  #check(world: WorldObservation): string | null {
     if (world.kind !== 'replica') return null;
     const { replica, observation } = world;
     switch (observation.kind) {
@@ -67,7 +67,7 @@ export class ConfigurationOverlap extends BookedChecker implements Checker {
         return this.#checkCopy(`${replica} recovered a log that begins`, index, configuration);
       }
       case 'write':
-        return this.#write(replica, observation.write);
+        return this.#checkWrite(replica, observation.write);
       case 'snapshot-stored': {
         const { index, configuration } = observation.meta;
         return this.#checkCopy(`${replica} stored a snapshot`, index, configuration);
@@ -78,24 +78,24 @@ export class ConfigurationOverlap extends BookedChecker implements Checker {
         return null;
       }
       case 'sent':
-        this.#noteVote(observation.envelope);
+        this.#recordVote(observation.envelope);
         return null;
       case 'step':
-        return this.#step(replica, observation.state);
+        return this.#checkStep(replica, observation.state);
       default:
         return null;
     }
   }
 
-  #write(replica: NodeId, write: WriteEffect): string | null {
+  #checkWrite(replica: NodeId, write: WriteEffect): string | null {
     const { floor } = write;
-    const terms = this.books.of(replica)?.issued;
+    const terms = this.shadows.of(replica)?.issued;
     const replaces = floor !== undefined && terms?.termAt(floor.index) !== floor.term;
     this.#logs.get(replica)?.write(write, replaces);
     if (floor) {
-      const lets = `${replica} compacted its log so that it begins`;
-      const sentence = this.#checkCopy(lets, floor.index, floor.configuration);
-      if (sentence !== null) return sentence;
+      const action = `${replica} compacted its log so that it begins`;
+      const message = this.#checkCopy(action, floor.index, floor.configuration);
+      if (message !== null) return message;
     }
     for (const entry of write.entries) {
       if (entry.kind !== 'configuration') continue;
@@ -103,9 +103,9 @@ export class ConfigurationOverlap extends BookedChecker implements Checker {
       const wrote = `${replica} wrote configuration ${configuration.id} as entry ${index} of term ${entry.term}`;
       if (configuration.id !== configurationIdOf(entry))
         return `${wrote}, but the id does not match that index and term`;
-      const back = members(configuration).find((member) => this.#retired.has(pairOf(member)));
-      if (back && index > this.#committedIndex) {
-        return `${wrote}, and it lists ${back.id} as incarnation ${back.incarnation}, which was permanently replaced`;
+      const relisted = members(configuration).find((member) => this.#retired.has(identityKey(member)));
+      if (relisted && index > this.#committedIndex) {
+        return `${wrote}, and it lists ${relisted.id} as incarnation ${relisted.incarnation}, which was permanently replaced`;
       }
     }
     return null;
@@ -115,22 +115,22 @@ export class ConfigurationOverlap extends BookedChecker implements Checker {
    * Checks that a snapshot or compaction point at `index` carries the configuration that was in force at that
    * index.
    */
-  #checkCopy(did: string, index: Index, configuration: Configuration | null): string | null {
+  #checkCopy(action: string, index: Index, configuration: Configuration | null): string | null {
     if (index === 0 || index > this.#committedIndex) return null;
     const expected = this.#committed.findLast((one) => one.index <= index)?.configuration;
     if (!expected || (configuration && sameConfiguration(expected, configuration))) return null;
     const found = configuration ? `configuration ${configuration.id}` : 'no configuration';
-    return `${did} after entry ${index} with ${found}, but ${expected.id} was in force there: ${describe(expected)}`;
+    return `${action} after entry ${index} with ${found}, but ${expected.id} was in force there: ${describe(expected)}`;
   }
 
-  #noteVote({ from, to, message }: Envelope): void {
+  #recordVote({ from, to, message }: Envelope): void {
     if (message.kind !== 'VoteResponse' || !message.granted || to.incarnation === null) return;
-    const key = candidacy(message.term, { id: to.id, incarnation: to.incarnation });
+    const key = candidacyKey(message.term, { id: to.id, incarnation: to.incarnation });
     const votes = this.#votes.get(key) ?? new Set<string>();
-    this.#votes.set(key, votes.add(pairOf(from)));
+    this.#votes.set(key, votes.add(identityKey(from)));
   }
 
-  #step(replica: NodeId, state: RaftState): string | null {
+  #checkStep(replica: NodeId, state: RaftState): string | null {
     const log = this.#logs.get(replica);
     const seen = this.#seen.get(replica);
     if (!log || !seen) return null;
@@ -141,9 +141,9 @@ export class ConfigurationOverlap extends BookedChecker implements Checker {
     if (!state.unissued && inForce.id !== logged.id) {
       return `${replica} uses configuration ${inForce.id}, but the latest in its log is ${logged.id}: ${describe(logged)}`;
     }
-    let sentence: string | null = null;
+    let message: string | null = null;
     if (state.commitIndex > seen.commitIndex) {
-      sentence = this.#commit(replica, log.between(seen.commitIndex, state.commitIndex));
+      message = this.#checkCommitted(replica, log.between(seen.commitIndex, state.commitIndex));
       seen.commitIndex = state.commitIndex;
     }
     const { term } = state.hardState;
@@ -152,57 +152,63 @@ export class ConfigurationOverlap extends BookedChecker implements Checker {
       this.#committedTerm = Math.max(this.#committedTerm, term);
     }
     if (state.role !== 'leader') seen.leads = null;
-    else sentence ??= this.#lead(replica, state.self, term, inForce, seen);
-    return sentence;
+    else message ??= this.#checkLeader(replica, state.self, term, inForce, seen);
+    return message;
   }
 
   /**
    * Records the configurations that a replica has just marked as committed, and compares them with those that
    * other replicas committed.
    */
-  #commit(replica: NodeId, configurations: readonly LoggedConfiguration[]): string | null {
+  #checkCommitted(replica: NodeId, configurations: readonly LoggedConfiguration[]): string | null {
     for (const { index, configuration } of configurations) {
-      const took = `${replica} marked configuration ${configuration.id} as committed`;
+      const prefix = `${replica} marked configuration ${configuration.id} as committed`;
       if (index <= this.#committedIndex) {
         const known = this.#committed.find((one) => one.index === index);
         if (known && sameConfiguration(known.configuration, configuration)) continue;
-        return `${took}, but entry ${index} was already committed with ${known ? `a different configuration ${known.configuration.id}` : 'no configuration'}`;
+        return `${prefix}, but entry ${index} was already committed with ${known ? `a different configuration ${known.configuration.id}` : 'no configuration'}`;
       }
       const before = this.#committed.at(-1)?.configuration;
       this.#committed.push({ index, configuration });
       if (configuration.outgoing.length === 0) {
-        for (const pair of configuration.retired) this.#retired.add(pairOf(pair));
+        for (const identity of configuration.retired) this.#retired.add(identityKey(identity));
       }
       if (before && !mayFollow(before, configuration)) {
-        return `${took}, ${describe(configuration)}, which may not follow ${before.id}: ${describe(before)}`;
+        return `${prefix}, ${describe(configuration)}, which may not follow ${before.id}: ${describe(before)}`;
       }
     }
     return null;
   }
 
-  #lead(replica: NodeId, self: ReplicaId, term: Term, inForce: Configuration, seen: Seen): string | null {
+  #checkLeader(
+    replica: NodeId,
+    self: ReplicaId,
+    term: Term,
+    inForce: Configuration,
+    seen: LastStep,
+  ): string | null {
     const before = seen.leads;
     const newlyElected = before?.term !== term;
     const committed = this.#committed.at(-1)?.configuration ?? emptyConfiguration;
     if (!newlyElected && before.inForce === inForce.id && before.committed === committed.id) return null;
     seen.leads = { term, inForce: inForce.id, committed: committed.id };
-    const by = `${replica} leads term ${term} with configuration ${inForce.id}, ${describe(inForce)}`;
+    const prefix = `${replica} leads term ${term} with configuration ${inForce.id}, ${describe(inForce)}`;
     if (newlyElected) {
-      const votes = new Set([pairOf(self), ...(this.#votes.get(candidacy(term, self)) ?? [])]);
+      const votes = new Set([identityKey(self), ...(this.#votes.get(candidacyKey(term, self)) ?? [])]);
       if (!isQuorum(inForce, votes)) {
-        return `${by}, but only ${[...votes].map(nameOf).join(', ')} voted for it`;
+        return `${prefix}, but only ${[...votes].map(nameOf).join(', ')} voted for it`;
       }
     }
     if (term < this.#committedTerm) return null;
-    const apart = disjointQuorums(inForce, committed);
-    if (apart === null) return null;
-    const [here, there] = apart.map((pairs) => pairs.map(nameOf).join(', '));
-    return `${by}, but ${committed.id} is committed, ${describe(committed)}: ${here} and ${there} are disjoint quorums`;
+    const disjoint = disjointQuorums(inForce, committed);
+    if (disjoint === null) return null;
+    const [here, there] = disjoint.map((identities) => identities.map(nameOf).join(', '));
+    return `${prefix}, but ${committed.id} is committed, ${describe(committed)}: ${here} and ${there} are disjoint quorums`;
   }
 }
 
 /** The state of a replica as observed at its last step. */
-interface Seen {
+interface LastStep {
   commitIndex: Index;
   /**
    * The term and configurations for which the replica's leadership was last checked. Null if the replica is
@@ -215,12 +221,12 @@ interface Seen {
   } | null;
 }
 
-function candidacy(term: Term, candidate: { id: NodeId; incarnation: string }): string {
-  return `${term} ${pairOf(candidate)}`;
+function candidacyKey(term: Term, candidate: { id: NodeId; incarnation: string }): string {
+  return `${term} ${identityKey(candidate)}`;
 }
 
-function nameOf(pair: string): string {
-  return pair.slice(0, pair.indexOf('/'));
+function nameOf(identity: string): string {
+  return identity.slice(0, identity.indexOf('/'));
 }
 
 function sameConfiguration(a: Configuration, b: Configuration): boolean {
@@ -228,10 +234,10 @@ function sameConfiguration(a: Configuration, b: Configuration): boolean {
 }
 
 function describe({ voters, outgoing, learners }: Configuration): string {
-  const named = (set: readonly { id: NodeId }[]): string => set.map(({ id }) => id).join(' ') || 'none';
+  const listIds = (set: readonly { id: NodeId }[]): string => set.map(({ id }) => id).join(' ') || 'none';
   return (
-    `voters ${named(voters)}` +
-    (outgoing.length === 0 ? '' : ` with outgoing ${named(outgoing)}`) +
-    (learners.length === 0 ? '' : ` and learners ${named(learners)}`)
+    `voters ${listIds(voters)}` +
+    (outgoing.length === 0 ? '' : ` with outgoing ${listIds(outgoing)}`) +
+    (learners.length === 0 ? '' : ` and learners ${listIds(learners)}`)
   );
 }

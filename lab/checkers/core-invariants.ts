@@ -14,7 +14,7 @@ export class CoreInvariants implements Checker {
   observe(world: WorldObservation): Violation | null {
     if (world.kind !== 'replica' || world.observation.kind !== 'step') return null;
     const [finding] = checkInvariants(world.observation.state);
-    return finding === undefined ? null : { checker: this.name, sentence: finding, atMs: world.atMs };
+    return finding === undefined ? null : { checker: this.name, message: finding, atMs: world.atMs };
   }
 
   finish(): null {

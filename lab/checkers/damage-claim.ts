@@ -14,45 +14,45 @@ import { LogTerms } from './log-terms.ts';
  * A lost tail may include a write that truncated the log. The truncated entries then reappear, so the
  * recovered log may also be a prefix of one of the `former` logs.
  */
-export function falseClaim(
+export function findFalseClaim(
   recovered: RecoveredLog & { readonly damage: LogDamage },
-  promised: LogTerms,
+  expected: LogTerms,
   { former, mayLackSnapshot }: { readonly former: readonly LogTerms[]; readonly mayLackSnapshot: boolean },
 ): string | null {
   const { damage } = recovered;
   const found = new LogTerms(recovered);
-  const isEarlier = mayLackSnapshot && found.floorIndex < promised.floorIndex;
-  if (!isEarlier && (found.floorIndex !== promised.floorIndex || found.floorTerm !== promised.floorTerm)) {
-    return `a log that begins after ${found.floorIndex}, but it began after ${promised.floorIndex}`;
+  const isEarlier = mayLackSnapshot && found.floorIndex < expected.floorIndex;
+  if (!isEarlier && (found.floorIndex !== expected.floorIndex || found.floorTerm !== expected.floorTerm)) {
+    return `a log that begins after ${found.floorIndex}, but it began after ${expected.floorIndex}`;
   }
   if (damage.end === null) {
     if (damage.holes.length > 0) return 'holes in a log whose tail is lost';
-    return [promised, ...former].some((log) => isBeginningOf(found, log))
+    return [expected, ...former].some((log) => isPrefixOf(found, log))
       ? null
-      : whereItDiffers(found, promised);
+      : describeDifference(found, expected);
   }
-  if (!isBeginningOf(found, promised)) return whereItDiffers(found, promised);
+  if (!isPrefixOf(found, expected)) return describeDifference(found, expected);
   const { index, term } = damage.end;
-  if (index !== promised.lastIndex || term !== promised.lastTerm) {
-    return `an end at entry ${index} of term ${term}, but the last entry was ${promised.lastIndex} of term ${promised.lastTerm}`;
+  if (index !== expected.lastIndex || term !== expected.lastTerm) {
+    return `an end at entry ${index} of term ${term}, but the last entry was ${expected.lastIndex} of term ${expected.lastTerm}`;
   }
-  return falseHole(damage, found.lastIndex, promised);
+  return findFalseHole(damage, found.lastIndex, expected);
 }
 
-function falseHole({ holes }: LogDamage, heldThrough: Index, promised: LogTerms): string | null {
+function findFalseHole({ holes }: LogDamage, heldThrough: Index, expected: LogTerms): string | null {
   if (holes[0]?.from !== heldThrough + 1) {
     const first = holes[0] === undefined ? 'no hole' : `a hole starting at ${holes[0].from}`;
     return `${first} in a log that is intact only up to ${heldThrough}`;
   }
   let after = heldThrough;
   for (const { from, to, anchor } of holes) {
-    if (from <= after || to < from || to > promised.lastIndex) {
-      return `a hole from ${from} to ${to} after entry ${after} of ${promised.lastIndex}`;
+    if (from <= after || to < from || to > expected.lastIndex) {
+      return `a hole from ${from} to ${to} after entry ${after} of ${expected.lastIndex}`;
     }
     const anchored = `a hole from ${from} to ${to} with entry ${anchor.index} of term ${anchor.term} as its anchor`;
     if (anchor.index !== to && anchor.index !== to + 1) return anchored;
-    const term = promised.termAt(anchor.index);
-    if (anchor.index >= promised.floorIndex && !promised.mayHold(anchor.index, anchor.term)) {
+    const term = expected.termAt(anchor.index);
+    if (anchor.index >= expected.floorIndex && !expected.mayHold(anchor.index, anchor.term)) {
       return `${anchored}, but ${term === null ? 'there was no such entry' : `that entry had term ${term}`}`;
     }
     after = to;
@@ -60,7 +60,7 @@ function falseHole({ holes }: LogDamage, heldThrough: Index, promised: LogTerms)
   return null;
 }
 
-function isBeginningOf(found: LogTerms, log: LogTerms): boolean {
+function isPrefixOf(found: LogTerms, log: LogTerms): boolean {
   return found.lastIndex <= Math.max(log.lastIndex, found.floorIndex) && differsAt(found, log) === null;
 }
 
@@ -68,8 +68,8 @@ function differsAt(found: LogTerms, log: LogTerms): Index | null {
   return found.firstDifference(log, found.lastIndex);
 }
 
-function whereItDiffers(found: LogTerms, promised: LogTerms): string {
-  const index = differsAt(found, promised) ?? found.lastIndex;
-  const was = promised.termAt(index);
-  return `entry ${index} of term ${found.termAt(index)}, but ${was === null ? 'there was no such entry' : `that entry had term ${was}`}`;
+function describeDifference(found: LogTerms, expected: LogTerms): string {
+  const index = differsAt(found, expected) ?? found.lastIndex;
+  const expectedTerm = expected.termAt(index);
+  return `entry ${index} of term ${found.termAt(index)}, but ${expectedTerm === null ? 'there was no such entry' : `that entry had term ${expectedTerm}`}`;
 }

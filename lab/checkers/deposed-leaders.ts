@@ -19,7 +19,7 @@ export class DeposedLeaders implements Checker {
   readonly watches = ['step'] as const;
   #latestTerm: Term = 0;
   /** For each deposed leader, its state at the first step that it took after a newer leader was observed. */
-  readonly #since = new Map<
+  readonly #deposedSince = new Map<
     NodeId,
     { readonly term: Term; readonly now: number; readonly anomalies: number }
   >();
@@ -30,19 +30,19 @@ export class DeposedLeaders implements Checker {
     const { role, hardState, now, clockAnomalies, options } = world.observation.state;
     const { term } = hardState;
     if (role !== 'leader' || term >= this.#latestTerm) {
-      this.#since.delete(replica);
+      this.#deposedSince.delete(replica);
       if (role === 'leader') this.#latestTerm = term;
       return null;
     }
-    const since = this.#since.get(replica);
+    const since = this.#deposedSince.get(replica);
     if (since?.term !== term || since.anomalies !== clockAnomalies) {
-      this.#since.set(replica, { term, now, anomalies: clockAnomalies });
+      this.#deposedSince.set(replica, { term, now, anomalies: clockAnomalies });
       return null;
     }
     const allowedMs = STEPS_DOWN_WITHIN * options.electionTimeoutMaxMs;
     if (!options.checkQuorum || now - since.now <= allowedMs) return null;
-    const sentence = `${replica} still leads term ${term}, ${allowedMs} ms after another leader was elected in term ${this.#latestTerm}`;
-    return { checker: this.name, sentence, atMs };
+    const message = `${replica} still leads term ${term}, ${allowedMs} ms after another leader was elected in term ${this.#latestTerm}`;
+    return { checker: this.name, message, atMs };
   }
 
   finish(): null {

@@ -2,9 +2,9 @@ import type { MemberId, NodeId } from '../../src/raft/identity.ts';
 import { sameMember } from '../../src/raft/identity.ts';
 import type { Index, Term } from '../../src/raft/log/entry.ts';
 import type { Envelope } from '../../src/raft/message.ts';
-import { BookedChecker } from './booked-checker.ts';
+import { ShadowStateChecker } from './booked-checker.ts';
 import { type Checker, endsProcess, type Violation, type WorldObservation } from './checker.ts';
-import type { ReplicaBook } from './replica-book.ts';
+import type { ShadowState } from './replica-book.ts';
 
 /**
  * Checks every vote and acknowledgement in a message against the writes that the sender's storage had
@@ -20,7 +20,7 @@ import type { ReplicaBook } from './replica-book.ts';
  * Does not check: whether acknowledged writes really are durable (persisted-survives does, after the next
  * crash), or the entry at a match index whose recipient is no longer the leader.
  */
-export class DurableBeforeSend extends BookedChecker implements Checker {
+export class DurableBeforeSend extends ShadowStateChecker implements Checker {
   readonly name = 'durable-before-send';
   readonly property =
     'Votes and acknowledgements are durable before they are sent to another replica (paper, figure 2).';
@@ -45,8 +45,8 @@ export class DurableBeforeSend extends BookedChecker implements Checker {
         return null;
       }
       case 'sent': {
-        const sentence = this.#checkSent(replica, observation.envelope);
-        return sentence === null ? null : { checker: this.name, sentence, atMs };
+        const message = this.#checkSent(replica, observation.envelope);
+        return message === null ? null : { checker: this.name, message, atMs };
       }
       default:
         return null;
@@ -58,23 +58,23 @@ export class DurableBeforeSend extends BookedChecker implements Checker {
   }
 
   #checkSent(replica: NodeId, { from, to, message }: Envelope): string | null {
-    const book = this.books.of(replica);
-    if (!book) return `${replica} sent ${message.kind} before it opened its storage`;
+    const shadow = this.shadows.of(replica);
+    if (!shadow) return `${replica} sent ${message.kind} before it opened its storage`;
     switch (message.kind) {
       case 'RequestVote':
-        return checkVote(book, from, message.term, () => `${replica} asked ${to.id} for its vote`);
+        return checkVote(shadow, from, message.term, () => `${replica} asked ${to.id} for its vote`);
       case 'AppendEntries':
       case 'Heartbeat':
-        return checkVote(book, from, message.term, () => `${replica} sent a message as leader to ${to.id}`);
+        return checkVote(shadow, from, message.term, () => `${replica} sent a message as leader to ${to.id}`);
       case 'VoteResponse': {
         if (!message.granted) return null;
         const candidate = { id: to.id, incarnation: to.incarnation ?? '' };
-        return checkVote(book, candidate, message.term, () => `${replica} granted ${to.id} its vote`);
+        return checkVote(shadow, candidate, message.term, () => `${replica} granted ${to.id} its vote`);
       }
       case 'AppendEntriesResponse':
-        return message.accepted ? this.#checkMatch(replica, book, to, message) : null;
+        return message.accepted ? this.#checkMatch(replica, shadow, to, message) : null;
       case 'HeartbeatResponse':
-        return this.#checkMatch(replica, book, to, message);
+        return this.#checkMatch(replica, shadow, to, message);
       default:
         return null;
     }
@@ -82,38 +82,44 @@ export class DurableBeforeSend extends BookedChecker implements Checker {
 
   #checkMatch(
     replica: NodeId,
-    book: ReplicaBook,
+    shadow: ShadowState,
     to: Envelope['to'],
     { kind, term, matchIndex }: { kind: string; term: Term; matchIndex: Index },
   ): string | null {
     if (matchIndex === 0) return null;
     // Build the text lazily, because almost every message passes the check.
-    const said = (): string =>
+    const describeAcknowledgement = (): string =>
       `${replica} reported to ${to.id} in ${kind} of term ${term} that it holds up to entry ${matchIndex}`;
-    if (book.persistedHardState.term < term) {
-      return `${said()}, but only term ${book.persistedHardState.term} was durable`;
+    if (shadow.persistedHardState.term < term) {
+      return `${describeAcknowledgement()}, but only term ${shadow.persistedHardState.term} was durable`;
     }
-    if (matchIndex > book.durableEnd) return `${said()}, but only entry ${book.durableEnd} was durable`;
-    const heldTerm = book.durableTermAt(matchIndex);
-    const leaderBook = this.books
+    if (matchIndex > shadow.durableEnd)
+      return `${describeAcknowledgement()}, but only entry ${shadow.durableEnd} was durable`;
+    const heldTerm = shadow.durableTermAt(matchIndex);
+    const leaderShadow = this.shadows
       .ofMember({ id: to.id, incarnation: to.incarnation ?? '' })
       .find(({ machine }) => this.#leading.get(machine) === term);
-    if (!leaderBook || heldTerm === null || matchIndex < leaderBook.issued.floorIndex) return null;
-    const leaderTerm = leaderBook.issued.termAt(matchIndex);
+    if (!leaderShadow || heldTerm === null || matchIndex < leaderShadow.issued.floorIndex) return null;
+    const leaderTerm = leaderShadow.issued.termAt(matchIndex);
     if (leaderTerm === heldTerm) return null;
-    const leaders =
+    const leaderEntry =
       leaderTerm === null
-        ? `the log of ${to.id} ends at ${leaderBook.issued.lastIndex}`
+        ? `the log of ${to.id} ends at ${leaderShadow.issued.lastIndex}`
         : `the entry of ${to.id} has term ${leaderTerm}`;
-    return `${said()}, but its entry at that index has term ${heldTerm}, and ${leaders}`;
+    return `${describeAcknowledgement()}, but its entry at that index has term ${heldTerm}, and ${leaderEntry}`;
   }
 }
 
-function checkVote(book: ReplicaBook, candidate: MemberId, term: Term, did: () => string): string | null {
-  const vote = book.persistedVotes.get(term);
+function checkVote(
+  shadow: ShadowState,
+  candidate: MemberId,
+  term: Term,
+  describeAction: () => string,
+): string | null {
+  const vote = shadow.persistedVotes.get(term);
   if (vote && sameMember(vote, candidate)) return null;
-  const durable = book.persistedVotes.has(term)
+  const durable = shadow.persistedVotes.has(term)
     ? `its durable vote in that term was ${vote ? `for ${vote.id}` : 'empty'}`
-    : `only term ${book.persistedHardState.term} was durable`;
-  return `${did()} in term ${term}, but ${durable}`;
+    : `only term ${shadow.persistedHardState.term} was durable`;
+  return `${describeAction()} in term ${term}, but ${durable}`;
 }

@@ -24,13 +24,13 @@ export class ElectionSafety implements Checker {
         return null;
       case 'step': {
         const { role, hardState, self } = observation.state;
-        return role === 'leader' ? this.#lead(self, hardState.term, atMs) : null;
+        return role === 'leader' ? this.#checkLeader(self, hardState.term, atMs) : null;
       }
       case 'raft-event': {
         const { event } = observation;
         if (event.kind !== 'role-changed' || event.role !== 'leader') return null;
         const running = this.#running.get(replica);
-        return running ? this.#lead(running, event.term, atMs) : null;
+        return running ? this.#checkLeader(running, event.term, atMs) : null;
       }
       default:
         return null;
@@ -41,7 +41,7 @@ export class ElectionSafety implements Checker {
     return null;
   }
 
-  #lead(leader: ReplicaId, term: Term, atMs: number): Violation | null {
+  #checkLeader(leader: ReplicaId, term: Term, atMs: number): Violation | null {
     const known = this.#leaders.get(term);
     if (!known) {
       const { id, incarnation, boot } = leader;
@@ -52,12 +52,12 @@ export class ElectionSafety implements Checker {
     if (first.id === leader.id && first.incarnation === leader.incarnation && first.boot === leader.boot) {
       return null;
     }
-    const since = `${named(first)} has led since ${sinceMs} ms`;
-    const sentence = `two leaders in term ${term}: ${named(leader)} leads, and ${since}`;
-    return { checker: this.name, sentence, atMs };
+    const since = `${describeReplica(first)} has led since ${sinceMs} ms`;
+    const message = `two leaders in term ${term}: ${describeReplica(leader)} leads, and ${since}`;
+    return { checker: this.name, message, atMs };
   }
 }
 
-function named({ id, incarnation, boot }: ReplicaId): string {
+function describeReplica({ id, incarnation, boot }: ReplicaId): string {
   return `${id} (incarnation ${incarnation}, boot ${boot})`;
 }

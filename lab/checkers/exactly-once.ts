@@ -49,7 +49,7 @@ export class ExactlyOnce implements Checker {
    * The values written without a session, by clients that connect for a single operation. The
    * acknowledged-writes checker covers these.
    */
-  readonly #outside = new Set<number>();
+  readonly #writtenWithoutSession = new Set<number>();
 
   constructor(options: ExactlyOnceOptions) {
     this.#options = options;
@@ -57,8 +57,8 @@ export class ExactlyOnce implements Checker {
 
   observe(world: WorldObservation): Violation | null {
     if (world.kind !== 'replica' || world.observation.kind !== 'applied') return null;
-    const sentence = this.#judge(world.replica, world.observation);
-    return sentence === null ? null : { checker: this.name, sentence, atMs: world.atMs };
+    const message = this.#checkApplied(world.replica, world.observation);
+    return message === null ? null : { checker: this.name, message, atMs: world.atMs };
   }
 
   finish(atMs: number): Violation | null {
@@ -66,34 +66,34 @@ export class ExactlyOnce implements Checker {
       const { call, outcome } = operation;
       if (call.kind === 'read') continue;
       const effect = this.#effects.get(call.value);
-      const what = describeOperation(operation);
-      let sentence: string | null = null;
+      const description = describeOperation(operation);
+      let message: string | null = null;
       if (outcome?.kind === 'failed' && effect !== undefined) {
-        sentence = `${what} was reported as having no effect, but ${effect.firstBy} applied it as entry ${effect.index}`;
+        message = `${description} was reported as having no effect, but ${effect.firstBy} applied it as entry ${effect.index}`;
       } else if (outcome?.kind === 'ok') {
-        const told = JSON.stringify(outcome.result);
-        if (effect === undefined && this.#outside.has(call.value)) continue;
-        if (effect === undefined) sentence = `${what} was acknowledged, but no replica applied it`;
-        else if (told !== effect.result) {
-          sentence = `${what} returned ${told}; its first result was ${effect.result}, from entry ${effect.index}`;
+        const returned = JSON.stringify(outcome.result);
+        if (effect === undefined && this.#writtenWithoutSession.has(call.value)) continue;
+        if (effect === undefined) message = `${description} was acknowledged, but no replica applied it`;
+        else if (returned !== effect.result) {
+          message = `${description} returned ${returned}; its first result was ${effect.result}, from entry ${effect.index}`;
         }
       }
-      if (sentence !== null) return { checker: this.name, sentence, atMs };
+      if (message !== null) return { checker: this.name, message, atMs };
     }
     return null;
   }
 
-  #judge(replica: NodeId, { entry, result }: Applied): string | null {
+  #checkApplied(replica: NodeId, { entry, result }: Applied): string | null {
     if (entry.kind === 'command') {
       const plain = this.#options.decodeCommand(entry.payload);
-      if (isKvCommand(plain)) this.#outside.add(plain.value);
+      if (isKvCommand(plain)) this.#writtenWithoutSession.add(plain.value);
     }
     if (entry.kind !== 'session') return null;
     const outcome = result as SessionOutcome;
     const tookEffect = this.#options.digestOf(replica)?.appliedIndex === entry.index;
     const at = `${replica}, at entry ${entry.index},`;
-    const others = this.#differs(replica, entry.index, outcome);
-    if (others !== null) return `${at} ${others}`;
+    const disagreement = this.#compareOutcome(replica, entry.index, outcome);
+    if (disagreement !== null) return `${at} ${disagreement}`;
     if (tookEffect !== (outcome.kind === 'executed')) {
       return `${at} reports the outcome ${outcome.kind}, but its state machine ${tookEffect ? 'received a' : 'received no'} command`;
     }
@@ -101,25 +101,26 @@ export class ExactlyOnce implements Checker {
     const payload = commandIn(entry.payload);
     const command = payload === null ? null : this.#options.decodeCommand(payload);
     if (!isKvCommand(command)) return `${at} applied something that is not a command of the workload`;
-    const what = `the command that sets ${command.key} to ${command.value}`;
-    if (outcome.result === null) return `${at} stored no result for ${what}`;
-    const said = JSON.stringify(this.#options.decodeResult(outcome.result));
+    const description = `the command that sets ${command.key} to ${command.value}`;
+    if (outcome.result === null) return `${at} stored no result for ${description}`;
+    const answer = JSON.stringify(this.#options.decodeResult(outcome.result));
     const effect = this.#effects.get(command.value);
     if (outcome.kind === 'executed') {
       if (effect === undefined) {
-        this.#effects.set(command.value, { index: entry.index, result: said, firstBy: replica });
+        this.#effects.set(command.value, { index: entry.index, result: answer, firstBy: replica });
         return null;
       }
       if (effect.index !== entry.index) {
-        return `${what} took effect twice: as entry ${effect.index} and, on ${replica}, as entry ${entry.index}`;
+        return `${description} took effect twice: as entry ${effect.index} and, on ${replica}, as entry ${entry.index}`;
       }
     }
-    if (effect === undefined) return `${at} answered ${what} with ${said}, but no replica ever applied it`;
-    if (effect.result === said) return null;
-    return `${at} answered ${what} with ${said}; its first result was ${effect.result}, from entry ${effect.index}`;
+    if (effect === undefined)
+      return `${at} answered ${description} with ${answer}, but no replica ever applied it`;
+    if (effect.result === answer) return null;
+    return `${at} answered ${description} with ${answer}; its first result was ${effect.result}, from entry ${effect.index}`;
   }
 
-  #differs(replica: NodeId, index: Index, outcome: SessionOutcome): string | null {
+  #compareOutcome(replica: NodeId, index: Index, outcome: SessionOutcome): string | null {
     const here = 'reason' in outcome ? `${outcome.kind} (${outcome.reason})` : outcome.kind;
     const known = this.#outcomes.get(index);
     if (known === undefined) this.#outcomes.set(index, { outcome: here, firstBy: replica });

@@ -1,7 +1,7 @@
 import type { WriteEffect } from '../../src/raft/effect.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { Index, Term } from '../../src/raft/log/entry.ts';
-import { BookedChecker } from './booked-checker.ts';
+import { ShadowStateChecker } from './booked-checker.ts';
 import { type Checker, endsProcess, type Violation, type WorldObservation } from './checker.ts';
 
 /**
@@ -12,7 +12,7 @@ import { type Checker, endsProcess, type Violation, type WorldObservation } from
  * Does not check: entries that change in memory or on disk without a write (log-matching and
  * state-machine-safety detect the consequences).
  */
-export class LeaderAppendOnly extends BookedChecker implements Checker {
+export class LeaderAppendOnly extends ShadowStateChecker implements Checker {
   readonly name = 'leader-append-only';
   readonly property = 'A leader never overwrites or deletes entries in its log (paper 5.3).';
   readonly watches = ['opened', 'write', 'step'] as const;
@@ -26,7 +26,7 @@ export class LeaderAppendOnly extends BookedChecker implements Checker {
     }
     const { observation } = world;
     if (observation.kind === 'opened') this.#leading.delete(replica);
-    if (observation.kind === 'write') this.#noteCut(replica, observation.write);
+    if (observation.kind === 'write') this.#recordTruncation(replica, observation.write);
     if (observation.kind !== 'step') return null;
 
     const { role, hardState } = observation.state;
@@ -40,17 +40,17 @@ export class LeaderAppendOnly extends BookedChecker implements Checker {
       return null;
     }
     if (leading.cutFrom === null) return null;
-    const sentence = `${replica} truncated its log from entry ${leading.cutFrom} while it led term ${leading.term}`;
-    return { checker: this.name, sentence, atMs };
+    const message = `${replica} truncated its log from entry ${leading.cutFrom} while it led term ${leading.term}`;
+    return { checker: this.name, message, atMs };
   }
 
   finish(): Violation | null {
     return null;
   }
 
-  #noteCut(replica: NodeId, { cutFrom, floor }: WriteEffect): void {
+  #recordTruncation(replica: NodeId, { cutFrom, floor }: WriteEffect): void {
     const leading = this.#leading.get(replica);
-    const log = this.books.of(replica)?.issued;
+    const log = this.shadows.of(replica)?.issued;
     if (!leading || !log) return;
     if (cutFrom !== undefined && cutFrom <= log.lastIndex) leading.cutFrom ??= cutFrom;
     // Compaction does not count as a truncation, but replacing the log with a conflicting snapshot does.

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { Index, Term } from '../../src/raft/log/entry.ts';
-import { BookedChecker } from './booked-checker.ts';
+import { ShadowStateChecker } from './booked-checker.ts';
 import { type Checker, endsProcess, type Violation, type WorldObservation } from './checker.ts';
 import { LogTerms } from './log-terms.ts';
 
@@ -15,7 +15,7 @@ import { LogTerms } from './log-terms.ts';
  * Does not check: whether the entries that replicas marked as committed really were committed (commit-quorum
  * does).
  */
-export class LeaderCompleteness extends BookedChecker implements Checker {
+export class LeaderCompleteness extends ShadowStateChecker implements Checker {
   readonly name = 'leader-completeness';
   readonly property =
     'An entry committed in a term is in the log of every leader of a later term (paper 5.4.3).';
@@ -37,19 +37,19 @@ export class LeaderCompleteness extends BookedChecker implements Checker {
 
     const { role, hardState, commitIndex } = observation.state;
     const { term } = hardState;
-    const log = this.books.of(replica)?.issued;
+    const log = this.shadows.of(replica)?.issued;
     if (!log) return null;
-    let sentence: string | null = null;
+    let message: string | null = null;
     if (role !== 'leader') {
       this.#leaders.delete(replica);
     } else if (this.#leaders.get(replica) !== term) {
       this.#leaders.set(replica, term);
-      sentence = this.#checkNewLeader(replica, term, log);
+      message = this.#checkNewLeader(replica, term, log);
     }
     if (commitIndex > this.#committed.lastIndex) {
-      sentence ??= this.#commit(log, commitIndex, term);
+      message ??= this.#commit(log, commitIndex, term);
     }
-    return sentence === null ? null : { checker: this.name, sentence, atMs };
+    return message === null ? null : { checker: this.name, message, atMs };
   }
 
   finish(): Violation | null {
@@ -62,7 +62,7 @@ export class LeaderCompleteness extends BookedChecker implements Checker {
       if (committed.term < term) through = Math.max(through, committed.through);
     }
     const missing = this.#differenceAtFloor(log, through) ?? this.#committed.firstDifference(log, through);
-    return missing === null ? null : this.#missing(leader, term, log, missing);
+    return missing === null ? null : this.#describeMissing(leader, term, log, missing);
   }
 
   /**
@@ -87,19 +87,19 @@ export class LeaderCompleteness extends BookedChecker implements Checker {
 
     for (const [leader, leaderTerm] of this.#leaders) {
       if (leaderTerm <= term) continue;
-      const leaderLog = this.books.of(leader)?.issued;
+      const leaderLog = this.shadows.of(leader)?.issued;
       if (!leaderLog) continue;
       for (let index = from; index <= this.#committed.lastIndex; index += 1) {
         if (index < leaderLog.floorIndex) continue;
         if (leaderLog.termAt(index) !== this.#committed.termAt(index)) {
-          return this.#missing(leader, leaderTerm, leaderLog, index);
+          return this.#describeMissing(leader, leaderTerm, leaderLog, index);
         }
       }
     }
     return null;
   }
 
-  #missing(leader: NodeId, term: Term, log: LogTerms, index: Index): string {
+  #describeMissing(leader: NodeId, term: Term, log: LogTerms, index: Index): string {
     const committedTerm = this.#committed.termAt(index);
     const instead = log.termAt(index);
     const has =

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { Expectations, Fault } from '../scenario/scenario.ts';
-import type { Struck } from '../world/timeline.ts';
+import type { FiredStep } from '../world/timeline.ts';
 import type { Violation } from './checker.ts';
 
 /** The leadership information that `LeadershipBounds` needs from the cluster. */
@@ -25,29 +25,29 @@ export class LeadershipBounds {
   readonly #leaders: Leaders;
   readonly #expect: Expectations;
   readonly #schedule: Schedule;
-  readonly #found: (violation: Violation) => void;
+  readonly #onViolation: (violation: Violation) => void;
 
   constructor(
     leaders: Leaders,
     expect: Expectations,
     schedule: Schedule,
-    found: (violation: Violation) => void,
+    onViolation: (violation: Violation) => void,
   ) {
     this.#leaders = leaders;
     this.#expect = expect;
     this.#schedule = schedule;
-    this.#found = found;
+    this.#onViolation = onViolation;
   }
 
   /** Schedules the checks for a fault. Call it just before the fault is injected. */
-  onStrike({ step, on, atMs }: Struck): void {
+  onInject({ step, on, atMs }: FiredStep): void {
     const leader = this.#leaders.leader();
     if (leader === null || !on.includes(leader)) return;
     const others = this.#leaders.replicas.filter((id) => !on.includes(id));
     if (2 * others.length <= this.#leaders.replicas.length) return;
     const { fault } = step;
     const { kind } = fault;
-    if (!takesAway(fault)) return;
+    if (!disablesLeader(fault)) return;
 
     const term = this.#leaders.termLedBy(leader);
     const lasts = (boundMs: number): boolean => step.forMs === null || step.forMs > boundMs;
@@ -56,9 +56,9 @@ export class LeadershipBounds {
       this.#schedule(newLeaderWithinMs, LeadershipBounds.newLeader, () => {
         const elected = this.#leaders.leaderships.some((l) => l.term > term && others.includes(l.replica));
         if (elected) return;
-        this.#found({
+        this.#onViolation({
           checker: LeadershipBounds.newLeader,
-          sentence:
+          message:
             `${leader}, leader of term ${term}, was disabled by a fault at ${atMs} ms, and within ` +
             `${newLeaderWithinMs} ms none of ${others.join(', ')} led a later term`,
           atMs: atMs + newLeaderWithinMs,
@@ -69,9 +69,9 @@ export class LeadershipBounds {
     if (stepDownWithinMs !== null && lasts(stepDownWithinMs) && kind === 'partition') {
       this.#schedule(stepDownWithinMs, LeadershipBounds.stepDown, () => {
         if (this.#leaders.termLedBy(leader) !== term) return;
-        this.#found({
+        this.#onViolation({
           checker: LeadershipBounds.stepDown,
-          sentence:
+          message:
             `${leader} was partitioned from the majority at ${atMs} ms and ${stepDownWithinMs} ms later ` +
             `it still leads term ${term}`,
           atMs: atMs + stepDownWithinMs,
@@ -86,7 +86,7 @@ export class LeadershipBounds {
  * Returns whether the fault makes it impossible for a leader to continue. A leader that can still reach some
  * peers may continue; a leader whose disk hangs or is full cannot.
  */
-function takesAway(fault: Fault): boolean {
+function disablesLeader(fault: Fault): boolean {
   switch (fault.kind) {
     case 'partition':
       return fault.shape === 'cut-off' && fault.from === null && fault.flap === undefined;

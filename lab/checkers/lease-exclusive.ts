@@ -22,15 +22,15 @@ export class LeaseExclusive implements Checker {
   observe(world: WorldObservation): Violation | null {
     if (world.kind !== 'replica' || world.observation.kind !== 'step') return null;
     const { state } = world.observation;
-    const isCurrent = this.#knowsTheTime(world.replica, { atMs: world.atMs, now: state.now });
+    const isCurrent = this.#hasCurrentTime(world.replica, { atMs: world.atMs, now: state.now });
     if (state.role !== 'leader') return null;
     const { term } = state.hardState;
     if (this.#latest === null || term > this.#latest.term) {
       this.#latest = { term, leader: world.replica };
     } else if (term < this.#latest.term && isCurrent && holdsLease(state)) {
       const other = `${this.#latest.leader} leads term ${this.#latest.term}`;
-      const sentence = `${world.replica} of term ${term} still considers its read lease valid, but ${other}`;
-      return { checker: this.name, sentence, atMs: world.atMs };
+      const message = `${world.replica} of term ${term} still considers its read lease valid, but ${other}`;
+      return { checker: this.name, message, atMs: world.atMs };
     }
     return null;
   }
@@ -44,7 +44,7 @@ export class LeaseExclusive implements Checker {
    * receiving an input and finishing the step, which leaves the reading stale. That is safe: any read granted
    * in the step was requested earlier, while the lease was valid, and the next step uses a fresh reading.
    */
-  #knowsTheTime(replica: NodeId, { atMs, now }: Omit<Step, 'isCurrent'>): boolean {
+  #hasCurrentTime(replica: NodeId, { atMs, now }: Omit<Step, 'isCurrent'>): boolean {
     const before = this.#steps.get(replica) ?? { atMs, now, isCurrent: true };
     const elapsedMs = atMs - before.atMs;
     const isCurrent = elapsedMs === 0 ? before.isCurrent : (now - before.now) * 2 >= elapsedMs;

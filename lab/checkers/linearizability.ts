@@ -59,11 +59,11 @@ export class Linearizability implements Checker {
     const found = checkLinearizable(this.#history.operations);
     if (found === null) return null;
     if ('undecided' in found) {
-      const sentence = `the linearizability of the ${found.operations} operations on ${found.undecided} could not be decided within ${STEPS_MAX} steps: use more keys, fewer clients or a shorter run`;
-      return { checker: this.name, sentence, atMs, undecided: true };
+      const message = `the linearizability of the ${found.operations} operations on ${found.undecided} could not be decided within ${STEPS_MAX} steps: use more keys, fewer clients or a shorter run`;
+      return { checker: this.name, message, atMs, undecided: true };
     }
     const ends = found.operations.map(({ outcome }) => outcome?.atMs ?? 0);
-    return { checker: this.name, sentence: found.sentence, atMs: Math.max(...ends) };
+    return { checker: this.name, message: found.message, atMs: Math.max(...ends) };
   }
 }
 

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../src/raft/identity.ts';
-import { BookedChecker } from './booked-checker.ts';
+import { ShadowStateChecker } from './booked-checker.ts';
 import type { Checker, Violation, WorldObservation } from './checker.ts';
 
 export interface LogBounds {
@@ -21,7 +21,7 @@ export interface LogBounds {
  * Does not check: that compacted entries are covered by a snapshot (persisted-survives and
  * state-machine-safety detect the consequences).
  */
-export class LogBounded extends BookedChecker implements Checker {
+export class LogBounded extends ShadowStateChecker implements Checker {
   readonly name = 'log-bounded';
   readonly property =
     'With snapshots enabled, log length and disk usage stay within their limits however long the run is (dissertation 5).';
@@ -37,25 +37,25 @@ export class LogBounded extends BookedChecker implements Checker {
     if (world.kind !== 'replica') return null;
     const { replica, atMs, observation } = world;
     this.#machines.add(replica);
-    let sentence: string | null = null;
-    if (observation.kind === 'step') sentence = this.#checkLog(replica);
+    let message: string | null = null;
+    if (observation.kind === 'step') message = this.#checkLog(replica);
     else if (observation.kind === 'raft-event' && observation.event.kind === 'log-compacted') {
-      sentence = this.#checkDisk(replica);
+      message = this.#checkDisk(replica);
     }
-    return sentence === null ? null : { checker: this.name, sentence, atMs };
+    return message === null ? null : { checker: this.name, message, atMs };
   }
 
   finish(atMs: number): Violation | null {
     for (const machine of this.#machines) {
-      const sentence = this.#checkDisk(machine);
-      if (sentence !== null) return { checker: this.name, sentence, atMs };
+      const message = this.#checkDisk(machine);
+      if (message !== null) return { checker: this.name, message, atMs };
     }
     return null;
   }
 
   #checkLog(replica: NodeId): string | null {
     const { entriesMax } = this.#bounds;
-    const log = this.books.of(replica)?.issued;
+    const log = this.shadows.of(replica)?.issued;
     if (entriesMax === null || !log || log.lastIndex - log.floorIndex <= entriesMax) return null;
     const entries = log.lastIndex - log.floorIndex;
     return `the log of ${replica} has ${entries} entries, from ${log.floorIndex + 1} to ${log.lastIndex}; at most ${entriesMax} were allowed`;

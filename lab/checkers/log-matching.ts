@@ -1,7 +1,7 @@
 import type { LogFloor, WriteEffect } from '../../src/raft/effect.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { Entry, Index, Term } from '../../src/raft/log/entry.ts';
-import { BookedChecker } from './booked-checker.ts';
+import { ShadowStateChecker } from './booked-checker.ts';
 import type { Checker, Violation, WorldObservation } from './checker.ts';
 import { entryDigest } from './entry-digest.ts';
 import { LogTerms } from './log-terms.ts';
@@ -30,7 +30,7 @@ interface KnownEntry {
  * Does not check: content that changed on disk after it was written (state-machine-safety does, when the
  * entry is applied), or entries that a snapshot replaced.
  */
-export class LogMatching extends BookedChecker implements Checker {
+export class LogMatching extends ShadowStateChecker implements Checker {
   readonly name = 'log-matching';
   readonly property =
     'Two logs that hold an entry of the same index and term are identical up to it (paper 5.3).';
@@ -44,25 +44,25 @@ export class LogMatching extends BookedChecker implements Checker {
 
   observe(world: WorldObservation): Violation | null {
     if (world.kind === 'wiped' || world.kind === 'rolled-back') {
-      const issued = this.books.of(world.replica)?.issued;
+      const issued = this.shadows.of(world.replica)?.issued;
       if (issued) this.#replaced.set(world.replica, issued);
     }
     if (world.kind !== 'replica') return null;
     const { observation, replica, atMs } = world;
-    let sentence: string | null = null;
+    let message: string | null = null;
     if (observation.kind === 'opened') {
       const recovered = new LogTerms(observation.recovered);
       // The missing entries of a damaged log stay on record, because peers may hold them and repair the log.
-      if (observation.recovered.damage === null) this.#forgetLost(replica, recovered);
+      if (observation.recovered.damage === null) this.#removeLostEntries(replica, recovered);
       this.#replaced.delete(replica);
-      sentence = this.#checkRecovered(replica, recovered);
+      message = this.#checkRecovered(replica, recovered);
     } else if (observation.kind === 'write') {
-      sentence = this.#checkWrite(replica, observation.write);
+      message = this.#checkWrite(replica, observation.write);
     } else if (observation.kind === 'snapshot-stored') {
       const covered = this.#find(observation.meta.index, observation.meta.term);
       if (covered) covered.isKept = true;
     }
-    return sentence === null ? null : { checker: this.name, sentence, atMs };
+    return message === null ? null : { checker: this.name, message, atMs };
   }
 
   finish(): Violation | null {
@@ -70,7 +70,7 @@ export class LogMatching extends BookedChecker implements Checker {
   }
 
   #checkWrite(replica: NodeId, { cutFrom, entries, floor }: WriteEffect): string | null {
-    const log = this.books.of(replica)?.issued;
+    const log = this.shadows.of(replica)?.issued;
     if (!log) return `${replica} wrote before it opened its storage`;
     if (floor) return this.#checkFloor(replica, floor);
     let end = log.lastIndex;
@@ -80,8 +80,8 @@ export class LogMatching extends BookedChecker implements Checker {
       if (entry.index !== end + 1) {
         return `${replica} wrote entry ${entry.index} after the end of its log at ${end}`;
       }
-      const sentence = this.#checkEntry(replica, entry, previousTerm);
-      if (sentence !== null) return sentence;
+      const message = this.#checkEntry(replica, entry, previousTerm);
+      if (message !== null) return message;
       previousTerm = entry.term;
       end += 1;
     }
@@ -104,12 +104,12 @@ export class LogMatching extends BookedChecker implements Checker {
     const digest = entryDigest(entry);
     const known = this.#find(index, term);
     if (!known) {
-      let there = this.#known[index];
-      if (!there) {
-        there = [];
-        this.#known[index] = there;
+      let atIndex = this.#known[index];
+      if (!atIndex) {
+        atIndex = [];
+        this.#known[index] = atIndex;
       }
-      there.push({ term, previousTerm, digest, firstWriter: replica, isKept: false });
+      atIndex.push({ term, previousTerm, digest, firstWriter: replica, isKept: false });
       return null;
     }
     const both = `${replica} and ${known.firstWriter} both hold entry ${index} of term ${term}`;
@@ -138,17 +138,17 @@ export class LogMatching extends BookedChecker implements Checker {
    * Removes from the record the entries that this replica wrote but did not recover, unless another replica
    * or a snapshot holds them.
    */
-  #forgetLost(replica: NodeId, recovered: LogTerms): void {
-    const issued = this.#replaced.get(replica) ?? this.books.of(replica)?.issued;
+  #removeLostEntries(replica: NodeId, recovered: LogTerms): void {
+    const issued = this.#replaced.get(replica) ?? this.shadows.of(replica)?.issued;
     if (!issued) return;
     const firstLost = issued.firstDifference(recovered, issued.lastIndex);
     for (let index = firstLost ?? issued.lastIndex + 1; index <= issued.lastIndex; index += 1) {
       const term = issued.termAt(index);
       if (recovered.termAt(index) === term) continue;
-      const there = this.#known[index] ?? [];
-      const at = there.findIndex((known) => known.term === term);
-      const known = there[at];
-      if (known && !known.isKept && known.firstWriter === replica) there.splice(at, 1);
+      const atIndex = this.#known[index] ?? [];
+      const at = atIndex.findIndex((known) => known.term === term);
+      const known = atIndex[at];
+      if (known && !known.isKept && known.firstWriter === replica) atIndex.splice(at, 1);
     }
   }
 

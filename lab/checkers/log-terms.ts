@@ -54,15 +54,15 @@ export class LogTerms {
 
   /** Returns whether the entry at `index` has this term, or has a term that was never recorded. */
   mayHold(index: Index, term: Term): boolean {
-    const own = this.termAt(index);
-    return own === term || own === UNKNOWN;
+    const heldTerm = this.termAt(index);
+    return heldTerm === term || heldTerm === UNKNOWN;
   }
 
   /**
    * Moves the floor (compaction point) back to an earlier position and adds the entries in between, with
    * unknown terms. Does nothing unless the position is below the current floor.
    */
-  beginEarlier({ index, term }: LogPosition): void {
+  lowerFloor({ index, term }: LogPosition): void {
     if (index >= this.floorIndex) return;
     const runs: TermRun[] = [{ term: this.floorTerm, firstIndex: this.floorIndex }];
     if (this.floorIndex > index + 1) runs.unshift({ term: UNKNOWN, firstIndex: index + 1 });
@@ -73,7 +73,7 @@ export class LogTerms {
   }
 
   /** Removes the entry at `from` and all later entries. */
-  cut(from: Index): void {
+  truncate(from: Index): void {
     if (from > this.lastIndex) return;
     this.lastIndex = Math.max(from - 1, this.floorIndex);
     while ((this.#runs.at(-1)?.firstIndex ?? 0) > this.lastIndex) this.#runs.pop();
@@ -84,7 +84,7 @@ export class LogTerms {
    * 7). If the log holds the entry, the entries after it are kept. If the log has a different entry at that
    * index or ends earlier, all entries are discarded.
    */
-  beginAfter(index: Index, term: Term): void {
+  raiseFloor(index: Index, term: Term): void {
     if (index < this.floorIndex) return;
     if (this.mayHold(index, term)) {
       const at = this.#runOf(index + 1);
@@ -144,7 +144,7 @@ export class LogTerms {
 /**
  * Returns whether a log that ends at `one` is less up to date than a log that ends at `other` (paper 5.4.1).
  */
-export function isBefore(one: LogPosition, other: LogPosition): boolean {
+export function isLessUpToDate(one: LogPosition, other: LogPosition): boolean {
   return one.term < other.term || (one.term === other.term && one.index < other.index);
 }
 

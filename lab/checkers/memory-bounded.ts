@@ -1,6 +1,6 @@
 import type { NodeId } from '../../src/raft/identity.ts';
 import { backlogBytes } from '../../src/raft/log/backlog.ts';
-import { HELD_OVERHEAD_BYTES } from '../../src/raft/log/entry-size.ts';
+import { MEMORY_OVERHEAD_BYTES } from '../../src/raft/log/entry-size.ts';
 import { cacheBytes } from '../../src/raft/log/log.ts';
 import { uncommittedBytes } from '../../src/raft/log/proposals.ts';
 import type { RaftState } from '../../src/raft/state.ts';
@@ -35,13 +35,13 @@ export class MemoryBounded implements Checker {
     if (world.kind !== 'replica' || world.observation.kind !== 'step') return null;
     const { replica, atMs } = world;
     const pending = this.#bounds.pendingRequests(replica);
-    const found: Finding | undefined = [
-      ...held(world.observation.state),
+    const found: QueueUsage | undefined = [
+      ...queueUsage(world.observation.state),
       { what: 'pending requests', holds: pending, atMost: this.#bounds.pendingRequestsMax },
     ].find(({ holds, atMost }) => holds > atMost);
     if (found === undefined) return null;
-    const sentence = `${replica} holds ${found.holds} ${found.what}; at most ${found.atMost} were allowed`;
-    return { checker: this.name, sentence, atMs };
+    const message = `${replica} holds ${found.holds} ${found.what}; at most ${found.atMost} were allowed`;
+    return { checker: this.name, message, atMs };
   }
 
   finish(): Violation | null {
@@ -49,20 +49,20 @@ export class MemoryBounded implements Checker {
   }
 }
 
-interface Finding {
+interface QueueUsage {
   readonly what: string;
   readonly holds: number;
   readonly atMost: number;
 }
 
-function held(state: RaftState): Finding[] {
+function queueUsage(state: RaftState): QueueUsage[] {
   const { options, receiving } = state;
   const slack = options.messageBytesMax;
   const uncommittedMax = options.uncommittedBytesMax + slack;
   const backlogMax = options.diskBacklogBytesMax + slack;
   // The cache may hold all entries that cannot be evicted yet, plus one third more, because eviction is
   // deferred.
-  const applyMax = options.applyBytesMax + options.applyEntriesMax * HELD_OVERHEAD_BYTES;
+  const applyMax = options.applyBytesMax + options.applyEntriesMax * MEMORY_OVERHEAD_BYTES;
   const pinnedMax = uncommittedMax + backlogMax + applyMax;
   const cacheMax = Math.max(options.cacheBytesMax, Math.ceil((pinnedMax * 4) / 3)) + slack;
   return [

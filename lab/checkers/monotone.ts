@@ -18,7 +18,7 @@ interface Reached {
  * The boot number, term and votes that a replica has exposed to other replicas. Its disk must preserve them
  * across every restart.
  */
-interface Said {
+interface SentState {
   boot: number;
   /**
    * The highest term in which the replica sent a vote, a vote request, an acknowledgement or a message as
@@ -46,7 +46,7 @@ export class Monotone implements Checker {
   readonly watches = ['opened', 'sent', 'step'] as const;
   readonly #reached = new Map<NodeId, Reached>();
   /** The state that each replica has exposed in messages, by machine and then by incarnation. */
-  readonly #said = new Map<NodeId, Map<Incarnation, Said>>();
+  readonly #sentStates = new Map<NodeId, Map<Incarnation, SentState>>();
   /** The vote of each member identity in each term, regardless of the machine from which it was sent. */
   readonly #votes = new Map<string, Map<Term, MemberId>>();
 
@@ -54,22 +54,22 @@ export class Monotone implements Checker {
     const { replica, atMs } = world;
     if (world.kind !== 'replica') {
       if (endsProcess(world)) this.#reached.delete(replica);
-      if (world.kind === 'rolled-back') this.#said.delete(replica);
+      if (world.kind === 'rolled-back') this.#sentStates.delete(replica);
       return null;
     }
     const { observation } = world;
-    let sentence: string | null = null;
+    let message: string | null = null;
     if (observation.kind === 'opened') {
       const { identity, recovered, appliedIndex } = observation;
-      sentence = this.#checkOpened(replica, identity, recovered);
+      message = this.#checkOpened(replica, identity, recovered);
       const { term, votedFor } = recovered.hardState;
       this.#reached.set(replica, { term, vote: votedFor, commitIndex: appliedIndex, appliedIndex });
     } else if (observation.kind === 'sent') {
-      sentence = this.#noteSaid(replica, observation.envelope);
+      message = this.#recordSent(replica, observation.envelope);
     } else if (observation.kind === 'step') {
-      sentence = this.#checkStep(replica, observation.state);
+      message = this.#checkStep(replica, observation.state);
     }
-    return sentence === null ? null : { checker: this.name, sentence, atMs };
+    return message === null ? null : { checker: this.name, message, atMs };
   }
 
   finish(): Violation | null {
@@ -81,48 +81,48 @@ export class Monotone implements Checker {
     identity: StorageIdentity,
     { hardState }: Pick<RecoveredLog, 'hardState'>,
   ): string | null {
-    const said = this.#saidBy(replica, identity);
-    const { boot: earlierBoot } = said;
-    said.boot = identity.boot;
+    const sent = this.#sentStateOf(replica, identity);
+    const { boot: earlierBoot } = sent;
+    sent.boot = identity.boot;
     if (identity.boot <= earlierBoot) {
       return `${replica} opened with boot ${identity.boot}, after boot ${earlierBoot}`;
     }
-    if (hardState.term < said.term) {
-      return `${replica} voted, led or acknowledged entries in term ${said.term}, but restarted in term ${hardState.term}`;
+    if (hardState.term < sent.term) {
+      return `${replica} voted, led or acknowledged entries in term ${sent.term}, but restarted in term ${hardState.term}`;
     }
-    const vote = said.votes.get(hardState.term);
+    const vote = sent.votes.get(hardState.term);
     if (!vote || (hardState.votedFor && sameMember(vote, hardState.votedFor))) return null;
-    return `${replica} voted for ${vote.id} in term ${hardState.term}, but restarted with ${voteFor(hardState.votedFor)}`;
+    return `${replica} voted for ${vote.id} in term ${hardState.term}, but restarted with ${describeVote(hardState.votedFor)}`;
   }
 
-  #noteSaid(replica: NodeId, { from, to, message }: Envelope): string | null {
+  #recordSent(replica: NodeId, { from, to, message }: Envelope): string | null {
     switch (message.kind) {
       case 'RequestVote':
-        return this.#noteVote(replica, from, from, message.term);
+        return this.#recordVote(replica, from, from, message.term);
       case 'VoteResponse': {
         if (!message.granted || to.incarnation === null) return null;
-        return this.#noteVote(replica, from, { id: to.id, incarnation: to.incarnation }, message.term);
+        return this.#recordVote(replica, from, { id: to.id, incarnation: to.incarnation }, message.term);
       }
       case 'AppendEntries':
       case 'Heartbeat':
       case 'InstallSnapshot':
-        this.#noteTerm(replica, from, message.term);
+        this.#recordTerm(replica, from, message.term);
         return null;
       case 'AppendEntriesResponse':
-        if (message.accepted && message.matchIndex > 0) this.#noteTerm(replica, from, message.term);
+        if (message.accepted && message.matchIndex > 0) this.#recordTerm(replica, from, message.term);
         return null;
       case 'HeartbeatResponse':
-        if (message.matchIndex > 0) this.#noteTerm(replica, from, message.term);
+        if (message.matchIndex > 0) this.#recordTerm(replica, from, message.term);
         return null;
       default:
         return null;
     }
   }
 
-  #noteVote(replica: NodeId, voter: MemberId, candidate: MemberId, term: Term): string | null {
+  #recordVote(replica: NodeId, voter: MemberId, candidate: MemberId, term: Term): string | null {
     const vote = { id: candidate.id, incarnation: candidate.incarnation };
-    const said = this.#noteTerm(replica, voter, term);
-    if (!said.votes.has(term)) said.votes.set(term, vote);
+    const sent = this.#recordTerm(replica, voter, term);
+    if (!sent.votes.has(term)) sent.votes.set(term, vote);
     const key = `${voter.id}/${voter.incarnation}`;
     const votes = this.#votes.get(key) ?? new Map<Term, MemberId>();
     this.#votes.set(key, votes);
@@ -132,24 +132,24 @@ export class Monotone implements Checker {
     return `${voter.id} voted twice in term ${term}: for ${earlier.id} and for ${candidate.id}`;
   }
 
-  #noteTerm(replica: NodeId, member: MemberId, term: Term): Said {
-    const said = this.#saidBy(replica, member);
-    if (term > said.term) said.term = term;
-    return said;
+  #recordTerm(replica: NodeId, member: MemberId, term: Term): SentState {
+    const sent = this.#sentStateOf(replica, member);
+    if (term > sent.term) sent.term = term;
+    return sent;
   }
 
-  #saidBy(replica: NodeId, { incarnation }: Pick<MemberId, 'incarnation'>): Said {
-    let there = this.#said.get(replica);
-    if (!there) {
-      there = new Map();
-      this.#said.set(replica, there);
+  #sentStateOf(replica: NodeId, { incarnation }: Pick<MemberId, 'incarnation'>): SentState {
+    let byIncarnation = this.#sentStates.get(replica);
+    if (!byIncarnation) {
+      byIncarnation = new Map();
+      this.#sentStates.set(replica, byIncarnation);
     }
-    let said = there.get(incarnation);
-    if (!said) {
-      said = { boot: 0, term: 0, votes: new Map() };
-      there.set(incarnation, said);
+    let sent = byIncarnation.get(incarnation);
+    if (!sent) {
+      sent = { boot: 0, term: 0, votes: new Map() };
+      byIncarnation.set(incarnation, sent);
     }
-    return said;
+    return sent;
   }
 
   #checkStep(replica: NodeId, { hardState, commitIndex, appliedIndex }: RaftState): string | null {
@@ -162,7 +162,7 @@ export class Monotone implements Checker {
       reached.vote &&
       !(votedFor && (votedFor === reached.vote || sameMember(votedFor, reached.vote)))
     ) {
-      return `${replica} had ${voteFor(reached.vote)} in term ${term} and now has ${voteFor(votedFor)}`;
+      return `${replica} had ${describeVote(reached.vote)} in term ${term} and now has ${describeVote(votedFor)}`;
     }
     if (commitIndex < reached.commitIndex) {
       return `${replica} moved its commit index from ${reached.commitIndex} back to ${commitIndex}`;
@@ -178,6 +178,6 @@ export class Monotone implements Checker {
   }
 }
 
-function voteFor(member: MemberId | null): string {
+function describeVote(member: MemberId | null): string {
   return member ? `a vote for ${member.id}` : 'no vote';
 }

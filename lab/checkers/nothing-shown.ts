@@ -12,13 +12,13 @@ export interface RunEvidence {
 
 /** A scheduled fault that was never injected or had no effect, because it found no target. */
 export interface MissedFault {
-  readonly sentence: string;
+  readonly message: string;
   /** The time at which the fault was given up. `withinMs` is how long it had waited for a target. */
   readonly atMs: number;
   readonly withinMs: number;
 }
 
-export const nothingShown = 'shows-something';
+export const vacuousRunChecker = 'shows-something';
 
 /**
  * Detects a run that tested nothing. A run without violations is meaningful only if a violation could have
@@ -26,10 +26,10 @@ export const nothingShown = 'shows-something';
  * other checkers had nothing to check. Such a run is reported as undecided, which is neither a pass nor a
  * failure.
  */
-export function findNothingShown({ operations, fromMs, toMs, missed }: RunEvidence): Violation | null {
-  const undecided = ({ sentence, ...when }: MissedFault): Violation => ({
-    checker: nothingShown,
-    sentence: `the run is inconclusive: ${sentence}`,
+export function findVacuousRun({ operations, fromMs, toMs, missed }: RunEvidence): Violation | null {
+  const undecided = ({ message, ...when }: MissedFault): Violation => ({
+    checker: vacuousRunChecker,
+    message: `the run is inconclusive: ${message}`,
     ...when,
     undecided: true,
   });
@@ -39,7 +39,7 @@ export function findNothingShown({ operations, fromMs, toMs, missed }: RunEviden
   const isServed = operations.some(({ outcome }) => outcome?.kind === 'ok' && outcome.atMs <= servedBy);
   if (isServed) return null;
   return undecided({
-    sentence: `nothing was acknowledged in the first half of the run (${fromMs} ms to ${servedBy} ms), so the faults had nothing to break`,
+    message: `nothing was acknowledged in the first half of the run (${fromMs} ms to ${servedBy} ms), so the faults had nothing to break`,
     atMs: servedBy,
     withinMs: servedBy - fromMs,
   });

@@ -14,12 +14,12 @@ export interface ServiceBounds {
   readonly noticesWithinMs?: number;
 }
 
-interface Stretch {
+interface Interval {
   readonly fromMs: number;
   readonly toMs: number;
 }
 
-export const serves = 'serves-while-it-can';
+export const serviceChecker = 'serves-while-it-can';
 
 /**
  * Returns the longest acceptable wait. In random runs without violations, clients almost never waited longer
@@ -37,7 +37,7 @@ function longestWaitMs({ clientTimeoutMs, electionTimeoutMs, noticesWithinMs = 0
  * client whose response is lost appears unserved. The entry cache must be enabled, because without it a
  * leader whose disk hangs cannot bring its successor up to date (docs/decisions/0009).
  */
-export function owesService({ cluster, disk, workload }: Scenario): boolean {
+export function isServiceExpected({ cluster, disk, workload }: Scenario): boolean {
   const applyMs = cluster.applyLatency?.toMs ?? 0;
   return (
     workload.lostAnswersPerMille === 0 &&
@@ -52,9 +52,9 @@ export function owesService({ cluster, disk, workload }: Scenario): boolean {
  * connected, even during faults (paper 5.6). After each change in the active faults, the cluster gets a grace
  * period. This class does not measure the quality of service, and ignores periods in which a quorum is slow.
  */
-export class Obligations {
-  readonly #stretches: Stretch[] = [];
-  #picture: string | null = null;
+export class ServiceObligations {
+  readonly #intervals: Interval[] = [];
+  #quorum: string | null = null;
   #sinceMs = 0;
 
   /**
@@ -63,10 +63,10 @@ export class Obligations {
    * @param quorum - A description of that quorum, which changes when the active faults do. Null if no quorum
    *   is able to serve.
    */
-  note(atMs: number, quorum: string | null): void {
-    if (quorum === this.#picture) return;
-    this.#end(atMs);
-    this.#picture = quorum;
+  recordQuorum(atMs: number, quorum: string | null): void {
+    if (quorum === this.#quorum) return;
+    this.#endInterval(atMs);
+    this.#quorum = quorum;
     this.#sinceMs = atMs;
   }
 
@@ -78,11 +78,11 @@ export class Obligations {
     operations: readonly Operation[],
     changedAtMs: readonly number[],
     untilMs: number,
-  ): Stretch | null {
-    let longest: Stretch | null = null;
-    const owed = this.#owed(changedAtMs, untilMs);
+  ): Interval | null {
+    let longest: Interval | null = null;
+    const stable = this.#stableIntervals(changedAtMs, untilMs);
     for (const outage of outages(operations, untilMs)) {
-      for (const { fromMs, toMs } of owed) {
+      for (const { fromMs, toMs } of stable) {
         const wait = { fromMs: Math.max(outage.fromMs, fromMs), toMs: Math.min(outage.toMs, toMs) };
         if (lengthOf(wait) > lengthOf(longest)) longest = wait;
       }
@@ -95,12 +95,12 @@ export class Obligations {
    * faults. Returns null if leadership always settled. A single late election is allowed, because the
    * previous leader may have been unable to continue.
    */
-  restless<Leadership extends { readonly atMs: number }>(
+  findRepeatedElections<Leadership extends { readonly atMs: number }>(
     leaderships: readonly Leadership[],
     changedAtMs: readonly number[],
     { afterMs, untilMs }: { readonly afterMs: number; readonly untilMs: number },
   ): readonly [Leadership, Leadership] | null {
-    for (const { fromMs, toMs } of this.#owed(changedAtMs, untilMs)) {
+    for (const { fromMs, toMs } of this.#stableIntervals(changedAtMs, untilMs)) {
       const [first, second] = leaderships.filter(({ atMs }) => atMs > fromMs + afterMs && atMs < toMs);
       if (first !== undefined && second !== undefined) return [first, second];
     }
@@ -108,39 +108,40 @@ export class Obligations {
   }
 
   /** Returns the intervals in which a quorum was able to serve and no fault started or ended. */
-  #owed(changedAtMs: readonly number[], untilMs: number): Stretch[] {
-    this.#end(untilMs);
-    this.#picture = null;
+  #stableIntervals(changedAtMs: readonly number[], untilMs: number): Interval[] {
+    this.#endInterval(untilMs);
+    this.#quorum = null;
     const changes = changedAtMs.toSorted((a, b) => a - b);
-    return this.#stretches.flatMap(({ fromMs, toMs }) => {
+    return this.#intervals.flatMap(({ fromMs, toMs }) => {
       const moments = [fromMs, ...changes.filter((atMs) => atMs > fromMs && atMs < toMs), toMs];
       return moments.slice(1).map((to, at) => ({ fromMs: moments[at] ?? to, toMs: to }));
     });
   }
 
-  #end(atMs: number): void {
-    if (this.#picture !== null && atMs > this.#sinceMs) {
-      this.#stretches.push({ fromMs: this.#sinceMs, toMs: atMs });
+  #endInterval(atMs: number): void {
+    if (this.#quorum !== null && atMs > this.#sinceMs) {
+      this.#intervals.push({ fromMs: this.#sinceMs, toMs: atMs });
     }
   }
 }
 
-const lengthOf = (stretch: Stretch | null): number => (stretch === null ? 0 : stretch.toMs - stretch.fromMs);
+const lengthOf = (interval: Interval | null): number =>
+  interval === null ? 0 : interval.toMs - interval.fromMs;
 
-export function findRestless(
-  obligations: Obligations,
+export function findUnstableLeadership(
+  obligations: ServiceObligations,
   leaderships: readonly { readonly atMs: number; readonly replica: NodeId; readonly term: number }[],
   changedAtMs: readonly number[],
   { untilMs, ...bounds }: ServiceBounds & { readonly untilMs: number },
 ): Violation | null {
   const afterMs = longestWaitMs(bounds);
-  const found = obligations.restless(leaderships, changedAtMs, { afterMs, untilMs });
+  const found = obligations.findRepeatedElections(leaderships, changedAtMs, { afterMs, untilMs });
   if (found === null) return null;
   const [first, { replica, term, atMs }] = found;
-  const sentence =
+  const message =
     `${first.replica} became leader in term ${first.term}, and then ${replica} in term ${term}, although a quorum was healthy and connected and ` +
     `the faults had not changed for ${afterMs} ms: leadership does not settle`;
-  return { checker: serves, sentence, atMs, withinMs: afterMs };
+  return { checker: serviceChecker, message, atMs, withinMs: afterMs };
 }
 
 export function findUnserved(
@@ -149,8 +150,8 @@ export function findUnserved(
 ): Violation | null {
   const boundMs = longestWaitMs(bounds);
   if (wait === null || wait.toMs - wait.fromMs <= boundMs) return null;
-  const sentence =
+  const message =
     `clients waited from ${Math.round(wait.fromMs)} ms to ${Math.round(wait.toMs)} ms with nothing acknowledged, although a quorum ` +
     `was healthy and connected and the faults did not change; at most ${boundMs} ms were allowed`;
-  return { checker: serves, sentence, atMs: wait.toMs, withinMs: boundMs };
+  return { checker: serviceChecker, message, atMs: wait.toMs, withinMs: boundMs };
 }

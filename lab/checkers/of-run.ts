@@ -1,10 +1,10 @@
 import { msgpackCodec } from '../../src/node/command-codec.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
-import { keepToDrift } from '../scenario/lease-checks.ts';
+import { staysWithinDrift } from '../scenario/lease-checks.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import type { History } from '../workload/history.ts';
 import type { KvCommand } from '../workload/kv.ts';
-import { hasOutside } from '../workload/outside.ts';
+import { hasExternalClients } from '../workload/outside.ts';
 import { standardCheckers } from './all.ts';
 import type { Checker } from './checker.ts';
 import { CoreInvariants } from './core-invariants.ts';
@@ -25,8 +25,8 @@ export function clusterCheckers(
   digestOf: (machine: NodeId) => StateDigest | null,
 ): Checker[] {
   const { clockDriftPerMille } = cluster;
-  const hasSessions = workload.sessions || hasOutside(workload);
-  const keepsToDrift = clockDriftPerMille !== null && keepToDrift(timeline, clockDriftPerMille);
+  const hasSessions = workload.sessions || hasExternalClients(workload);
+  const isDriftWithinBound = clockDriftPerMille !== null && staysWithinDrift(timeline, clockDriftPerMille);
   return [
     // This checker comes first: once there are two clusters, that is the cause of any other violation.
     new OneCluster(),
@@ -37,7 +37,7 @@ export function clusterCheckers(
       digestOf,
     }),
     new DeposedLeaders(),
-    ...(keepsToDrift ? [new LeaseExclusive()] : []),
+    ...(isDriftWithinBound ? [new LeaseExclusive()] : []),
   ];
 }
 

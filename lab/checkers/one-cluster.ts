@@ -3,9 +3,9 @@ import { type Checker, endsProcess, type Violation, type WorldObservation } from
 
 interface Cluster {
   readonly clusterId: string;
-  readonly founder: NodeId;
+  readonly bootstrapNode: NodeId;
   /** True once an entry is committed or a second replica holds the first entry durably. */
-  isOne: boolean;
+  isEstablished: boolean;
   /** True once the process of the replica that bootstrapped the cluster has died. */
   isLost: boolean;
 }
@@ -32,32 +32,37 @@ export class OneCluster implements Checker {
     const first = this.#first;
     if (endsProcess(world)) {
       this.#writes.delete(replica);
-      if (first?.founder === replica) first.isLost = true;
+      if (first?.bootstrapNode === replica) first.isLost = true;
     }
     if (world.kind !== 'replica') return null;
     const { observation } = world;
     if (observation.kind === 'write') {
       for (const entry of observation.write.entries) {
         if (entry.kind !== 'configuration') continue;
-        this.#first ??= { clusterId: entry.clusterId, founder: replica, isOne: false, isLost: false };
-        const { clusterId, founder, isOne, isLost } = this.#first;
+        this.#first ??= {
+          clusterId: entry.clusterId,
+          bootstrapNode: replica,
+          isEstablished: false,
+          isLost: false,
+        };
+        const { clusterId, bootstrapNode, isEstablished, isLost } = this.#first;
         this.#writes.set(replica, observation.write.writeId);
         if (entry.clusterId === clusterId) continue;
-        const sentence =
+        const message =
           `${replica} wrote entry ${entry.index} of cluster ${entry.clusterId}, ` +
-          `but ${founder} had already bootstrapped cluster ${clusterId}`;
-        const isNoMatter = isLost && !isOne;
-        return { checker: this.name, sentence, atMs, ...(isNoMatter ? { undecided: true } : {}) };
+          `but ${bootstrapNode} had already bootstrapped cluster ${clusterId}`;
+        const isHarmless = isLost && !isEstablished;
+        return { checker: this.name, message, atMs, ...(isHarmless ? { undecided: true } : {}) };
       }
-    } else if (first !== null && !first.isOne) {
+    } else if (first !== null && !first.isEstablished) {
       const isCommitted = observation.kind === 'raft-event' && observation.event.kind === 'commit-advanced';
       const written = this.#writes.get(replica);
       const isHeld =
         observation.kind === 'persisted' &&
         written !== undefined &&
-        replica !== first.founder &&
+        replica !== first.bootstrapNode &&
         observation.writeId.sequence >= written.sequence;
-      first.isOne = isCommitted || isHeld;
+      first.isEstablished = isCommitted || isHeld;
     }
     return null;
   }

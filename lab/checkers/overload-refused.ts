@@ -16,8 +16,8 @@ export function findOverloadNotRefused(offered: readonly Operation[], atMs: numb
   ).length;
   const acknowledged = offered.filter(({ outcome }) => outcome?.kind === 'ok').length;
   if (refused > 0 && acknowledged > 0) return null;
-  const sentence =
+  const message =
     `of ${offered.length} operations during the overload, ${refused} were refused as overloaded and ` +
     `${acknowledged} were acknowledged; expected at least one of each`;
-  return { checker: overloadRefused, sentence, atMs };
+  return { checker: overloadRefused, message, atMs };
 }

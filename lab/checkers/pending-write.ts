@@ -15,8 +15,8 @@ export interface PendingWrite {
 
 /** Applies a write to the model of a log. */
 export function replay(write: PendingWrite, log: LogTerms): void {
-  if (write.floor !== null) log.beginAfter(write.floor.index, write.floor.term);
-  if (write.cutFrom !== null) log.cut(write.cutFrom);
+  if (write.floor !== null) log.raiseFloor(write.floor.index, write.floor.term);
+  if (write.cutFrom !== null) log.truncate(write.cutFrom);
   for (const term of write.terms) log.append(term);
 }
 
@@ -27,19 +27,19 @@ export function replay(write: PendingWrite, log: LogTerms): void {
  *
  * @returns The new expected log.
  */
-export function replayBoth(write: PendingWrite, persisted: LogTerms, promised: LogTerms): LogTerms {
+export function replayBoth(write: PendingWrite, persisted: LogTerms, expected: LogTerms): LogTerms {
   const { cutFrom, terms, floor } = write;
   const replaces =
     cutFrom !== null || terms.length > 0 || (floor !== null && !persisted.mayHold(floor.index, floor.term));
-  const isWhole = promised === persisted;
+  const isIntact = expected === persisted;
   replay(write, persisted);
-  if (isWhole || replaces) return persisted;
-  replay(write, promised);
-  return promised;
+  if (isIntact || replaces) return persisted;
+  replay(write, expected);
+  return expected;
 }
 
 /** Returns whether the write removes entries from the end of the log. */
-export function cuts({ cutFrom, floor }: PendingWrite, log: LogTerms): boolean {
+export function truncates({ cutFrom, floor }: PendingWrite, log: LogTerms): boolean {
   if (cutFrom !== null && cutFrom <= log.lastIndex) return true;
   return floor !== null && floor.index < log.lastIndex && !log.mayHold(floor.index, floor.term);
 }

@@ -5,12 +5,12 @@ import { sameMember } from '../../src/raft/identity.ts';
 import type { Index } from '../../src/raft/log/entry.ts';
 import type { Envelope } from '../../src/raft/message.ts';
 import type { LogDamage, LogPosition, RecoveredLog } from '../../src/storage/contract.ts';
-import { holdPromises } from '../scenario/fault-traits.ts';
-import { BookedChecker } from './booked-checker.ts';
+import { holdsDurableState } from '../scenario/fault-traits.ts';
+import { ShadowStateChecker } from './booked-checker.ts';
 import type { Checker, Violation, WorldObservation } from './checker.ts';
-import { falseClaim } from './damage-claim.ts';
-import { isBefore, LogTerms } from './log-terms.ts';
-import type { ReplicaBook } from './replica-book.ts';
+import { findFalseClaim } from './damage-claim.ts';
+import { isLessUpToDate, LogTerms } from './log-terms.ts';
+import type { ShadowState } from './replica-book.ts';
 
 /**
  * Compares what a storage recovers with what it acknowledged. Writes are atomic and ordered, so the recovered
@@ -31,7 +31,7 @@ import type { ReplicaBook } from './replica-book.ts';
  * Does not check: the content of entries (log-matching and state-machine-safety compare their digests once
  * they are applied), or disks that were deliberately rolled back.
  */
-export class PersistedSurvives extends BookedChecker implements Checker {
+export class PersistedSurvives extends ShadowStateChecker implements Checker {
   readonly name = 'persisted-survives';
   readonly property =
     'A reopened storage holds every write it acknowledged, and no state it never had (paper, figure 2).';
@@ -40,32 +40,32 @@ export class PersistedSurvives extends BookedChecker implements Checker {
    * The machines whose replica was notified, in its current boot, that the cluster no longer accepts its
    * member identity.
    */
-  readonly #mayForget = new Set<NodeId>();
-  readonly #setBack = new Set<NodeId>();
-  readonly #rotten = new Map<NodeId, Rotten>();
+  readonly #mayWipe = new Set<NodeId>();
+  readonly #rolledBack = new Set<NodeId>();
+  readonly #rot = new Map<NodeId, RotState>();
   readonly #incarnations = new Set<string>();
 
   observe(world: WorldObservation): Violation | null {
     const { replica } = world;
-    let sentence: string | null = null;
-    if (world.kind === 'rolled-back') this.#setBack.add(replica);
-    else if (world.kind === 'wiped') this.#rotten.delete(replica);
+    let message: string | null = null;
+    if (world.kind === 'rolled-back') this.#rolledBack.add(replica);
+    else if (world.kind === 'wiped') this.#rot.delete(replica);
     else if (world.kind === 'rotted') {
-      const before = this.#rotten.get(replica);
-      const ofPromises = holdPromises(world.what) || before?.ofPromises === true;
-      const isSnapshot = world.what === 'snapshots' || before?.isSnapshot === true;
-      this.#rotten.set(replica, { ofPromises, isSnapshot, isOver: false });
+      const before = this.#rot.get(replica);
+      const affectsDurableState = holdsDurableState(world.what) || before?.affectsDurableState === true;
+      const affectsSnapshots = world.what === 'snapshots' || before?.affectsSnapshots === true;
+      this.#rot.set(replica, { affectsDurableState, affectsSnapshots, wasOpenedIntact: false });
     } else if (world.kind === 'replica' && world.observation.kind === 'opened') {
       const { identity, recovered } = world.observation;
-      sentence = this.#checkOpened(replica, world.observation);
+      message = this.#checkOpened(replica, world.observation);
       this.#incarnations.add(identity.incarnation);
-      this.#mayForget.delete(replica);
-      this.#setBack.delete(replica);
-      if (recovered.damage === null) this.#noteWhole(replica);
+      this.#mayWipe.delete(replica);
+      this.#rolledBack.delete(replica);
+      if (recovered.damage === null) this.#recordIntactOpen(replica);
     } else if (world.kind === 'replica' && world.observation.kind === 'received') {
-      if (tellsToForget(world.observation.envelope, this.books.of(replica))) this.#mayForget.add(replica);
+      if (permitsWipe(world.observation.envelope, this.shadows.of(replica))) this.#mayWipe.add(replica);
     }
-    return sentence === null ? null : { checker: this.name, sentence, atMs: world.atMs };
+    return message === null ? null : { checker: this.name, message, atMs: world.atMs };
   }
 
   finish(): Violation | null {
@@ -78,44 +78,50 @@ export class PersistedSurvives extends BookedChecker implements Checker {
    * occurs during one open shows only at the next. Rot in the log can still show much later, when the entry
    * is read.
    */
-  #noteWhole(replica: NodeId): void {
-    const rotten = this.#rotten.get(replica);
-    if (rotten === undefined) return;
-    this.#rotten.set(replica, { ...rotten, isOver: true, ofPromises: rotten.ofPromises && !rotten.isOver });
+  #recordIntactOpen(replica: NodeId): void {
+    const rot = this.#rot.get(replica);
+    if (rot === undefined) return;
+    this.#rot.set(replica, {
+      ...rot,
+      wasOpenedIntact: true,
+      affectsDurableState: rot.affectsDurableState && !rot.wasOpenedIntact,
+    });
   }
 
   #checkOpened(replica: NodeId, { identity, recovered, appliedIndex }: Opened): string | null {
-    const book = this.books.of(replica);
-    if (!book || this.#setBack.has(replica)) return null;
+    const shadow = this.shadows.of(replica);
+    if (!shadow || this.#rolledBack.has(replica)) return null;
     const { incarnation } = identity;
-    if (book.identity.incarnation === incarnation) {
+    if (shadow.identity.incarnation === incarnation) {
       const { damage, covered } = recovered;
       const lost = damage ?? covered;
-      if (lost !== undefined && !this.#rotten.has(replica)) {
+      if (lost !== undefined && !this.#rot.has(replica)) {
         return `${replica} reports that its log is damaged, but its disk had no bit rot: ${lost.report}`;
       }
       const snapshots = {
-        mayBeLost: this.#rotten.get(replica)?.isSnapshot === true,
-        fillHole: covered !== undefined && isSnapshotAt(recovered.floor.index, book, appliedIndex),
+        mayBeLost: this.#rot.get(replica)?.affectsSnapshots === true,
+        fillHole: covered !== undefined && isSnapshotAt(recovered.floor.index, shadow, appliedIndex),
       };
       const log =
         damage === null
-          ? checkLog(replica, book, recovered, snapshots)
-          : checkDamaged(replica, book, { ...recovered, damage }, snapshots);
+          ? checkLog(replica, shadow, recovered, snapshots)
+          : checkDamaged(replica, shadow, { ...recovered, damage }, snapshots);
       return (
-        checkHardState(replica, book, recovered.hardState) ?? checkRemembered(replica, book, recovered) ?? log
+        checkHardState(replica, shadow, recovered.hardState) ??
+        checkRemembered(replica, shadow, recovered) ??
+        log
       );
     }
-    const mayBeLost = this.#mayForget.has(replica) || this.#rotten.get(replica)?.ofPromises === true;
+    const mayBeLost = this.#mayWipe.has(replica) || this.#rot.get(replica)?.affectsDurableState === true;
     if (mayBeLost && !this.#incarnations.has(incarnation)) return null;
-    return `${replica} restarted as incarnation ${incarnation}, having lost the storage of ${book.identity.incarnation}`;
+    return `${replica} restarted as incarnation ${incarnation}, having lost the storage of ${shadow.identity.incarnation}`;
   }
 }
 
 type Opened = Extract<Observation, { readonly kind: 'opened' }>;
 
 /** The ways in which snapshots may have changed where a recovered log begins. */
-interface Snapshots {
+interface SnapshotEffects {
   readonly mayBeLost: boolean;
   /**
    * True if a snapshot covers the damaged entries, so that the log begins after that snapshot instead of
@@ -128,30 +134,30 @@ interface Snapshots {
  * Returns whether the replica has a snapshot at `index`. A replica that crashed before it could report a
  * stored snapshot restarts with that snapshot's index as its applied index.
  */
-function isSnapshotAt(index: Index, { snapshot }: ReplicaBook, appliedIndex: Index): boolean {
+function isSnapshotAt(index: Index, { snapshot }: ShadowState, appliedIndex: Index): boolean {
   return index === snapshot.index || (index > snapshot.index && index === appliedIndex);
 }
 
-interface Rotten {
-  readonly ofPromises: boolean;
-  readonly isSnapshot: boolean;
+interface RotState {
+  readonly affectsDurableState: boolean;
+  readonly affectsSnapshots: boolean;
   /** True if the storage has been opened without damage since the bit rot. */
-  readonly isOver: boolean;
+  readonly wasOpenedIntact: boolean;
 }
 
 /**
  * Returns whether the message permits the replica to wipe its storage. A message addressed to a different
  * incarnation or boot number does not, even if it arrives now.
  */
-function tellsToForget({ to, message }: Envelope, book: ReplicaBook | null): boolean {
-  if (message.kind !== 'JoinAnswer' || message.answer !== 'boot-went-back' || book === null) return false;
-  const { incarnation, boot } = book.identity;
+function permitsWipe({ to, message }: Envelope, shadow: ShadowState | null): boolean {
+  if (message.kind !== 'JoinAnswer' || message.answer !== 'boot-went-back' || shadow === null) return false;
+  const { incarnation, boot } = shadow.identity;
   return to.incarnation === incarnation && message.boot === boot;
 }
 
-function checkHardState(replica: NodeId, book: ReplicaBook, recovered: HardState): string | null {
-  const { persistedHardState } = book;
-  const possible = [persistedHardState, ...book.pending.flatMap(({ hardState }) => hardState ?? [])];
+function checkHardState(replica: NodeId, shadow: ShadowState, recovered: HardState): string | null {
+  const { persistedHardState } = shadow;
+  const possible = [persistedHardState, ...shadow.pending.flatMap(({ hardState }) => hardState ?? [])];
   if (possible.some((hardState) => sameHardState(hardState, recovered))) return null;
   return `${replica} recovered ${describeHardState(recovered)}, having persisted ${describeHardState(persistedHardState)}`;
 }
@@ -164,29 +170,29 @@ function sameHardState(a: HardState, b: HardState): boolean {
 }
 
 function describeHardState({ term, votedFor, missing }: HardState): string {
-  const lacks = missing
+  const missingText = missing
     ? `, missing up to ${missing.index ?? 'an unknown entry'} of term ${missing.term}`
     : '';
-  return `term ${term} with ${votedFor ? `a vote for ${votedFor.id}` : 'no vote'}${lacks}`;
+  return `term ${term} with ${votedFor ? `a vote for ${votedFor.id}` : 'no vote'}${missingText}`;
 }
 
 function checkLog(
   replica: NodeId,
-  book: ReplicaBook,
+  shadow: ShadowState,
   recovered: RecoveredLog,
-  snapshots: Snapshots,
+  snapshots: SnapshotEffects,
 ): string | null {
   const found = new LogTerms(recovered);
-  const saysMissing = recovered.hardState.missing !== undefined;
-  for (const { promised, persisted } of book.possible(recovered.floor)) {
-    const logs = asRecovered(promised, recovered.floor, snapshots);
+  const reportsMissing = recovered.hardState.missing !== undefined;
+  for (const { expected, persisted } of shadow.possible(recovered.floor)) {
+    const logs = asRecovered(expected, recovered.floor, snapshots);
     // Power loss may have undone the removal of an older snapshot, while the entries after that snapshot are
     // still on disk.
-    if (snapshots.mayBeLost) logs.push(beginningEarlier(promised, recovered.floor));
+    if (snapshots.mayBeLost) logs.push(withLowerFloor(expected, recovered.floor));
     if (logs.some((log) => sameLog(log, found))) return null;
-    if (saysMissing && sameLog(persisted, found)) return null;
+    if (reportsMissing && sameLog(persisted, found)) return null;
   }
-  const { persisted, durableEnd, issued } = book;
+  const { persisted, durableEnd, issued } = shadow;
   const lost = persisted.firstDifference(found, durableEnd);
   if (lost !== null) {
     const had = `${replica} persisted entry ${lost} of term ${persisted.termAt(lost)}`;
@@ -198,16 +204,16 @@ function checkLog(
   return `${replica} recovered a log it never had: ${describeLog(found)}; the persisted log was ${describeLog(persisted)}, and with all pending writes it would be ${describeLog(issued)}`;
 }
 
-function asRecovered(log: LogTerms, { index, term }: LogPosition, { fillHole }: Snapshots): LogTerms[] {
+function asRecovered(log: LogTerms, { index, term }: LogPosition, { fillHole }: SnapshotEffects): LogTerms[] {
   if (!fillHole) return [log];
   const later = log.copy();
-  later.beginAfter(index, term);
+  later.raiseFloor(index, term);
   return [log, later];
 }
 
-function beginningEarlier(log: LogTerms, floor: LogPosition): LogTerms {
+function withLowerFloor(log: LogTerms, floor: LogPosition): LogTerms {
   const earlier = log.copy();
-  earlier.beginEarlier(floor);
+  earlier.lowerFloor(floor);
   return earlier;
 }
 
@@ -217,25 +223,25 @@ function beginningEarlier(log: LogTerms, floor: LogPosition): LogTerms {
  */
 function checkDamaged(
   replica: NodeId,
-  book: ReplicaBook,
+  shadow: ShadowState,
   recovered: RecoveredLog & { readonly damage: LogDamage },
-  snapshots: Snapshots,
+  snapshots: SnapshotEffects,
 ): string | null {
-  const past = { former: book.former, mayLackSnapshot: snapshots.mayBeLost };
+  const past = { former: shadow.former, mayLackSnapshot: snapshots.mayBeLost };
   let claimed: string | null = null;
-  const saysMissing = recovered.hardState.missing !== undefined;
-  for (const { promised, persisted } of book.possible(recovered.floor)) {
-    const claims = asRecovered(promised, recovered.floor, snapshots).map((log) =>
-      falseClaim(recovered, log, past),
+  const reportsMissing = recovered.hardState.missing !== undefined;
+  for (const { expected, persisted } of shadow.possible(recovered.floor)) {
+    const claims = asRecovered(expected, recovered.floor, snapshots).map((log) =>
+      findFalseClaim(recovered, log, past),
     );
     if (claims.includes(null)) return null;
-    if (saysMissing && falseClaim(recovered, persisted, past) === null) return null;
+    if (reportsMissing && findFalseClaim(recovered, persisted, past) === null) return null;
     claimed ??= claims[0] ?? null;
     // The leader's entries are replacing those that a lost snapshot covered, but do not reach the snapshot's
     // index yet.
-    const lost = snapshots.mayBeLost && saysMissing ? book.lostUpTo(recovered.damage.end) : null;
+    const lost = snapshots.mayBeLost && reportsMissing ? shadow.lostUpTo(recovered.damage.end) : null;
     const isOfLeader = new LogTerms(recovered).firstDifference(persisted, recovered.lastIndex) === null;
-    if (lost !== null && isOfLeader && falseClaim(recovered, lost, past) === null) return null;
+    if (lost !== null && isOfLeader && findFalseClaim(recovered, lost, past) === null) return null;
   }
   return `${replica} recovered a damaged log and claims ${claimed}`;
 }
@@ -244,11 +250,11 @@ function checkDamaged(
  * Checks that a replica still reports its missing entries after a restart, until its log has caught up with
  * the log that it lost.
  */
-function checkRemembered(replica: NodeId, book: ReplicaBook, recovered: RecoveredLog): string | null {
+function checkRemembered(replica: NodeId, shadow: ShadowState, recovered: RecoveredLog): string | null {
   const { hardState, damage } = recovered;
   const found = new LogTerms(recovered);
-  if (book.lost === null || !isBefore(found.last, book.lost.last)) return null;
-  const said = [
+  if (shadow.lost === null || !isLessUpToDate(found.last, shadow.lost.last)) return null;
+  const reported = [
     ...(hardState.missing === undefined ? [] : [hardState.missing]),
     ...(damage === null ? [] : [damage.end ?? { term: hardState.term, index: null }]),
   ];
@@ -256,8 +262,8 @@ function checkRemembered(replica: NodeId, book: ReplicaBook, recovered: Recovere
     term,
     index: index ?? Number.POSITIVE_INFINITY,
   });
-  const { last } = book.lost;
-  if (said.some((missing) => !isBefore(reaches(missing), last))) return null;
+  const { last } = shadow.lost;
+  if (reported.some((missing) => !isLessUpToDate(reaches(missing), last))) return null;
   return (
     `${replica} lost entries that it held up to entry ${last.index} of term ${last.term}, recovered a log that ends at ` +
     `${found.lastIndex}, and does not report all of them as missing`

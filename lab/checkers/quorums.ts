@@ -2,7 +2,7 @@ import type { MemberId } from '../../src/raft/identity.ts';
 import type { Configuration } from '../../src/raft/membership/configuration.ts';
 
 /** Returns a string key for a member identity (id and incarnation). */
-export function pairOf({ id, incarnation }: MemberId): string {
+export function identityKey({ id, incarnation }: MemberId): string {
   return `${id}/${incarnation}`;
 }
 
@@ -10,15 +10,15 @@ export function pairOf({ id, incarnation }: MemberId): string {
  * Returns whether these member identities form a quorum: a majority of each voter set of the configuration.
  */
 export function isQuorum(configuration: Configuration, agreed: ReadonlySet<string>): boolean {
-  return setsOf(configuration).every((set) => isMajority(set, agreed));
+  return voterSetsOf(configuration).every((set) => isMajority(set, agreed));
 }
 
 /**
  * Returns the non-empty voter sets, each of which needs a majority, as identity keys. The empty configuration
  * has none.
  */
-function setsOf({ voters, outgoing }: Configuration): string[][] {
-  return [voters, outgoing].filter((set) => set.length > 0).map((set) => set.map(pairOf));
+function voterSetsOf({ voters, outgoing }: Configuration): string[][] {
+  return [voters, outgoing].filter((set) => set.length > 0).map((set) => set.map(identityKey));
 }
 
 /**
@@ -27,13 +27,13 @@ function setsOf({ voters, outgoing }: Configuration): string[][] {
  * split of the voters, which is affordable because clusters are small.
  */
 export function disjointQuorums(a: Configuration, b: Configuration): [string[], string[]] | null {
-  const [aSets, bSets] = [setsOf(a), setsOf(b)];
+  const [aSets, bSets] = [voterSetsOf(a), voterSetsOf(b)];
   if (aSets.length === 0 || bSets.length === 0) return null;
-  const everyone = [...new Set([...aSets, ...bSets].flat())];
-  for (let split = 0; split < 2 ** everyone.length; split += 1) {
-    const here = new Set(everyone.filter((_, at) => Math.floor(split / 2 ** at) % 2 === 1));
+  const allVoters = [...new Set([...aSets, ...bSets].flat())];
+  for (let split = 0; split < 2 ** allVoters.length; split += 1) {
+    const here = new Set(allVoters.filter((_, at) => Math.floor(split / 2 ** at) % 2 === 1));
     if (!aSets.every((set) => isMajority(set, here))) continue;
-    const there = new Set(everyone.filter((pair) => !here.has(pair)));
+    const there = new Set(allVoters.filter((identity) => !here.has(identity)));
     if (bSets.every((set) => isMajority(set, there))) return [[...here], [...there]];
   }
   return null;
@@ -55,9 +55,9 @@ export function mayFollow(before: Configuration, after: Configuration): boolean 
 }
 
 function isMajority(set: readonly string[], agreed: ReadonlySet<string>): boolean {
-  return set.filter((pair) => agreed.has(pair)).length * 2 > set.length;
+  return set.filter((identity) => agreed.has(identity)).length * 2 > set.length;
 }
 
 function keyOf(set: readonly MemberId[]): string {
-  return set.map(pairOf).sort().join(' ');
+  return set.map(identityKey).sort().join(' ');
 }

@@ -84,7 +84,7 @@ export interface Selection {
   readonly relaxed: ReadonlySet<Operation>;
 }
 
-export const everything: Selection = { untilSequence: Number.POSITIVE_INFINITY, relaxed: new Set() };
+export const fullHistory: Selection = { untilSequence: Number.POSITIVE_INFINITY, relaxed: new Set() };
 
 /**
  * Prepares the operations on a single key for the search. Failed operations are dropped because they had no
@@ -92,7 +92,7 @@ export const everything: Selection = { untilSequence: Number.POSITIVE_INFINITY, 
  */
 export function registerHistory(
   operations: readonly Operation[],
-  selection: Selection = everything,
+  selection: Selection = fullHistory,
 ): RegisterHistory {
   const known: Operation[] = [];
   const unknown: Operation[] = [];
@@ -104,12 +104,12 @@ export function registerHistory(
     else if (operation.call.kind !== 'read') unknown.push(operation);
   }
   const conditional = unknown.filter((operation) => !selection.relaxed.has(operation));
-  const asked = valuesAskedFor(known, conditional);
+  const observed = observedValues(known, conditional);
   const values = new Map<number | null, Value>([[null, ABSENT]]);
   const intern = (value: number | null): Value => {
-    if (value !== null && !asked.has(value)) return JUNK;
-    const there = values.get(value);
-    if (there !== undefined) return there;
+    if (value !== null && !observed.has(value)) return JUNK;
+    const existing = values.get(value);
+    if (existing !== undefined) return existing;
     values.set(value, values.size);
     return values.size - 1;
   };
@@ -128,24 +128,24 @@ export function registerHistory(
   };
 }
 
-function valuesAskedFor(known: readonly Operation[], unknown: readonly Operation[]): Set<number> {
-  const asked = new Set<number>();
-  const ask = (value: number | null): void => {
-    if (value !== null) asked.add(value);
+function observedValues(known: readonly Operation[], unknown: readonly Operation[]): Set<number> {
+  const observed = new Set<number>();
+  const addValue = (value: number | null): void => {
+    if (value !== null) observed.add(value);
   };
   for (const { call, outcome } of known) {
-    if (outcome?.kind === 'ok' && outcome.result.kind === 'read') ask(outcome.result.value);
-    if (call.kind === 'cas') ask(call.expected);
+    if (outcome?.kind === 'ok' && outcome.result.kind === 'read') addValue(outcome.result.value);
+    if (call.kind === 'cas') addValue(call.expected);
   }
-  for (const { call } of unknown) if (call.kind === 'cas') ask(call.expected);
-  return asked;
+  for (const { call } of unknown) if (call.kind === 'cas') addValue(call.expected);
+  return observed;
 }
 
 function certainOperation(source: Operation, intern: (value: number | null) => Value): CertainOperation {
   const { call, outcome, calledSequence: called } = source;
   if (outcome?.kind !== 'ok') throw new Error(`operation ${source.id} was not acknowledged`);
   const { result, sequence: returned } = outcome;
-  const took = (kind: CertainOperation['kind'], needs: Value, sets: Value): CertainOperation => ({
+  const certainOf = (kind: CertainOperation['kind'], needs: Value, sets: Value): CertainOperation => ({
     source,
     kind,
     needs,
@@ -154,11 +154,11 @@ function certainOperation(source: Operation, intern: (value: number | null) => V
     returned,
     hideable: false,
   });
-  if (call.kind === 'read' && result.kind === 'read') return took('read', intern(result.value), NONE);
-  if (call.kind === 'write') return took('write', NONE, intern(call.value));
+  if (call.kind === 'read' && result.kind === 'read') return certainOf('read', intern(result.value), NONE);
+  if (call.kind === 'write') return certainOf('write', NONE, intern(call.value));
   if (call.kind === 'cas' && result.kind === 'cas') {
     const needs = intern(call.expected);
-    return result.swapped ? took('swap', needs, intern(call.value)) : took('refused', needs, NONE);
+    return result.swapped ? certainOf('swap', needs, intern(call.value)) : certainOf('refused', needs, NONE);
   }
   throw new Error(`operation ${source.id} is a ${call.kind}, but its result is that of a ${result.kind}`);
 }
@@ -176,8 +176,8 @@ function possibleOperations(
     const sets = intern(call.value);
     if (needs === sets) continue;
     const key = `${needs} ${sets}`;
-    const alike = classes.get(key);
-    if (alike) alike.calls.push(calledSequence);
+    const existingClass = classes.get(key);
+    if (existingClass) existingClass.calls.push(calledSequence);
     else classes.set(key, { needs, sets, calls: [calledSequence] });
   }
   for (const { calls } of classes.values()) calls.sort((a, b) => a - b);
@@ -194,11 +194,11 @@ function possibleOperations(
  */
 function markHideable(certain: readonly CertainOperation[], possible: readonly PossibleOperations[]): void {
   const firstSet = new Map<Value, number>([[ABSENT, Number.NEGATIVE_INFINITY]]);
-  const note = (value: Value, called: number): void => {
+  const recordSet = (value: Value, called: number): void => {
     firstSet.set(value, Math.min(called, firstSet.get(value) ?? Number.POSITIVE_INFINITY));
   };
-  for (const { sets, called } of certain) note(sets, called);
-  for (const { sets, calls } of possible) note(sets, calls[0] ?? Number.POSITIVE_INFINITY);
+  for (const { sets, called } of certain) recordSet(sets, called);
+  for (const { sets, calls } of possible) recordSet(sets, calls[0] ?? Number.POSITIVE_INFINITY);
 
   const risks = certain
     .filter(({ kind, needs }) => kind === 'refused' && firstSet.has(needs))
@@ -250,8 +250,8 @@ function usersOf(certain: readonly CertainOperation[]): Map<Value, number[]> {
   const users = new Map<Value, number[]>();
   certain.forEach(({ kind, needs }, position) => {
     if (kind !== 'read' && kind !== 'swap') return;
-    const there = users.get(needs);
-    if (there) there.push(position);
+    const existing = users.get(needs);
+    if (existing) existing.push(position);
     else users.set(needs, [position]);
   });
   return users;

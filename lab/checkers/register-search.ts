@@ -8,7 +8,7 @@ export type SearchResult = 'linearizable' | 'not-linearizable' | 'undecided';
  * taken effect, and so have the later ones listed in `done`. `used` lists the operations with unknown
  * outcomes (possible operations) that are assumed to have taken effect.
  */
-interface Point {
+interface SearchNode {
   readonly position: number;
   readonly state: Value;
   /**
@@ -54,27 +54,27 @@ export function searchRegister(history: RegisterHistory, stepsMax: number): Sear
   return run(new Search(history, 'exact'), stepsMax);
 }
 
-type Account = 'hasty' | 'generous' | 'exact';
+type Mode = 'hasty' | 'generous' | 'exact';
 
 function run(search: Search, stepsMax: number): SearchResult {
-  const stack: { readonly moves: readonly Move[]; readonly point: Point; next: number }[] = [];
+  const stack: { readonly moves: readonly Move[]; readonly node: SearchNode; next: number }[] = [];
   let steps = 0;
-  let entering: Point | null = search.start();
+  let nextNode: SearchNode | null = search.start();
   for (;;) {
-    if (entering !== null) {
-      if (search.isEnd(entering)) return 'linearizable';
-      if (search.visit(entering)) {
+    if (nextNode !== null) {
+      if (search.isEnd(nextNode)) return 'linearizable';
+      if (search.visit(nextNode)) {
         steps += 1;
         if (steps > stepsMax) return 'undecided';
-        stack.push({ point: entering, moves: search.moves(entering), next: 0 });
+        stack.push({ node: nextNode, moves: search.moves(nextNode), next: 0 });
       }
     }
     const top = stack.at(-1);
     if (!top) return 'not-linearizable';
     const move = top.moves[top.next];
     top.next += 1;
-    entering = null;
-    if (move) entering = search.after(top.point, move);
+    nextNode = null;
+    if (move) nextNode = search.after(top.node, move);
     else stack.pop();
   }
 }
@@ -90,23 +90,23 @@ class Search {
   readonly #settersOf = new Map<Value, number[]>();
   readonly #visited = new Map<string, (readonly number[])[]>();
 
-  readonly #account: Account;
+  readonly #mode: Mode;
 
-  constructor(history: RegisterHistory, account: Account) {
+  constructor(history: RegisterHistory, mode: Mode) {
     this.#history = history;
-    this.#account = account;
+    this.#mode = mode;
     history.possible.forEach(({ sets }, id) => {
-      const there = this.#settersOf.get(sets);
-      if (there) there.push(id);
+      const existing = this.#settersOf.get(sets);
+      if (existing) existing.push(id);
       else this.#settersOf.set(sets, [id]);
     });
   }
 
-  start(): Point {
+  start(): SearchNode {
     return this.#settle({ position: 0, state: ABSENT, done: [], used: [] });
   }
 
-  isEnd({ position }: Point): boolean {
+  isEnd({ position }: SearchNode): boolean {
     return position === this.#history.certain.length;
   }
 
@@ -114,14 +114,14 @@ class Search {
    * Marks a node as visited. Returns false if this node, or an equal one with fewer operations used, was
    * visited before.
    */
-  visit({ position, state, done, used }: Point): boolean {
+  visit({ position, state, done, used }: SearchNode): boolean {
     const key = `${position} ${state} ${done.join(' ')}`;
     const before = this.#visited.get(key);
     if (!before) {
       this.#visited.set(key, [used]);
       return true;
     }
-    if (this.#account !== 'exact' || before.some((fewer) => includesAll(used, fewer))) return false;
+    if (this.#mode !== 'exact' || before.some((fewer) => includesAll(used, fewer))) return false;
     before.push(used);
     return true;
   }
@@ -129,9 +129,9 @@ class Search {
   /**
    * Returns the operations that may take effect next at a node that `#settle` produced, most promising first.
    */
-  moves(point: Point): Move[] {
+  moves(node: SearchNode): Move[] {
     const { certain, open } = this.#history;
-    const { position, state, done } = point;
+    const { position, state, done } = node;
     const next = certain[position];
     if (!next) return [];
     const others: number[] = [];
@@ -140,23 +140,23 @@ class Search {
       const operation = certain[at];
       if (!operation || done.includes(at)) continue;
       if (operation.kind === 'read' || operation.kind === 'swap') needed.add(operation.needs);
-      if (canChange(operation, state) && !this.#strands(point, operation.sets, at)) others.push(at);
+      if (canChange(operation, state) && !this.#strands(node, operation.sets, at)) others.push(at);
     }
     const wanted = next.kind === 'write' ? NONE : next.needs;
     const rank = (at: number): number => (at === position ? 0 : certain[at]?.sets === wanted ? 1 : 2);
     others.sort((a, b) => rank(a) - rank(b) || a - b);
     const moves: Move[] = others.map((at) => ({ certain: at }));
-    const possible = this.#usefulPossible(point, needed, next);
+    const possible = this.#usefulPossible(node, needed, next);
     const first = others[0];
     const direct = first !== undefined && rank(first) < 2 ? 1 : 0;
     moves.splice(direct, 0, ...possible.map((id) => ({ possible: id })));
     return moves;
   }
 
-  after(point: Point, move: Move): Point {
+  after(node: SearchNode, move: Move): SearchNode {
     const { certain, possible } = this.#history;
-    let { done, used } = point;
-    let state = point.state;
+    let { done, used } = node;
+    let state = node.state;
     let overwrites = false;
     if ('certain' in move) {
       const operation = certain[move.certain];
@@ -164,31 +164,31 @@ class Search {
       overwrites = operation?.kind === 'write';
       done = [...done, move.certain];
     } else {
-      const alike = possible[move.possible];
-      state = alike?.sets ?? state;
-      overwrites = alike?.needs === NONE;
-      if (this.#account !== 'generous') used = [...used, move.possible].sort((a, b) => a - b);
+      const operationClass = possible[move.possible];
+      state = operationClass?.sets ?? state;
+      overwrites = operationClass?.needs === NONE;
+      if (this.#mode !== 'generous') used = [...used, move.possible].sort((a, b) => a - b);
     }
     if (overwrites) {
-      const hidden = (this.#history.open[point.position] ?? []).filter(
+      const hidden = (this.#history.open[node.position] ?? []).filter(
         (at) => certain[at]?.hideable && !done.includes(at),
       );
       done = [...done, ...hidden];
     }
     done = [...done].sort((a, b) => a - b);
-    return this.#settle({ position: point.position, state, done, used });
+    return this.#settle({ position: node.position, state, done, used });
   }
 
   /**
    * Applies every in-flight operation that is valid now and leaves the value unchanged, and advances
    * `position` past the operations that have taken effect.
    */
-  #settle(point: Point): Point {
+  #settle(node: SearchNode): SearchNode {
     const { certain, open } = this.#history;
-    let { position, state, done } = point;
-    const { used } = point;
+    let { position, state, done } = node;
+    const { used } = node;
     for (;;) {
-      if (this.#isOver(state, position)) state = JUNK;
+      if (this.#isIrrelevant(state, position)) state = JUNK;
       const fitting = (open[position] ?? []).filter((at) => {
         const operation = certain[at];
         return operation && fits(operation, state) && !done.includes(at);
@@ -225,13 +225,14 @@ class Search {
    *   follow w and P would be unnecessary. The remaining case is a certain write of v: after it, v would
    *   still block them, so P is tried in that case too. This case requires a value that is written twice.
    */
-  #usefulPossible(point: Point, needed: Set<Value>, next: CertainOperation): number[] {
+  #usefulPossible(node: SearchNode, needed: Set<Value>, next: CertainOperation): number[] {
     const useful: number[] = [];
     const consider = (id: number): Value => {
-      const alike = this.#history.possible[id];
-      if (!alike || !this.#available(point, id, next) || alike.sets === point.state) return NONE;
-      if (alike.needs !== NONE && alike.needs !== point.state) return alike.needs;
-      if (!this.#strands(point, alike.sets, -1) && !useful.includes(id)) useful.push(id);
+      const operationClass = this.#history.possible[id];
+      if (!operationClass || !this.#available(node, id, next) || operationClass.sets === node.state)
+        return NONE;
+      if (operationClass.needs !== NONE && operationClass.needs !== node.state) return operationClass.needs;
+      if (!this.#strands(node, operationClass.sets, -1) && !useful.includes(id)) useful.push(id);
       return NONE;
     };
     // Iterating over a Set also visits the values that are added during the iteration.
@@ -241,8 +242,8 @@ class Search {
         if (before !== NONE) needed.add(before);
       }
     }
-    if (this.#mayHaveToLeave(point, next)) {
-      for (const id of this.#waysOut(point, next)) consider(id);
+    if (this.#mayNeedOverwrite(node, next)) {
+      for (const id of this.#overwriters(node, next)) consider(id);
     }
     return useful;
   }
@@ -251,18 +252,18 @@ class Search {
    * Returns whether the current value may have to be overwritten now so that a compare-and-set can be
    * refused. This is the last case in the proof on `#usefulPossible`.
    */
-  #mayHaveToLeave({ position, state, done }: Point, next: CertainOperation): boolean {
+  #mayNeedOverwrite({ position, state, done }: SearchNode, next: CertainOperation): boolean {
     if (next.kind === 'refused') return true;
     const { certain, open } = this.#history;
-    let isInTheWay = false;
+    let blocksRefusal = false;
     let isSetAgain = false;
     for (const at of open[position] ?? []) {
       const operation = certain[at];
       if (!operation || done.includes(at)) continue;
-      if (operation.kind === 'refused' && operation.needs === state) isInTheWay = true;
+      if (operation.kind === 'refused' && operation.needs === state) blocksRefusal = true;
       if (operation.kind === 'write' && operation.sets === state) isSetAgain = true;
     }
-    return isInTheWay && isSetAgain;
+    return blocksRefusal && isSetAgain;
   }
 
   /**
@@ -270,24 +271,24 @@ class Search {
    * Classes whose value can no longer matter are interchangeable, so only one of them is returned. A swap is
    * preferred to a write, because the swap can only be used now.
    */
-  #waysOut(point: Point, next: CertainOperation): number[] {
-    const ways: number[] = [];
+  #overwriters(node: SearchNode, next: CertainOperation): number[] {
+    const overwriters: number[] = [];
     let spent: number | null = null;
     this.#history.possible.forEach(({ needs, sets }, id) => {
-      if (needs !== NONE && needs !== point.state) return;
-      if (!this.#available(point, id, next)) return;
-      if (!this.#isOver(sets, point.position)) ways.push(id);
+      if (needs !== NONE && needs !== node.state) return;
+      if (!this.#available(node, id, next)) return;
+      if (!this.#isIrrelevant(sets, node.position)) overwriters.push(id);
       else if (spent === null || (needs !== NONE && this.#history.possible[spent]?.needs === NONE))
         spent = id;
     });
-    return spent === null ? ways : [spent, ...ways];
+    return spent === null ? overwriters : [spent, ...overwriters];
   }
 
-  #isOver(value: Value, position: number): boolean {
+  #isIrrelevant(value: Value, position: number): boolean {
     return (this.#history.lastUse.get(value) ?? -1) < position;
   }
 
-  #available({ used }: Point, id: number, next: CertainOperation): boolean {
+  #available({ used }: SearchNode, id: number, next: CertainOperation): boolean {
     let times = 0;
     for (const other of used) if (other === id) times += 1;
     const called = this.#history.possible[id]?.calls[times];
@@ -298,12 +299,12 @@ class Search {
    * Returns whether overwriting the current value would make a remaining read or swap impossible, because
    * that operation needs the value and nothing sets it again.
    */
-  #strands({ position, state, done }: Point, sets: Value, mover: number): boolean {
+  #strands({ position, state, done }: SearchNode, sets: Value, mover: number): boolean {
     const { setOnce, users } = this.#history;
     if (sets === state || !setOnce.has(state)) return false;
-    const there = users.get(state) ?? [];
-    for (let at = there.length - 1; at >= 0; at -= 1) {
-      const user = there[at] ?? -1;
+    const existing = users.get(state) ?? [];
+    for (let at = existing.length - 1; at >= 0; at -= 1) {
+      const user = existing[at] ?? -1;
       if (user < position) return false;
       if (user !== mover && !done.includes(user)) return true;
     }

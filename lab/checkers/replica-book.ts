@@ -4,15 +4,15 @@ import { sameMember } from '../../src/raft/identity.ts';
 import type { Index, Term } from '../../src/raft/log/entry.ts';
 import type { LogPosition, RecoveredLog, StorageIdentity } from '../../src/storage/contract.ts';
 import type { WorldObservation } from './checker.ts';
-import { isBefore, LogTerms } from './log-terms.ts';
-import { cuts, type PendingWrite, replay, replayBoth } from './pending-write.ts';
+import { isLessUpToDate, LogTerms } from './log-terms.ts';
+import { type PendingWrite, replay, replayBoth, truncates } from './pending-write.ts';
 
 /**
  * The shadow state of one replica: the lab's own record of the writes issued to the replica's storage, and of
  * which ones are durable. It is built from observed writes and acknowledgements, never from the core's
  * internal state, so that checkers can use it as an independent reference.
  */
-export class ReplicaBook {
+export class ShadowState {
   /**
    * The machine on which the replica runs. It equals the replica's id, except for a duplicate replica started
    * from a copied disk.
@@ -29,7 +29,7 @@ export class ReplicaBook {
    * The log that the replica acknowledged, including any missing entries and those after them. The same
    * object as `persisted` while the log is intact.
    */
-  promised: LogTerms;
+  expected: LogTerms;
   /**
    * The log that the replica had acknowledged when damage was detected. Reset to null once the durable log is
    * at least as up to date, by (term, index). Until then the replica votes as if it still held this log
@@ -62,7 +62,7 @@ export class ReplicaBook {
     this.identity = identity;
     this.issued = new LogTerms(recovered);
     this.persisted = new LogTerms(recovered);
-    this.promised = this.persisted;
+    this.expected = this.persisted;
     this.persistedHardState = recovered.hardState;
     this.persistedVotes.set(recovered.hardState.term, recovered.hardState.votedFor);
   }
@@ -104,36 +104,36 @@ export class ReplicaBook {
   }
 
   /** Carries the history of this disk over to `next`, the shadow state for the reopened storage. */
-  continueIn(next: ReplicaBook, { damage, floor }: Pick<RecoveredLog, 'damage' | 'floor'>): void {
+  carryOverTo(next: ShadowState, { damage, floor }: Pick<RecoveredLog, 'damage' | 'floor'>): void {
     // A log that begins before its previous compaction point has lost the snapshot for that point, and all
     // later entries.
-    const isLost = floor.index < this.promised.floorIndex;
+    const isLost = floor.index < this.expected.floorIndex;
     next.snapshot = isLost ? { index: floor.index, term: floor.term } : this.snapshot;
-    if (isLost) next.lostFloor = { index: this.promised.floorIndex, term: this.promised.floorTerm };
+    if (isLost) next.lostFloor = { index: this.expected.floorIndex, term: this.expected.floorTerm };
     else if (this.lostFloor !== null && floor.index < this.lostFloor.index) next.lostFloor = this.lostFloor;
     for (const [term, vote] of this.persistedVotes) {
       if (!next.persistedVotes.has(term)) next.persistedVotes.set(term, vote);
     }
-    next.former = [...this.former, ...this.#cutByPending()].filter((log) =>
+    next.former = [...this.former, ...this.#truncatedByPending()].filter((log) =>
       reachesPastFloor(log, next.persisted),
     );
     next.lost = this.lost;
     if (damage !== null) {
-      next.promised = this.#promisedWithEnd(damage.end, floor).copy();
-      next.promised.beginEarlier(floor);
-      if (next.lost === null || isBefore(next.lost.last, next.promised.last))
-        next.lost = next.promised.copy();
+      next.expected = this.#expectedLogEndingAt(damage.end, floor).copy();
+      next.expected.lowerFloor(floor);
+      if (next.lost === null || isLessUpToDate(next.lost.last, next.expected.last))
+        next.lost = next.expected.copy();
     }
-    next.#noteHeld();
+    next.#clearLostIfCaughtUp();
   }
 
   /** Records that peers have repaired the missing entries up to and including `through`. */
   repaired(through: Index): void {
-    this.promised.cut(through + 1);
-    this.persisted = this.promised;
+    this.expected.truncate(through + 1);
+    this.persisted = this.expected;
     this.issued = this.persisted.copy();
     for (const write of this.pending) replay(write, this.issued);
-    this.#noteHeld();
+    this.#clearLostIfCaughtUp();
   }
 
   write(write: WriteEffect): void {
@@ -155,7 +155,7 @@ export class ReplicaBook {
       this.pending.shift();
       next = this.pending[0];
     }
-    this.#noteHeld();
+    this.#clearLostIfCaughtUp();
   }
 
   /**
@@ -164,29 +164,29 @@ export class ReplicaBook {
    * to that point.
    */
   *possible(floor: { readonly index: Index }): Generator<PossibleLog> {
-    const again = this.lostFloor?.index === floor.index ? this.lostFloor : null;
+    const restoredFloor = this.lostFloor?.index === floor.index ? this.lostFloor : null;
     const persisted = this.persisted.copy();
-    let promised = this.promised === this.persisted ? persisted : this.promised.copy();
-    yield { persisted, promised };
-    if (again !== null) yield afterFloor(again, { persisted, promised });
+    let expected = this.expected === this.persisted ? persisted : this.expected.copy();
+    yield { persisted, expected };
+    if (restoredFloor !== null) yield afterFloor(restoredFloor, { persisted, expected });
     for (const write of this.pending) {
-      promised = replayBoth(write, persisted, promised);
-      yield { persisted, promised };
-      if (again !== null) yield afterFloor(again, { persisted, promised });
+      expected = replayBoth(write, persisted, expected);
+      yield { persisted, expected };
+      if (restoredFloor !== null) yield afterFloor(restoredFloor, { persisted, expected });
     }
   }
 
   #persist(write: PendingWrite): void {
-    if (cuts(write, this.persisted)) this.former.push(this.persisted.copy());
-    this.promised = replayBoth(write, this.persisted, this.promised);
+    if (truncates(write, this.persisted)) this.former.push(this.persisted.copy());
+    this.expected = replayBoth(write, this.persisted, this.expected);
     if (write.floor !== null) {
       this.lostFloor = null;
       this.former = this.former.filter((log) => reachesPastFloor(log, this.persisted));
     }
   }
 
-  #noteHeld(): void {
-    if (this.lost !== null && !isBefore(this.persisted.last, this.lost.last)) this.lost = null;
+  #clearLostIfCaughtUp(): void {
+    if (this.lost !== null && !isLessUpToDate(this.persisted.last, this.lost.last)) this.lost = null;
   }
 
   /**
@@ -197,27 +197,27 @@ export class ReplicaBook {
   lostUpTo(end: LogPosition | null): LogTerms | null {
     if (end === null || this.lost === null || this.lost.termAt(end.index) !== end.term) return null;
     const lost = this.lost.copy();
-    lost.cut(end.index + 1);
+    lost.truncate(end.index + 1);
     return lost;
   }
 
-  #promisedWithEnd(end: LogPosition | null, floor: { readonly index: Index }): LogTerms {
+  #expectedLogEndingAt(end: LogPosition | null, floor: { readonly index: Index }): LogTerms {
     for (const possible of this.possible(floor)) {
-      for (const log of [possible.promised, possible.persisted]) {
+      for (const log of [possible.expected, possible.persisted]) {
         if (log.lastIndex === end?.index && log.lastTerm === end.term) return log;
       }
     }
-    return this.lostUpTo(end) ?? this.promised;
+    return this.lostUpTo(end) ?? this.expected;
   }
 
   /**
    * Returns the log as it was before each pending write that truncates it. Any of those truncations may have
    * reached the disk.
    */
-  #cutByPending(): LogTerms[] {
-    const log = this.promised.copy();
+  #truncatedByPending(): LogTerms[] {
+    const log = this.expected.copy();
     return this.pending.flatMap((write) => {
-      const before = cuts(write, log) ? [log.copy()] : [];
+      const before = truncates(write, log) ? [log.copy()] : [];
       replay(write, log);
       return before;
     });
@@ -234,7 +234,7 @@ interface PossibleLog {
   /**
    * All acknowledged entries, including missing ones. The same object as `persisted` if the log is intact.
    */
-  readonly promised: LogTerms;
+  readonly expected: LogTerms;
 }
 
 /**
@@ -243,10 +243,10 @@ interface PossibleLog {
  */
 function afterFloor({ index, term }: LogPosition, possible: PossibleLog): PossibleLog {
   const persisted = possible.persisted.copy();
-  const isWhole = possible.promised === possible.persisted;
-  const promised = isWhole ? persisted : possible.promised.copy();
-  for (const log of new Set([persisted, promised])) log.beginAfter(index, term);
-  return { persisted, promised };
+  const isIntact = possible.expected === possible.persisted;
+  const expected = isIntact ? persisted : possible.expected.copy();
+  for (const log of new Set([persisted, expected])) log.raiseFloor(index, term);
+  return { persisted, expected };
 }
 
 /**
@@ -264,30 +264,30 @@ function reachesPastFloor({ lastIndex }: LogTerms, { floorIndex }: LogTerms): bo
  * had acknowledged. A rolled-back disk also starts from scratch, so its later snapshots and votes are not
  * carried over.
  */
-export class ReplicaBooks {
-  readonly #present = new Map<NodeId, ReplicaBook>();
+export class ShadowStates {
+  readonly #byMachine = new Map<NodeId, ShadowState>();
   /**
    * The shadow states by incarnation. An incarnation has several if a copy of its data directory runs on
    * another machine under the same id.
    */
-  readonly #ofIncarnations = new Map<Incarnation, readonly ReplicaBook[]>();
+  readonly #byIncarnation = new Map<Incarnation, readonly ShadowState[]>();
 
   /** Returns the shadow state of the replica that runs, or last ran, on this machine. */
-  of(machine: NodeId): ReplicaBook | null {
-    return this.#present.get(machine) ?? null;
+  of(machine: NodeId): ShadowState | null {
+    return this.#byMachine.get(machine) ?? null;
   }
 
   /**
    * Returns the shadow states of this member identity: normally one, several if its disk was copied, and none
    * before it first opens its storage.
    */
-  ofMember({ id, incarnation }: MemberId): readonly ReplicaBook[] {
-    const books = this.#ofIncarnations.get(incarnation) ?? [];
-    return books.filter(({ identity }) => identity.id === id);
+  ofMember({ id, incarnation }: MemberId): readonly ShadowState[] {
+    const shadows = this.#byIncarnation.get(incarnation) ?? [];
+    return shadows.filter(({ identity }) => identity.id === id);
   }
 
   observe(world: WorldObservation): void {
-    if (world.kind === 'wiped' || world.kind === 'rolled-back') this.#present.delete(world.replica);
+    if (world.kind === 'wiped' || world.kind === 'rolled-back') this.#byMachine.delete(world.replica);
     if (world.kind !== 'replica') return;
     const { observation, replica } = world;
     switch (observation.kind) {
@@ -295,35 +295,35 @@ export class ReplicaBooks {
         this.#open(replica, observation.identity, observation.recovered);
         break;
       case 'write':
-        this.#present.get(replica)?.write(observation.write);
+        this.#byMachine.get(replica)?.write(observation.write);
         break;
       case 'persisted':
-        this.#present.get(replica)?.persist(observation.writeId);
+        this.#byMachine.get(replica)?.persist(observation.writeId);
         break;
       case 'raft-event': {
         const { event } = observation;
-        if (event.kind === 'log-repaired') this.#present.get(replica)?.repaired(event.to);
+        if (event.kind === 'log-repaired') this.#byMachine.get(replica)?.repaired(event.to);
         break;
       }
       // A restore also reveals a snapshot whose process crashed before it could report having stored it.
       case 'restored':
       case 'snapshot-stored': {
-        const book = this.#present.get(replica);
+        const shadow = this.#byMachine.get(replica);
         const { index, term } = observation.meta;
-        if (book && index > book.snapshot.index) book.snapshot = { index, term };
+        if (shadow && index > shadow.snapshot.index) shadow.snapshot = { index, term };
         break;
       }
     }
   }
 
   #open(machine: NodeId, identity: StorageIdentity, recovered: RecoveredLog): void {
-    const book = new ReplicaBook(machine, identity, recovered);
-    const earlier = this.#present.get(machine);
-    if (earlier && sameMember(earlier.identity, identity)) earlier.continueIn(book, recovered);
-    this.#present.set(machine, book);
+    const shadow = new ShadowState(machine, identity, recovered);
+    const earlier = this.#byMachine.get(machine);
+    if (earlier && sameMember(earlier.identity, identity)) earlier.carryOverTo(shadow, recovered);
+    this.#byMachine.set(machine, shadow);
     const { id, incarnation } = identity;
-    const books = this.#ofIncarnations.get(incarnation) ?? [];
-    const others = books.filter((other) => other.machine !== machine || other.identity.id !== id);
-    this.#ofIncarnations.set(incarnation, [...others, book]);
+    const shadows = this.#byIncarnation.get(incarnation) ?? [];
+    const others = shadows.filter((other) => other.machine !== machine || other.identity.id !== id);
+    this.#byIncarnation.set(incarnation, [...others, shadow]);
   }
 }

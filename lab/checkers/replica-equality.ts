@@ -45,10 +45,10 @@ export class ReplicaEquality implements Checker {
     else if (observation.kind !== 'applied' || appliedCommand(observation) === null) return null;
     const state = this.#digestOf(replica);
     if (!state) return null;
-    const sentence =
-      (restoredIndex === null ? null : this.#missed(replica, state, restoredIndex)) ??
+    const message =
+      (restoredIndex === null ? null : this.#checkRestoredIndex(replica, state, restoredIndex)) ??
       this.#compare(replica, state);
-    return sentence === null ? null : { checker: this.name, sentence, atMs };
+    return message === null ? null : { checker: this.name, message, atMs };
   }
 
   finish(): Violation | null {
@@ -59,7 +59,7 @@ export class ReplicaEquality implements Checker {
    * Checks that a restored state corresponds to the snapshot's index. Comparing digests is not enough,
    * because a state from a different index can match what other replicas had at that index.
    */
-  #missed(replica: NodeId, { appliedIndex }: StateDigest, restoredIndex: Index): string | null {
+  #checkRestoredIndex(replica: NodeId, { appliedIndex }: StateDigest, restoredIndex: Index): string | null {
     const restored = `${replica} was restored from a snapshot at entry ${restoredIndex}`;
     if (appliedIndex > restoredIndex) return `${restored} but has the state after entry ${appliedIndex}`;
     for (let index = restoredIndex; index > appliedIndex; index -= 1) {

@@ -42,25 +42,25 @@ export function findUnsettled(evidence: SettlingEvidence, bounds: SettlingBounds
     const late = leaderships.find((one) => one.atMs > fromMs && one.atMs < toMs);
     const since = `${ms(atMs)} ms, when a fault last started or ended`;
     if (late !== undefined) {
-      const sentence =
+      const message =
         `${late.replica} became leader in term ${late.term} at ${ms(late.atMs)} ms, ` +
         `later than ${withinMs} ms after ${since}: leadership did not settle`;
-      return { checker: settling, sentence, atMs: late.atMs, withinMs };
+      return { checker: settlingChecker, message, atMs: late.atMs, withinMs };
     }
-    const unserved = gaps.find((gap) => clipped(gap, fromMs, toMs) > unservedAtMostMs);
+    const unserved = gaps.find((gap) => overlapMs(gap, fromMs, toMs) > unservedAtMostMs);
     if (unserved !== undefined) {
-      const sentence =
+      const message =
         `clients waited from ${ms(unserved.fromMs)} ms to ${ms(unserved.toMs)} ms with nothing acknowledged, ` +
         `later than ${withinMs} ms after ${since}; at most ${unservedAtMostMs} ms were allowed`;
-      return { checker: settling, sentence, atMs: unserved.toMs, withinMs: unservedAtMostMs };
+      return { checker: settlingChecker, message, atMs: unserved.toMs, withinMs: unservedAtMostMs };
     }
   }
   return null;
 }
 
-export const settling = 'settles-within';
+export const settlingChecker = 'settles-within';
 
-function clipped(
+function overlapMs(
   gap: { readonly fromMs: number; readonly toMs: number },
   fromMs: number,
   toMs: number,

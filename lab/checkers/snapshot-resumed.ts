@@ -11,9 +11,9 @@ export class SnapshotResumed implements Checker {
   #begun = 0;
   #resumed = false;
 
-  observe(seen: WorldObservation): Violation | null {
-    if (seen.kind !== 'replica' || seen.observation.kind !== 'raft-event') return null;
-    const { event } = seen.observation;
+  observe(world: WorldObservation): Violation | null {
+    if (world.kind !== 'replica' || world.observation.kind !== 'raft-event') return null;
+    const { event } = world.observation;
     if (event.kind !== 'snapshot-transfer') return null;
     if (event.phase === 'begun') this.#begun += 1;
     if (event.phase === 'resumed') this.#resumed = true;
@@ -22,7 +22,7 @@ export class SnapshotResumed implements Checker {
 
   finish(atMs: number): Violation | null {
     if (this.#resumed) return null;
-    const sentence = `no snapshot transfer was ever resumed; ${this.#begun} started from the beginning`;
-    return { checker: this.name, sentence, atMs };
+    const message = `no snapshot transfer was ever resumed; ${this.#begun} started from the beginning`;
+    return { checker: this.name, message, atMs };
   }
 }

@@ -45,12 +45,12 @@ export class StateMachineSafety implements Checker {
         this.#last.delete(replica);
         return null;
       case 'restored': {
-        const sentence = this.#restore(replica, observation.meta.index);
-        return sentence === null ? null : { checker: this.name, sentence, atMs };
+        const message = this.#restore(replica, observation.meta.index);
+        return message === null ? null : { checker: this.name, message, atMs };
       }
       case 'applied': {
-        const sentence = this.#apply(replica, observation.entry, atMs);
-        return sentence === null ? null : { checker: this.name, sentence, atMs };
+        const message = this.#apply(replica, observation.entry, atMs);
+        return message === null ? null : { checker: this.name, message, atMs };
       }
       default:
         return null;

@@ -2,7 +2,7 @@ import type { NodeId } from '../../src/raft/identity.ts';
 import { entryBytes } from '../../src/raft/log/entry-size.ts';
 import type { Checker, Violation, WorldObservation } from './checker.ts';
 
-interface Strike {
+interface DiskFill {
   readonly on: readonly NodeId[];
   /** True once one of these replicas has reported that its disk is nearly full. */
   noticed: boolean;
@@ -16,65 +16,65 @@ interface Strike {
  *
  * Does not check: that a leader transfers leadership (`unavailable-at-most` covers that).
  */
-export class StepsAside implements Checker {
+export class LowDiskSpace implements Checker {
   readonly name = 'steps-aside';
   readonly property =
     'A replica whose disk fills up stops accepting entries before a write fails, and resumes when space is free.';
-  readonly #strikes: Strike[] = [];
+  readonly #fills: DiskFill[] = [];
   /**
    * The replicas that currently report a nearly full disk, with the bytes of entries that each has written
    * since it began to report that.
    */
-  readonly #aside = new Map<NodeId, number>();
-  readonly #asideBytesMax: number;
+  readonly #writtenWhileLow = new Map<NodeId, number>();
+  readonly #writtenWhileLowMax: number;
 
   /** @param reserveBytes - The free space that each storage keeps in reserve on its disk. */
   constructor(reserveBytes: number) {
-    this.#asideBytesMax = reserveBytes / 4;
+    this.#writtenWhileLowMax = reserveBytes / 4;
   }
 
   /** Records that a fault has just left the disks of these replicas with little free space. */
-  onStrike(on: readonly NodeId[]): void {
-    this.#strikes.push({ on, noticed: false });
+  onInject(on: readonly NodeId[]): void {
+    this.#fills.push({ on, noticed: false });
   }
 
-  observe(seen: WorldObservation): Violation | null {
-    const { replica, atMs } = seen;
-    if (seen.kind !== 'replica' || !this.#strikes.some(({ on }) => on.includes(replica))) return null;
-    const { observation } = seen;
+  observe(world: WorldObservation): Violation | null {
+    const { replica, atMs } = world;
+    if (world.kind !== 'replica' || !this.#fills.some(({ on }) => on.includes(replica))) return null;
+    const { observation } = world;
     if (observation.kind === 'write-failed') {
-      const sentence = `a write of ${replica} failed, although its disk had enough space for its remaining writes`;
-      return { checker: this.name, sentence, atMs };
+      const message = `a write of ${replica} failed, although its disk had enough space for its remaining writes`;
+      return { checker: this.name, message, atMs };
     }
-    const written = this.#aside.get(replica);
+    const written = this.#writtenWhileLow.get(replica);
     if (observation.kind === 'write' && written !== undefined) {
       const bytes = observation.write.entries.reduce((sum, entry) => sum + entryBytes(entry), written);
-      this.#aside.set(replica, bytes);
-      if (bytes <= this.#asideBytesMax) return null;
-      const sentence = `${replica} wrote ${bytes} bytes of entries after it reported that its disk is nearly full`;
-      return { checker: this.name, sentence, atMs };
+      this.#writtenWhileLow.set(replica, bytes);
+      if (bytes <= this.#writtenWhileLowMax) return null;
+      const message = `${replica} wrote ${bytes} bytes of entries after it reported that its disk is nearly full`;
+      return { checker: this.name, message, atMs };
     }
     if (observation.kind === 'step') this.#onStep(replica, observation.state.stall.diskNearlyFull);
     return null;
   }
 
   finish(atMs: number): Violation | null {
-    const [aside] = this.#aside.keys();
-    const unnoticed = this.#strikes.find(({ noticed }) => !noticed);
-    if (aside === undefined && unnoticed === undefined) return null;
-    const sentence =
-      aside === undefined
+    const [stillLow] = this.#writtenWhileLow.keys();
+    const unnoticed = this.#fills.find(({ noticed }) => !noticed);
+    if (stillLow === undefined && unnoticed === undefined) return null;
+    const message =
+      stillLow === undefined
         ? `the disk of ${unnoticed?.on.join(', ')} was filled, but no replica stopped accepting entries`
-        : `${aside} stopped accepting entries because its disk was nearly full, and never resumed`;
-    return { checker: this.name, sentence, atMs };
+        : `${stillLow} stopped accepting entries because its disk was nearly full, and never resumed`;
+    return { checker: this.name, message, atMs };
   }
 
   #onStep(replica: NodeId, nearlyFull: boolean): void {
-    if (!nearlyFull) this.#aside.delete(replica);
-    else if (!this.#aside.has(replica)) {
-      this.#aside.set(replica, 0);
-      const strike = this.#strikes.findLast(({ on }) => on.includes(replica));
-      if (strike !== undefined) strike.noticed = true;
+    if (!nearlyFull) this.#writtenWhileLow.delete(replica);
+    else if (!this.#writtenWhileLow.has(replica)) {
+      this.#writtenWhileLow.set(replica, 0);
+      const fill = this.#fills.findLast(({ on }) => on.includes(replica));
+      if (fill !== undefined) fill.noticed = true;
     }
   }
 }

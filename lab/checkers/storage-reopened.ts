@@ -8,25 +8,25 @@ import type { Checker, Violation, WorldObservation } from './checker.ts';
 export class StorageReopened implements Checker {
   readonly name = 'storage-reopened';
   readonly property = 'A replica whose write or sync failed reopens its storage and rejoins the cluster.';
-  readonly #struck = new Map<NodeId, 'injected' | 'failed' | 'reopened' | 'rejoined'>();
+  readonly #stages = new Map<NodeId, 'injected' | 'failed' | 'reopened' | 'rejoined'>();
 
   /** Records that a disk error has been armed on these replicas. */
-  onStrike(on: readonly NodeId[]): void {
-    for (const id of on) this.#struck.set(id, 'injected');
+  onInject(on: readonly NodeId[]): void {
+    for (const id of on) this.#stages.set(id, 'injected');
   }
 
-  observe(seen: WorldObservation): Violation | null {
-    const stage = this.#struck.get(seen.replica);
-    if (stage === undefined || seen.kind !== 'replica') return null;
-    const { kind } = seen.observation;
-    if (stage === 'injected' && kind === 'write-failed') this.#struck.set(seen.replica, 'failed');
-    else if (stage === 'failed' && kind === 'opened') this.#struck.set(seen.replica, 'reopened');
-    else if (stage === 'reopened' && kind === 'applied') this.#struck.set(seen.replica, 'rejoined');
+  observe(world: WorldObservation): Violation | null {
+    const stage = this.#stages.get(world.replica);
+    if (stage === undefined || world.kind !== 'replica') return null;
+    const { kind } = world.observation;
+    if (stage === 'injected' && kind === 'write-failed') this.#stages.set(world.replica, 'failed');
+    else if (stage === 'failed' && kind === 'opened') this.#stages.set(world.replica, 'reopened');
+    else if (stage === 'reopened' && kind === 'applied') this.#stages.set(world.replica, 'rejoined');
     return null;
   }
 
   finish(atMs: number): Violation | null {
-    for (const [replica, stage] of this.#struck) {
+    for (const [replica, stage] of this.#stages) {
       if (stage === 'rejoined') continue;
       const missing = {
         injected: 'none of its writes failed afterwards',
@@ -35,7 +35,7 @@ export class StorageReopened implements Checker {
       }[stage];
       return {
         checker: this.name,
-        sentence: `a disk error was injected on ${replica}, but ${missing}`,
+        message: `a disk error was injected on ${replica}, but ${missing}`,
         atMs,
       };
     }

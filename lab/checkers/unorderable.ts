@@ -10,7 +10,7 @@ export interface Unorderable {
   readonly key: string;
   /** The contradictory operations, in the order in which they were called. */
   readonly operations: readonly Operation[];
-  readonly sentence: string;
+  readonly message: string;
 }
 
 /**
@@ -42,18 +42,18 @@ export function smallestUnorderable(operations: readonly Operation[]): Unorderab
     if (isUnorderable(operations, returnAt(acknowledged, middle), [])) high = middle;
     else low = middle + 1;
   }
-  const beginning = acknowledged.slice(0, high + 1);
+  const prefix = acknowledged.slice(0, high + 1);
   // The contradiction is almost always among the last few operations and those that involve the value that
   // the last one needs.
-  for (let size = 4; size < beginning.length; size *= 4) {
-    const near = nearTheEnd(beginning, { size, aboutLast: 1 });
-    const found = smallestWithin(operations, beginning, near);
+  for (let size = 4; size < prefix.length; size *= 4) {
+    const near = nearTheEnd(prefix, { size, aboutLast: 1 });
+    const found = smallestWithin(operations, prefix, near);
     if (found) return found;
   }
   return (
-    smallestWithin(operations, beginning, beginning) ??
+    smallestWithin(operations, prefix, prefix) ??
     localUnorderable(operations) ??
-    account(operations, beginning)
+    toUnorderable(operations, prefix)
   );
 }
 
@@ -65,9 +65,9 @@ export function smallestUnorderable(operations: readonly Operation[]): Unorderab
 export function localUnorderable(operations: readonly Operation[]): Unorderable | null {
   const acknowledged = inOrderOfReturns(operations);
   for (let end = WINDOW / 2; end < acknowledged.length + WINDOW / 2; end += WINDOW / 2) {
-    const beginning = acknowledged.slice(0, end);
-    const near = nearTheEnd(beginning, { size: WINDOW, aboutLast: WINDOW });
-    const found = smallestWithin(operations, beginning, near);
+    const prefix = acknowledged.slice(0, end);
+    const near = nearTheEnd(prefix, { size: WINDOW, aboutLast: WINDOW });
+    const found = smallestWithin(operations, prefix, near);
     if (found) return found;
   }
   return null;
@@ -80,13 +80,13 @@ const WINDOW = 32;
  * `aboutLast` operations.
  */
 function nearTheEnd(
-  beginning: readonly Operation[],
+  prefix: readonly Operation[],
   { size, aboutLast }: { size: number; aboutLast: number },
 ): Operation[] {
-  const values = new Set(beginning.slice(-aboutLast).map(valueNeeded));
+  const values = new Set(prefix.slice(-aboutLast).map(valueNeeded));
   values.delete(null);
-  const from = beginning.length - size;
-  return beginning.filter((operation, at) => at >= from || mentionsAny(operation, values));
+  const from = prefix.length - size;
+  return prefix.filter((operation, at) => at >= from || mentionsAny(operation, values));
 }
 
 /**
@@ -95,12 +95,12 @@ function nearTheEnd(
  */
 function smallestWithin(
   operations: readonly Operation[],
-  beginning: readonly Operation[],
+  prefix: readonly Operation[],
   within: readonly Operation[],
 ): Unorderable | null {
-  const untilSequence = returnAt(beginning, beginning.length - 1);
+  const untilSequence = returnAt(prefix, prefix.length - 1);
   const kept = new Set(within);
-  const relaxed = beginning.filter((operation) => !kept.has(operation));
+  const relaxed = prefix.filter((operation) => !kept.has(operation));
   if (!isUnorderable(operations, untilSequence, relaxed)) return null;
   let core = [...within];
   let searches = 0;
@@ -115,7 +115,7 @@ function smallestWithin(
     }
     core = needed;
   }
-  return account(operations, core);
+  return toUnorderable(operations, core);
 }
 
 function isUnorderable(
@@ -127,10 +127,10 @@ function isUnorderable(
   return searchRegister(history, SEARCH_STEPS_MAX) === 'not-linearizable';
 }
 
-function account(operations: readonly Operation[], core: readonly Operation[]): Unorderable {
+function toUnorderable(operations: readonly Operation[], core: readonly Operation[]): Unorderable {
   const inOrder = [...core].sort((a, b) => a.id - b.id);
   const key = operations[0]?.call.key ?? '';
-  return { key, operations: inOrder, sentence: sentenceOf(key, inOrder, operations) };
+  return { key, operations: inOrder, message: describeContradiction(key, inOrder, operations) };
 }
 
 function inOrderOfReturns(operations: readonly Operation[]): Operation[] {
@@ -149,7 +149,7 @@ function returnAt(operations: readonly Operation[], at: number): number {
 
 const SHOWN_MAX = 8;
 
-function sentenceOf(key: string, core: readonly Operation[], all: readonly Operation[]): string {
+function describeContradiction(key: string, core: readonly Operation[], all: readonly Operation[]): string {
   const shown = core.slice(0, SHOWN_MAX).map(describeOperation);
   if (core.length > SHOWN_MAX) shown.push(`and ${core.length - SHOWN_MAX} more`);
   const [only] = shown;

@@ -1,6 +1,6 @@
 import { adoptGroup } from '../../src/host/adopt-group.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
-import type { Machine } from './machine.ts';
+import type { CliEnvironment } from './machine.ts';
 import { offlineCommand } from './offline-command.ts';
 
 export interface AdoptArguments {
@@ -10,12 +10,12 @@ export interface AdoptArguments {
 }
 
 /** `kontiki adopt`: moves a restored or recovered group into a directory that holds other groups. */
-export function adoptCommand(written: AdoptArguments, machine: Machine): Promise<ExitCode> {
-  const { made, into } = written;
-  return offlineCommand('adopt', machine, async (signal) => {
-    const { group, id, clusterId, hasReplaced } = await adoptGroup({ ...written, signal });
+export function adoptCommand(args: AdoptArguments, env: CliEnvironment): Promise<ExitCode> {
+  const { made, into } = args;
+  return offlineCommand('adopt', env, async (signal) => {
+    const { group, id, clusterId, hasReplaced } = await adoptGroup({ ...args, signal });
     const replaced = hasReplaced ? ' Its previous data for that group was removed.' : '';
-    machine.print(
+    env.print(
       `${into} now holds group ${group} of cluster ${clusterId}, as member ${id}.${replaced} ${made} was removed.\n` +
         `Repeat this for the other members, then start the hosts and open the group: host.open('${group}', ...).\n`,
     );

@@ -1,11 +1,11 @@
 import type { Command } from 'commander';
 import type { ExitCode } from './exit-code.ts';
-import type { Machine } from './machine.ts';
+import type { CliEnvironment } from './machine.ts';
 import type { Runner } from './runner.ts';
 
 /** The context that a command receives when it registers itself. */
 export interface Cli {
-  readonly machine: Machine;
+  readonly env: CliEnvironment;
   readonly loadRunner: () => Promise<Runner>;
   /** Adds a subcommand with this name. The caller then defines its options and help. */
   command(name: string): Command;

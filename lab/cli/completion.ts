@@ -1,44 +1,44 @@
 import type { Command } from 'commander';
 import { type ExitCode, exitCode } from './exit-code.ts';
-import type { Machine } from './machine.ts';
+import type { CliEnvironment } from './machine.ts';
 import { shippedScenarios } from './shipped-scenarios.ts';
 
-interface Completed {
+interface CommandCompletions {
   readonly name: string;
   readonly options: readonly string[];
   /** Argument values to offer in addition to file names. */
-  readonly words: readonly string[];
+  readonly values: readonly string[];
 }
 
-const shells: Readonly<Record<string, (commands: readonly Completed[]) => string>> = {
+const shells: Readonly<Record<string, (commands: readonly CommandCompletions[]) => string>> = {
   bash: bashScript,
   zsh: (commands) => `autoload -U +X bashcompinit && bashcompinit\n${bashScript(commands)}`,
   fish: fishScript,
 };
 
 /** `kontiki completion`: prints the completion script for a shell. */
-export function completionCommand(shell: string, program: Command, machine: Machine): ExitCode {
+export function completionCommand(shell: string, program: Command, env: CliEnvironment): ExitCode {
   const script = shells[shell];
   if (script === undefined) {
-    machine.complain(`found the unknown shell ${shell}, expected one of ${Object.keys(shells).join(', ')}\n`);
+    env.printError(`found the unknown shell ${shell}, expected one of ${Object.keys(shells).join(', ')}\n`);
     return exitCode.badInput;
   }
-  machine.print(script(program.commands.map(completedOf)));
+  env.print(script(program.commands.map(completionsOf)));
   return exitCode.ok;
 }
 
-function completedOf(command: Command): Completed {
+function completionsOf(command: Command): CommandCompletions {
   const [argument] = command.registeredArguments;
   return {
     name: command.name(),
     options: [...command.options.flatMap(({ long }) => long ?? []), '--help'],
-    words: argument?.name().startsWith('scenario') ? shippedScenarios() : [],
+    values: argument?.name().startsWith('scenario') ? shippedScenarios() : [],
   };
 }
 
-function bashScript(commands: readonly Completed[]): string {
+function bashScript(commands: readonly CommandCompletions[]): string {
   const cases = commands.map(
-    ({ name, options, words }) => `    ${name}) words='${[...options, ...words].join(' ')}' ;;`,
+    ({ name, options, values }) => `    ${name}) words='${[...options, ...values].join(' ')}' ;;`,
   );
   return `_kontiki() {
   local word=\${COMP_WORDS[COMP_CWORD]} words
@@ -55,15 +55,15 @@ complete -o filenames -F _kontiki kontiki
 `;
 }
 
-function fishScript(commands: readonly Completed[]): string {
-  const lines = commands.flatMap(({ name, options, words }) => [
+function fishScript(commands: readonly CommandCompletions[]): string {
+  const lines = commands.flatMap(({ name, options, values }) => [
     `complete -c kontiki -n __fish_use_subcommand -f -a ${name}`,
     ...options.map(
       (option) => `complete -c kontiki -n '__fish_seen_subcommand_from ${name}' -l ${option.slice(2)}`,
     ),
-    ...(words.length === 0
+    ...(values.length === 0
       ? []
-      : [`complete -c kontiki -n '__fish_seen_subcommand_from ${name}' -a '${words.join(' ')}'`]),
+      : [`complete -c kontiki -n '__fish_seen_subcommand_from ${name}' -a '${values.join(' ')}'`]),
   ]);
   return `${lines.join('\n')}\n`;
 }

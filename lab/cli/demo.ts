@@ -6,7 +6,7 @@ import { formatVerdict } from '../report/terminal.ts';
 import { parseScenario } from '../scenario/parse.ts';
 import { runScenario } from '../world/simulated/run-scenario.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
-import type { Machine } from './machine.ts';
+import type { CliEnvironment } from './machine.ts';
 
 const SCENARIO = `
 name: demo
@@ -18,12 +18,12 @@ timeline:
   - {at: 14s, for: 3s, crash: leader}
 `;
 
-const BEFORE = `Three replicas store a few keys. Clients read and write them 40 times a second, while the network is
+const INTRODUCTION = `Three replicas store a few keys. Clients read and write them 40 times a second, while the network is
 partitioned and a process crashes. Network, disks and time are simulated; the replicas run the real library.
 
 `;
 
-const NEXT = `
+const NEXT_STEPS = `
 Next:
   npx kontiki run partition-leader   run a built-in scenario and see its verdict
   npx kontiki list                   list all built-in scenarios
@@ -31,21 +31,21 @@ Next:
 `;
 
 /** `kontiki demo`: simulates a partition and a crash, and prints the events as they happen. */
-export async function demoCommand(machine: Machine): Promise<ExitCode> {
-  const palette = style(machine.colour);
+export async function demoCommand(env: CliEnvironment): Promise<ExitCode> {
+  const palette = style(env.colour);
   const interrupt = new AbortController();
-  const stopListening = machine.onInterrupt(() => interrupt.abort());
-  const story = new Story(machine, palette);
-  machine.print(BEFORE);
+  const stopListening = env.onInterrupt(() => interrupt.abort());
+  const narrator = new Narrator(env, palette);
+  env.print(INTRODUCTION);
   try {
     const result = await runScenario(parseScenario({ text: SCENARIO, file: 'demo' }), {
       seed: 1,
       signal: interrupt.signal,
-      observe: (observation) => story.observe(observation),
-      onInjection: (injection) => story.tellFault(injection),
+      observe: (observation) => narrator.observe(observation),
+      onInjection: (injection) => narrator.printFault(injection),
     });
-    machine.print(
-      result.verdict === 'passed' ? `${endingOf(result)}${NEXT}` : formatVerdict(result, palette),
+    env.print(
+      result.verdict === 'passed' ? `${formatSummary(result)}${NEXT_STEPS}` : formatVerdict(result, palette),
     );
     return result.verdict === 'passed' ? exitCode.ok : exitCode.violation;
   } catch (error) {
@@ -56,7 +56,7 @@ export async function demoCommand(machine: Machine): Promise<ExitCode> {
   }
 }
 
-function endingOf({ operations, longestUnavailableMs, checkers }: RunResult): string {
+function formatSummary({ operations, longestUnavailableMs, checkers }: RunResult): string {
   return `
 ${formatCount(operations.acknowledged)} of ${formatCount(operations.attempted)} operations were acknowledged, and \
 none of those was lost. The cluster was unavailable for
@@ -66,44 +66,44 @@ found no violation.
 }
 
 /** Prints faults, restarts and changes of leader as they happen. */
-class Story {
-  readonly #machine: Machine;
+class Narrator {
+  readonly #env: CliEnvironment;
   readonly #style: Style;
   #leader: string | null = null;
   readonly #down = new Set<string>();
 
-  constructor(machine: Machine, palette: Style) {
-    this.#machine = machine;
+  constructor(env: CliEnvironment, palette: Style) {
+    this.#env = env;
     this.#style = palette;
   }
 
-  observe({ atMs, replica, ...seen }: WorldObservation): void {
-    if (seen.kind === 'crashed') this.#down.add(replica);
-    if (seen.kind !== 'replica') return;
-    const { observation } = seen;
+  observe({ atMs, replica, ...world }: WorldObservation): void {
+    if (world.kind === 'crashed') this.#down.add(replica);
+    if (world.kind !== 'replica') return;
+    const { observation } = world;
     if (observation.kind === 'opened' && this.#down.delete(replica)) {
-      this.#tell(atMs, `${replica} restarts and reads its log from disk`);
+      this.#printLine(atMs, `${replica} restarts and reads its log from disk`);
     }
     if (observation.kind !== 'raft-event') return;
     const { event } = observation;
     if (event.kind === 'role-changed' && event.role === 'leader') {
       this.#leader = replica;
-      this.#tell(atMs, this.#style.good(`${replica} is elected leader in term ${event.term}`));
+      this.#printLine(atMs, this.#style.good(`${replica} is elected leader in term ${event.term}`));
     } else if (event.kind === 'role-changed' && this.#leader === replica) {
       this.#leader = null;
-      this.#tell(atMs, `${replica} steps down: ${event.reason}`);
+      this.#printLine(atMs, `${replica} steps down: ${event.reason}`);
     } else if (event.kind === 'leader-changed' && event.leader !== null && event.leader !== replica) {
-      this.#tell(atMs, `${replica} follows ${event.leader}`);
+      this.#printLine(atMs, `${replica} follows ${event.leader}`);
     }
   }
 
-  tellFault({ atMs, healedAtMs, what }: Injection): void {
+  printFault({ atMs, healedAtMs, what }: Injection): void {
     const [kind = ''] = what.split(':');
-    if (healedAtMs === null) this.#tell(atMs, this.#style.bad(what));
-    else if (kind === 'partition') this.#tell(healedAtMs, 'the partition heals');
+    if (healedAtMs === null) this.#printLine(atMs, this.#style.bad(what));
+    else if (kind === 'partition') this.#printLine(healedAtMs, 'the partition heals');
   }
 
-  #tell(atMs: number, what: string): void {
-    this.#machine.print(`${(atMs / 1000).toFixed(1).padStart(6)} s  ${what}\n`);
+  #printLine(atMs: number, what: string): void {
+    this.#env.print(`${(atMs / 1000).toFixed(1).padStart(6)} s  ${what}\n`);
   }
 }

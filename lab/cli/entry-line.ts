@@ -28,7 +28,7 @@ function formatContent(entry: Entry): string {
     case 'noop':
       return '';
     case 'configuration':
-      return `  ${cut(JSON.stringify(entry.configuration))}`;
+      return `  ${truncate(JSON.stringify(entry.configuration))}`;
     case 'command':
       return `  ${formatCommand(entry.payload)}`;
     case 'session':
@@ -39,7 +39,7 @@ function formatContent(entry: Entry): string {
 function formatSession(payload: Uint8Array): string {
   const record = parseSessionRecord(payload);
   if (record.kind === 'malformed') return `${record.reason}: ${formatHex(payload)}`;
-  if (record.kind !== 'command') return cut(JSON.stringify(record));
+  if (record.kind !== 'command') return truncate(JSON.stringify(record));
   return `command ${record.sequence} of session ${record.id.index}: ${formatCommand(record.command)}`;
 }
 
@@ -49,15 +49,15 @@ function formatSession(payload: Uint8Array): string {
  */
 export function formatCommand(bytes: Uint8Array): string {
   if (bytes.length > DECODE_BYTES_MAX) return formatHex(bytes);
-  return unpacked(bytes) ?? jsonText(bytes) ?? formatHex(bytes);
+  return msgpackText(bytes) ?? jsonText(bytes) ?? formatHex(bytes);
 }
 
-function unpacked(bytes: Uint8Array): string | null {
+function msgpackText(bytes: Uint8Array): string | null {
   try {
     const value = codec.decode(bytes);
     // Many byte strings happen to decode. Accept the value only if it encodes back to the same bytes.
-    return isPlain(value) && Buffer.compare(codec.encode(value), bytes) === 0
-      ? cut(JSON.stringify(value))
+    return isJsonValue(value) && Buffer.compare(codec.encode(value), bytes) === 0
+      ? truncate(JSON.stringify(value))
       : null;
   } catch {
     return null;
@@ -67,28 +67,28 @@ function unpacked(bytes: Uint8Array): string | null {
 function jsonText(bytes: Uint8Array): string | null {
   try {
     const text = new TextDecoder('utf-8', { fatal: true }).decode(bytes);
-    return cut(JSON.stringify(JSON.parse(text)));
+    return truncate(JSON.stringify(JSON.parse(text)));
   } catch {
     return null;
   }
 }
 
 /** Whether JSON can represent the value without loss. */
-function isPlain(value: unknown): boolean {
+function isJsonValue(value: unknown): boolean {
   if (value === null || typeof value === 'string' || typeof value === 'boolean') return true;
   if (typeof value === 'number') return Number.isFinite(value);
-  if (Array.isArray(value)) return value.every(isPlain);
+  if (Array.isArray(value)) return value.every(isJsonValue);
   if (typeof value !== 'object' || Object.getPrototypeOf(value) !== Object.prototype) return false;
-  return Object.values(value).every(isPlain);
+  return Object.values(value).every(isJsonValue);
 }
 
 function formatHex(bytes: Uint8Array): string {
   const hex = Buffer.from(bytes.subarray(0, HEX_BYTES_SHOWN)).toString('hex');
-  const left = bytes.length - HEX_BYTES_SHOWN;
-  return left > 0 ? `0x${hex}... and ${formatCount(left)} more bytes` : `0x${hex}`;
+  const omitted = bytes.length - HEX_BYTES_SHOWN;
+  return omitted > 0 ? `0x${hex}... and ${formatCount(omitted)} more bytes` : `0x${hex}`;
 }
 
-function cut(text: string): string {
+function truncate(text: string): string {
   return text.length <= TEXT_SHOWN
     ? text
     : `${text.slice(0, TEXT_SHOWN)}... and ${formatCount(text.length - TEXT_SHOWN)} more`;

@@ -7,46 +7,46 @@ import { underFaults } from '../machines/under-faults.ts';
 import { formatCount, formatWall } from '../report/quantities.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
 import { type FuzzArguments, readFuzzRequest } from './fuzz-request.ts';
-import { LiveLine } from './live-line.ts';
-import type { Machine } from './machine.ts';
+import { ProgressLine } from './live-line.ts';
+import type { CliEnvironment } from './machine.ts';
 
-const TELL_MS = 100;
+const PROGRESS_INTERVAL_MS = 100;
 
 /** `kontiki fuzz --machine`: runs `underFaults` on the user's state machine for the requested time. */
 export async function fuzzMachineCommand(
-  written: FuzzArguments & { readonly machine: string },
-  env: Machine,
+  args: FuzzArguments & { readonly machine: string },
+  env: CliEnvironment,
 ): Promise<ExitCode> {
-  const read = readFuzzRequest(written, Math.floor(env.now() * 1000) % 1_000_000);
-  const options = await load(written.machine);
-  const mistakes = [
-    ...(read.ok ? [] : read.mistakes),
+  const parsed = readFuzzRequest(args, Math.floor(env.now() * 1000) % 1_000_000);
+  const options = await load(args.machine);
+  const problems = [
+    ...(parsed.ok ? [] : parsed.problems),
     ...(typeof options === 'string' ? [options] : []),
     ...(['jobs', 'shard'] as const)
-      .filter((option) => written[option] !== undefined)
+      .filter((option) => args[option] !== undefined)
       .map(
         (option) =>
           `--${option}: cannot be combined with --machine, which runs in one thread; start several processes with different --seed values instead`,
       ),
   ];
-  if (!read.ok || typeof options === 'string' || mistakes.length > 0) {
-    env.complain(`${mistakes.join('\n')}\nNothing was run. See \`kontiki fuzz --help\` for usage.\n`);
+  if (!parsed.ok || typeof options === 'string' || problems.length > 0) {
+    env.printError(`${problems.join('\n')}\nNothing was run. See \`kontiki fuzz --help\` for usage.\n`);
     return exitCode.badInput;
   }
-  const { timeMs, runs } = read.request;
-  const seed = written.seed === undefined ? (options.seed ?? read.request.seed) : read.request.seed;
-  env.complain(`fuzzing the state machine in ${written.machine}, seed ${seed}\n`);
-  const live = new LiveLine(env);
+  const { timeMs, runs } = parsed.request;
+  const seed = args.seed === undefined ? (options.seed ?? parsed.request.seed) : parsed.request.seed;
+  env.printError(`fuzzing the state machine in ${args.machine}, seed ${seed}\n`);
+  const progressLine = new ProgressLine(env);
   const beganAt = env.now();
   let started = 0;
   // Progress is printed periodically instead of on Ctrl-C. With a signal handler installed, Ctrl-C could not
   // kill a state machine that is stuck in an endless loop.
-  const telling = setInterval(() => {
-    live.update(
+  const progressTimer = setInterval(() => {
+    progressLine.update(
       () =>
         `fuzzing for ${formatWall(env.now() - beganAt)} so far, ${formatCount(started)} state machine instances created`,
     );
-  }, TELL_MS);
+  }, PROGRESS_INTERVAL_MS);
   try {
     const { sequences, clusters, commands, faults } = await underFaults({
       ...options,
@@ -58,8 +58,8 @@ export async function fuzzMachineCommand(
       seed,
       ...(runs === null ? {} : { runs }),
     }).finally(() => {
-      clearInterval(telling);
-      live.clear();
+      clearInterval(progressTimer);
+      progressLine.clear();
     });
     env.print(
       `passed: ${formatCount(sequences)} command sequences without a cluster, and ${formatCount(clusters)} clusters with ` +
@@ -68,7 +68,7 @@ export async function fuzzMachineCommand(
     return exitCode.ok;
   } catch (error) {
     if (error instanceof InvalidOptions) {
-      env.complain(`--machine ${written.machine}: ${error.mistakes.join('; ')}\nNothing was run.\n`);
+      env.printError(`--machine ${args.machine}: ${error.problems.join('; ')}\nNothing was run.\n`);
       return exitCode.badInput;
     }
     if (!(error instanceof StateMachineAtFault)) throw error;

@@ -26,41 +26,41 @@ const SEED_MAX = 2 ** 32 - 1;
 
 /** Validates the arguments, and returns either the request or all problems, one line each. */
 export function readFuzzRequest(
-  written: FuzzArguments,
-  seedByChance: number,
+  args: FuzzArguments,
+  randomSeed: number,
 ):
   | { readonly ok: true; readonly request: FuzzRequest }
-  | { readonly ok: false; readonly mistakes: string[] } {
-  const mistakes: string[] = [];
-  const whole = (option: string, text: string, from: number, to: number): number => {
+  | { readonly ok: false; readonly problems: string[] } {
+  const problems: string[] = [];
+  const parseInteger = (option: string, text: string, from: number, to: number): number => {
     const value = /^\d{1,10}$/.test(text) ? Number(text) : Number.NaN;
     if (value >= from && value <= to) return value;
-    mistakes.push(`${option}: found ${JSON.stringify(text)}, expected an integer from ${from} to ${to}`);
+    problems.push(`${option}: found ${JSON.stringify(text)}, expected an integer from ${from} to ${to}`);
     return from;
   };
-  const time = parseDuration(written.time);
-  if (!time.ok) mistakes.push(`--time: found ${JSON.stringify(written.time)}, expected ${time.expected}`);
+  const time = parseDuration(args.time);
+  if (!time.ok) problems.push(`--time: found ${JSON.stringify(args.time)}, expected ${time.expected}`);
   else if (time.value === 0)
-    mistakes.push('--time: found a duration of zero, expected a positive duration such as 60s');
-  const seed = whole('--seed', written.seed ?? String(seedByChance), 0, SEED_MAX);
-  const jobs = whole(
+    problems.push('--time: found a duration of zero, expected a positive duration such as 60s');
+  const seed = parseInteger('--seed', args.seed ?? String(randomSeed), 0, SEED_MAX);
+  const jobs = parseInteger(
     '--jobs',
-    written.jobs ?? String(Math.min(availableParallelism(), JOBS_MAX)),
+    args.jobs ?? String(Math.min(availableParallelism(), JOBS_MAX)),
     1,
     JOBS_MAX,
   );
-  const runs = written.runs === undefined ? null : whole('--runs', written.runs, 1, 1_000_000_000);
-  const shard = shardOf(written.shard ?? '1/1');
+  const runs = args.runs === undefined ? null : parseInteger('--runs', args.runs, 1, 1_000_000_000);
+  const shard = parseShard(args.shard ?? '1/1');
   if (shard === null) {
-    mistakes.push(`--shard: found ${JSON.stringify(written.shard)}, expected <part>/<total>, such as 1/4`);
+    problems.push(`--shard: found ${JSON.stringify(args.shard)}, expected <part>/<total>, such as 1/4`);
   }
-  if (mistakes.length > 0 || !time.ok || shard === null) return { ok: false, mistakes };
+  if (problems.length > 0 || !time.ok || shard === null) return { ok: false, problems };
   return { ok: true, request: { timeMs: time.value, seed, jobs, runs, shard } };
 }
 
 const JOBS_MAX = 256;
 
-function shardOf(text: string): FuzzRequest['shard'] | null {
+function parseShard(text: string): FuzzRequest['shard'] | null {
   const [, part = 0, of = 0] = (/^(\d{1,6})\/(\d{1,6})$/.exec(text) ?? []).map(Number);
   return part >= 1 && part <= of ? { part, of } : null;
 }

@@ -2,127 +2,130 @@ import { existsSync, mkdirSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { type Progress, runCampaign } from '../fuzz/campaign.ts';
 import { toYaml } from '../fuzz/candidate.ts';
-import { type Crew, soloCrew, WorkerCrew } from '../fuzz/crew.ts';
-import { foundFile } from '../fuzz/found-file.ts';
+import { inlinePool, ThreadPool, type WorkerPool } from '../fuzz/crew.ts';
+import { counterexampleFile } from '../fuzz/found-file.ts';
 import { readDocument } from '../fuzz/read-document.ts';
 import { type Shrunk, shrink } from '../fuzz/shrink.ts';
 import { formatCount, formatMoment } from '../report/quantities.ts';
 import { replayCommand } from '../report/replay.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
 import { type FuzzArguments, type FuzzRequest, readFuzzRequest } from './fuzz-request.ts';
-import { LiveLine } from './live-line.ts';
-import { FileRefused, type Machine } from './machine.ts';
+import { ProgressLine } from './live-line.ts';
+import { type CliEnvironment, FileRefused } from './machine.ts';
 import { packageFolder } from './package.ts';
 
 /**
  * The extra time for shrinking, as a fraction of `--time`. It is divided among the kinds of violation found.
  */
 const SHRINK_SHARE = 0.5;
-const SHRINK_LEAST_MS = 10_000;
+const SHRINK_MIN_MS = 10_000;
 const REPEATED_SEEDS = 20;
 
 /** `kontiki fuzz`: runs random scenarios until the time is up, then shrinks and saves the failing ones. */
-export async function fuzzCommand(written: FuzzArguments, machine: Machine): Promise<ExitCode> {
-  const read = readFuzzRequest(written, Math.floor(machine.now() * 1000) % 1_000_000);
-  if (!read.ok) {
-    machine.complain(
-      `${read.mistakes.join('\n')}\nNothing was run. See \`kontiki fuzz --help\` for usage.\n`,
+export async function fuzzCommand(args: FuzzArguments, env: CliEnvironment): Promise<ExitCode> {
+  const parsed = readFuzzRequest(args, Math.floor(env.now() * 1000) % 1_000_000);
+  if (!parsed.ok) {
+    env.printError(
+      `${parsed.problems.join('\n')}\nNothing was run. See \`kontiki fuzz --help\` for usage.\n`,
     );
     return exitCode.badInput;
   }
-  const { request } = read;
+  const { request } = parsed;
   const interrupt = new AbortController();
-  const stopListening = machine.onInterrupt(() => interrupt.abort());
-  const crew = request.jobs === 1 ? soloCrew : new WorkerCrew(request.jobs);
+  const stopListening = env.onInterrupt(() => interrupt.abort());
+  const pool = request.jobs === 1 ? inlinePool : new ThreadPool(request.jobs);
   try {
-    const { found } = await search(request, written.guided, { crew, machine, signal: interrupt.signal });
-    if (found.size === 0) return interrupt.signal.aborted ? exitCode.interrupted : exitCode.ok;
-    await writeFound(found, request, written.out, { crew, machine, signal: interrupt.signal });
+    const { findings } = await fuzz(request, args.guided, { pool, env, signal: interrupt.signal });
+    if (findings.size === 0) return interrupt.signal.aborted ? exitCode.interrupted : exitCode.ok;
+    await shrinkAndSave(findings, request, args.out, { pool, env, signal: interrupt.signal });
     return exitCode.violation;
   } finally {
     stopListening();
-    await crew.close();
+    await pool.close();
   }
 }
 
-interface With {
-  readonly crew: Crew;
-  readonly machine: Machine;
+interface FuzzContext {
+  readonly pool: WorkerPool;
+  readonly env: CliEnvironment;
   readonly signal: AbortSignal;
 }
 
-async function search(
+async function fuzz(
   { timeMs, seed, runs, shard, jobs }: FuzzRequest,
   guided: boolean,
-  { crew, machine, signal }: With,
+  { pool, env, signal }: FuzzContext,
 ): Promise<Progress> {
-  const live = new LiveLine(machine);
+  const progressLine = new ProgressLine(env);
   const part = shard.of === 1 ? '' : `, part ${shard.part} of ${shard.of}`;
-  live.begin(`fuzzing random scenarios for ${formatMoment(timeMs)}, seed ${seed}${part}`);
-  const beganAt = machine.now();
-  const so = await runCampaign({
-    crew: {
-      close: () => crew.close(),
-      tryAll: (requests) => crew.tryAll(requests, () => signal.aborted),
+  progressLine.begin(`fuzzing random scenarios for ${formatMoment(timeMs)}, seed ${seed}${part}`);
+  const beganAt = env.now();
+  const progress = await runCampaign({
+    pool: {
+      close: () => pool.close(),
+      runAll: (requests) => pool.runAll(requests, () => signal.aborted),
     },
     // Each shard of a campaign gets a different seed.
     seed: seed * shard.of + shard.part - 1,
     guided,
     ...(runs === null ? {} : { runsMax: runs }),
-    isOver: () => signal.aborted || machine.now() - beganAt >= timeMs,
-    onRound: (now) => live.update(() => describe(now, machine.now() - beganAt)),
+    shouldStop: () => signal.aborted || env.now() - beganAt >= timeMs,
+    onRound: (now) => progressLine.update(() => formatProgress(now, env.now() - beganAt)),
   });
-  live.clear();
-  const again = `--seed ${seed}${guided ? '' : ' --no-guided'}${shard.of === 1 ? '' : ` --shard ${shard.part}/${shard.of}`} --runs ${so.runs}`;
-  machine.print(`${describe(so, machine.now() - beganAt)}\n`);
-  machine.print(
-    `to repeat on any number of cores: kontiki fuzz ${again} --time 1440m (this run used --jobs ${jobs})\n`,
+  progressLine.clear();
+  const repeatOptions = `--seed ${seed}${guided ? '' : ' --no-guided'}${shard.of === 1 ? '' : ` --shard ${shard.part}/${shard.of}`} --runs ${progress.runs}`;
+  env.print(`${formatProgress(progress, env.now() - beganAt)}\n`);
+  env.print(
+    `to repeat on any number of cores: kontiki fuzz ${repeatOptions} --time 1440m (this run used --jobs ${jobs})\n`,
   );
-  return so;
+  return progress;
 }
 
-function describe({ runs, virtualMs, pictures, struck, found }: Progress, wallMs: number): string {
-  const kinds = [...struck]
+function formatProgress(
+  { runs, virtualMs, signatures, injected, findings }: Progress,
+  wallMs: number,
+): string {
+  const kinds = [...injected]
     .sort((a, b) => b[1] - a[1])
     .map(([kind, times]) => `${formatCount(times)} ${kind}`);
-  const aMinute = Math.round(pictures / Math.max(wallMs / 60_000, 1 / 60));
+  const perMinute = Math.round(signatures / Math.max(wallMs / 60_000, 1 / 60));
   return (
-    `${formatCount(runs)} runs, ${formatMoment(virtualMs)} of virtual time, ${formatCount(pictures)} coverage signatures ` +
-    `(${formatCount(aMinute)} per minute), ${found.size} kinds of violation; faults injected: ${kinds.join(', ') || 'none'}`
+    `${formatCount(runs)} runs, ${formatMoment(virtualMs)} of virtual time, ${formatCount(signatures)} coverage signatures ` +
+    `(${formatCount(perMinute)} per minute), ${findings.size} kinds of violation; faults injected: ${kinds.join(', ') || 'none'}`
   );
 }
 
-async function writeFound(
-  found: Progress['found'],
+async function shrinkAndSave(
+  found: Progress['findings'],
   { timeMs }: FuzzRequest,
   folder: string,
-  { crew, machine, signal }: With,
+  { pool, env, signal }: FuzzContext,
 ): Promise<void> {
-  const live = new LiveLine(machine);
-  const eachMs = Math.max(SHRINK_LEAST_MS, (timeMs * SHRINK_SHARE) / found.size);
+  const progressLine = new ProgressLine(env);
+  const eachMs = Math.max(SHRINK_MIN_MS, (timeMs * SHRINK_SHARE) / found.size);
   for (const one of found.values()) {
-    const { checker, sentence } = one.violation;
-    machine.print(
+    const { checker, message } = one.violation;
+    env.print(
       `\nVIOLATION ${checker}, first seen after ${formatCount(one.afterRuns)} runs, ${one.times} times in total\n`,
     );
-    machine.print(`  ${sentence.split('\n')[0]}\n`);
-    live.begin('shrinking the scenario; press Ctrl-C to save it as it is');
-    const until = machine.now() + eachMs;
-    const smallest = await shrink(crew, one, () => !signal.aborted && machine.now() < until);
-    const failed = signal.aborted ? null : await countFailures(crew, smallest);
-    live.clear();
+    env.print(`  ${message.split('\n')[0]}\n`);
+    progressLine.begin('shrinking the scenario; press Ctrl-C to save it as it is');
+    const until = env.now() + eachMs;
+    const smallest = await shrink(pool, one, () => !signal.aborted && env.now() < until);
+    const failed = signal.aborted ? null : await countFailures(pool, smallest);
+    progressLine.clear();
     const { candidate, runs } = smallest;
-    const name = freeName(folder, `${checker}-${candidate.seed}`);
+    const name = unusedName(folder, `${checker}-${candidate.seed}`);
     const file = join(folder, `${name}.yaml`);
     const shrunk = `shrunk to ${candidate.document.timeline.length} faults in ${formatCount(runs)} runs`;
     try {
       mkdirSync(folder, { recursive: true });
       const schema = relative(folder, join(packageFolder, 'schema', 'scenario.schema.json'));
-      machine.prepareFile(file).commit(foundFile(smallest, { name, schema, repeats: failed }));
-      machine.print(`  ${shrunk}: ${replayCommand({ file, seed: candidate.seed })}\n`);
+      env.prepareFile(file).commit(counterexampleFile(smallest, { name, schema, failureRate: failed }));
+      env.print(`  ${shrunk}: ${replayCommand({ file, seed: candidate.seed })}\n`);
     } catch (error) {
-      const why = error instanceof FileRefused ? error.message : `${folder}: ${String(error)}`;
-      machine.complain(`${why}; the scenario is:\n${toYaml(candidate.document)}`);
+      const reason = error instanceof FileRefused ? error.message : `${folder}: ${String(error)}`;
+      env.printError(`${reason}; the scenario is:\n${toYaml(candidate.document)}`);
     }
   }
 }
@@ -131,16 +134,19 @@ async function writeFound(
  * Returns a scenario name that is not yet used in the folder, so that earlier findings, which the user may
  * have edited, are not overwritten.
  */
-function freeName(folder: string, wanted: string): string {
+function unusedName(folder: string, wanted: string): string {
   let name = wanted;
   for (let count = 2; existsSync(join(folder, `${name}.yaml`)); count += 1) name = `${wanted}-${count}`;
   return name;
 }
 
-async function countFailures(crew: Crew, { candidate }: Shrunk): Promise<{ failed: number; seeds: number }> {
+async function countFailures(
+  pool: WorkerPool,
+  { candidate }: Shrunk,
+): Promise<{ failed: number; seeds: number }> {
   const scenario = readDocument(candidate.document);
   if (scenario === null) throw new Error('the shrunk scenario is invalid, although it has already been run');
   const seeds = Array.from({ length: REPEATED_SEEDS }, (_, at) => at + 1);
-  const outcomes = await crew.tryAll(seeds.map((seed) => ({ scenario, seed })));
+  const outcomes = await pool.runAll(seeds.map((seed) => ({ scenario, seed })));
   return { failed: outcomes.filter(({ violation }) => violation !== null).length, seeds: seeds.length };
 }

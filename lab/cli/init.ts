@@ -3,32 +3,32 @@ import { createRequire } from 'node:module';
 import { basename, join, relative, resolve } from 'node:path';
 import { quote } from '../report/replay.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
-import type { Machine } from './machine.ts';
-import { ownSpecifier } from './own-specifier.ts';
+import type { CliEnvironment } from './machine.ts';
+import { dependencySpecifier } from './own-specifier.ts';
 import { packageFolder } from './package.ts';
 
 const template = join(packageFolder, 'examples', 'counters');
 
 /** `kontiki init`: creates a small working project in a directory. Existing files are never changed. */
-export function initCommand(directory: string, machine: Machine): ExitCode {
+export function initCommand(directory: string, env: CliEnvironment): ExitCode {
   const folder = resolve(directory);
   const programs = readdirSync(template).filter((file) => file.endsWith('.mjs'));
-  const taken = programs.filter((file) => existsSync(join(folder, file)));
-  if (taken.length > 0) {
-    machine.complain(
-      `${directory} already contains ${taken.join(', ')}. Nothing was written; choose another directory.\n`,
+  const existing = programs.filter((file) => existsSync(join(folder, file)));
+  if (existing.length > 0) {
+    env.printError(
+      `${directory} already contains ${existing.join(', ')}. Nothing was written; choose another directory.\n`,
     );
     return exitCode.badInput;
   }
   try {
     mkdirSync(folder, { recursive: true });
     for (const file of programs) copyFileSync(join(template, file), join(folder, file));
-    nameGroup(folder);
-    const others = writeUnlessThere(folder, '.gitignore', 'node_modules/\ndata/\n');
+    setGroupName(folder);
+    const others = writeIfMissing(folder, '.gitignore', 'node_modules/\ndata/\n');
     if (!existsSync(join(folder, 'package.json'))) others.push(...writeManifest(folder));
-    machine.print(accountOf([...programs, ...others], folder));
+    env.print(formatNextSteps([...programs, ...others], folder));
   } catch (error) {
-    machine.complain(`cannot write to ${directory}: ${error instanceof Error ? error.message : error}\n`);
+    env.printError(`cannot write to ${directory}: ${error instanceof Error ? error.message : error}\n`);
     return exitCode.badInput;
   }
   return exitCode.ok;
@@ -38,7 +38,7 @@ export function initCommand(directory: string, machine: Machine): ExitCode {
  * Names the project's Raft group after its folder. Two projects on one machine use the same ports, and
  * distinct group names keep each from mistaking the other's servers for its own.
  */
-function nameGroup(folder: string): void {
+function setGroupName(folder: string): void {
   const server = join(folder, 'server.mjs');
   const name = basename(folder)
     .replace(/[^A-Za-z0-9._-]/g, '-')
@@ -54,7 +54,7 @@ function nameGroup(folder: string): void {
  * @returns The names of the files written.
  */
 function writeManifest(folder: string): string[] {
-  const { specifier, tarball } = ownSpecifier(folder);
+  const { specifier, tarball } = dependencySpecifier(folder);
   const manifest = {
     private: true,
     scripts: { start: 'node cluster.mjs', test: 'node --test' },
@@ -67,7 +67,7 @@ function writeManifest(folder: string): string[] {
   return ['package.json', basename(tarball)];
 }
 
-function writeUnlessThere(folder: string, file: string, text: string): string[] {
+function writeIfMissing(folder: string, file: string, text: string): string[] {
   if (existsSync(join(folder, file))) return [];
   writeFileSync(join(folder, file), text);
   return [file];
@@ -77,7 +77,7 @@ function writeUnlessThere(folder: string, file: string, text: string): string[] 
  * Whether programs in this folder can import the library, because it is installed there or in a parent
  * folder.
  */
-function findsKontiki(folder: string): boolean {
+function canImportKontiki(folder: string): boolean {
   try {
     createRequire(join(folder, 'package.json')).resolve('kontiki');
     return true;
@@ -86,9 +86,9 @@ function findsKontiki(folder: string): boolean {
   }
 }
 
-function accountOf(written: readonly string[], folder: string): string {
+function formatNextSteps(written: readonly string[], folder: string): string {
   const here = relative('', folder);
-  const isInstalled = findsKontiki(folder);
+  const isInstalled = canImportKontiki(folder);
   const steps = [
     ...(here === '' ? [] : [`cd ${quote(here.startsWith('-') ? `./${here}` : here)}`]),
     ...(isInstalled || !written.includes('package.json') ? [] : ['npm install --ignore-scripts']),

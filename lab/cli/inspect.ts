@@ -3,15 +3,15 @@ import { type EntryRange, entriesIn } from '../../src/storage/offline/found-entr
 import { liveGroups, recordsIn } from '../../src/storage/offline/hosted-groups.ts';
 import { type Inspection, inspectDirectory } from '../../src/storage/offline/inspection.ts';
 import {
-  type NamelessDirectory,
   type StoppedDirectory,
+  type UnidentifiedDirectory,
   withStoppedDirectory,
 } from '../../src/storage/offline/stopped-directory.ts';
 import { formatFoundEntry } from './entry-line.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
 import { formatInspection } from './inspection-account.ts';
-import type { Machine } from './machine.ts';
-import { readingCommand } from './reading-command.ts';
+import type { CliEnvironment } from './machine.ts';
+import { readOnlyCommand } from './reading-command.ts';
 
 export interface InspectArguments {
   readonly directories: readonly string[];
@@ -23,41 +23,41 @@ export interface InspectArguments {
  * `kontiki inspect`: prints a summary of the data directories of stopped replicas, or entries from their
  * logs.
  */
-export async function inspectCommand(written: InspectArguments, machine: Machine): Promise<ExitCode> {
-  const { directories, entries, group } = written;
+export async function inspectCommand(args: InspectArguments, env: CliEnvironment): Promise<ExitCode> {
+  const { directories, entries, group } = args;
   if (entries === undefined) {
-    return readingCommand(directories, machine, {
+    return readOnlyCommand(directories, env, {
       read: async (directory, options) => {
         const inspection = await inspectDirectory(directory, { ...options, decode: false });
-        return group === undefined ? inspection : onlyOf(group, inspection);
+        return group === undefined ? inspection : filterByGroup(group, inspection);
       },
-      told: (read) => {
-        if (read.refused === null) machine.print(formatInspection(read.value));
+      onResult: (read) => {
+        if (read.refused === null) env.print(formatInspection(read.value));
       },
-      finished: () => exitCode.ok,
+      onFinished: () => exitCode.ok,
     });
   }
-  const range = readRange(entries);
-  if (typeof range === 'string') return refuse(machine, range);
-  return readingCommand(directories, machine, {
+  const range = parseRange(entries);
+  if (typeof range === 'string') return refuse(env, range);
+  return readOnlyCommand(directories, env, {
     read: (directory, options) =>
-      withStoppedDirectory(directory, options, (found) => printEntries(found, { range, group, machine })),
-    finished: () => exitCode.ok,
+      withStoppedDirectory(directory, options, (found) => printEntries(found, { range, group, env })),
+    onFinished: () => exitCode.ok,
   });
 }
 
 /** Prints each entry as soon as it is read, because the range may be large. */
 async function printEntries(
-  found: StoppedDirectory | NamelessDirectory,
-  { range, group, machine }: { range: EntryRange; group: string | undefined; machine: Machine },
+  found: StoppedDirectory | UnidentifiedDirectory,
+  { range, group, env }: { range: EntryRange; group: string | undefined; env: CliEnvironment },
 ): Promise<void> {
   const { directory } = found;
   if (found.identity === null) throw new InspectionRefused('unreadable', `${directory}: ${found.damage}`);
   const groups = liveGroups(found.groups, await recordsIn(found));
   const of = group ?? onlyGroup(directory, [...groups.keys()]);
   const log = groups.get(of) ?? of;
-  machine.print(`${directory}, group ${of}\n`);
-  for await (const entry of entriesIn(found, log, range)) machine.print(`${formatFoundEntry(entry)}\n`);
+  env.print(`${directory}, group ${of}\n`);
+  for await (const entry of entriesIn(found, log, range)) env.print(`${formatFoundEntry(entry)}\n`);
 }
 
 function onlyGroup(directory: string, groups: readonly string[]): string {
@@ -73,15 +73,15 @@ function onlyGroup(directory: string, groups: readonly string[]): string {
  *
  * @throws InspectionRefused if the directory has no log of that group.
  */
-function onlyOf(group: string, inspection: Inspection): Inspection {
+function filterByGroup(group: string, inspection: Inspection): Inspection {
   const groups = inspection.groups.filter(({ group: log, record }) => (record?.group ?? log) === group);
   const logs = groups.map((one) => one.group);
   if (logs.length > 0) {
     const findings = inspection.findings.filter((one) => one.group === undefined || logs.includes(one.group));
     return { ...inspection, groups, findings };
   }
-  const held = [...new Set(inspection.groups.map((one) => one.record?.group ?? one.group))].sort();
-  const which = held.length === 0 ? 'no groups yet' : `the groups ${held.join(', ')}`;
+  const available = [...new Set(inspection.groups.map((one) => one.record?.group ?? one.group))].sort();
+  const which = available.length === 0 ? 'no groups yet' : `the groups ${available.join(', ')}`;
   throw new InspectionRefused(
     'not-a-storage',
     `${inspection.directory} does not hold group ${group}; it holds ${which}`,
@@ -89,14 +89,14 @@ function onlyOf(group: string, inspection: Inspection): Inspection {
 }
 
 /** Parses the value of `--entries`. Returns an error message if it is invalid. */
-function readRange(text: string): EntryRange | string {
+function parseRange(text: string): EntryRange | string {
   const [, from, to] = /^(\d{1,15})\.\.(\d{1,15})$/.exec(text) ?? [];
   const range = { from: Number(from), to: Number(to) };
   if (range.from >= 1 && range.from <= range.to) return range;
   return `--entries: found ${JSON.stringify(text)}, expected <from>..<to> with 1 <= from <= to, such as 100..120`;
 }
 
-function refuse(machine: Machine, mistake: string): ExitCode {
-  machine.complain(`${mistake}\nNothing was read. See \`kontiki inspect --help\` for usage.\n`);
+function refuse(env: CliEnvironment, problem: string): ExitCode {
+  env.printError(`${problem}\nNothing was read. See \`kontiki inspect --help\` for usage.\n`);
   return exitCode.badInput;
 }

@@ -1,13 +1,13 @@
 import type { HardState } from '../../src/raft/effect.ts';
 import { REGISTRY } from '../../src/storage/log-records.ts';
-import type { BlockAccount } from '../../src/storage/offline/block-account.ts';
+import type { BlockSummary } from '../../src/storage/offline/block-account.ts';
 import type { Finding } from '../../src/storage/offline/finding.ts';
 import type { GroupInspection, Inspection } from '../../src/storage/offline/inspection.ts';
-import type { SnapshotAccount } from '../../src/storage/offline/snapshot-account.ts';
+import type { SnapshotSummary } from '../../src/storage/offline/snapshot-account.ts';
 import { formatCount, formatCounted } from '../report/quantities.ts';
 
 /** The number of most recent terms listed for a log. Earlier terms are only counted. */
-const RUNS_SHOWN = 8;
+const TERM_RUNS_SHOWN = 8;
 
 /** Formats the contents of a data directory and any damage in it, for `kontiki inspect`. */
 export function formatInspection(inspection: Inspection): string {
@@ -44,8 +44,8 @@ export function formatVerification({ directory, groups, findings }: Inspection):
 function formatIdentity({ identity, groups }: Inspection): string {
   if (identity === null) return 'unknown replica';
   const { id, incarnation, boot, clusterId, format, backend, shards } = identity;
-  const isHosts = groups.some(({ record }) => record !== null);
-  const none = isHosts ? 'one cluster per group' : 'no cluster yet';
+  const isHostDirectory = groups.some(({ record }) => record !== null);
+  const none = isHostDirectory ? 'one cluster per group' : 'no cluster yet';
   const cluster = clusterId === null ? none : `cluster ${clusterId}`;
   return (
     `replica ${id}, incarnation ${incarnation}, boot ${boot}, ${cluster}; ` +
@@ -71,11 +71,13 @@ function formatLogOf(inspected: GroupInspection): string[] {
   if (use === 'aside') {
     return formatGroup(inspected, `log ${log}, quarantined: group ${group} restarted with an empty log`);
   }
-  const who = [
+  const identity = [
     clusterId === null ? 'no cluster yet' : `cluster ${clusterId}`,
     ...(incarnation === null ? [] : [`incarnation ${incarnation}`]),
   ].join(', ');
-  return formatGroup(inspected, log === group ? `group ${group}` : `group ${group}, in log ${log}`, [who]);
+  return formatGroup(inspected, log === group ? `group ${group}` : `group ${group}, in log ${log}`, [
+    identity,
+  ]);
 }
 
 function formatGroup(inspected: GroupInspection, name: string, about: readonly string[] = []): string[] {
@@ -105,31 +107,31 @@ function formatMissing(missing: HardState['missing']): string[] {
 function formatLog({ log }: GroupInspection): string {
   if (log === null) return 'log incomplete';
   if (log.to < log.from) return 'log empty';
-  const shown = log.runs.slice(-RUNS_SHOWN).map(({ term, firstIndex }) => `${term} from ${firstIndex}`);
-  const left = log.runs.length - shown.length;
-  const before = left === 0 ? '' : `${formatCounted(left, 'earlier term')}, `;
+  const shown = log.runs.slice(-TERM_RUNS_SHOWN).map(({ term, firstIndex }) => `${term} from ${firstIndex}`);
+  const omitted = log.runs.length - shown.length;
+  const before = omitted === 0 ? '' : `${formatCounted(omitted, 'earlier term')}, `;
   return `log from ${log.from} to ${log.to}; terms: ${before}${shown.join(', ')}`;
 }
 
-function formatBlocks({ count, entries, bytes, codecs }: BlockAccount): string {
-  const how = codecs.map(({ codec, blocks, storedBytes, rawBytes }) => {
+function formatBlocks({ count, entries, bytes, codecs }: BlockSummary): string {
+  const perCodec = codecs.map(({ codec, blocks, storedBytes, rawBytes }) => {
     const ratio =
       storedBytes === 0 || codec === 'none' ? '' : `, ${(rawBytes / storedBytes).toFixed(2)} times smaller`;
     return `${formatCount(blocks)} ${codec}${ratio}`;
   });
-  const codecsOf = how.length === 0 ? '' : ` (${how.join('; ')})`;
+  const codecsOf = perCodec.length === 0 ? '' : ` (${perCodec.join('; ')})`;
   return `${formatCounted(count, 'block')}${codecsOf}, ${formatCount(entries)} entries, ${formatCounted(bytes, 'byte')}`;
 }
 
-function formatSnapshot({ index, term, size, damage }: SnapshotAccount): string {
+function formatSnapshot({ index, term, size, damage }: SnapshotSummary): string {
   const bytes = size === null ? 'size unknown' : formatCounted(size, 'byte');
   return `snapshot at entry ${index} (term ${term}), ${bytes}, ${damage === null ? 'intact' : 'DAMAGED'}`;
 }
 
 function formatFinding({ kind, shard, group, what }: Finding): string {
-  const place = [
+  const location = [
     ...(shard === undefined ? [] : [`shard ${shard}`]),
     ...(group === undefined ? [] : [`group ${group}`]),
   ].join(', ');
-  return `${kind === 'damage' ? 'DAMAGE' : 'note'}: ${place === '' ? '' : `${place}: `}${what}`;
+  return `${kind === 'damage' ? 'DAMAGE' : 'note'}: ${location === '' ? '' : `${location}: `}${what}`;
 }

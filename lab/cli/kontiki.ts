@@ -1,7 +1,7 @@
 #!/usr/bin/env node
-import { expectShortRuns } from '../short-runs.ts';
+import { tuneV8ForShortRuns } from '../short-runs.ts';
 import { exitCode } from './exit-code.ts';
-import { nodeMachine } from './node-machine.ts';
+import { nodeEnvironment } from './node-machine.ts';
 import { runProgram } from './program.ts';
 
 // Exit when the reader of the output has gone, as in `kontiki ... | head`.
@@ -12,9 +12,9 @@ for (const output of [process.stdout, process.stderr]) {
   });
 }
 
-expectShortRuns();
+tuneV8ForShortRuns();
 try {
-  process.exitCode = await runProgram(process.argv.slice(2), nodeMachine(), async () => {
+  process.exitCode = await runProgram(process.argv.slice(2), nodeEnvironment(), async () => {
     const { runScenario } = await import('../world/simulated/run-scenario.ts');
     return runScenario;
   });

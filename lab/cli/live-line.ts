@@ -1,4 +1,4 @@
-import type { Machine } from './machine.ts';
+import type { CliEnvironment } from './machine.ts';
 
 /** The minimum time between progress updates: `REDRAW_MS` on a terminal, `REPEAT_MS` otherwise. */
 const REDRAW_MS = 100;
@@ -8,19 +8,19 @@ const REPEAT_MS = 10_000;
  * A one-line progress indicator. On a terminal it is redrawn in place; otherwise it is printed periodically.
  * Clear it before printing anything else.
  */
-export class LiveLine {
-  readonly #machine: Machine;
+export class ProgressLine {
+  readonly #env: CliEnvironment;
   #lastMs: number;
-  #drawn = false;
+  #isVisible = false;
 
-  constructor(machine: Machine) {
-    this.#machine = machine;
-    this.#lastMs = machine.now();
+  constructor(env: CliEnvironment) {
+    this.#env = env;
+    this.#lastMs = env.now();
   }
 
   /** Shows the text immediately, to announce a new task. */
   begin(text: string): void {
-    this.#lastMs = this.#machine.now();
+    this.#lastMs = this.#env.now();
     this.#show(text);
   }
 
@@ -29,25 +29,25 @@ export class LiveLine {
    * often than it is shown.
    */
   update(text: () => string): void {
-    const now = this.#machine.now();
-    if (now - this.#lastMs < (this.#machine.liveColumns === null ? REPEAT_MS : REDRAW_MS)) return;
+    const now = this.#env.now();
+    if (now - this.#lastMs < (this.#env.terminalColumns === null ? REPEAT_MS : REDRAW_MS)) return;
     this.#lastMs = now;
     this.#show(text());
   }
 
   clear(): void {
-    if (this.#drawn) this.#machine.complain('\r\x1b[K');
-    this.#drawn = false;
+    if (this.#isVisible) this.#env.printError('\r\x1b[K');
+    this.#isVisible = false;
   }
 
   #show(text: string): void {
-    const columns = this.#machine.liveColumns;
+    const columns = this.#env.terminalColumns;
     if (columns === null) {
-      this.#machine.complain(`${text}\n`);
+      this.#env.printError(`${text}\n`);
       return;
     }
     // A line as wide as the terminal would wrap, and could then not be overwritten.
-    this.#machine.complain(`\r\x1b[K${text.slice(0, columns - 1)}`);
-    this.#drawn = true;
+    this.#env.printError(`\r\x1b[K${text.slice(0, columns - 1)}`);
+    this.#isVisible = true;
   }
 }

@@ -1,29 +1,29 @@
 import { ScenarioError } from '../scenario/mistakes.ts';
 import { parseScenario } from '../scenario/parse.ts';
 import type { Scenario } from '../scenario/scenario.ts';
-import { FileRefused, type Machine } from './machine.ts';
+import { type CliEnvironment, FileRefused } from './machine.ts';
 import { shippedScenarioFile, shippedScenarioHint, shippedScenarios } from './shipped-scenarios.ts';
 
 /**
  * Loads a scenario from a file or, if there is no such file, the built-in scenario with that name. On
  * failure, appends the error messages to `problems` and returns null.
  */
-export function loadScenario(word: string, machine: Machine, mistakes: string[]): Scenario | null {
+export function loadScenario(fileOrName: string, env: CliEnvironment, problems: string[]): Scenario | null {
   try {
-    return parseScenario({ text: textOf(word, machine), file: word });
+    return parseScenario({ text: readScenarioText(fileOrName, env), file: fileOrName });
   } catch (error) {
     if (!(error instanceof ScenarioError) && !(error instanceof FileRefused)) throw error;
-    mistakes.push(...error.message.split('\n'));
+    problems.push(...error.message.split('\n'));
     return null;
   }
 }
 
-function textOf(word: string, machine: Machine): string {
+function readScenarioText(fileOrName: string, env: CliEnvironment): string {
   try {
-    return machine.readText(word);
+    return env.readText(fileOrName);
   } catch (error) {
-    if (!(error instanceof FileRefused) || !/^[a-z\d-]+$/i.test(word)) throw error;
-    if (shippedScenarios().includes(word)) return machine.readText(shippedScenarioFile(word));
-    throw new FileRefused(`${error.message}; ${shippedScenarioHint(word)}`, { cause: error });
+    if (!(error instanceof FileRefused) || !/^[a-z\d-]+$/i.test(fileOrName)) throw error;
+    if (shippedScenarios().includes(fileOrName)) return env.readText(shippedScenarioFile(fileOrName));
+    throw new FileRefused(`${error.message}; ${shippedScenarioHint(fileOrName)}`, { cause: error });
   }
 }

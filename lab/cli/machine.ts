@@ -2,15 +2,15 @@
  * A command's access to its process: output, files, time and signals. Tests substitute their own
  * implementation.
  */
-export interface Machine {
+export interface CliEnvironment {
   /** Writes to stdout. Use it for output that the user may want to keep, such as verdicts and schemas. */
   print(text: string): void;
   /** Writes to stderr. Use it for progress and error messages. */
-  complain(text: string): void;
+  printError(text: string): void;
   /**
    * The width of the terminal on which a progress line can be redrawn, or null if there is no such terminal.
    */
-  readonly liveColumns: number | null;
+  readonly terminalColumns: number | null;
   /** Whether output may be coloured. */
   readonly colour: boolean;
   /** The number of CPU cores available. */
@@ -32,7 +32,7 @@ export interface Machine {
    * @returns The path of the file.
    * @throws FileRefused
    */
-  keepNew(folder: string, name: string, text: string): string;
+  writeNewFile(folder: string, name: string, text: string): string;
   /**
    * Calls back on the first Ctrl-C or other termination signal; a second signal kills the process. Returns a
    * function that removes the listener.

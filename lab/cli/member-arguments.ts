@@ -2,12 +2,12 @@ import type { NewMember } from '../../src/storage/index.ts';
 import { parseAddress } from '../../src/transport/address.ts';
 
 /** Parses the values of `--member`, each of the form `id=host:port`. */
-export function readMembers(
-  written: readonly string[],
+export function parseMembers(
+  values: readonly string[],
 ): { readonly members: readonly NewMember[] } | { readonly problems: readonly string[] } {
   const members: NewMember[] = [];
   const problems: string[] = [];
-  for (const text of written) {
+  for (const text of values) {
     const [, id, address] = /^([^=]*)=(.*)$/.exec(text) ?? [];
     const parsed = address === undefined ? '' : parseAddress(address);
     if (id === undefined || address === undefined) {

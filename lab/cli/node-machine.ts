@@ -12,40 +12,43 @@ import {
 } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname, join, parse } from 'node:path';
-import { FileRefused, type Machine, type PreparedFile } from './machine.ts';
+import { type CliEnvironment, FileRefused, type PreparedFile } from './machine.ts';
 
 /** The signals sent by Ctrl-C, by a process manager, and by closing the terminal. */
-const ENDING = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+const TERMINATION_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
 /** The real environment: this process, its terminal and the file system. */
-export function nodeMachine(): Machine {
+export function nodeEnvironment(): CliEnvironment {
   const { stdout, stderr, env } = process;
   return {
     print: (text) => stdout.write(text),
-    complain: (text) => stderr.write(text),
-    liveColumns: stderr.isTTY && env.TERM !== 'dumb' ? stderr.columns || 80 : null,
-    colour: showsColour(stdout.isTTY === true, env),
+    printError: (text) => stderr.write(text),
+    terminalColumns: stderr.isTTY && env.TERM !== 'dumb' ? stderr.columns || 80 : null,
+    colour: supportsColour(stdout.isTTY === true, env),
     cores: availableParallelism(),
     now: () => performance.now(),
     readText,
     prepareFile,
-    keepNew,
+    writeNewFile,
     onInterrupt(callback) {
       const stopListening = (): void => {
-        for (const signal of ENDING) process.off(signal, onSignal);
+        for (const signal of TERMINATION_SIGNALS) process.off(signal, onSignal);
       };
       const onSignal = (): void => {
         stopListening();
         callback();
       };
-      for (const signal of ENDING) process.on(signal, onSignal);
+      for (const signal of TERMINATION_SIGNALS) process.on(signal, onSignal);
       return stopListening;
     },
   };
 }
 
 /** Follows https://no-color.org and https://force-color.org. An empty variable counts as unset. */
-export function showsColour(isTerminal: boolean, env: Readonly<Record<string, string | undefined>>): boolean {
+export function supportsColour(
+  isTerminal: boolean,
+  env: Readonly<Record<string, string | undefined>>,
+): boolean {
   if (env.NO_COLOR) return false;
   if (env.FORCE_COLOR) return env.FORCE_COLOR !== '0' && env.FORCE_COLOR !== 'false';
   return isTerminal && env.TERM !== 'dumb';
@@ -56,7 +59,7 @@ function readText(path: string): string {
   try {
     bytes = readFileSync(path);
   } catch (error) {
-    throw new FileRefused(`${path}: ${whyNotRead(error)}`, { cause: error });
+    throw new FileRefused(`${path}: ${describeReadError(error)}`, { cause: error });
   }
   try {
     return new TextDecoder('utf-8', { fatal: true }).decode(bytes);
@@ -67,7 +70,7 @@ function readText(path: string): string {
   }
 }
 
-function whyNotRead(error: unknown): string {
+function describeReadError(error: unknown): string {
   switch (codeOf(error)) {
     case 'ENOENT':
     case 'ENOTDIR':
@@ -82,24 +85,25 @@ function whyNotRead(error: unknown): string {
 }
 
 function prepareFile(path: string): PreparedFile {
-  const aside = `${path}.${process.pid}.partial`;
+  const temporaryPath = `${path}.${process.pid}.partial`;
   let handle: number;
   try {
-    const there = statSync(path, { throwIfNoEntry: false });
-    if (there?.isDirectory()) throw new FileRefused(`${path}: found a directory, expected a file to write`);
+    const existing = statSync(path, { throwIfNoEntry: false });
+    if (existing?.isDirectory())
+      throw new FileRefused(`${path}: found a directory, expected a file to write`);
     // A pipe or a device cannot be replaced by renaming; there is nothing to prepare.
-    if (there && !there.isFile()) return inPlace(path);
-    handle = openSync(aside, 'wx');
+    if (existing && !existing.isFile()) return inPlace(path);
+    handle = openSync(temporaryPath, 'wx');
   } catch (error) {
     if (error instanceof FileRefused) throw error;
-    throw new FileRefused(`${path}: ${whyNotWritten(path, error)}`, { cause: error });
+    throw new FileRefused(`${path}: ${describeWriteError(path, error)}`, { cause: error });
   }
   let settled = false;
   const abandon = (): void => {
     if (settled) return;
     settle();
     closeSync(handle);
-    rmSync(aside, { force: true });
+    rmSync(temporaryPath, { force: true });
   };
   const settle = (): void => {
     settled = true;
@@ -114,17 +118,17 @@ function prepareFile(path: string): PreparedFile {
         writeFileSync(handle, text);
         fsyncSync(handle);
         closeSync(handle);
-        renameSync(aside, path);
+        renameSync(temporaryPath, path);
       } catch (error) {
-        rmSync(aside, { force: true });
-        throw cannotBeWritten(path, error);
+        rmSync(temporaryPath, { force: true });
+        throw writeError(path, error);
       }
     },
     abandon,
   };
 }
 
-function keepNew(folder: string, name: string, text: string): string {
+function writeNewFile(folder: string, name: string, text: string): string {
   const { name: stem, ext } = parse(name);
   for (let number = 1; ; number += 1) {
     const path = join(folder, number === 1 ? name : `${stem}-${number}${ext}`);
@@ -134,7 +138,7 @@ function keepNew(folder: string, name: string, text: string): string {
       return path;
     } catch (error) {
       if (codeOf(error) === 'EEXIST' && existsSync(path)) continue;
-      throw cannotBeWritten(path, error);
+      throw writeError(path, error);
     }
   }
 }
@@ -145,18 +149,18 @@ function inPlace(path: string): PreparedFile {
       try {
         writeFileSync(path, text);
       } catch (error) {
-        throw cannotBeWritten(path, error);
+        throw writeError(path, error);
       }
     },
     abandon() {},
   };
 }
 
-function cannotBeWritten(path: string, error: unknown): FileRefused {
+function writeError(path: string, error: unknown): FileRefused {
   return new FileRefused(`${path}: cannot be written (${messageOf(error)})`, { cause: error });
 }
 
-function whyNotWritten(path: string, error: unknown): string {
+function describeWriteError(path: string, error: unknown): string {
   switch (codeOf(error)) {
     case 'ENOENT':
       return `the directory ${dirname(path)} does not exist; create it first`;

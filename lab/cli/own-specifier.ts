@@ -3,7 +3,7 @@ import { basename, dirname, join, relative, resolve } from 'node:path';
 import { packageFolder } from './package.ts';
 
 /** The npm dependency with which a new project installs this copy of Kontiki. */
-export interface OwnSpecifier {
+export interface DependencySpecifier {
   /** The value for `dependencies.kontiki` in the project's `package.json`. */
   readonly specifier: string;
   /**
@@ -17,12 +17,12 @@ export interface OwnSpecifier {
  * Returns a specifier for the same source that this Kontiki was installed from: the registry, a git
  * repository or a file.
  */
-export function ownSpecifier(folder: string): OwnSpecifier {
-  const asked = [folder, packageFolder].flatMap(foldersUpFrom).flatMap(askedFor)[0];
+export function dependencySpecifier(folder: string): DependencySpecifier {
+  const declared = [folder, packageFolder].flatMap(foldersUpFrom).flatMap(declaredDependency)[0];
   // No `package.json` depends on Kontiki, so it runs from a checkout or a global install. Refer to its
   // folder.
-  if (asked === undefined) return { specifier: `file:${relative(folder, packageFolder)}`, tarball: null };
-  const { specifier, path } = asked;
+  if (declared === undefined) return { specifier: `file:${relative(folder, packageFolder)}`, tarball: null };
+  const { specifier, path } = declared;
   if (path === null) return { specifier, tarball: null };
   return statSync(path).isFile()
     ? { specifier: `file:${basename(path)}`, tarball: path }
@@ -30,15 +30,15 @@ export function ownSpecifier(folder: string): OwnSpecifier {
 }
 
 function foldersUpFrom(folder: string): string[] {
-  const above = dirname(folder);
-  return above === folder ? [folder] : [folder, ...foldersUpFrom(above)];
+  const parent = dirname(folder);
+  return parent === folder ? [folder] : [folder, ...foldersUpFrom(parent)];
 }
 
 /**
  * Returns the dependency on Kontiki in a folder's `package.json`; `path` is set if it refers to a local file
  * or folder. The result is empty if there is no such dependency, or if the local path no longer exists.
  */
-function askedFor(folder: string): { specifier: string; path: string | null }[] {
+function declaredDependency(folder: string): { specifier: string; path: string | null }[] {
   const manifest = join(folder, 'package.json');
   if (!existsSync(manifest)) return [];
   const { dependencies, devDependencies } = JSON.parse(readFileSync(manifest, 'utf8')) as Manifest;

@@ -2,20 +2,20 @@ import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { type ExitCode, exitCode } from './exit-code.ts';
-import type { Machine } from './machine.ts';
+import type { CliEnvironment } from './machine.ts';
 import { packageFolder } from './package.ts';
 
 /**
  * `kontiki playground`: prints the URL of the playground page. Browsers open it as a local file, so no server
  * is needed.
  */
-export function playgroundCommand(machine: Machine): ExitCode {
+export function playgroundCommand(env: CliEnvironment): ExitCode {
   const page = join(packageFolder, 'docs', 'playground.html');
   if (!existsSync(page)) {
-    machine.complain(`${page} does not exist yet; run \`npm run build\` to create it.\n`);
+    env.printError(`${page} does not exist yet; run \`npm run build\` to create it.\n`);
     return exitCode.badInput;
   }
-  machine.print(`Open this in a browser:
+  env.print(`Open this in a browser:
 
   ${pathToFileURL(page).href}
 

@@ -1,5 +1,5 @@
 import { Command, CommanderError } from 'commander';
-import { PlaceRefused } from '../world/processes/place-refused.ts';
+import { SandboxUnavailable } from '../world/processes/place-refused.ts';
 import type { Cli } from './cli.ts';
 import { registerAdopt } from './commands/adopt.ts';
 import { registerCompletion } from './commands/completion.ts';
@@ -21,7 +21,7 @@ import { registerToxiproxy } from './commands/toxiproxy.ts';
 import { registerVerify } from './commands/verify.ts';
 import { registerZoo } from './commands/zoo.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
-import type { Machine } from './machine.ts';
+import type { CliEnvironment } from './machine.ts';
 import { packageVersion } from './package.ts';
 import type { Runner } from './runner.ts';
 
@@ -45,8 +45,8 @@ const commands: Readonly<Record<string, readonly ((cli: Cli) => void)[]>> = {
 
 /** Runs the `kontiki` CLI with the given arguments (without the program name), and returns the exit code. */
 export async function runProgram(
-  written: readonly string[],
-  machine: Machine,
+  args: readonly string[],
+  env: CliEnvironment,
   loadRunner: () => Promise<Runner>,
 ): Promise<ExitCode> {
   let code: ExitCode = exitCode.ok;
@@ -58,15 +58,15 @@ export async function runProgram(
     .showHelpAfterError('See `kontiki --help` for usage.')
     .exitOverride()
     .configureOutput({
-      writeOut: (text) => machine.print(text),
-      writeErr: (text) => machine.complain(text),
+      writeOut: (text) => env.print(text),
+      writeErr: (text) => env.printError(text),
     });
   const cli: Cli = {
-    machine,
+    env,
     loadRunner,
     command: (name) => program.command(name).showHelpAfterError(`See \`kontiki ${name} --help\` for usage.`),
-    exitWith(ended) {
-      code = ended;
+    exitWith(result) {
+      code = result;
     },
   };
   for (const [heading, group] of Object.entries(commands)) {
@@ -75,21 +75,21 @@ export async function runProgram(
   }
 
   try {
-    if (written.length === 0) {
+    if (args.length === 0) {
       program.outputHelp({ error: true });
       return exitCode.badInput;
     }
-    const empty = written.indexOf('');
+    const empty = args.indexOf('');
     if (empty >= 0) {
-      const where = empty === 0 ? '' : ` after ${written[empty - 1]}`;
-      machine.complain(`found an empty argument${where}. Is a shell variable in the command unset?\n`);
+      const where = empty === 0 ? '' : ` after ${args[empty - 1]}`;
+      env.printError(`found an empty argument${where}. Is a shell variable in the command unset?\n`);
       return exitCode.badInput;
     }
-    await program.parseAsync([...written], { from: 'user' });
+    await program.parseAsync([...args], { from: 'user' });
     return code;
   } catch (error) {
-    if (error instanceof PlaceRefused) {
-      machine.complain(`${error.message}\n`);
+    if (error instanceof SandboxUnavailable) {
+      env.printError(`${error.message}\n`);
       return exitCode.labFailed;
     }
     if (!(error instanceof CommanderError)) throw error;

@@ -1,17 +1,17 @@
 import { rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { nodeStorageDoors } from '../../src/storage/disk/storage-doors.ts';
+import { nodeStoragePlatform } from '../../src/storage/disk/storage-doors.ts';
 import { InspectionRefused } from '../../src/storage/errors.ts';
 import type { ReadingOptions } from '../../src/storage/offline/stopped-directory.ts';
 import { formatCount } from '../report/quantities.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
-import { LiveLine } from './live-line.ts';
-import type { Machine } from './machine.ts';
+import { ProgressLine } from './live-line.ts';
+import type { CliEnvironment } from './machine.ts';
 import { scratchFolder } from './scratch-folder.ts';
 
 /** The result of reading one directory: a value, or the reason why the directory was refused. */
-export type Read<T> =
+export type ReadResult<T> =
   | { readonly directory: string; readonly refused: null; readonly value: T }
   | { readonly directory: string; readonly refused: InspectionRefused };
 
@@ -21,13 +21,13 @@ export type Read<T> =
  *
  * @returns Exit code 2 if any directory was refused, otherwise the code that `onFinished` returns.
  */
-export async function readingCommand<T>(
+export async function readOnlyCommand<T>(
   directories: readonly string[],
-  machine: Machine,
-  by: {
+  env: CliEnvironment,
+  context: {
     readonly read: (directory: string, options: ReadingOptions) => Promise<T>;
-    readonly told?: (read: Read<T>) => void;
-    readonly finished: (reads: readonly Read<T>[]) => ExitCode;
+    readonly onResult?: (read: ReadResult<T>) => void;
+    readonly onFinished: (results: readonly ReadResult<T>[]) => ExitCode;
   },
 ): Promise<ExitCode> {
   const scratch = scratchFolder(
@@ -36,28 +36,32 @@ export async function readingCommand<T>(
     'temporary copies of the data (set TMPDIR to choose another location)',
   );
   const interrupt = new AbortController();
-  const stopListening = machine.onInterrupt(() => interrupt.abort());
-  const live = new LiveLine(machine);
-  const reads: Read<T>[] = [];
-  let at = '';
+  const stopListening = env.onInterrupt(() => interrupt.abort());
+  const progressLine = new ProgressLine(env);
+  const results: ReadResult<T>[] = [];
+  let currentDirectory = '';
   try {
     for (const directory of directories) {
-      at = directory;
-      const read = await readOne(directory, by.read, { scratch, signal: interrupt.signal, live });
-      live.clear();
-      reads.push(read);
-      if (read.refused !== null) machine.complain(`${read.refused.message}\n`);
-      by.told?.(read);
+      currentDirectory = directory;
+      const read = await readOne(directory, context.read, {
+        scratch,
+        signal: interrupt.signal,
+        progressLine,
+      });
+      progressLine.clear();
+      results.push(read);
+      if (read.refused !== null) env.printError(`${read.refused.message}\n`);
+      context.onResult?.(read);
     }
-    const code = by.finished(reads);
-    return reads.some(({ refused }) => refused !== null) ? exitCode.badInput : code;
+    const code = context.onFinished(results);
+    return results.some(({ refused }) => refused !== null) ? exitCode.badInput : code;
   } catch (error) {
-    live.clear();
+    progressLine.clear();
     if (interrupt.signal.aborted) {
-      machine.complain('Interrupted.\n');
+      env.printError('Interrupted.\n');
       return exitCode.interrupted;
     }
-    machine.complain(`${at}: ${error instanceof Error ? error.message : String(error)}\n`);
+    env.printError(`${currentDirectory}: ${error instanceof Error ? error.message : String(error)}\n`);
     return exitCode.machineFailed;
   } finally {
     rmSync(scratch, { recursive: true, force: true });
@@ -68,15 +72,17 @@ export async function readingCommand<T>(
 async function readOne<T>(
   directory: string,
   read: (directory: string, options: ReadingOptions) => Promise<T>,
-  by: { readonly scratch: string; readonly signal: AbortSignal; readonly live: LiveLine },
-): Promise<Read<T>> {
+  context: { readonly scratch: string; readonly signal: AbortSignal; readonly progressLine: ProgressLine },
+): Promise<ReadResult<T>> {
   try {
     const value = await read(directory, {
-      doors: nodeStorageDoors(),
-      scratch: join(by.scratch, 'copy'),
-      signal: by.signal,
+      platform: nodeStoragePlatform(),
+      scratch: join(context.scratch, 'copy'),
+      signal: context.signal,
       onProgress: ({ doing, done, all }) =>
-        by.live.update(() => `${directory}: ${doing}: ${formatCount(done)} of ${formatCount(all)}`),
+        context.progressLine.update(
+          () => `${directory}: ${doing}: ${formatCount(done)} of ${formatCount(all)}`,
+        ),
     });
     return { directory, refused: null, value };
   } catch (error) {

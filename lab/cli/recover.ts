@@ -1,10 +1,10 @@
 import { recoverCluster } from '../../src/storage/index.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
-import type { Machine } from './machine.ts';
-import { readMembers } from './member-arguments.ts';
+import type { CliEnvironment } from './machine.ts';
+import { parseMembers } from './member-arguments.ts';
 import { formatNewCluster } from './new-cluster-account.ts';
 import { offlineCommand } from './offline-command.ts';
-import { formatRecoveryAccount } from './recovery-account.ts';
+import { formatRecoveryReport } from './recovery-account.ts';
 
 export interface RecoverArguments {
   readonly directories: readonly string[];
@@ -18,31 +18,31 @@ export interface RecoverArguments {
  * `kontiki recover`: reports which data may be lost and, once the operator confirms, creates a new cluster
  * from the surviving directories.
  */
-export async function recoverCommand(written: RecoverArguments, machine: Machine): Promise<ExitCode> {
-  const { directories: survivors, out, group, confirm } = written;
-  const read = readMembers(written.member);
-  if ('problems' in read) {
-    machine.complain(
-      `${read.problems.join('\n')}\nNothing was created. See \`kontiki recover --help\` for usage.\n`,
+export async function recoverCommand(args: RecoverArguments, env: CliEnvironment): Promise<ExitCode> {
+  const { directories: survivors, out, group, confirm } = args;
+  const parsed = parseMembers(args.member);
+  if ('problems' in parsed) {
+    env.printError(
+      `${parsed.problems.join('\n')}\nNothing was created. See \`kontiki recover --help\` for usage.\n`,
     );
     return exitCode.badInput;
   }
-  return offlineCommand('recover', machine, async (signal) => {
-    const { members } = read;
+  return offlineCommand('recover', env, async (signal) => {
+    const { members } = parsed;
     const { account, cluster } = await recoverCluster({ survivors, out, members, signal, group, confirm });
-    machine.print(formatRecoveryAccount(account));
+    env.print(formatRecoveryReport(account));
     if (cluster === null) {
-      const other =
+      const wrongPhrase =
         confirm === undefined
           ? ''
           : `--confirm ${confirm} does not match the confirmation phrase of this report. `;
-      machine.print(
-        `\n${other}Nothing was changed. To accept this and continue, run the same command again with\n  --confirm ${account.phrase}\n`,
+      env.print(
+        `\n${wrongPhrase}Nothing was changed. To accept this and continue, run the same command again with\n  --confirm ${account.phrase}\n`,
       );
       return exitCode.notConfirmed;
     }
     const { backend, shards } = account.chosen.identity;
-    machine.print(`\n${formatNewCluster(cluster, { out, backend, shards })}`);
+    env.print(`\n${formatNewCluster(cluster, { out, backend, shards })}`);
     return exitCode.ok;
   });
 }

@@ -4,13 +4,13 @@ import { formatCount } from '../report/quantities.ts';
 type Survivor = RecoveryAccount['survivors'][number];
 
 /** Formats the consequences of a recovery, for the operator who has to confirm it. */
-export function formatRecoveryAccount(account: RecoveryAccount): string {
+export function formatRecoveryReport(report: RecoveryAccount): string {
   return [
-    `Recovery of cluster ${account.clusterId}, group ${account.group}.`,
-    section('Survivors', account.survivors.flatMap(formatSurvivor)),
-    section('Chosen survivor', formatChoice(account)),
-    section('What may be lost', formatLoss(account)),
-    section('What may become committed', formatComing(account)),
+    `Recovery of cluster ${report.clusterId}, group ${report.group}.`,
+    section('Survivors', report.survivors.flatMap(formatSurvivor)),
+    section('Chosen survivor', formatChoice(report)),
+    section('What may be lost', formatLoss(report)),
+    section('What may become committed', formatNewlyCommitted(report)),
   ].join('\n\n');
 }
 
@@ -19,11 +19,11 @@ function section(title: string, lines: readonly string[]): string {
 }
 
 function formatSurvivor({ directory, identity, held, damage }: Survivor): string[] {
-  const who =
+  const replica =
     identity === null
       ? 'unknown replica'
       : `${identity.id}, incarnation ${identity.incarnation}, boot ${identity.boot}`;
-  if (held === null) return [`${directory}: ${who}`, `  damaged, so not used: ${damage}`];
+  if (held === null) return [`${directory}: ${replica}`, `  damaged, so not used: ${damage}`];
   const { hardState, log, snapshot } = held;
   const lost =
     damage === null
@@ -32,7 +32,7 @@ function formatSurvivor({ directory, identity, held, damage }: Survivor): string
   const vote = hardState.votedFor === null ? 'no vote' : `voted for ${hardState.votedFor.id}`;
   const last = log.runs.at(-1)?.term ?? log.floor.term;
   return [
-    `${directory}: ${who}`,
+    `${directory}: ${replica}`,
     `  term ${hardState.term}, ${vote}; log from ${log.floor.index + 1} to ${log.lastIndex}, last entry in term ${last}`,
     snapshot === null
       ? '  no snapshot'
@@ -84,13 +84,13 @@ function formatLoss({ chosen, last, leftOut, survivors, isQuorum }: RecoveryAcco
   return lines;
 }
 
-function formatComing({ chosen, last }: RecoveryAccount): string[] {
-  const proven = chosen.held.snapshot?.index ?? 0;
-  const count = last.index - proven;
+function formatNewlyCommitted({ chosen, last }: RecoveryAccount): string[] {
+  const committedIndex = chosen.held.snapshot?.index ?? 0;
+  const count = last.index - committedIndex;
   if (count === 0)
     return ['- Nothing: all retained entries are in the snapshot, and were already committed.'];
   return [
-    `- ${formatCount(count)} entries after entry ${proven}, up to ${last.index}. Most were already committed. The last ones may`,
+    `- ${formatCount(count)} entries after entry ${committedIndex}, up to ${last.index}. Most were already committed. The last ones may`,
     '  not have been, but will be now: a command whose proposal ended with OutcomeUnknown may be applied.',
   ];
 }

@@ -1,8 +1,8 @@
 import { formatResultsJson } from '../report/json.ts';
 import { formatResultsJunit } from '../report/junit.ts';
-import { type DrawnRun, formatPage } from '../report/page.ts';
+import { formatPage, type RecordedRun } from '../report/page.ts';
 import type { RunResult } from '../report/run-result.ts';
-import { FileRefused, type Machine, type PreparedFile } from './machine.ts';
+import { type CliEnvironment, FileRefused, type PreparedFile } from './machine.ts';
 
 const formats = { '--json': formatResultsJson, '--junit': formatResultsJunit, '--report': formatPage };
 
@@ -26,30 +26,30 @@ export class ResultFile {
   static prepare(
     option: keyof typeof formats,
     path: string,
-    { scenarios, machine, mistakes }: { scenarios: readonly string[]; machine: Machine; mistakes: string[] },
+    { scenarios, env, problems }: { scenarios: readonly string[]; env: CliEnvironment; problems: string[] },
   ): ResultFile | null {
     if (scenarios.includes(path)) {
-      mistakes.push(
+      problems.push(
         `${option} ${path}: this file is one of the scenarios to run and would be overwritten; choose another file`,
       );
       return null;
     }
     if (path === '-') {
-      return new ResultFile(option, { commit: (text) => machine.print(text), abandon() {} });
+      return new ResultFile(option, { commit: (text) => env.print(text), abandon() {} });
     }
     try {
-      return new ResultFile(option, machine.prepareFile(path));
+      return new ResultFile(option, env.prepareFile(path));
     } catch (error) {
       if (!(error instanceof FileRefused)) throw error;
-      mistakes.push(`${option} ${error.message}`);
+      problems.push(`${option} ${error.message}`);
       return null;
     }
   }
 
   /** Writes the results. Returns an error message on failure, and null on success. */
-  write(results: readonly RunResult[], drawn: DrawnRun | null): string | null {
+  write(results: readonly RunResult[], recorded: RecordedRun | null): string | null {
     try {
-      this.#file.commit(formats[this.#option](results, drawn));
+      this.#file.commit(formats[this.#option](results, recorded));
       return null;
     } catch (error) {
       if (!(error instanceof FileRefused)) throw error;

@@ -1,5 +1,5 @@
-import type { DrawnRun } from '../report/page.ts';
-import { RunPicture } from '../report/picture.ts';
+import type { RecordedRun } from '../report/page.ts';
+import { RunRecording } from '../report/picture.ts';
 import type { RunResult } from '../report/run-result.ts';
 import { verdicts } from '../report/verdict.ts';
 import type { Scenario } from '../scenario/scenario.ts';
@@ -9,13 +9,13 @@ import type { ChosenWorld, Runner } from './runner.ts';
  * Which runs get an HTML report: `one` selects the worst run, and `violations` the first violation found by
  * each checker.
  */
-export type Drawn = 'one' | 'violations';
+export type ReportMode = 'one' | 'violations';
 
 /** Selects the runs that get an HTML report. */
-export function chosenOf(results: readonly RunResult[], drawn: Drawn): readonly RunResult[] {
+export function runsToReport(results: readonly RunResult[], mode: ReportMode): readonly RunResult[] {
   const [first] = results;
   if (first === undefined) return [];
-  if (drawn === 'one') return [results.reduce((most, one) => (tellsMore(one, most) ? one : most), first)];
+  if (mode === 'one') return [results.reduce((worst, one) => (isWorse(one, worst) ? one : worst), first)];
   const kinds = new Map<string, RunResult>();
   for (const result of results) {
     const { violation } = result;
@@ -26,15 +26,15 @@ export function chosenOf(results: readonly RunResult[], drawn: Drawn): readonly 
 }
 
 /** Records the few runs, out of many, that get an HTML report. */
-export class RunDrawing {
+export class RunRecorder {
   readonly #world: ChosenWorld;
-  readonly #drawn: Drawn;
+  readonly #mode: ReportMode;
   readonly #results: RunResult[] = [];
-  readonly #watched = new Map<RunResult, RunPicture>();
+  readonly #recordings = new Map<RunResult, RunRecording>();
 
-  constructor(world: ChosenWorld, drawn: Drawn) {
+  constructor(world: ChosenWorld, mode: ReportMode) {
     this.#world = world;
-    this.#drawn = drawn;
+    this.#mode = mode;
   }
 
   /**
@@ -43,11 +43,11 @@ export class RunDrawing {
    */
   readonly runner: Runner = async (scenario, options) => {
     if (this.#world.time === 'virtual') return this.#world.runner(scenario, options);
-    const { result, picture } = await this.#watch(scenario, options);
+    const { result, recording } = await this.#record(scenario, options);
     this.#results.push(result);
-    this.#watched.set(result, picture);
-    const chosen = chosenOf(this.#results, this.#drawn);
-    for (const one of this.#watched.keys()) if (!chosen.includes(one)) this.#watched.delete(one);
+    this.#recordings.set(result, recording);
+    const chosen = runsToReport(this.#results, this.#mode);
+    for (const one of this.#recordings.keys()) if (!chosen.includes(one)) this.#recordings.delete(one);
     return result;
   };
 
@@ -55,34 +55,38 @@ export class RunDrawing {
    * Returns the recording of a run. A simulated run is repeated to record it. Returns null if that is
    * aborted.
    */
-  async of(result: RunResult, scenarios: readonly Scenario[], signal: AbortSignal): Promise<DrawnRun | null> {
-    const watched = this.#watched.get(result);
-    if (watched !== undefined) return { result, picture: watched };
+  async recordingOf(
+    result: RunResult,
+    scenarios: readonly Scenario[],
+    signal: AbortSignal,
+  ): Promise<RecordedRun | null> {
+    const existing = this.#recordings.get(result);
+    if (existing !== undefined) return { result, recording: existing };
     const scenario = scenarios.find(({ file }) => file === result.file);
     if (scenario === undefined || this.#world.time === 'real') return null;
     try {
-      const { picture } = await this.#watch(scenario, { seed: result.seed, signal, tellsSteps: false });
-      return { result, picture };
+      const { recording } = await this.#record(scenario, { seed: result.seed, signal, tellsSteps: false });
+      return { result, recording };
     } catch (error) {
       if (signal.aborted) return null;
       throw error;
     }
   }
 
-  async #watch(scenario: Scenario, options: Parameters<Runner>[1]): Promise<DrawnRun> {
-    const picture = new RunPicture({ seesAll: this.#world.time === 'virtual' });
+  async #record(scenario: Scenario, options: Parameters<Runner>[1]): Promise<RecordedRun> {
+    const recording = new RunRecording({ hasFullState: this.#world.time === 'virtual' });
     const result = await this.#world.runner(scenario, {
       ...options,
-      observe: (observation) => picture.observe(observation),
+      observe: (observation) => recording.observe(observation),
       onOperations: (operations) => {
-        picture.operations = operations;
+        recording.operations = operations;
       },
     });
-    return { result, picture };
+    return { result, recording };
   }
 }
 
-function tellsMore(one: RunResult, other: RunResult): boolean {
+function isWorse(one: RunResult, other: RunResult): boolean {
   if (one.verdict !== other.verdict) return verdicts.indexOf(one.verdict) < verdicts.indexOf(other.verdict);
   return one.verdict === 'passed' && one.longestUnavailableMs > other.longestUnavailableMs;
 }

@@ -1,9 +1,9 @@
 import { didYouMean } from '../scenario/did-you-mean.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { loadScenario } from './load-scenario.ts';
-import type { Machine } from './machine.ts';
+import type { CliEnvironment } from './machine.ts';
 import { ResultFile } from './result-file.ts';
-import type { Drawn } from './run-drawing.ts';
+import type { ReportMode } from './run-drawing.ts';
 import type { WorldArguments } from './world.ts';
 
 /** The command-line arguments of `kontiki run`, before validation. */
@@ -27,7 +27,7 @@ export interface RunRequest {
   readonly jobs: number;
   readonly files: readonly ResultFile[];
   /** Which runs get an HTML report, or null for none. */
-  readonly draws: Drawn | null;
+  readonly reportMode: ReportMode | null;
   /** Whether stdout carries machine-readable results. Output for humans then goes to stderr. */
   readonly printsResults: boolean;
 }
@@ -56,46 +56,41 @@ const OPTIONS = [
  */
 export function readRunRequest(
   { positionals, seed, runs, jobs, json, junit, report, world }: RunArguments,
-  machine: Machine,
-): { ok: true; request: RunRequest } | { ok: false; mistakes: readonly string[] } {
-  const mistakes: string[] = [];
-  const first = wholeNumber('--seed', seed ?? String(SEED_DEFAULT), 0, SEED_MAX, mistakes);
-  const count = wholeNumber('--runs', runs ?? '1', 1, RUNS_MAX, mistakes);
+  env: CliEnvironment,
+): { ok: true; request: RunRequest } | { ok: false; problems: readonly string[] } {
+  const problems: string[] = [];
+  const first = parseInteger('--seed', seed ?? String(SEED_DEFAULT), 0, SEED_MAX, problems);
+  const count = parseInteger('--runs', runs ?? '1', 1, RUNS_MAX, problems);
   // Parallel runs on real processes would compete for the CPU, which makes their time bounds meaningless.
   const jobsMax = world === 'processes' ? 1 : JOBS_MAX;
-  const threads = wholeNumber(
-    '--jobs',
-    jobs ?? String(Math.min(machine.cores, jobsMax)),
-    1,
-    JOBS_MAX,
-    mistakes,
-  );
+  const threads = parseInteger('--jobs', jobs ?? String(Math.min(env.cores, jobsMax)), 1, JOBS_MAX, problems);
   if (threads !== null && threads > jobsMax) {
-    mistakes.push(
+    problems.push(
       `--jobs: found ${threads}, expected 1: parallel runs on real processes would slow each other down`,
     );
   }
   if (first !== null && count !== null && first + count - 1 > SEED_MAX) {
-    mistakes.push(`--runs: found ${count} from seed ${first}, expected a last seed of at most ${SEED_MAX}`);
+    problems.push(`--runs: found ${count} from seed ${first}, expected a last seed of at most ${SEED_MAX}`);
   }
 
   const scenarios: Scenario[] = [];
-  for (const [position, word] of positionals.entries()) {
-    if (isOption(word)) {
-      mistakes.push(unknownOption(word));
+  for (const [position, argument] of positionals.entries()) {
+    if (isOption(argument)) {
+      problems.push(unknownOption(argument));
       continue;
     }
-    const wrong: string[] = [];
-    const scenario = loadScenario(word, machine, wrong);
+    const loadProblems: string[] = [];
+    const scenario = loadScenario(argument, env, loadProblems);
     if (scenario !== null) scenarios.push(scenario);
     // In `--sed 7`, the 7 is the value of an unknown option that was already reported. Do not report it as a
     // missing file.
     const before = positionals[position - 1];
-    const isValue = before !== undefined && isOption(before) && !before.includes('=') && /^\d+$/.test(word);
-    if (!isValue) mistakes.push(...wrong);
+    const isValue =
+      before !== undefined && isOption(before) && !before.includes('=') && /^\d+$/.test(argument);
+    if (!isValue) problems.push(...loadProblems);
   }
   if (positionals.length === 0)
-    mistakes.push('found no scenario file, expected at least one file or a name from `kontiki list`');
+    problems.push('found no scenario file, expected at least one file or a name from `kontiki list`');
 
   const outputs = [
     ['--json', json],
@@ -104,16 +99,16 @@ export function readRunRequest(
   ] as const;
   const [printed, ...more] = outputs.flatMap(([option, path]) => (path === '-' ? [option] : []));
   for (const option of more) {
-    mistakes.push(`${option} -: stdout is already used by ${printed} -; write one of them to a file`);
+    problems.push(`${option} -: stdout is already used by ${printed} -; write one of them to a file`);
   }
   const files = outputs.flatMap(([option, path]) =>
     path === undefined
       ? []
-      : (ResultFile.prepare(option, path, { scenarios: positionals, machine, mistakes }) ?? []),
+      : (ResultFile.prepare(option, path, { scenarios: positionals, env, problems }) ?? []),
   );
-  if (mistakes.length > 0 || first === null || count === null || threads === null) {
+  if (problems.length > 0 || first === null || count === null || threads === null) {
     for (const file of files) file.abandon();
-    return { ok: false, mistakes };
+    return { ok: false, problems };
   }
   const seeds = Array.from({ length: count }, (_, i) => first + i);
   return {
@@ -123,32 +118,32 @@ export function readRunRequest(
       seeds,
       jobs: Math.min(threads, scenarios.length * count),
       files,
-      draws: report === false ? null : report === undefined ? 'violations' : 'one',
+      reportMode: report === false ? null : report === undefined ? 'violations' : 'one',
       printsResults: printed !== undefined,
     },
   };
 }
 
-function wholeNumber(
+function parseInteger(
   option: string,
   found: string,
   from: number,
   to: number,
-  mistakes: string[],
+  problems: string[],
 ): number | null {
   const value = /^\d{1,16}$/.test(found) ? Number(found) : Number.NaN;
   if (value >= from && value <= to) return value;
-  mistakes.push(`${option}: found ${JSON.stringify(found)}, expected an integer from ${from} to ${to}`);
+  problems.push(`${option}: found ${JSON.stringify(found)}, expected an integer from ${from} to ${to}`);
   return null;
 }
 
-function isOption(word: string): boolean {
-  return word.startsWith('-') && word !== '-';
+function isOption(argument: string): boolean {
+  return argument.startsWith('-') && argument !== '-';
 }
 
-function unknownOption(word: string): string {
-  const name = word.split('=')[0] ?? word;
-  const meant = didYouMean(name, OPTIONS);
-  const hint = meant === null ? '' : `; did you mean ${meant}?`;
+function unknownOption(argument: string): string {
+  const name = argument.split('=')[0] ?? argument;
+  const suggestion = didYouMean(name, OPTIONS);
+  const hint = suggestion === null ? '' : `; did you mean ${suggestion}?`;
   return `found the unknown option ${name}, expected one of ${OPTIONS.join(', ')}${hint}`;
 }

@@ -5,9 +5,9 @@ import type { ThreadMessage } from './run-threads.ts';
 
 /** The worker thread for `kontiki run --jobs`. It runs the scenarios that it receives, one at a time. */
 parentPort?.on('message', ({ scenario, seed }: { scenario: Scenario; seed: number }) => {
-  const tell = (message: ThreadMessage): void => parentPort?.postMessage(message);
-  runScenario(scenario, { seed, onProgress: (progress) => tell({ progress }) }).then(
-    (result) => tell({ result }),
-    (error: unknown) => tell({ error }),
+  const post = (message: ThreadMessage): void => parentPort?.postMessage(message);
+  runScenario(scenario, { seed, onProgress: (progress) => post({ progress }) }).then(
+    (result) => post({ result }),
+    (error: unknown) => post({ error }),
   );
 });

@@ -1,17 +1,17 @@
 import { formatAggregate } from '../report/aggregate.ts';
-import type { DrawnRun } from '../report/page.ts';
+import type { RecordedRun } from '../report/page.ts';
 import { formatCount } from '../report/quantities.ts';
 import { replayCommand } from '../report/replay.ts';
 import type { RunResult } from '../report/run-result.ts';
 import { type Style, style } from '../report/style.ts';
 import { formatVerdict, titleOf } from '../report/terminal.ts';
 import type { Scenario } from '../scenario/scenario.ts';
-import { PlaceRefused } from '../world/processes/place-refused.ts';
-import { codeOf } from './code-of-results.ts';
+import { SandboxUnavailable } from '../world/processes/place-refused.ts';
+import { exitCodeOf } from './code-of-results.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
-import { LiveLine } from './live-line.ts';
-import type { Machine } from './machine.ts';
-import { chosenOf, RunDrawing } from './run-drawing.ts';
+import { ProgressLine } from './live-line.ts';
+import type { CliEnvironment } from './machine.ts';
+import { RunRecorder, runsToReport } from './run-drawing.ts';
 import { type RunArguments, type RunRequest, readRunRequest } from './run-request.ts';
 import { RunThreads } from './run-threads.ts';
 import type { ChosenWorld, Runner } from './runner.ts';
@@ -23,24 +23,24 @@ import { chooseWorld } from './world.ts';
  * `kontiki run`: runs every scenario with every seed, prints a verdict per scenario, and returns the exit
  * code.
  */
-export async function runCommand(written: RunArguments, machine: Machine, runner: Runner): Promise<ExitCode> {
-  const read = readRunRequest(written, machine);
-  const world = await chooseWorld(written, runner);
-  const misfits = read.ok && world.ok ? read.request.scenarios.flatMap(world.misfits) : [];
-  if (!read.ok || !world.ok || misfits.length > 0) {
-    if (read.ok) for (const file of read.request.files) file.abandon();
-    const mistakes = [...[read, world].flatMap((part) => (part.ok ? [] : part.mistakes)), ...misfits];
-    machine.complain(`${mistakes.join('\n')}\nNothing was run. See \`kontiki run --help\` for usage.\n`);
+export async function runCommand(args: RunArguments, env: CliEnvironment, runner: Runner): Promise<ExitCode> {
+  const parsed = readRunRequest(args, env);
+  const world = await chooseWorld(args, runner);
+  const mismatches = parsed.ok && world.ok ? parsed.request.scenarios.flatMap(world.mismatches) : [];
+  if (!parsed.ok || !world.ok || mismatches.length > 0) {
+    if (parsed.ok) for (const file of parsed.request.files) file.abandon();
+    const problems = [...[parsed, world].flatMap((part) => (part.ok ? [] : part.problems)), ...mismatches];
+    env.printError(`${problems.join('\n')}\nNothing was run. See \`kontiki run --help\` for usage.\n`);
     return exitCode.badInput;
   }
-  const { request } = read;
+  const { request } = parsed;
   const interrupt = new AbortController();
-  const stopListening = machine.onInterrupt(() => interrupt.abort());
+  const stopListening = env.onInterrupt(() => interrupt.abort());
   const threads = request.jobs === 1 ? null : new RunThreads(request.jobs);
   try {
-    const drawing = request.draws === null ? null : new RunDrawing(world, request.draws);
-    const runner = threads?.run ?? drawing?.runner ?? world.runner;
-    return await runAll(request, machine, { world: { ...world, runner }, drawing }, interrupt.signal);
+    const recorder = request.reportMode === null ? null : new RunRecorder(world, request.reportMode);
+    const runner = threads?.run ?? recorder?.runner ?? world.runner;
+    return await runAll(request, env, { world: { ...world, runner }, recorder }, interrupt.signal);
   } finally {
     stopListening();
     for (const file of request.files) file.abandon();
@@ -50,39 +50,40 @@ export async function runCommand(written: RunArguments, machine: Machine, runner
 
 async function runAll(
   request: RunRequest,
-  machine: Machine,
-  { world, drawing }: { world: ChosenWorld; drawing: RunDrawing | null },
+  env: CliEnvironment,
+  { world, recorder }: { world: ChosenWorld; recorder: RunRecorder | null },
   signal: AbortSignal,
 ): Promise<ExitCode> {
-  const palette = style(machine.colour && !request.printsResults);
-  const say = (text: string): void => (request.printsResults ? machine.complain(text) : machine.print(text));
-  const live = new LiveLine(machine);
+  const palette = style(env.colour && !request.printsResults);
+  const printForUser = (text: string): void =>
+    request.printsResults ? env.printError(text) : env.print(text);
+  const progressLine = new ProgressLine(env);
   const results: RunResult[] = [];
-  const runs = new RunsInOrder(request, { world, live, machine }, signal);
+  const runs = new RunsInOrder(request, { world, progressLine, env }, signal);
   for (const scenario of request.scenarios) {
-    const finished = await finishedRuns(scenario, request.seeds, { runs, live, world });
-    live.clear();
+    const finished = await finishedRuns(scenario, request.seeds, { runs, progressLine, world });
+    progressLine.clear();
     results.push(...finished.runs.map(({ result }) => result));
-    if (finished.runs.length > 0) say(`${formatRuns(finished.runs, palette)}\n`);
-    if (finished.stopped === 'interrupted') return interrupted(request, results, machine);
+    if (finished.runs.length > 0) printForUser(`${formatRuns(finished.runs, palette)}\n`);
+    if (finished.stopped === 'interrupted') return interrupted(request, results, env);
     if (finished.stopped !== null) {
-      machine.complain(`${finished.stopped}\n`);
+      env.printError(`${finished.stopped}\n`);
       return exitCode.labFailed;
     }
   }
-  if (request.scenarios.length > 1) say(formatSummary(request, results, palette));
-  const [chosen] = request.draws === 'one' ? chosenOf(results, 'one') : [];
-  if (chosen !== undefined) live.begin('recording a run for the HTML report');
-  const drawn =
-    chosen === undefined ? null : ((await drawing?.of(chosen, request.scenarios, signal)) ?? null);
-  live.clear();
-  if (signal.aborted) return interrupted(request, results, machine);
-  if (!writeResults(request, results, machine, drawn)) return exitCode.labFailed;
-  if (request.draws === 'violations' && drawing !== null) {
-    const surroundings = { drawing, scenarios: request.scenarios, machine, live, signal };
-    say(await reportViolations(results, surroundings, palette));
+  if (request.scenarios.length > 1) printForUser(formatSummary(request, results, palette));
+  const [chosen] = request.reportMode === 'one' ? runsToReport(results, 'one') : [];
+  if (chosen !== undefined) progressLine.begin('recording a run for the HTML report');
+  const recorded =
+    chosen === undefined ? null : ((await recorder?.recordingOf(chosen, request.scenarios, signal)) ?? null);
+  progressLine.clear();
+  if (signal.aborted) return interrupted(request, results, env);
+  if (!writeResults(request, results, env, recorded)) return exitCode.labFailed;
+  if (request.reportMode === 'violations' && recorder !== null) {
+    const context = { recorder, scenarios: request.scenarios, env, progressLine, signal };
+    printForUser(await reportViolations(results, context, palette));
   }
-  return codeOf(results);
+  return exitCodeOf(results);
 }
 
 /**
@@ -92,11 +93,11 @@ async function runAll(
 async function finishedRuns(
   scenario: Scenario,
   seeds: readonly number[],
-  { runs, live, world }: { runs: RunsInOrder; live: LiveLine; world: ChosenWorld },
+  { runs, progressLine, world }: { runs: RunsInOrder; progressLine: ProgressLine; world: ChosenWorld },
 ): Promise<{ runs: FinishedRun[]; stopped: string | null }> {
   const finished: FinishedRun[] = [];
   const many = seeds.length > 1 ? `, ${formatCount(seeds.length)} seeds` : '';
-  live.begin(`running ${scenario.name}, seed ${seeds[0]}${many}`);
+  progressLine.begin(`running ${scenario.name}, seed ${seeds[0]}${many}`);
   for (const seed of seeds) {
     try {
       const run = await runs.next();
@@ -112,23 +113,23 @@ async function finishedRuns(
 function writeResults(
   request: RunRequest,
   results: readonly RunResult[],
-  machine: Machine,
-  drawn: DrawnRun | null = null,
+  env: CliEnvironment,
+  recorded: RecordedRun | null = null,
 ): boolean {
-  const mistakes = request.files.flatMap((file) => file.write(results, drawn) ?? []);
-  for (const mistake of mistakes) machine.complain(`${mistake}\n`);
-  return mistakes.length === 0;
+  const problems = request.files.flatMap((file) => file.write(results, recorded) ?? []);
+  for (const problem of problems) env.printError(`${problem}\n`);
+  return problems.length === 0;
 }
 
 function describeFailure(scenario: Scenario, seed: number, error: unknown, world: ChosenWorld): string {
-  const again = replayCommand({ file: scenario.file, seed }, world.options);
-  if (error instanceof PlaceRefused) {
-    return `${scenario.name} with seed ${seed} has no verdict: ${error.message}\nThen try again: ${again}`;
+  const command = replayCommand({ file: scenario.file, seed }, world.options);
+  if (error instanceof SandboxUnavailable) {
+    return `${scenario.name} with seed ${seed} has no verdict: ${error.message}\nThen try again: ${command}`;
   }
-  const account = error instanceof Error ? (error.stack ?? error.message) : String(error);
+  const details = error instanceof Error ? (error.stack ?? error.message) : String(error);
   return (
     `The lab itself failed while running ${scenario.name} with seed ${seed}, so there is no verdict:\n` +
-    `${account}\nTo reproduce: ${again}`
+    `${details}\nTo reproduce: ${command}`
   );
 }
 
@@ -137,24 +138,24 @@ function formatRuns(runs: readonly FinishedRun[], palette: Style): string {
   const [only] = results;
   return only !== undefined && results.length === 1
     ? formatVerdict(only, palette)
-    : formatAggregate(results, palette, spanOf(runs));
+    : formatAggregate(results, palette, elapsedMs(runs));
 }
 
 /**
  * Returns the wall time from the earliest start to the latest end of these runs. Runs of other scenarios may
  * overlap that period.
  */
-function spanOf(runs: readonly FinishedRun[]): number {
+function elapsedMs(runs: readonly FinishedRun[]): number {
   const ends = runs.map(({ endedAtMs }) => endedAtMs);
   const beginnings = runs.map(({ result, endedAtMs }) => endedAtMs - result.wallMs);
   return ends.reduce((a, b) => Math.max(a, b)) - beginnings.reduce((a, b) => Math.min(a, b));
 }
 
-function interrupted(request: RunRequest, results: readonly RunResult[], machine: Machine): ExitCode {
+function interrupted(request: RunRequest, results: readonly RunResult[], env: CliEnvironment): ExitCode {
   const all = request.scenarios.length * request.seeds.length;
-  const kept = request.files.length > 0 && results.length > 0 && writeResults(request, results, machine);
-  const told = kept ? ' Their results were written.' : '';
-  machine.complain(`Interrupted after ${results.length} of ${all} runs.${told}\n`);
+  const kept = request.files.length > 0 && results.length > 0 && writeResults(request, results, env);
+  const writtenNote = kept ? ' Their results were written.' : '';
+  env.printError(`Interrupted after ${results.length} of ${all} runs.${writtenNote}\n`);
   return exitCode.interrupted;
 }
 

@@ -19,10 +19,10 @@ export interface ChosenWorld {
   /** The command-line options that select this world again. */
   readonly options: readonly string[];
   /** Returns a message for each command-line option that does not fit the scenario. */
-  readonly misfits: (scenario: Scenario) => readonly string[];
+  readonly mismatches: (scenario: Scenario) => readonly string[];
 }
 
-export interface MistakenWorld {
+export interface InvalidWorld {
   readonly ok: false;
-  readonly mistakes: readonly string[];
+  readonly problems: readonly string[];
 }

@@ -1,7 +1,7 @@
 import { formatCount, formatMoment } from '../report/quantities.ts';
 import type { RunResult } from '../report/run-result.ts';
-import type { LiveLine } from './live-line.ts';
-import type { Machine } from './machine.ts';
+import type { ProgressLine } from './live-line.ts';
+import type { CliEnvironment } from './machine.ts';
 import type { RunRequest } from './run-request.ts';
 import type { ChosenWorld } from './runner.ts';
 
@@ -9,7 +9,7 @@ import type { ChosenWorld } from './runner.ts';
  * The number of runs started ahead for each job. The queued runs keep all threads busy while an earlier, long
  * run is still in progress.
  */
-const AHEAD = 4;
+const RUNS_AHEAD_PER_JOB = 4;
 
 export interface FinishedRun {
   readonly result: RunResult;
@@ -24,22 +24,26 @@ export interface FinishedRun {
 export class RunsInOrder {
   readonly #request: RunRequest;
   readonly #world: ChosenWorld;
-  readonly #live: LiveLine;
-  readonly #machine: Pick<Machine, 'now'>;
+  readonly #progressLine: ProgressLine;
+  readonly #env: Pick<CliEnvironment, 'now'>;
   readonly #signal: AbortSignal;
   readonly #aborted: Promise<null>;
-  readonly #underWay: Promise<FinishedRun>[] = [];
-  #begun = 0;
+  readonly #inProgress: Promise<FinishedRun>[] = [];
+  #started = 0;
 
   constructor(
     request: RunRequest,
-    { world, live, machine }: { world: ChosenWorld; live: LiveLine; machine: Pick<Machine, 'now'> },
+    {
+      world,
+      progressLine,
+      env,
+    }: { world: ChosenWorld; progressLine: ProgressLine; env: Pick<CliEnvironment, 'now'> },
     signal: AbortSignal,
   ) {
     this.#request = request;
     this.#world = world;
-    this.#live = live;
-    this.#machine = machine;
+    this.#progressLine = progressLine;
+    this.#env = env;
     this.#signal = signal;
     this.#aborted = new Promise((resolve) => {
       signal.addEventListener('abort', () => resolve(null), { once: true });
@@ -49,12 +53,13 @@ export class RunsInOrder {
   /** Returns the next result, or null after an interrupt. Rejects if the lab itself failed. */
   async next(): Promise<FinishedRun | null> {
     const { scenarios, seeds, jobs } = this.#request;
-    const ahead = jobs === 1 ? 1 : jobs * AHEAD;
-    while (this.#underWay.length < ahead && this.#begun < scenarios.length * seeds.length) this.#begin();
+    const ahead = jobs === 1 ? 1 : jobs * RUNS_AHEAD_PER_JOB;
+    while (this.#inProgress.length < ahead && this.#started < scenarios.length * seeds.length)
+      this.#startNext();
     try {
       // A runner in the middle of a step does not notice the abort signal at once, and Ctrl-C should not wait
       // for it.
-      const result = await Promise.race([this.#underWay.shift() ?? null, this.#aborted]);
+      const result = await Promise.race([this.#inProgress.shift() ?? null, this.#aborted]);
       return this.#signal.aborted ? null : result;
     } catch (error) {
       if (this.#signal.aborted) return null;
@@ -62,27 +67,27 @@ export class RunsInOrder {
     }
   }
 
-  #begin(): void {
+  #startNext(): void {
     const { scenarios, seeds } = this.#request;
-    const position = this.#begun % seeds.length;
-    const scenario = scenarios[Math.floor(this.#begun / seeds.length)];
+    const position = this.#started % seeds.length;
+    const scenario = scenarios[Math.floor(this.#started / seeds.length)];
     const seed = seeds[position];
     if (scenario === undefined || seed === undefined) return;
-    this.#begun += 1;
-    const place = seeds.length > 1 ? ` (${position + 1} of ${formatCount(seeds.length)})` : '';
+    this.#started += 1;
+    const counter = seeds.length > 1 ? ` (${position + 1} of ${formatCount(seeds.length)})` : '';
     const running = this.#world.runner(scenario, {
       seed,
       signal: this.#signal,
       onProgress: ({ virtualMs, operations }) =>
-        this.#live.update(
+        this.#progressLine.update(
           () =>
-            `running ${scenario.name}, seed ${seed}${place}: ${formatMoment(virtualMs)} of ${this.#world.time} time, ` +
+            `running ${scenario.name}, seed ${seed}${counter}: ${formatMoment(virtualMs)} of ${this.#world.time} time, ` +
             `${formatCount(operations)} operations`,
         ),
     });
-    const run = running.then((result) => ({ result, endedAtMs: this.#machine.now() }));
+    const run = running.then((result) => ({ result, endedAtMs: this.#env.now() }));
     // `next` reports a failure when it reaches this run. Until then, prevent an unhandled rejection.
     run.catch(() => {});
-    this.#underWay.push(run);
+    this.#inProgress.push(run);
   }
 }

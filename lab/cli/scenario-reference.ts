@@ -90,9 +90,9 @@ function table(settings: readonly [name: string, schema: Schema][], { required =
     '| setting | value | default | meaning |',
     '|---|---|---|---|',
     ...settings.map(([name, schema]) => {
-      const byDefault = schema.default === undefined || schema.default === '' ? '' : code(schema.default);
+      const defaultValue = schema.default === undefined || schema.default === '' ? '' : code(schema.default);
       const meaning = schema.description ?? (name === 'on' ? 'The replicas to inject the fault into.' : '');
-      return `| \`${name}\` | ${exampleOf(schema)} | ${required.includes(name) ? 'required' : byDefault} | ${meaning} |`;
+      return `| \`${name}\` | ${exampleOf(schema)} | ${required.includes(name) ? 'required' : defaultValue} | ${meaning} |`;
     }),
     '',
   ];

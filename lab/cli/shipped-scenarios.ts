@@ -4,22 +4,22 @@ import { didYouMean } from '../scenario/did-you-mean.ts';
 import { packageFolder } from './package.ts';
 
 const folder = join(packageFolder, 'scenarios');
-const ENDING = '.yaml';
+const EXTENSION = '.yaml';
 
 /** Returns the names of the built-in scenarios, in alphabetical order. */
 export function shippedScenarios(): string[] {
   return readdirSync(folder)
-    .filter((file) => file.endsWith(ENDING))
-    .map((file) => file.slice(0, -ENDING.length))
+    .filter((file) => file.endsWith(EXTENSION))
+    .map((file) => file.slice(0, -EXTENSION.length))
     .sort();
 }
 
 export function shippedScenarioFile(name: string): string {
-  return join(folder, `${name}${ENDING}`);
+  return join(folder, `${name}${EXTENSION}`);
 }
 
 /** Returns a hint for an unknown scenario name: a similar name, or how to list all names. */
-export function shippedScenarioHint(word: string): string {
-  const meant = didYouMean(word, shippedScenarios());
-  return meant === null ? '`kontiki list` shows the built-in scenarios' : `did you mean ${meant}?`;
+export function shippedScenarioHint(name: string): string {
+  const suggestion = didYouMean(name, shippedScenarios());
+  return suggestion === null ? '`kontiki list` shows the built-in scenarios' : `did you mean ${suggestion}?`;
 }

@@ -7,10 +7,10 @@ import { parseScenario } from '../scenario/parse.ts';
 import { soakDocument } from '../soak/soak-document.ts';
 import { runOnProcesses } from '../world/processes/run-scenario.ts';
 import { SimulatedRandom } from '../world/simulated/random.ts';
-import { codeOf } from './code-of-results.ts';
+import { exitCodeOf } from './code-of-results.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
-import { LiveLine } from './live-line.ts';
-import { FileRefused, type Machine } from './machine.ts';
+import { ProgressLine } from './live-line.ts';
+import { type CliEnvironment, FileRefused } from './machine.ts';
 
 /** The command-line options of `kontiki soak`, before validation. */
 export interface SoakArguments {
@@ -27,10 +27,10 @@ const UNITS: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3600 };
  * `kontiki soak`: injects random faults into real processes for the requested time or until Ctrl-C, then
  * prints the verdict.
  */
-export async function soakCommand({ time, seed }: SoakArguments, machine: Machine): Promise<ExitCode> {
+export async function soakCommand({ time, seed }: SoakArguments, env: CliEnvironment): Promise<ExitCode> {
   const [, count = '', unit = ''] = /^(\d{1,5})([smh])$/.exec(time) ?? [];
   const seconds = Number(count) * (UNITS[unit] ?? 0);
-  const mistakes = [
+  const problems = [
     ...(seconds >= SECONDS_MIN && seconds <= SECONDS_MAX
       ? []
       : [`--time: found ${JSON.stringify(time)}, expected ${SECONDS_MIN}s to 24h, such as 10m`]),
@@ -38,16 +38,16 @@ export async function soakCommand({ time, seed }: SoakArguments, machine: Machin
       ? []
       : [`--seed: found ${JSON.stringify(seed)}, expected a non-negative integer`]),
   ];
-  if (mistakes.length > 0) {
-    machine.complain(`${mistakes.join('\n')}\nNothing was run. See \`kontiki soak --help\` for usage.\n`);
+  if (problems.length > 0) {
+    env.printError(`${problems.join('\n')}\nNothing was run. See \`kontiki soak --help\` for usage.\n`);
     return exitCode.badInput;
   }
   const yaml = toYaml(soakDocument(SimulatedRandom.fromSeed(Number(seed)).stream('soak'), seconds));
   const scenario = parseScenario({ text: yaml, file: 'soak.yaml', charactersMax: yaml.length });
   const interrupt = new AbortController();
-  const stopListening = machine.onInterrupt(() => interrupt.abort());
-  const live = new LiveLine(machine);
-  live.begin(
+  const stopListening = env.onInterrupt(() => interrupt.abort());
+  const progressLine = new ProgressLine(env);
+  progressLine.begin(
     `injecting faults into real processes for ${formatMoment(seconds * 1000)}, seed ${seed}; Ctrl-C stops early and prints the verdict`,
   );
   let faults = 0;
@@ -59,34 +59,34 @@ export async function soakCommand({ time, seed }: SoakArguments, machine: Machin
         if (healedAtMs === null) faults += 1;
       },
       onProgress: ({ virtualMs, operations }) =>
-        live.update(
+        progressLine.update(
           () =>
             `${formatMoment(virtualMs)}: ${formatCount(faults)} faults, ${formatCount(operations)} operations`,
         ),
     });
-    live.clear();
+    progressLine.clear();
     if (interrupt.signal.aborted && faults === 0 && result.violation === null) {
-      machine.complain('Interrupted before the first fault, so there is no verdict.\n');
+      env.printError('Interrupted before the first fault, so there is no verdict.\n');
       return exitCode.interrupted;
     }
     const growth = findGrowth(result.resources ?? []);
     const again = `kontiki soak --time ${time} --seed ${seed}`;
-    machine.print(formatVerdict({ ...result, again }, style(machine.colour)));
-    machine.print(`\n${formatResources(result.resources ?? [])}`);
-    if (growth !== null) machine.print(`\nRESOURCE GROWTH: ${growth}\n`);
-    if (result.kept) keepScenario(result.kept, yaml, machine);
-    return growth === null ? codeOf([result]) : exitCode.violation;
+    env.print(formatVerdict({ ...result, again }, style(env.colour)));
+    env.print(`\n${formatResources(result.resources ?? [])}`);
+    if (growth !== null) env.print(`\nRESOURCE GROWTH: ${growth}\n`);
+    if (result.kept) saveScenario(result.kept, yaml, env);
+    return growth === null ? exitCodeOf([result]) : exitCode.violation;
   } finally {
-    live.clear();
+    progressLine.clear();
     stopListening();
   }
 }
 
-function keepScenario(folder: string, yaml: string, machine: Machine): void {
+function saveScenario(folder: string, yaml: string, env: CliEnvironment): void {
   try {
-    machine.keepNew(folder, 'soak.yaml', yaml);
+    env.writeNewFile(folder, 'soak.yaml', yaml);
   } catch (error) {
     if (!(error instanceof FileRefused)) throw error;
-    machine.complain(`${error.message}\n`);
+    env.printError(`${error.message}\n`);
   }
 }

@@ -3,7 +3,7 @@ import { Refusal } from '../toxiproxy/refusal.ts';
 import { Toxiproxy } from '../toxiproxy/server.ts';
 import { SimulatedRandom } from '../world/simulated/random.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
-import { FileRefused, type Machine } from './machine.ts';
+import { type CliEnvironment, FileRefused } from './machine.ts';
 
 export interface ToxiproxyArguments {
   readonly host: string;
@@ -18,10 +18,10 @@ const EXAMPLE = '[{"name": "database", "listen": "127.0.0.1:5433", "upstream": "
 /** `kontiki toxiproxy`: serves the Toxiproxy API until Ctrl-C. */
 export async function toxiproxyCommand(
   { host, port, config, seed }: ToxiproxyArguments,
-  machine: Machine,
+  env: CliEnvironment,
 ): Promise<ExitCode> {
-  const refuse = (why: string): ExitCode => {
-    machine.complain(`${why}\nNothing was started. See \`kontiki toxiproxy --help\` for usage.\n`);
+  const refuse = (reason: string): ExitCode => {
+    env.printError(`${reason}\nNothing was started. See \`kontiki toxiproxy --help\` for usage.\n`);
     return exitCode.badInput;
   };
   if (!/^\d{1,5}$/.test(port) || Number(port) > 65_535) {
@@ -39,10 +39,10 @@ export async function toxiproxyCommand(
       ...(random === null ? {} : { random: () => random.integer(0, STEPS) / STEPS }),
     });
   } catch (error) {
-    return refuse(whyNotThere({ host, port }, error));
+    return refuse(describeListenError({ host, port }, error));
   }
   try {
-    if (config !== undefined) await toxiproxy.populate(decode(machine.readText(config)));
+    if (config !== undefined) await toxiproxy.populate(decode(env.readText(config)));
   } catch (error) {
     await toxiproxy.close();
     if (error instanceof FileRefused) return refuse(error.message);
@@ -51,9 +51,9 @@ export async function toxiproxyCommand(
       return refuse(`${config}: ${error.message}; expected a list such as ${EXAMPLE}`);
     throw error;
   }
-  machine.print(`Toxiproxy's API is at ${toxiproxy.url}. Press Ctrl-C to stop.\n`);
+  env.print(`Toxiproxy's API is at ${toxiproxy.url}. Press Ctrl-C to stop.\n`);
   await new Promise<void>((resolve) => {
-    const stopListening = machine.onInterrupt(() => {
+    const stopListening = env.onInterrupt(() => {
       stopListening();
       resolve();
     });
@@ -62,7 +62,7 @@ export async function toxiproxyCommand(
   return exitCode.interrupted;
 }
 
-function whyNotThere(
+function describeListenError(
   { host, port }: { readonly host: string; readonly port: string },
   error: unknown,
 ): string {

@@ -1,8 +1,8 @@
 import { type Inspection, inspectDirectory } from '../../src/storage/offline/inspection.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
 import { formatVerification } from './inspection-account.ts';
-import type { Machine } from './machine.ts';
-import { type Read, readingCommand } from './reading-command.ts';
+import type { CliEnvironment } from './machine.ts';
+import { type ReadResult, readOnlyCommand } from './reading-command.ts';
 
 export interface VerifyArguments {
   readonly directories: readonly string[];
@@ -10,27 +10,27 @@ export interface VerifyArguments {
 }
 
 /** `kontiki verify`: checks every byte in the data directories of stopped replicas. */
-export async function verifyCommand(written: VerifyArguments, machine: Machine): Promise<ExitCode> {
-  const { directories, json } = written;
-  return readingCommand(directories, machine, {
+export async function verifyCommand(args: VerifyArguments, env: CliEnvironment): Promise<ExitCode> {
+  const { directories, json } = args;
+  return readOnlyCommand(directories, env, {
     read: (directory, options) => inspectDirectory(directory, { ...options, decode: true }),
-    told: (read) => {
-      if (read.refused === null && !json) machine.print(formatVerification(read.value));
+    onResult: (read) => {
+      if (read.refused === null && !json) env.print(formatVerification(read.value));
     },
-    finished: (reads) => {
-      if (json) machine.print(`${JSON.stringify({ directories: reads.map(plain) }, null, 2)}\n`);
-      const isDamaged = reads.some((read) => read.refused === null && damageIn(read.value));
+    onFinished: (results) => {
+      if (json) env.print(`${JSON.stringify({ directories: results.map(toJson) }, null, 2)}\n`);
+      const isDamaged = results.some((read) => read.refused === null && hasDamage(read.value));
       return isDamaged ? exitCode.damaged : exitCode.ok;
     },
   });
 }
 
-function plain(read: Read<Inspection>): unknown {
-  if (read.refused === null) return { verdict: damageIn(read.value) ? 'damaged' : 'clean', ...read.value };
+function toJson(read: ReadResult<Inspection>): unknown {
+  if (read.refused === null) return { verdict: hasDamage(read.value) ? 'damaged' : 'clean', ...read.value };
   const { reason, message } = read.refused;
   return { verdict: 'refused', directory: read.directory, reason, message };
 }
 
-function damageIn({ findings }: Inspection): boolean {
+function hasDamage({ findings }: Inspection): boolean {
   return findings.some(({ kind }) => kind === 'damage');
 }

@@ -3,18 +3,18 @@ import type { RunResult } from '../report/run-result.ts';
 import type { Style } from '../report/style.ts';
 import { row } from '../report/terminal.ts';
 import type { Scenario } from '../scenario/scenario.ts';
-import type { LiveLine } from './live-line.ts';
-import { FileRefused, type Machine } from './machine.ts';
-import { chosenOf, type RunDrawing } from './run-drawing.ts';
+import type { ProgressLine } from './live-line.ts';
+import { type CliEnvironment, FileRefused } from './machine.ts';
+import { type RunRecorder, runsToReport } from './run-drawing.ts';
 
 /** The default folder for HTML reports, relative to the working directory. */
 const FOLDER = 'kontiki-reports';
 
-interface Surroundings {
-  readonly drawing: RunDrawing;
+interface ReportContext {
+  readonly recorder: RunRecorder;
   readonly scenarios: readonly Scenario[];
-  readonly machine: Machine;
-  readonly live: LiveLine;
+  readonly env: CliEnvironment;
+  readonly progressLine: ProgressLine;
   readonly signal: AbortSignal;
 }
 
@@ -24,25 +24,25 @@ interface Surroundings {
  */
 export async function reportViolations(
   results: readonly RunResult[],
-  { drawing, scenarios, machine, live, signal }: Surroundings,
+  { recorder, scenarios, env, progressLine, signal }: ReportContext,
   palette: Style,
 ): Promise<string> {
-  const told: string[] = [];
-  for (const result of chosenOf(results, 'violations')) {
-    live.begin(`recording ${result.scenario}, seed ${result.seed}, for the HTML report`);
-    const drawn = await drawing.of(result, scenarios, signal);
-    live.clear();
-    if (drawn === null) break;
+  const paths: string[] = [];
+  for (const result of runsToReport(results, 'violations')) {
+    progressLine.begin(`recording ${result.scenario}, seed ${result.seed}, for the HTML report`);
+    const recorded = await recorder.recordingOf(result, scenarios, signal);
+    progressLine.clear();
+    if (recorded === null) break;
     const name = `${result.scenario.replace(/[^\w-]+/g, '-')}-seed-${result.seed}.html`;
     try {
-      told.push(machine.keepNew(FOLDER, name, formatPage([result], drawn)));
+      paths.push(env.writeNewFile(FOLDER, name, formatPage([result], recorded)));
     } catch (error) {
       if (!(error instanceof FileRefused)) throw error;
-      machine.complain(`Could not write the HTML report of the violation. ${error.message}\n`);
+      env.printError(`Could not write the HTML report of the violation. ${error.message}\n`);
       break;
     }
   }
-  return row('HTML report', told, palette)
+  return row('HTML report', paths, palette)
     .map((line) => `${line}\n`)
     .join('');
 }

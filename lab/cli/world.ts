@@ -3,7 +3,7 @@ import { join, resolve } from 'node:path';
 import type { NodeId } from '../../src/raft/identity.ts';
 import { replayCommand } from '../report/replay.ts';
 import { idsUpTo } from '../scenario/membership-checks.ts';
-import type { ChosenWorld, MistakenWorld, Runner } from './runner.ts';
+import type { ChosenWorld, InvalidWorld, Runner } from './runner.ts';
 
 /** The command-line options that choose between the simulator and real processes, before validation. */
 export interface WorldArguments {
@@ -12,44 +12,44 @@ export interface WorldArguments {
   readonly replica?: readonly string[] | undefined;
 }
 
-const ANSWERS_WITHIN_MS = 5_000;
+const TOXIPROXY_TIMEOUT_MS = 5_000;
 
 export async function chooseWorld(
   { world = 'simulated', toxiproxy, replica = [] }: WorldArguments,
   simulated: Runner,
-): Promise<ChosenWorld | MistakenWorld> {
-  const mistakes: string[] = [];
+): Promise<ChosenWorld | InvalidWorld> {
+  const problems: string[] = [];
   if (world === 'simulated') {
     for (const [option, given] of [
       ['--toxiproxy', toxiproxy !== undefined],
       ['--replica', replica.length > 0],
     ] as const) {
-      if (given) mistakes.push(`${option}: requires --world processes`);
+      if (given) problems.push(`${option}: requires --world processes`);
     }
-    return mistakes.length > 0
-      ? { ok: false, mistakes }
-      : { ok: true, runner: simulated, time: 'virtual', options: [], misfits: () => [] };
+    return problems.length > 0
+      ? { ok: false, problems }
+      : { ok: true, runner: simulated, time: 'virtual', options: [], mismatches: () => [] };
   }
   if (world !== 'processes') {
-    mistakes.push(`--world: found ${JSON.stringify(world)}, expected simulated or processes`);
+    problems.push(`--world: found ${JSON.stringify(world)}, expected simulated or processes`);
   }
-  if (toxiproxy !== undefined) mistakes.push(...(await toxiproxyMistakes(toxiproxy)));
+  if (toxiproxy !== undefined) problems.push(...(await validateToxiproxy(toxiproxy)));
   const builds = new Map<NodeId, string[]>();
-  const sound = new Map<string, string | null>();
+  const buildProblems = new Map<string, string | null>();
   for (const text of replica) {
     const [, id = '', path = ''] = /^([^=]+)=(.+)$/.exec(text) ?? [];
     const build = join(resolve(path), 'dist');
     if (id === '') {
-      mistakes.push(`--replica: found ${JSON.stringify(text)}, expected <id>=<folder of another build>`);
+      problems.push(`--replica: found ${JSON.stringify(text)}, expected <id>=<folder of another build>`);
       continue;
     }
-    if (!sound.has(build)) sound.set(build, await buildMistake(path, build));
-    const mistake = sound.get(build) ?? null;
-    if (mistake === null) builds.set(id, [...(builds.get(id) ?? []), build]);
-    else mistakes.push(`--replica ${id}: ${mistake}`);
+    if (!buildProblems.has(build)) buildProblems.set(build, await validateBuild(path, build));
+    const problem = buildProblems.get(build) ?? null;
+    if (problem === null) builds.set(id, [...(builds.get(id) ?? []), build]);
+    else problems.push(`--replica ${id}: ${problem}`);
   }
-  if (mistakes.length > 0) return { ok: false, mistakes };
-  const again = [
+  if (problems.length > 0) return { ok: false, problems };
+  const repeatOptions = [
     '--world',
     'processes',
     ...(toxiproxy === undefined ? [] : ['--toxiproxy', toxiproxy]),
@@ -59,8 +59,8 @@ export async function chooseWorld(
   return {
     ok: true,
     time: 'real',
-    options: again,
-    misfits: ({ name, cluster }) => {
+    options: repeatOptions,
+    mismatches: ({ name, cluster }) => {
       const ids = idsUpTo(cluster.replicas + cluster.spares);
       return [...builds.keys()]
         .filter((id) => !ids.includes(id))
@@ -70,33 +70,35 @@ export async function chooseWorld(
     },
     runner: async (scenario, options) => {
       const result = await runOnProcesses(scenario, { ...options, toxiproxy, builds });
-      return { ...result, again: replayCommand(result, again) };
+      return { ...result, again: replayCommand(result, repeatOptions) };
     },
   };
 }
 
-async function buildMistake(path: string, build: string): Promise<string | null> {
+async function validateBuild(path: string, build: string): Promise<string | null> {
   if (!existsSync(join(build, 'src', 'index.js')))
     return `found no build in ${path}, expected a folder with dist/src/index.js`;
-  const { mistakeInBuild } = await import('../world/processes/mistake-in-build.ts');
-  const mistake = await mistakeInBuild(build);
-  if (mistake === null) return null;
-  return `the build in ${path} cannot be run (${mistake}): expected a build of Kontiki with its dependencies installed`;
+  const { checkBuildLoads } = await import('../world/processes/mistake-in-build.ts');
+  const problem = await checkBuildLoads(build);
+  if (problem === null) return null;
+  return `the build in ${path} cannot be run (${problem}): expected a build of Kontiki with its dependencies installed`;
 }
 
 /**
  * Checks that a Toxiproxy answers at the URL. Otherwise a wrong URL would only be noticed after all processes
  * have started.
  */
-async function toxiproxyMistakes(url: string): Promise<string[]> {
+async function validateToxiproxy(url: string): Promise<string[]> {
   const found = `--toxiproxy: found ${JSON.stringify(url)}`;
   if (!/^https?:\/\//.test(url) || !URL.canParse(url)) {
     return [`${found}, expected the URL of the Toxiproxy API, such as http://localhost:8474`];
   }
   try {
-    const answer = await fetch(new URL('/version', url), { signal: AbortSignal.timeout(ANSWERS_WITHIN_MS) });
-    const told: unknown = await answer.json();
-    if (typeof told === 'object' && told !== null && 'version' in told) return [];
+    const response = await fetch(new URL('/version', url), {
+      signal: AbortSignal.timeout(TOXIPROXY_TIMEOUT_MS),
+    });
+    const body: unknown = await response.json();
+    if (typeof body === 'object' && body !== null && 'version' in body) return [];
     return [`${found}, but the server there is not a Toxiproxy`];
   } catch {
     return [`${found}, but no Toxiproxy answers there: start one, or omit the option`];

@@ -5,14 +5,14 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { didYouMean } from '../scenario/did-you-mean.ts';
-import type { Animal } from '../zoo/animal.ts';
-import { animals } from '../zoo/animals.ts';
+import type { Mutant } from '../zoo/animal.ts';
+import { mutants } from '../zoo/animals.ts';
 import type { Catch } from '../zoo/catch.ts';
 import type { HuntRequest } from '../zoo/hunt.ts';
 import { plant } from '../zoo/plant.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
-import { LiveLine } from './live-line.ts';
-import type { Machine } from './machine.ts';
+import { ProgressLine } from './live-line.ts';
+import type { CliEnvironment } from './machine.ts';
 import { scratchFolder } from './scratch-folder.ts';
 import { zooHeading, zooRow, zooSummary } from './zoo-table.ts';
 
@@ -37,50 +37,52 @@ const build = fileURLToPath(new URL('../..', import.meta.url));
  * `kontiki zoo`: plants each known bug in a copy of the build, and checks whether the general-purpose fuzzer
  * finds it.
  */
-export async function zooCommand(written: ZooArguments, machine: Machine): Promise<ExitCode> {
-  const mistakes: string[] = [];
-  const whole = (option: string, text: string): number => {
+export async function zooCommand(args: ZooArguments, env: CliEnvironment): Promise<ExitCode> {
+  const problems: string[] = [];
+  const parseInteger = (option: string, text: string): number => {
     if (!/^[1-9]\d{0,8}$/.test(text)) {
-      mistakes.push(`${option}: found ${JSON.stringify(text)}, expected a positive integer`);
+      problems.push(`${option}: found ${JSON.stringify(text)}, expected a positive integer`);
     }
     return Number(text);
   };
-  const campaigns = whole('--campaigns', written.campaigns);
-  const timeMs = whole('--time', written.time.replace(/s$/, '')) * 1_000;
-  const seed = whole('--seed', written.seed);
-  const jobs = whole('--jobs', written.jobs);
-  for (const name of written.names) {
-    if (animals.some((animal) => animal.name === name)) continue;
-    const meant = didYouMean(
+  const campaigns = parseInteger('--campaigns', args.campaigns);
+  const timeMs = parseInteger('--time', args.time.replace(/s$/, '')) * 1_000;
+  const seed = parseInteger('--seed', args.seed);
+  const jobs = parseInteger('--jobs', args.jobs);
+  for (const name of args.names) {
+    if (mutants.some((mutant) => mutant.name === name)) continue;
+    const suggestion = didYouMean(
       name,
-      animals.map((animal) => animal.name),
+      mutants.map((mutant) => mutant.name),
     );
-    mistakes.push(`there is no mutant named ${name}${meant === null ? '' : `; did you mean ${meant}?`}`);
+    problems.push(
+      `there is no mutant named ${name}${suggestion === null ? '' : `; did you mean ${suggestion}?`}`,
+    );
   }
-  if (mistakes.length > 0) {
-    machine.complain(`${mistakes.join('\n')}\nNothing was run. See \`kontiki zoo --help\` for usage.\n`);
+  if (problems.length > 0) {
+    env.printError(`${problems.join('\n')}\nNothing was run. See \`kontiki zoo --help\` for usage.\n`);
     return exitCode.badInput;
   }
-  const asked = animals.filter(({ name }) => written.names.length === 0 || written.names.includes(name));
+  const selected = mutants.filter(({ name }) => args.names.length === 0 || args.names.includes(name));
   const folder = scratchFolder(join(build, '..', '.kontiki'), 'zoo-', 'mutated copies of the build');
   const interrupt = new AbortController();
-  const stopListening = machine.onInterrupt(() => interrupt.abort());
+  const stopListening = env.onInterrupt(() => interrupt.abort());
   try {
-    const survivors = await huntAll(asked, machine, {
+    const survivors = await fuzzMutants(selected, env, {
       folder,
       jobs,
       signal: interrupt.signal,
       requests: Array.from({ length: campaigns }, (_, at) => ({
         seed: seed + at,
         timeMs,
-        guided: written.guided,
-        shrinkMs: at === 0 && written.shrink ? SHRINK_MS : 0,
+        guided: args.guided,
+        shrinkMs: at === 0 && args.shrink ? SHRINK_MS : 0,
         threads: Math.max(1, Math.floor(availableParallelism() / jobs)),
       })),
     });
     if (interrupt.signal.aborted) return exitCode.interrupted;
     if (survivors.length === 0) return exitCode.ok;
-    machine.print(`\n${survivors.length} not caught in every campaign: ${survivors.join(', ')}\n`);
+    env.print(`\n${survivors.length} not caught in every campaign: ${survivors.join(', ')}\n`);
     return exitCode.violation;
   } finally {
     stopListening();
@@ -88,50 +90,56 @@ export async function zooCommand(written: ZooArguments, machine: Machine): Promi
   }
 }
 
-interface Hunt {
+interface ZooPlan {
   readonly folder: string;
   readonly jobs: number;
   readonly signal: AbortSignal;
   readonly requests: readonly Omit<HuntRequest, 'instrument'>[];
 }
 
-async function huntAll(asked: readonly Animal[], machine: Machine, hunt: Hunt): Promise<string[]> {
-  const live = new LiveLine(machine);
+async function fuzzMutants(
+  selected: readonly Mutant[],
+  env: CliEnvironment,
+  plan: ZooPlan,
+): Promise<string[]> {
+  const progressLine = new ProgressLine(env);
   const survivors: string[] = [];
   const all: Catch[][] = [];
-  machine.print(zooHeading);
-  const waiting = [...asked];
+  env.print(zooHeading);
+  const waiting = [...selected];
   const work = async (): Promise<void> => {
-    for (let animal = waiting.shift(); animal !== undefined; animal = waiting.shift()) {
-      if (hunt.signal.aborted) return;
-      live.update(() => `fuzzing mutants; ${waiting.length} waiting`);
-      const into = join(hunt.folder, animal.name);
-      plant(animal, build, into);
+    for (let mutant = waiting.shift(); mutant !== undefined; mutant = waiting.shift()) {
+      if (plan.signal.aborted) return;
+      progressLine.update(() => `fuzzing mutants; ${waiting.length} waiting`);
+      const into = join(plan.folder, mutant.name);
+      plant(mutant, build, into);
       const caught: Catch[] = [];
       try {
-        for (const request of hunt.requests) {
-          caught.push(await huntOne(into, { ...request, instrument: animal.instrument }, hunt.signal));
+        for (const request of plan.requests) {
+          caught.push(
+            await runCampaignInCopy(into, { ...request, instrument: mutant.instrument }, plan.signal),
+          );
         }
       } catch (error) {
-        if (!hunt.signal.aborted) throw error;
-        live.clear();
+        if (!plan.signal.aborted) throw error;
+        progressLine.clear();
         return;
       }
       rmSync(into, { recursive: true, force: true });
-      live.clear();
-      machine.print(zooRow(animal.name, caught));
+      progressLine.clear();
+      env.print(zooRow(mutant.name, caught));
       all.push(caught);
-      if (caught.some(({ checker }) => checker === null)) survivors.push(animal.name);
+      if (caught.some(({ checker }) => checker === null)) survivors.push(mutant.name);
     }
   };
-  await Promise.all(Array.from({ length: hunt.jobs }, work));
-  if (all.length > 1) machine.print(zooSummary(all));
+  await Promise.all(Array.from({ length: plan.jobs }, work));
+  if (all.length > 1) env.print(zooSummary(all));
   return survivors;
 }
 
-async function huntOne(copy: string, request: HuntRequest, signal: AbortSignal): Promise<Catch> {
-  const hunter = join(copy, 'lab', 'zoo', 'hunter.js');
-  const { stdout } = await promisify(execFile)(process.execPath, [hunter, JSON.stringify(request)], {
+async function runCampaignInCopy(copy: string, request: HuntRequest, signal: AbortSignal): Promise<Catch> {
+  const workerScript = join(copy, 'lab', 'zoo', 'hunter.js');
+  const { stdout } = await promisify(execFile)(process.execPath, [workerScript, JSON.stringify(request)], {
     signal,
     maxBuffer: 16 * 1024 * 1024,
   });

@@ -1,17 +1,19 @@
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { Fault } from '../scenario/scenario.ts';
 import type { World } from '../world/world.ts';
-import { healAll, type Strike } from './strike.ts';
+import { type ActiveFault, healAll } from './strike.ts';
 
 /** Shifts the replicas' clocks by an offset and runs them fast or slow. Healing reverts both. */
-export function strikeClock(
+export function injectClockFault(
   fault: Extract<Fault, { kind: 'clock' }>,
   on: readonly NodeId[],
   world: World,
-): Strike {
+): ActiveFault {
   const { offsetMs, ratePerMille } = fault;
   for (const id of on) world.jumpClock(id, offsetMs);
-  const keepTime = healAll(ratePerMille === 1000 ? [] : on.map((id) => world.bendClock(id, ratePerMille)));
+  const restoreRate = healAll(
+    ratePerMille === 1000 ? [] : on.map((id) => world.setClockRate(id, ratePerMille)),
+  );
   const parts = [
     offsetMs === 0 ? null : `${offsetMs > 0 ? 'forwards' : 'backwards'} by ${Math.abs(offsetMs)} ms`,
     ratePerMille === 1000 ? null : `at ${ratePerMille / 1000} of true speed`,
@@ -20,7 +22,7 @@ export function strikeClock(
     what: `clock: ${on.join(', ')} ${parts.join(', ')}`,
     heal: () => {
       for (const id of on) world.jumpClock(id, -offsetMs);
-      keepTime();
+      restoreRate();
     },
   };
 }

@@ -1,13 +1,13 @@
 import type { NodeId } from '../../src/raft/identity.ts';
-import type { DiskTrouble, RottenFiles } from '../scenario/scenario.ts';
+import type { DiskFaultSpec, RotTarget } from '../scenario/scenario.ts';
 import type { World } from '../world/world.ts';
-import { healAll, type Strike } from './strike.ts';
+import { type ActiveFault, healAll } from './strike.ts';
 
 /**
  * Injects a disk fault: a number of EIO failures, bit rot, or a disk that hangs, is slow or is full until the
  * fault heals.
  */
-export function strikeDisk(fault: DiskTrouble, on: readonly NodeId[], world: World): Strike {
+export function injectDiskFault(fault: DiskFaultSpec, on: readonly NodeId[], world: World): ActiveFault {
   switch (fault.how) {
     case 'fails': {
       const { operation, times } = fault;
@@ -41,7 +41,7 @@ export function strikeDisk(fault: DiskTrouble, on: readonly NodeId[], world: Wor
   }
 }
 
-const NAMES: Readonly<Record<RottenFiles, string>> = {
+const NAMES: Readonly<Record<RotTarget, string>> = {
   blocks: 'blocks',
   'hard-state': 'hard state',
   identity: 'identity',

@@ -1,19 +1,19 @@
 import type { Random } from '../../src/doors/random.ts';
 import type { World } from '../world/world.ts';
-import { strikeClock } from './clock.ts';
-import { strikeDisk } from './disk.ts';
-import { strikeNetwork } from './network.ts';
-import { strikePartition } from './partition.ts';
-import { strikeClose, strikeCrash, strikePause, strikeSuspend } from './process.ts';
+import { injectClockFault } from './clock.ts';
+import { injectDiskFault } from './disk.ts';
+import { injectNetworkFault } from './network.ts';
+import { injectPartition } from './partition.ts';
+import { injectClose, injectCrash, injectPause, injectSuspend } from './process.ts';
 import { resolveSelector } from './resolve-selector.ts';
-import { strikeStateMachine } from './state-machine.ts';
-import type { Strike, StrikingFault, Targets } from './strike.ts';
-import { strikeWipe } from './wipe.ts';
+import { injectStateMachineFault } from './state-machine.ts';
+import type { ActiveFault, InjectableFault, Targets } from './strike.ts';
+import { injectWipe } from './wipe.ts';
 
 /**
  * Resolves a fault's selectors to replica ids. Returns null if a selector needs the leader and there is none.
  */
-export function resolveTargets(fault: StrikingFault, world: World, random: Random): Targets | null {
+export function resolveTargets(fault: InjectableFault, world: World, random: Random): Targets | null {
   const on = resolveSelector(fault.on, world, random);
   if (on === null) return null;
   const others = 'from' in fault ? (fault.from ?? null) : null;
@@ -23,31 +23,36 @@ export function resolveTargets(fault: StrikingFault, world: World, random: Rando
 }
 
 /** Injects a fault into the target replicas immediately. */
-export function strike(fault: StrikingFault, targets: Targets, world: World, random: Random): Strike {
+export function injectFault(
+  fault: InjectableFault,
+  targets: Targets,
+  world: World,
+  random: Random,
+): ActiveFault {
   const { on } = targets;
   switch (fault.kind) {
     case 'partition':
-      return strikePartition(fault, targets, world, random);
+      return injectPartition(fault, targets, world, random);
     case 'network':
-      return strikeNetwork(fault, targets, world);
+      return injectNetworkFault(fault, targets, world);
     case 'disk':
-      return strikeDisk(fault, on, world);
+      return injectDiskFault(fault, on, world);
     case 'clock':
-      return strikeClock(fault, on, world);
+      return injectClockFault(fault, on, world);
     case 'crash':
-      return strikeCrash(fault, on, world);
+      return injectCrash(fault, on, world);
     case 'close':
-      return strikeClose(on, world);
+      return injectClose(on, world);
     case 'pause':
-      return strikePause(on, world);
+      return injectPause(on, world);
     case 'suspend':
-      return strikeSuspend(on, world);
+      return injectSuspend(on, world);
     case 'wipe':
-      return strikeWipe(fault, on, world);
+      return injectWipe(fault, on, world);
     case 'state-machine':
-      return strikeStateMachine(fault, on, world);
+      return injectStateMachineFault(fault, on, world);
     case 'hand-over':
-      for (const id of on) world.handOver(id);
+      for (const id of on) world.transferLeadership(id);
       return { what: `hand-over: to ${on.join(', ')}`, heal: () => {} };
   }
 }

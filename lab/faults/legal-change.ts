@@ -1,6 +1,6 @@
 import type { Random } from '../../src/doors/random.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
-import type { OrderedChange } from '../world/world.ts';
+import type { ResolvedChange } from '../world/world.ts';
 import { namedIn, newMetadata } from './membership.ts';
 
 /** The replicas that a membership change can refer to at one moment. Each list is in machine order. */
@@ -11,7 +11,7 @@ export interface Membership {
   readonly learners: readonly NodeId[];
 }
 
-const nothing: OrderedChange = {
+const emptyChange: ResolvedChange = {
   add: [],
   addLearners: [],
   promote: [],
@@ -21,13 +21,13 @@ const nothing: OrderedChange = {
 };
 
 /** Random changes leave at least this many voters. With fewer, losing one disk loses the majority. */
-export const VOTERS_LEFT = 3;
+export const MIN_VOTERS = 3;
 
 /**
  * Returns the part of a change that is valid for the current membership, which may differ from what the
  * scenario's author expected. Returns null if no part is valid, or if the change would leave no voters.
  */
-export function legalPart(change: OrderedChange, membership: Membership): OrderedChange | null {
+export function legalPart(change: ResolvedChange, membership: Membership): ResolvedChange | null {
   const { replicas, learners } = membership;
   const isVoter = (id: NodeId): boolean => replicas.includes(id);
   const isLearner = (id: NodeId): boolean => learners.includes(id);
@@ -38,7 +38,7 @@ export function legalPart(change: OrderedChange, membership: Membership): Ordere
     for (const id of ids) named.add(id);
     return true;
   };
-  const legal: { -readonly [Part in keyof OrderedChange]: OrderedChange[Part] } = {
+  const legal: { -readonly [Part in keyof ResolvedChange]: ResolvedChange[Part] } = {
     add: change.add.filter((id) => !isMember(id) && isFirst(id)),
     addLearners: change.addLearners.filter((id) => !isMember(id) && isFirst(id)),
     // Adding a learner as a voter is a promotion.
@@ -58,25 +58,25 @@ export function legalPart(change: OrderedChange, membership: Membership): Ordere
  * Generates a change of `steps` steps, each with a random kind and target. The change has fewer steps if no
  * more are valid.
  */
-export function drawChange(steps: number, membership: Membership, random: Random): OrderedChange {
-  let drawn = nothing;
+export function randomChange(steps: number, membership: Membership, random: Random): ResolvedChange {
+  let change = emptyChange;
   for (let step = 0; step < steps; step += 1) {
-    const kinds = stepsAfter(drawn, membership, random).filter((kind) => kind.length > 0);
+    const kinds = stepsAfter(change, membership, random).filter((kind) => kind.length > 0);
     const kind = kinds[random.integer(0, Math.max(1, kinds.length))] ?? [];
-    drawn = kind[random.integer(0, Math.max(1, kind.length))] ?? drawn;
+    change = kind[random.integer(0, Math.max(1, kind.length))] ?? change;
   }
-  return drawn;
+  return change;
 }
 
 /** Returns every valid way to extend the change by one step, grouped by the kind of step. */
-function stepsAfter(change: OrderedChange, membership: Membership, random: Random): OrderedChange[][] {
+function stepsAfter(change: ResolvedChange, membership: Membership, random: Random): ResolvedChange[][] {
   const named = namedIn(change);
   const free = (ids: readonly NodeId[]): NodeId[] => ids.filter((id) => !named.includes(id));
   const voters = free(membership.replicas);
   const learners = free(membership.learners);
   const members = [...voters, ...learners];
   const spares = free(membership.machineIds).filter((id) => !members.includes(id));
-  const kinds: OrderedChange[][] = [
+  const kinds: ResolvedChange[][] = [
     spares.map((id) => ({ ...change, add: [...change.add, id] })),
     spares.map((id) => ({ ...change, addLearners: [...change.addLearners, id] })),
     learners.map((id) => ({ ...change, promote: [...change.promote, id] })),
@@ -85,11 +85,11 @@ function stepsAfter(change: OrderedChange, membership: Membership, random: Rando
     members.map((id) => ({ ...change, update: [...(change.update ?? []), newMetadata(id, random)] })),
     members.flatMap((id) => spares.map((by) => ({ ...change, replace: [...change.replace, { id, by }] }))),
   ];
-  const least = Math.min(VOTERS_LEFT, membership.replicas.length);
-  return kinds.map((kind) => kind.filter((one) => votersAfter(one, membership) >= least));
+  const minVoters = Math.min(MIN_VOTERS, membership.replicas.length);
+  return kinds.map((kind) => kind.filter((one) => votersAfter(one, membership) >= minVoters));
 }
 
-function votersAfter(change: OrderedChange, { replicas }: Membership): number {
+function votersAfter(change: ResolvedChange, { replicas }: Membership): number {
   const leave = [...change.demote, ...change.remove].filter((id) => replicas.includes(id));
   return replicas.length + change.add.length + change.promote.length - leave.length;
 }

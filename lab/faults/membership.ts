@@ -1,7 +1,7 @@
 import type { Random } from '../../src/doors/random.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { Metadata } from '../../src/raft/membership/configuration.ts';
-import type { OrderedChange } from '../world/world.ts';
+import type { ResolvedChange } from '../world/world.ts';
 
 /** Generates random metadata for a member, so that it differs from any existing metadata. */
 export function newMetadata(
@@ -12,7 +12,7 @@ export function newMetadata(
 }
 
 /** Returns every id that the change mentions. */
-export function namedIn(change: OrderedChange): NodeId[] {
+export function namedIn(change: ResolvedChange): NodeId[] {
   const { add, addLearners, promote, demote, remove, replace, update = [] } = change;
   return [
     ...add,
@@ -26,7 +26,7 @@ export function namedIn(change: OrderedChange): NodeId[] {
 }
 
 /** Describes a change, for example `add n4, n5; remove n1`. */
-export function describeChange(change: OrderedChange): string {
+export function describeChange(change: ResolvedChange): string {
   const { add, addLearners, promote, demote, remove, replace, update = [] } = change;
   const parts: [string, readonly string[]][] = [
     ['add', add],

@@ -1,22 +1,22 @@
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { Fault } from '../scenario/scenario.ts';
 import type { World } from '../world/world.ts';
-import type { Strike, Targets } from './strike.ts';
+import type { ActiveFault, Targets } from './strike.ts';
 
 /**
  * Degrades the links between the target replicas and all other machines, or only those in `from`. If faults
  * overlap on a link, the latest wins.
  */
-export function strikeNetwork(
+export function injectNetworkFault(
   fault: Extract<Fault, { kind: 'network' }>,
   { on, from: others }: Targets,
   world: World,
-): Strike {
-  const faces = (one: NodeId, other: NodeId): boolean =>
+): ActiveFault {
+  const isAffected = (one: NodeId, other: NodeId): boolean =>
     on.includes(one) && (others === null || others.includes(other));
   const links = world.machineIds.flatMap((from) =>
     world.machineIds
-      .filter((to) => from !== to && (faces(from, to) || faces(to, from)))
+      .filter((to) => from !== to && (isAffected(from, to) || isAffected(to, from)))
       .map((to) => ({ from, to })),
   );
   const heal = world.degrade(links, fault);

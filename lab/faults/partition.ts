@@ -2,33 +2,38 @@ import type { Random } from '../../src/doors/random.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { DurationRange, PartitionShape } from '../scenario/scenario.ts';
 import type { Link, World } from '../world/world.ts';
-import type { Strike, Targets } from './strike.ts';
+import type { ActiveFault, Targets } from './strike.ts';
 
 /** Partitions the network in the given shape until the fault heals. */
-export function strikePartition(
+export function injectPartition(
   fault: PartitionShape & { readonly flap?: DurationRange },
   targets: Targets,
-  there: World,
+  target: World,
   random: Random,
-): Strike {
+): ActiveFault {
   const { flap } = fault;
-  if (flap === undefined) return strikeShape(fault, targets, there, random);
+  if (flap === undefined) return partitionByShape(fault, targets, target, random);
   const cuts: Link[] = [];
-  const world: Cutting = {
-    replicas: there.replicas,
-    machineIds: there.machineIds,
+  const world: Partitionable = {
+    replicas: target.replicas,
+    machineIds: target.machineIds,
     cut: (links) => {
       cuts.push(...links);
       return () => {};
     },
   };
-  const { what } = strikeShape(fault, targets, world, random);
-  return { what: `${what}, flapping every ${flap.fromMs}..${flap.toMs} ms`, heal: there.flap(cuts, flap) };
+  const { what } = partitionByShape(fault, targets, world, random);
+  return { what: `${what}, flapping every ${flap.fromMs}..${flap.toMs} ms`, heal: target.flap(cuts, flap) };
 }
 
-type Cutting = Pick<World, 'replicas' | 'machineIds' | 'cut'>;
+type Partitionable = Pick<World, 'replicas' | 'machineIds' | 'cut'>;
 
-function strikeShape(fault: PartitionShape, targets: Targets, world: Cutting, random: Random): Strike {
+function partitionByShape(
+  fault: PartitionShape,
+  targets: Targets,
+  world: Partitionable,
+  random: Random,
+): ActiveFault {
   switch (fault.shape) {
     case 'cut-off':
       return cutOff(fault.direction, targets, world);
@@ -46,8 +51,8 @@ function strikeShape(fault: PartitionShape, targets: Targets, world: Cutting, ra
 function cutOff(
   direction: Extract<PartitionShape, { shape: 'cut-off' }>['direction'],
   { on, from }: Targets,
-  world: Cutting,
-): Strike {
+  world: Partitionable,
+): ActiveFault {
   const others = from ?? world.replicas.filter((id) => !on.includes(id));
   // Include spare machines, so that a member added during the partition is on the other side too.
   const outside = from ?? world.machineIds.filter((id) => !on.includes(id));
@@ -57,9 +62,9 @@ function cutOff(
       ...(direction === 'outgoing' || other === inside ? [] : [{ from: other, to: inside }]),
     ]),
   );
-  const way = direction === 'both' ? '' : `, ${direction} only`;
+  const directionText = direction === 'both' ? '' : `, ${direction} only`;
   return {
-    what: `partition: ${on.join(', ')} cut off from ${others.join(', ')}${way}`,
+    what: `partition: ${on.join(', ')} cut off from ${others.join(', ')}${directionText}`,
     heal: world.cut(links),
   };
 }
@@ -68,7 +73,7 @@ function cutOff(
  * Splits the other voters into two random halves, as equal as possible, that cannot reach each other. The
  * bridge replica reaches both.
  */
-function bridge(on: readonly NodeId[], world: Cutting, random: Random): Strike {
+function bridge(on: readonly NodeId[], world: Partitionable, random: Random): ActiveFault {
   const left = world.replicas.filter((id) => !on.includes(id));
   const right: NodeId[] = [];
   while (right.length < left.length) right.push(...left.splice(random.integer(0, left.length), 1));
@@ -80,11 +85,11 @@ function bridge(on: readonly NodeId[], world: Cutting, random: Random): Strike {
 }
 
 /** Arranges the replicas in a ring, in machine order, so that each reaches only its two neighbours. */
-function ring(on: readonly NodeId[], world: Cutting): Strike {
+function ring(on: readonly NodeId[], world: Partitionable): ActiveFault {
   const isNeighbour = (one: number, other: number): boolean =>
     Math.abs(one - other) === 1 || Math.abs(one - other) === on.length - 1;
   const links = on.flatMap((one, at) =>
-    on.flatMap((other, place) => (place <= at || isNeighbour(at, place) ? [] : bothWays(one, other))),
+    on.flatMap((other, otherAt) => (otherAt <= at || isNeighbour(at, otherAt) ? [] : bothWays(one, other))),
   );
   return { what: `partition: a ring, ${on.join(' - ')} -`, heal: world.cut(links) };
 }

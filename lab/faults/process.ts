@@ -1,14 +1,14 @@
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { Fault } from '../scenario/scenario.ts';
 import type { World } from '../world/world.ts';
-import { healAll, type Strike } from './strike.ts';
+import { type ActiveFault, healAll } from './strike.ts';
 
 /** Kills the replicas' processes, with or without a power loss. Healing restarts them. */
-export function strikeCrash(
+export function injectCrash(
   fault: Extract<Fault, { kind: 'crash' }>,
   on: readonly NodeId[],
   world: World,
-): Strike {
+): ActiveFault {
   const heal = healAll(on.map((id) => world.keepDown(id)));
   for (const id of on) {
     world.crash(id, { power: fault.power });
@@ -19,18 +19,18 @@ export function strikeCrash(
 }
 
 /** Closes the replicas gracefully, as for an upgrade, so that their processes exit. Healing restarts them. */
-export function strikeClose(on: readonly NodeId[], world: World): Strike {
+export function injectClose(on: readonly NodeId[], world: World): ActiveFault {
   const heal = healAll(on.map((id) => world.keepDown(id)));
   for (const id of on) world.close(id);
   return { what: `close: ${on.join(', ')}`, heal };
 }
 
 /** Pauses the replicas' processes, as SIGSTOP does. */
-export function strikePause(on: readonly NodeId[], world: World): Strike {
+export function injectPause(on: readonly NodeId[], world: World): ActiveFault {
   return { what: `pause: ${on.join(', ')}`, heal: healAll(on.map((id) => world.pause(id))) };
 }
 
 /** Suspends the replicas' machines, as closing a laptop's lid does. */
-export function strikeSuspend(on: readonly NodeId[], world: World): Strike {
+export function injectSuspend(on: readonly NodeId[], world: World): ActiveFault {
   return { what: `suspend: ${on.join(', ')}`, heal: healAll(on.map((id) => world.suspend(id))) };
 }

@@ -2,7 +2,7 @@ import type { NodeId } from '../../src/raft/identity.ts';
 import type { Fault } from '../scenario/scenario.ts';
 
 /** A fault that has been injected. */
-export interface Strike {
+export interface ActiveFault {
   /** A short description for the report, for example `partition: n2 cut off from n1, n3`. */
   readonly what: string;
   /** Ends the fault. Does nothing for an instantaneous fault. */
@@ -20,7 +20,7 @@ export function healAll(heals: readonly (() => void)[]): () => void {
  * Any fault that is injected into replicas. This excludes membership changes, which the operator requests
  * instead.
  */
-export type StrikingFault = Exclude<Fault, { readonly kind: 'membership' }>;
+export type InjectableFault = Exclude<Fault, { readonly kind: 'membership' }>;
 
 /** The replicas that a fault applies to, resolved at the moment it is injected. */
 export interface Targets {

@@ -39,14 +39,14 @@ export function triggerOf(world: WorldObservation): TriggerName | null {
  * Returns a copy of the fault in which every `it` selector is replaced by the replica where the trigger event
  * occurred.
  */
-export function about<Any extends Fault>(fault: Any, it: NodeId): Any {
-  const named = (selector: Selector | null | undefined): Selector | null | undefined =>
+export function bindTriggerReplica<Any extends Fault>(fault: Any, it: NodeId): Any {
+  const bind = (selector: Selector | null | undefined): Selector | null | undefined =>
     selector?.kind === 'it' ? { kind: 'ids', ids: [it] } : selector;
-  const meant = { ...fault };
+  const bound = { ...fault };
   for (const key of ['on', 'from', 'demote', 'remove', 'update']) {
-    if (key in fault) Reflect.set(meant, key, named(selectorIn(fault, key)));
+    if (key in fault) Reflect.set(bound, key, bind(selectorIn(fault, key)));
   }
-  return meant;
+  return bound;
 }
 
 function selectorIn(fault: Fault, key: string): Selector | null | undefined {

@@ -1,4 +1,4 @@
-import { VOTERS_LEFT } from '../faults/legal-change.ts';
+import { MIN_VOTERS } from '../faults/legal-change.ts';
 import { parseDuration, parseDurationRange } from '../scenario/durations.ts';
 import type { ScenarioDocument, Settings, StepDocument } from './candidate.ts';
 
@@ -11,17 +11,17 @@ const FAST = 1.1;
  * The smallest clock jump, and the lowest operation rate, at which a replica is sure to read its clock before
  * the jump is undone.
  */
-const JUMP_LEAST_MS = 1_000;
-const ASKED_LEAST = 20;
+const JUMP_MIN_MS = 1_000;
+const OPERATIONS_PER_SECOND_MIN = 20;
 /** The seconds allowed for recovery after the last fault. */
 const RECOVERY_S = 30;
 /** The seconds allowed for a membership change, counted from the operator's request. */
-const CHANGE_S = 60;
+const MEMBERSHIP_CHANGE_S = 60;
 /**
  * The most seconds that a replica needs to restart after a disk or state machine failure. It may then hit the
  * next failure.
  */
-const BACK_WITHIN_S = 4;
+const RESTART_WITHIN_S = 4;
 
 /**
  * Removes the faults that Kontiki does not claim to tolerate, and sets deadlines that a correct cluster can
@@ -39,30 +39,30 @@ const BACK_WITHIN_S = 4;
  * - No message of a wiped server arrives long after its successor has started. A replica that received one
  *   while bootstrapping again would have to assume that another cluster exists (docs/decisions/0015).
  */
-export function bearable(document: ScenarioDocument): ScenarioDocument {
+export function restrictToFaultModel(document: ScenarioDocument): ScenarioDocument {
   const { cluster, expect: given } = document;
-  const borne = withoutLoneLinks(withOneLoss(document.timeline, cluster.replicas));
+  const tolerated = withoutSingleLinkPartitions(withOneLoss(document.timeline, cluster.replicas));
   const hasLeases = 'clock-drift' in cluster;
-  const timeline = hasLeases ? withTrueLeases(borne) : borne;
+  const timeline = hasLeases ? withValidLeases(tolerated) : tolerated;
   const { 'membership-within': _, ...expect } = given;
   // Faults can delay a membership change until the end of the run, so its deadline also allows for restarts.
-  const comingBackS = BACK_WITHIN_S * failures(timeline);
+  const restartsS = RESTART_WITHIN_S * countFailures(timeline);
   const changes = timeline.some(({ fault }) => 'membership' in fault);
-  const owed = changes ? { 'membership-within': `${CHANGE_S + comingBackS}s` } : {};
-  const recovery = `${RECOVERY_S + comingBackS}s`;
+  const membershipDeadline = changes ? { 'membership-within': `${MEMBERSHIP_CHANGE_S + restartsS}s` } : {};
+  const recovery = `${RECOVERY_S + restartsS}s`;
   const { outside, ...inside } = document.workload;
   const isOutside = cluster.replicas > 1 && outside !== undefined;
   const workload = {
     ...inside,
     ...(isOutside ? { outside } : {}),
-    ...(hasLeases && timeline.some(jumps) ? { 'operations-per-second': asked(inside) } : {}),
+    ...(hasLeases && timeline.some(jumps) ? { 'operations-per-second': raisedOperationRate(inside) } : {}),
   };
   return {
     ...document,
-    cluster: isOutside ? withSomebodyKnown(cluster) : cluster,
+    cluster: isOutside ? withOverlappingMemberships(cluster) : cluster,
     workload,
     timeline,
-    expect: { ...expect, 'recovery-within': recovery, ...owed },
+    expect: { ...expect, 'recovery-within': recovery, ...membershipDeadline },
   };
 }
 
@@ -70,10 +70,10 @@ export function bearable(document: ScenarioDocument): ScenarioDocument {
  * Limits the spare servers so that any two memberships share a server. Random membership changes leave at
  * least three voters, or the initial number if that is smaller.
  */
-function withSomebodyKnown(cluster: ScenarioDocument['cluster']): ScenarioDocument['cluster'] {
+function withOverlappingMemberships(cluster: ScenarioDocument['cluster']): ScenarioDocument['cluster'] {
   const { replicas, spares } = cluster;
   if (spares === undefined) return cluster;
-  const sparesMax = 2 * Math.min(VOTERS_LEFT, replicas) - 1 - replicas;
+  const sparesMax = 2 * Math.min(MIN_VOTERS, replicas) - 1 - replicas;
   return { ...cluster, spares: Math.min(Number(spares), sparesMax) };
 }
 
@@ -81,7 +81,7 @@ function withSomebodyKnown(cluster: ScenarioDocument['cluster']): ScenarioDocume
  * Counts the injected disk and state machine failures. One replica may hit all of them in turn, long after
  * the last fault was injected.
  */
-function failures(timeline: Timeline): number {
+function countFailures(timeline: Timeline): number {
   const counts = timeline.map(({ fault: { disk, 'state-machine': stateMachine, times = 1 } }) => {
     const { fail, times: operations = 1 } = Object(disk);
     const { throw: commands = 0 } = Object(stateMachine);
@@ -97,14 +97,17 @@ function withOneLoss(timeline: Timeline, replicas: number): Timeline {
   // An explicit removal or demotion may leave two voters, and then no disk can be lost.
   const shrinks = changes.some(({ fault: { membership } }) => !has(membership, 'any'));
   let mayLose = replicas >= 3 && !shrinks;
-  const areLate = timeline.some(({ fault }) => has(fault.network, 'latency') && isLate(fault.network));
+  const hasLateMessages = timeline.some(
+    ({ fault }) => has(fault.network, 'latency') && isLate(fault.network),
+  );
   return timeline.filter(({ fault }) => {
     const isMove = has(fault.crash, 'moves');
     const isWipe = 'wipe' in fault;
     if (!isMove && !isWipe && !has(fault.disk, 'rot')) return true;
-    const isBorne = mayLose && !('every' in fault) && !(isMove && changes.length > 0) && !(isWipe && areLate);
-    if (isBorne) mayLose = false;
-    return isBorne;
+    const isTolerated =
+      mayLose && !('every' in fault) && !(isMove && changes.length > 0) && !(isWipe && hasLateMessages);
+    if (isTolerated) mayLose = false;
+    return isTolerated;
   });
 }
 
@@ -116,35 +119,36 @@ function isLate(network: unknown): boolean {
   return range.ok && range.value.toMs > LATE_MS;
 }
 
-function withoutLoneLinks(timeline: Timeline): Timeline {
+function withoutSingleLinkPartitions(timeline: Timeline): Timeline {
   const disksFail = timeline.some(({ fault: { disk } }) => has(disk, 'hang') || has(disk, 'full'));
   return disksFail ? timeline.filter(({ fault }) => !has(fault.partition, 'from')) : timeline;
 }
 
-function withTrueLeases(timeline: Timeline): Timeline {
-  const noticed = timeline.filter(isNoticed);
-  return noticed.filter(oneTrickOfTime(noticed)).map(withinDrift);
+function withValidLeases(timeline: Timeline): Timeline {
+  const detectable = timeline.filter(isDetectable);
+  return detectable.filter(jumpsOrPauses(detectable)).map(withinDrift);
 }
 
 /**
  * Returns a filter that keeps either clock jumps or process pauses, whichever kind comes first in the
  * timeline.
  */
-function oneTrickOfTime(timeline: Timeline): (step: StepDocument) => boolean {
-  const first = timeline.find((step) => jumps(step) || standsStill(step));
-  return first !== undefined && jumps(first) ? (step) => !standsStill(step) : (step) => !jumps(step);
+function jumpsOrPauses(timeline: Timeline): (step: StepDocument) => boolean {
+  const first = timeline.find((step) => jumps(step) || pausesProcess(step));
+  return first !== undefined && jumps(first) ? (step) => !pausesProcess(step) : (step) => !jumps(step);
 }
 
 const jumps = ({ fault }: StepDocument): boolean => has(fault.clock, 'offset');
-const standsStill = ({ fault }: StepDocument): boolean => 'pause' in fault || 'suspend' in fault;
+const pausesProcess = ({ fault }: StepDocument): boolean => 'pause' in fault || 'suspend' in fault;
 
-function isNoticed(step: StepDocument): boolean {
+function isDetectable(step: StepDocument): boolean {
   if (!jumps(step)) return true;
   const byMs = parseDuration(String(Reflect.get(Object(step.fault.clock), 'offset')).replace('-', ''));
-  return byMs.ok && byMs.value >= JUMP_LEAST_MS;
+  return byMs.ok && byMs.value >= JUMP_MIN_MS;
 }
 
-const asked = ({ 'operations-per-second': drawn }: Settings): number => Math.max(Number(drawn), ASKED_LEAST);
+const raisedOperationRate = ({ 'operations-per-second': rate }: Settings): number =>
+  Math.max(Number(rate), OPERATIONS_PER_SECOND_MIN);
 
 function has(settings: unknown, name: string): boolean {
   return typeof settings === 'object' && settings !== null && name in settings;

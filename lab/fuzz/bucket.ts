@@ -4,8 +4,8 @@ import type { Violation } from '../checkers/checker.ts';
  * Returns the key by which violations are deduplicated: the checker's name and the message, with names and
  * numbers masked.
  */
-export function bucketOf({ checker, sentence }: Violation): string {
-  const words = sentence
+export function bucketOf({ checker, message }: Violation): string {
+  const normalized = message
     // Only the first line describes the violation. The rest is detail.
     .replace(/\n[\s\S]*/, '')
     .replace(/\b[0-9a-f]{16}\b/g, '…')
@@ -15,5 +15,5 @@ export function bucketOf({ checker, sentence }: Violation): string {
     .replace(/-?\d[\d.,:]*/g, '#')
     .replace(/\s+/g, ' ')
     .trim();
-  return `${checker}: ${words}`;
+  return `${checker}: ${normalized}`;
 }

@@ -32,22 +32,22 @@ export interface Candidate {
 
 /** Returns the text of the scenario's YAML file. */
 export function toYaml(document: ScenarioDocument): string {
-  return stringify(asWritten(document), { lineWidth: 120, aliasDuplicateObjects: false });
+  return stringify(toFileValue(document), { lineWidth: 120, aliasDuplicateObjects: false });
 }
 
 /** Returns the value that parsing the scenario's YAML file would produce. */
-export function asWritten({ duration, timeline, ...rest }: ScenarioDocument): Settings {
-  const filled = Object.entries(rest).filter(
+export function toFileValue({ duration, timeline, ...rest }: ScenarioDocument): Settings {
+  const nonEmpty = Object.entries(rest).filter(
     ([, value]) => typeof value !== 'object' || Object.keys(value).length > 0,
   );
   return {
-    ...Object.fromEntries(filled),
+    ...Object.fromEntries(nonEmpty),
     duration: `${duration}s`,
     timeline: [...timeline]
       .sort((a, b) => a.at - b.at)
-      .map(({ at, for: lasts, fault }) => ({
+      .map(({ at, for: durationMs, fault }) => ({
         at: `${at}ms`,
-        ...(lasts === undefined ? {} : { for: `${lasts}ms` }),
+        ...(durationMs === undefined ? {} : { for: `${durationMs}ms` }),
         ...fault,
       })),
   };

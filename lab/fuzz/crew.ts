@@ -1,36 +1,41 @@
 import { Worker } from 'node:worker_threads';
-import { type TryOutcome, type TryRequest, tryCandidate } from './try-candidate.ts';
+import { type CandidateOutcome, type CandidateRequest, runCandidate } from './try-candidate.ts';
 
 /** Runs fuzzer inputs. Outcomes are returned in request order, regardless of the number of workers. */
-export interface Crew {
+export interface WorkerPool {
   /**
    * @param shouldStop - Once it returns true for an outcome, no more requests are started, and the remaining
    *   ones have no outcome.
    */
-  tryAll(requests: readonly TryRequest[], isEnough?: (outcome: TryOutcome) => boolean): Promise<TryOutcome[]>;
+  runAll(
+    requests: readonly CandidateRequest[],
+    shouldStop?: (outcome: CandidateOutcome) => boolean,
+  ): Promise<CandidateOutcome[]>;
   close(): Promise<void>;
 }
 
 /** Runs the requests one after another in the current thread. */
-export const soloCrew: Crew = {
-  tryAll: (requests, isEnough) => takeInTurn([tryCandidate], requests, isEnough),
+export const inlinePool: WorkerPool = {
+  runAll: (requests, shouldStop) => distribute([runCandidate], requests, shouldStop),
   close: () => Promise.resolve(),
 };
 
 /** Runs requests on `jobs` worker threads. Each thread takes the next request as soon as it is free. */
-export class WorkerCrew implements Crew {
+export class ThreadPool implements WorkerPool {
   readonly #workers: readonly Worker[];
 
   constructor(jobs: number) {
     this.#workers = Array.from({ length: jobs }, () => new Worker(new URL('./worker.js', import.meta.url)));
   }
 
-  tryAll(
-    requests: readonly TryRequest[],
-    isEnough?: (outcome: TryOutcome) => boolean,
-  ): Promise<TryOutcome[]> {
-    const asking = this.#workers.map((worker) => (request: TryRequest) => ask(worker, request));
-    return takeInTurn(asking, requests, isEnough);
+  runAll(
+    requests: readonly CandidateRequest[],
+    shouldStop?: (outcome: CandidateOutcome) => boolean,
+  ): Promise<CandidateOutcome[]> {
+    const runners = this.#workers.map(
+      (worker) => (request: CandidateRequest) => runOnWorker(worker, request),
+    );
+    return distribute(runners, requests, shouldStop);
   }
 
   async close(): Promise<void> {
@@ -38,22 +43,22 @@ export class WorkerCrew implements Crew {
   }
 }
 
-async function takeInTurn(
-  workers: readonly ((request: TryRequest) => Promise<TryOutcome>)[],
-  requests: readonly TryRequest[],
-  isEnough: (outcome: TryOutcome) => boolean = () => false,
-): Promise<TryOutcome[]> {
-  const outcomes: TryOutcome[] = [];
+async function distribute(
+  workers: readonly ((request: CandidateRequest) => Promise<CandidateOutcome>)[],
+  requests: readonly CandidateRequest[],
+  shouldStop: (outcome: CandidateOutcome) => boolean = () => false,
+): Promise<CandidateOutcome[]> {
+  const outcomes: CandidateOutcome[] = [];
   const waiting = requests.entries();
-  let isOver = false;
-  const work = async (tryOne: (request: TryRequest) => Promise<TryOutcome>): Promise<void> => {
-    while (!isOver) {
+  let isStopped = false;
+  const work = async (runOne: (request: CandidateRequest) => Promise<CandidateOutcome>): Promise<void> => {
+    while (!isStopped) {
       const { value, done } = waiting.next();
       if (done) return;
       const [at, request] = value;
-      const outcome = await tryOne(request);
+      const outcome = await runOne(request);
       outcomes[at] = outcome;
-      isOver ||= isEnough(outcome);
+      isStopped ||= shouldStop(outcome);
     }
   };
   await Promise.all(workers.map(work));
@@ -61,15 +66,15 @@ async function takeInTurn(
 }
 
 /** The message that a worker thread sends back for a request. */
-export type Answer = { readonly outcome: TryOutcome } | { readonly error: unknown };
+export type WorkerResponse = { readonly outcome: CandidateOutcome } | { readonly error: unknown };
 
-function ask(worker: Worker, request: TryRequest): Promise<TryOutcome> {
+function runOnWorker(worker: Worker, request: CandidateRequest): Promise<CandidateOutcome> {
   return new Promise((resolve, reject) => {
     const done = (answer: () => void): void => {
       worker.off('message', onMessage).off('error', onError).off('exit', onExit);
       answer();
     };
-    const onMessage = (answer: Answer): void =>
+    const onMessage = (answer: WorkerResponse): void =>
       done(() => ('outcome' in answer ? resolve(answer.outcome) : reject(answer.error)));
     const onError = (error: unknown): void => done(() => reject(error));
     const onExit = (): void => done(() => reject(new Error('a fuzzer worker exited unexpectedly')));

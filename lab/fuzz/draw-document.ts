@@ -1,8 +1,8 @@
 import type { SimulatedRandom } from '../world/simulated/random.ts';
-import { bearable, driftPercent } from './bearable.ts';
+import { driftPercent, restrictToFaultModel } from './bearable.ts';
 import type { ScenarioDocument, Settings, StepDocument } from './candidate.ts';
-import { drawStep, drawSteps, type Room } from './draw-steps.ts';
-import { aboutTime, type Family, families, pick, themes } from './families.ts';
+import { generateStep, generateSteps, type StepLimits } from './draw-steps.ts';
+import { type Family, families, pick, themes, timingFaults } from './families.ts';
 
 /**
  * Generates a random scenario. The set of enabled fault families is itself random (swarm testing), so a run
@@ -10,35 +10,35 @@ import { aboutTime, type Family, families, pick, themes } from './families.ts';
  * and snapshots are restored within seconds. Most clusters get short election timeouts, so that a run has
  * several leaders.
  */
-export function drawDocument(random: SimulatedRandom): ScenarioDocument {
+export function generateScenario(random: SimulatedRandom): ScenarioDocument {
   const replicas = pick(random, [1, 2, 3, 3, 3, 3, 4, 5, 5]);
   const theme = pick(random, [...themes, null, null, null]);
-  const isAboutTime = theme === aboutTime;
-  const atWork = drawFamilies(random, replicas, theme);
-  const has = (name: string): boolean => atWork.some((family) => family.name === name);
+  const isTimingTheme = theme === timingFaults;
+  const enabled = sampleFamilies(random, replicas, theme);
+  const has = (name: string): boolean => enabled.some((family) => family.name === name);
   const isFast = random.chance(700);
-  const manner: Manner = {
+  const profile: Profile = {
     isFast,
-    isCalm: isFast && random.chance(250),
+    hasFewFaults: isFast && random.chance(250),
     hasSessions: random.chance(250),
     // Only timing faults can make a lease last too long, and the bug shows only if responses are in flight
     // for a while.
-    readsByLease: isAboutTime || random.chance(250),
-    isFar: random.chance(isAboutTime ? 900 : 250),
+    readsByLease: isTimingTheme || random.chance(250),
+    hasHighLatency: random.chance(isTimingTheme ? 900 : 250),
   };
-  const duration = random.integer(manner.isCalm ? 5 : 4, 9);
-  const room = { replicas, duration, families: atWork, electionMs: isFast ? 300 : 1_000 };
-  const timeline = atWork.length === 0 ? [] : drawTimeline(random, room, manner);
-  return bearable({
+  const duration = random.integer(profile.hasFewFaults ? 5 : 4, 9);
+  const limits = { replicas, duration, families: enabled, electionMs: isFast ? 300 : 1_000 };
+  const timeline = enabled.length === 0 ? [] : generateTimeline(random, limits, profile);
+  return restrictToFaultModel({
     name: 'found-by-chance',
     cluster: {
       replicas,
       ...(has('membership') ? { spares: random.integer(1, 4) } : {}),
-      ...drawCluster(random, manner),
+      ...generateCluster(random, profile),
     },
-    network: drawNetwork(random, manner),
+    network: generateNetwork(random, profile),
     disk: random.chance(200) ? { latency: '1ms..20ms' } : {},
-    workload: drawWorkload(random, manner),
+    workload: generateWorkload(random, profile),
     duration,
     timeline,
     expect: {},
@@ -50,25 +50,31 @@ export function drawDocument(random: SimulatedRandom): ScenarioDocument {
  * and an extra fault costs no run time. Above three faults per second, though, the cluster serves no requests
  * and fewer bugs are found.
  */
-function drawTimeline(random: SimulatedRandom, room: Room, { isCalm }: Manner): StepDocument[] {
-  const stay = (step: StepDocument): StepDocument => untilTheEnd(step, room.duration);
-  if (isCalm) {
-    const calm = random.chance(500) ? { ...room, families: linksOf(room) } : room;
-    return Array.from({ length: pick(random, [1, 1, 2]) }, () => stay(drawStep(random, calm)));
+function generateTimeline(
+  random: SimulatedRandom,
+  limits: StepLimits,
+  { hasFewFaults }: Profile,
+): StepDocument[] {
+  const makePermanent = (step: StepDocument): StepDocument => untilTheEnd(step, limits.duration);
+  if (hasFewFaults) {
+    const restricted = random.chance(500) ? { ...limits, families: partitionFamilies(limits) } : limits;
+    return Array.from({ length: pick(random, [1, 1, 2]) }, () =>
+      makePermanent(generateStep(random, restricted)),
+    );
   }
-  const steps = Math.ceil(room.duration * pick(random, [0.5, 1, 2]));
-  const drawn = Array.from({ length: steps }, () => drawSteps(random, room)).flat();
-  const staying = pick(random, [0, 1]);
-  return drawn.map((step, at) => (at < staying ? stay(step) : step));
+  const steps = Math.ceil(limits.duration * pick(random, [0.5, 1, 2]));
+  const sampled = Array.from({ length: steps }, () => generateSteps(random, limits)).flat();
+  const permanentCount = pick(random, [0, 1]);
+  return sampled.map((step, at) => (at < permanentCount ? makePermanent(step) : step));
 }
 
 /**
  * Returns the partition families, if the cluster is large enough for them. Partitions are the most realistic
  * long-lasting fault: machines restart, but a wrong firewall rule stays.
  */
-function linksOf({ replicas, families: atWork }: Room): readonly Family[] {
+function partitionFamilies({ replicas, families: enabled }: StepLimits): readonly Family[] {
   const links = families.filter(({ name, replicasMin }) => name === 'partition' && replicas >= replicasMin);
-  return links.length > 0 ? links : (atWork ?? families);
+  return links.length > 0 ? links : (enabled ?? families);
 }
 
 function untilTheEnd(step: StepDocument, duration: number): StepDocument {
@@ -78,21 +84,21 @@ function untilTheEnd(step: StepDocument, duration: number): StepDocument {
 }
 
 /** The random choices that the cluster, network and workload settings must agree on. */
-interface Manner {
+interface Profile {
   /** Election timeouts are short, so a fault spans many elections. */
   readonly isFast: boolean;
   /**
    * Only one or two faults are injected, at the start, and they last for the whole run. Liveness during a
    * fault can be checked only if no other fault interferes.
    */
-  readonly isCalm: boolean;
+  readonly hasFewFaults: boolean;
   readonly hasSessions: boolean;
   readonly readsByLease: boolean;
   /** The network has high latency, so messages are always in flight when a fault is injected. */
-  readonly isFar: boolean;
+  readonly hasHighLatency: boolean;
 }
 
-function drawCluster(random: SimulatedRandom, { isFast, hasSessions, readsByLease }: Manner): Settings {
+function generateCluster(random: SimulatedRandom, { isFast, hasSessions, readsByLease }: Profile): Settings {
   const limits = {
     ...(random.chance(500) ? { cache: '0B' } : {}),
     message: '1KiB',
@@ -117,18 +123,18 @@ function drawCluster(random: SimulatedRandom, { isFast, hasSessions, readsByLeas
   };
 }
 
-function drawNetwork(random: SimulatedRandom, { isFast, isFar }: Manner): Settings {
+function generateNetwork(random: SimulatedRandom, { isFast, hasHighLatency }: Profile): Settings {
   return {
-    ...(isFar ? { latency: isFast ? '5ms..20ms' : '20ms..50ms' } : {}),
+    ...(hasHighLatency ? { latency: isFast ? '5ms..20ms' : '20ms..50ms' } : {}),
     ...(random.chance(500)
       ? { loss: `${random.integer(1, 6)}%`, duplicate: pick(random, ['0%', '5%', '50%']) }
       : {}),
   };
 }
 
-function drawWorkload(
+function generateWorkload(
   random: SimulatedRandom,
-  { isFast, isCalm, hasSessions, readsByLease }: Manner,
+  { isFast, hasFewFaults, hasSessions, readsByLease }: Profile,
 ): Settings {
   const writesAtEach = random.chance(200);
   return {
@@ -140,7 +146,7 @@ function drawWorkload(
     keys: pick(random, [1, 1, 1, 2, 5]),
     // Liveness deadlines are multiples of the client timeout, which favours a short one. But only a client
     // with a long timeout is still waiting when a paused leader resumes.
-    ...(isFast ? { timeout: isCalm ? '300ms' : pick(random, ['300ms', '1s']) } : {}),
+    ...(isFast ? { timeout: hasFewFaults ? '300ms' : pick(random, ['300ms', '1s']) } : {}),
     ...(readsByLease ? { reads: 'lease' } : {}),
     // `all` reads from every replica whenever the acknowledging replica changes. With `writes-at: each` that
     // happens on every write, so use `each` instead.
@@ -151,9 +157,15 @@ function drawWorkload(
   };
 }
 
-function drawFamilies(random: SimulatedRandom, replicas: number, theme: readonly string[] | null): Family[] {
-  const fit = families.filter(({ replicasMin }) => replicas >= replicasMin);
+function sampleFamilies(
+  random: SimulatedRandom,
+  replicas: number,
+  theme: readonly string[] | null,
+): Family[] {
+  const applicable = families.filter(({ replicasMin }) => replicas >= replicasMin);
   const share = pick(random, [80, 150, 300, 600]);
-  const drawn = fit.filter(({ name }) => (theme === null ? random.chance(share) : theme.includes(name)));
-  return drawn.length > 0 || random.chance(50) ? drawn : [pick(random, fit)];
+  const sampled = applicable.filter(({ name }) =>
+    theme === null ? random.chance(share) : theme.includes(name),
+  );
+  return sampled.length > 0 || random.chance(50) ? sampled : [pick(random, applicable)];
 }

@@ -10,31 +10,31 @@ export interface Family {
   readonly name: string;
   readonly longestMs: number | null;
   readonly replicasMin: number;
-  readonly draw: (random: SimulatedRandom, replicas: number) => string | Settings;
+  readonly generate: (random: SimulatedRandom, replicas: number) => string | Settings;
 }
 
 const family = (
   name: string,
   longestMs: number | null,
   replicasMin: number,
-  draw: Family['draw'],
+  generate: Family['generate'],
 ): Family => ({
   name,
   longestMs,
   replicasMin,
-  draw,
+  generate,
 });
 
 const one = (random: SimulatedRandom): string => pick(random, ['leader', 'one follower']);
 
 export const families: readonly Family[] = [
-  family('crash', 3_000, 1, whom),
-  family('crash', 2_000, 1, (random, replicas) => ({ on: whom(random, replicas), power: true })),
+  family('crash', 3_000, 1, sampleTarget),
+  family('crash', 2_000, 1, (random, replicas) => ({ on: sampleTarget(random, replicas), power: true })),
   family('crash', 2_000, 3, (random) => ({ on: one(random), moves: true })),
-  family('close', 2_000, 1, whom),
-  family('pause', 3_000, 1, whom),
+  family('close', 2_000, 1, sampleTarget),
+  family('pause', 3_000, 1, sampleTarget),
   family('pause', 1_300, 2, () => 'leader'),
-  family('suspend', 3_000, 1, whom),
+  family('suspend', 3_000, 1, sampleTarget),
   family('suspend', 2_000, 3, () => 'leader'),
   family('partition', 4_000, 2, one),
   family('partition', 4_000, 3, (random) => pick(random, ['minority', '2 random'])),
@@ -54,35 +54,35 @@ export const families: readonly Family[] = [
   family('partition', 4_000, 3, () => 'bridge'),
   family('partition', 4_000, 4, () => 'ring'),
   family('network', 4_000, 2, (random, replicas) => ({
-    on: whom(random, replicas),
+    on: sampleTarget(random, replicas),
     loss: `${random.integer(5, 40)}%`,
     duplicate: `${random.integer(0, 60)}%`,
     latency: pick(random, ['1ms..50ms', '20ms..100ms']),
   })),
   // Latency so high that a response can arrive after the next request was sent.
   family('network', 4_000, 3, (random, replicas) => ({
-    on: pick(random, ['all', 'all', whom(random, replicas)]),
+    on: pick(random, ['all', 'all', sampleTarget(random, replicas)]),
     latency: pick(random, ['80ms..120ms', '50ms..500ms', '10ms..1500ms']),
   })),
   family('network', 4_000, 2, (random, replicas) => ({
-    on: whom(random, replicas),
+    on: sampleTarget(random, replicas),
     bandwidth: pick(random, ['5KiB', '20KiB', '100KiB']),
   })),
   family('disk', null, 1, (random, replicas) => ({
-    on: whom(random, replicas),
+    on: sampleTarget(random, replicas),
     fail: pick(random, ['read', 'write', 'sync']),
     times: pick(random, [1, 1, 2, 4]),
   })),
   // A single failed sync, after which a retry reports success.
-  family('disk', null, 1, (random, replicas) => ({ on: whom(random, replicas), fail: 'sync' })),
+  family('disk', null, 1, (random, replicas) => ({ on: sampleTarget(random, replicas), fail: 'sync' })),
   family('disk', 4_000, 1, (random, replicas) => ({
-    on: whom(random, replicas),
+    on: sampleTarget(random, replicas),
     latency: pick(random, ['10ms..50ms', '50ms..200ms']),
   })),
-  family('disk', 3_000, 1, (random, replicas) => ({ on: whom(random, replicas), hang: true })),
+  family('disk', 3_000, 1, (random, replicas) => ({ on: sampleTarget(random, replicas), hang: true })),
   family('disk', 3_000, 3, () => ({ on: 'leader', hang: true })),
   family('disk', 3_000, 1, (random, replicas) => ({
-    on: whom(random, replicas),
+    on: sampleTarget(random, replicas),
     full: pick<unknown>(random, [true, '4KiB', '48KiB']),
   })),
   family('disk', null, 3, (random) => ({
@@ -92,13 +92,13 @@ export const families: readonly Family[] = [
   })),
   // Throw only once, because a process takes a second to restart and a scenario may have a dozen of these
   // faults.
-  family('state-machine', null, 1, (random, replicas) => ({ on: whom(random, replicas), throw: 1 })),
+  family('state-machine', null, 1, (random, replicas) => ({ on: sampleTarget(random, replicas), throw: 1 })),
   family('state-machine', 3_000, 1, (random, replicas) => ({
-    on: whom(random, replicas),
+    on: sampleTarget(random, replicas),
     ...pick<Settings>(random, [{ hang: true }, { latency: '1ms..30ms' }]),
   })),
   family('clock', 4_000, 1, (random, replicas) => ({
-    on: whom(random, replicas),
+    on: sampleTarget(random, replicas),
     ...(random.chance(500)
       ? { offset: `${random.integer(-4_000, 4_000)}ms` }
       : { rate: pick(random, [0.3, 0.5, 0.9, 1.1, 2]) }),
@@ -114,7 +114,7 @@ export const families: readonly Family[] = [
 ];
 
 /** The faults that can make a leader keep acting as leader after it has been replaced. */
-export const aboutTime: readonly string[] = ['suspend', 'pause', 'clock', 'partition', 'hand-over'];
+export const timingFaults: readonly string[] = ['suspend', 'pause', 'clock', 'partition', 'hand-over'];
 
 /**
  * Groups of related faults to enable together. Chosen independently, they would rarely coincide in one short
@@ -122,8 +122,8 @@ export const aboutTime: readonly string[] = ['suspend', 'pause', 'clock', 'parti
  * once: leases, clocks and latency, or a fault between the steps of a membership change.
  */
 export const themes: readonly (readonly string[])[] = [
-  aboutTime,
-  aboutTime,
+  timingFaults,
+  timingFaults,
   ['membership', 'partition', 'crash', 'wipe'],
   ['membership', 'network', 'disk', 'pause'],
   ['crash', 'close', 'partition', 'network'],
@@ -131,13 +131,13 @@ export const themes: readonly (readonly string[])[] = [
   ['disk', 'crash'],
 ];
 
-function whom(random: SimulatedRandom, replicas: number): string {
+function sampleTarget(random: SimulatedRandom, replicas: number): string {
   if (replicas === 1) return pick(random, ['leader', 'all']);
   return pick(random, ['leader', 'leader', 'one follower', 'one follower', 'minority', 'all']);
 }
 
-export function pick<T>(random: SimulatedRandom, some: readonly T[]): T {
-  const one = some[random.integer(0, some.length)];
+export function pick<T>(random: SimulatedRandom, items: readonly T[]): T {
+  const one = items[random.integer(0, items.length)];
   if (one === undefined) throw new Error('cannot pick from an empty list');
   return one;
 }

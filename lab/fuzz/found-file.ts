@@ -2,43 +2,48 @@ import { toYaml } from './candidate.ts';
 import type { Shrunk } from './shrink.ts';
 
 /** How many of the seeds 1 to `seeds` make the scenario fail. */
-export interface Repeats {
+export interface FailureRate {
   readonly failed: number;
   readonly seeds: number;
 }
 
-const LINE = 110;
+const LINE_WIDTH = 110;
 
-export interface FoundFile {
+export interface CounterexampleFileOptions {
   readonly name: string;
   /** The path of the scenario JSON schema, relative to the file. */
   readonly schema: string;
   /** Null if the failure rate was not measured. */
-  readonly repeats: Repeats | null;
+  readonly failureRate: FailureRate | null;
 }
 
 /**
  * Returns the text of a scenario file for a counterexample. Its header comment describes the violation and
  * how to reproduce it.
  */
-export function foundFile({ candidate, violation }: Shrunk, { name, schema, repeats }: FoundFile): string {
+export function counterexampleFile(
+  { candidate, violation }: Shrunk,
+  { name, schema, failureRate }: CounterexampleFileOptions,
+): string {
   const { document, seed } = candidate;
-  const about = [
+  const header = [
     `# yaml-language-server: $schema=${schema.replaceAll('\\', '/')}`,
     '#',
-    ...wrapped(`Counterexample found and shrunk by \`kontiki fuzz\`. Failed checker: ${violation.checker}.`),
-    ...wrapped(violation.sentence.split('\n')[0] ?? ''),
-    `# To reproduce: \`kontiki run <this file> --seed ${seed}\`${repeats === null ? '' : `; fails with ${repeats.failed} of seeds 1 to ${repeats.seeds}`}`,
+    ...commentLines(
+      `Counterexample found and shrunk by \`kontiki fuzz\`. Failed checker: ${violation.checker}.`,
+    ),
+    ...commentLines(violation.message.split('\n')[0] ?? ''),
+    `# To reproduce: \`kontiki run <this file> --seed ${seed}\`${failureRate === null ? '' : `; fails with ${failureRate.failed} of seeds 1 to ${failureRate.seeds}`}`,
   ];
-  return `${about.join('\n')}\n${toYaml({ ...document, name })}`;
+  return `${header.join('\n')}\n${toYaml({ ...document, name })}`;
 }
 
 /** Wraps `text` into YAML comment lines. */
-function wrapped(text: string): string[] {
+function commentLines(text: string): string[] {
   const lines: string[] = [];
   let line = '#';
   for (const word of text.split(/\s+/)) {
-    if (line.length + word.length >= LINE) {
+    if (line.length + word.length >= LINE_WIDTH) {
       lines.push(line);
       line = '#';
     }

@@ -1,8 +1,8 @@
 import type { SimulatedRandom } from '../world/simulated/random.ts';
-import { bearable } from './bearable.ts';
+import { restrictToFaultModel } from './bearable.ts';
 import type { Candidate, ScenarioDocument, StepDocument } from './candidate.ts';
-import { drawDocument } from './draw-document.ts';
-import { drawSteps } from './draw-steps.ts';
+import { generateScenario } from './draw-document.ts';
+import { generateSteps } from './draw-steps.ts';
 import { pick } from './families.ts';
 
 /**
@@ -21,13 +21,16 @@ export function mutate(
   const changes = random.integer(1, 4);
   for (let count = 0; count < changes; count += 1) {
     const timeline = pick(random, mutations)(random, changed, other);
-    changed = bearable({ ...changed, timeline: timeline.map((step) => within(step, changed.duration)) });
+    changed = restrictToFaultModel({
+      ...changed,
+      timeline: timeline.map((step) => clampToDuration(step, changed.duration)),
+    });
   }
   while (changed.timeline.length > STEPS_MAX) {
     const timeline = changed.timeline.toSpliced(random.integer(0, changed.timeline.length), 1);
     changed = { ...changed, timeline };
   }
-  if (random.chance(300)) changed = elsewhere(changed, drawDocument(random));
+  if (random.chance(300)) changed = withSettingsOf(changed, generateScenario(random));
   // Usually keep the seed, so that the run is identical up to the first mutated step.
   return { document: changed, seed: random.chance(700) ? seed : random.integer(1, 2 ** 31) };
 }
@@ -36,11 +39,11 @@ export function mutate(
  * Combines the faults of `document` with the settings of `other`. Without this mutation, all mutated runs
  * would keep the settings of the first few corpus entries.
  */
-function elsewhere(document: ScenarioDocument, other: ScenarioDocument): ScenarioDocument {
+function withSettingsOf(document: ScenarioDocument, other: ScenarioDocument): ScenarioDocument {
   const { network, disk, workload } = other;
   const { replicas, spares } = document.cluster;
   const cluster = { ...other.cluster, replicas, ...(spares === undefined ? {} : { spares }) };
-  return bearable({ ...document, cluster, network, disk, workload });
+  return restrictToFaultModel({ ...document, cluster, network, disk, workload });
 }
 
 type Mutation = (
@@ -51,7 +54,7 @@ type Mutation = (
 
 const insert: Mutation = (random, { timeline, cluster, duration }) => [
   ...timeline,
-  ...drawSteps(random, { replicas: cluster.replicas, duration }),
+  ...generateSteps(random, { replicas: cluster.replicas, duration }),
 ];
 
 const mutations: readonly Mutation[] = [
@@ -91,7 +94,7 @@ function changeOne(
   return timeline.map((step, position) => (position === at ? change(step) : step));
 }
 
-function within(step: StepDocument, duration: number): StepDocument {
+function clampToDuration(step: StepDocument, duration: number): StepDocument {
   const end = duration * 1_000;
   const at = Math.min(step.at, end - 2);
   return step.for === undefined ? { ...step, at } : { ...step, at, for: Math.min(step.for, end - at) };

@@ -8,9 +8,9 @@ import { endsProcess, type WorldObservation } from '../checkers/checker.ts';
  * run that produces a new signature has reached new behaviour. Signatures are deliberately coarse, since with
  * more detail every run would be new and coverage would give no guidance.
  */
-export class Pictures {
+export class CoverageSignatures {
   readonly #seen = new Set<string>();
-  readonly #replicas = new Map<NodeId, { readonly look: string; readonly term: number }>();
+  readonly #replicas = new Map<NodeId, { readonly flags: string; readonly term: number }>();
 
   get seen(): readonly string[] {
     return [...this.#seen];
@@ -20,25 +20,25 @@ export class Pictures {
     if (endsProcess(world)) this.#replicas.delete(world.replica);
     if (world.kind !== 'replica' || world.observation.kind !== 'step') return;
     const { state } = world.observation;
-    const look = lookOf(state);
+    const flags = flagsOf(state);
     const { term } = state.hardState;
     const before = this.#replicas.get(world.replica);
-    if (before?.look === look && before.term === term) return;
-    this.#replicas.set(world.replica, { look, term });
-    this.#seen.add(this.#picture());
+    if (before?.flags === flags && before.term === term) return;
+    this.#replicas.set(world.replica, { flags, term });
+    this.#seen.add(this.#signature());
   }
 
-  #picture(): string {
+  #signature(): string {
     const all = [...this.#replicas.values()];
     const terms = [...new Set(all.map(({ term }) => term))].sort((a, b) => b - a);
     return all
-      .map(({ look, term }) => `${look}${terms.indexOf(term)}`)
+      .map(({ flags, term }) => `${flags}${terms.indexOf(term)}`)
       .sort()
       .join(' ');
   }
 }
 
-function lookOf(state: RaftState): string {
+function flagsOf(state: RaftState): string {
   const { role, receiving, restoring, hardState, stall } = state;
   return [
     role[0],

@@ -4,13 +4,13 @@ import type { ScenarioDocument, Settings } from './candidate.ts';
  * Yields simpler variants of a scenario for the shrinker, biggest reductions first: fewer replicas, a shorter
  * duration, faults without repetition or triggers, default settings, and a smaller workload.
  */
-export function* plainer(document: ScenarioDocument): Generator<ScenarioDocument> {
+export function* simplifications(document: ScenarioDocument): Generator<ScenarioDocument> {
   const { timeline, cluster, duration, workload } = document;
   for (const replicas of [1, 3, cluster.replicas - 1]) {
     if (replicas >= 1 && replicas < cluster.replicas)
       yield { ...document, cluster: { ...cluster, replicas } };
   }
-  const last = Math.max(0, ...timeline.map(({ at, for: lasts = 0 }) => at + lasts));
+  const last = Math.max(0, ...timeline.map(({ at, for: durationMs = 0 }) => at + durationMs));
   for (const shorter of [Math.ceil((last + 1) / 1000), duration - 1]) {
     if (shorter >= 1 && shorter < duration) yield { ...document, duration: shorter };
   }
@@ -35,8 +35,8 @@ export function* plainer(document: ScenarioDocument): Generator<ScenarioDocument
     ['operations-per-second', 10],
     ['keys', 1],
   ] as const) {
-    const now = workload[key];
-    if (typeof now === 'number' && now > fewer)
+    const current = workload[key];
+    if (typeof current === 'number' && current > fewer)
       yield { ...document, workload: { ...workload, [key]: fewer } };
   }
 }

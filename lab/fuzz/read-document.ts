@@ -1,7 +1,7 @@
 import { ScenarioError } from '../scenario/mistakes.ts';
 import { scenarioOf } from '../scenario/parse.ts';
 import type { Scenario } from '../scenario/scenario.ts';
-import { asWritten, type ScenarioDocument } from './candidate.ts';
+import { type ScenarioDocument, toFileValue } from './candidate.ts';
 
 /**
  * Parses a generated scenario as if it came from a file. Returns null if it is invalid, since random settings
@@ -9,7 +9,7 @@ import { asWritten, type ScenarioDocument } from './candidate.ts';
  */
 export function readDocument(document: ScenarioDocument): Scenario | null {
   try {
-    return scenarioOf(asWritten(document), 'fuzz');
+    return scenarioOf(toFileValue(document), 'fuzz');
   } catch (error) {
     if (error instanceof ScenarioError) return null;
     throw error;

@@ -1,12 +1,12 @@
 import type { Violation } from '../checkers/checker.ts';
 import type { Scenario } from '../scenario/scenario.ts';
-import { bearable } from './bearable.ts';
+import { restrictToFaultModel } from './bearable.ts';
 import { bucketOf } from './bucket.ts';
 import type { Candidate, ScenarioDocument, StepDocument } from './candidate.ts';
-import type { Crew } from './crew.ts';
-import { plainer } from './plainer.ts';
+import type { WorkerPool } from './crew.ts';
+import { simplifications } from './plainer.ts';
 import { readDocument } from './read-document.ts';
-import type { TryOutcome } from './try-candidate.ts';
+import type { CandidateOutcome } from './try-candidate.ts';
 
 export interface Shrunk {
   readonly candidate: Candidate;
@@ -27,17 +27,17 @@ const OTHER_SEEDS = 8;
  * be removed or time runs out.
  */
 export async function shrink(
-  crew: Crew,
-  found: Omit<Shrunk, 'runs'>,
+  pool: WorkerPool,
+  failure: Omit<Shrunk, 'runs'>,
   isTimeLeft: () => boolean,
 ): Promise<Shrunk> {
-  const attempts = new Attempts(crew, found, isTimeLeft);
+  const attempts = new Attempts(pool, failure, isTimeLeft);
   for (const otherSeeds of [0, OTHER_SEEDS]) {
     attempts.otherSeeds = otherSeeds;
     let before: Candidate;
     do {
       before = attempts.smallest.candidate;
-      await dropWhatCameAfter(attempts);
+      await dropFaultsAfterViolation(attempts);
       await dropFaults(attempts);
       await simplify(attempts);
     } while (attempts.smallest.candidate !== before);
@@ -45,7 +45,7 @@ export async function shrink(
   return { ...attempts.smallest, runs: attempts.runs };
 }
 
-interface Read {
+interface ParsedScenario {
   readonly document: ScenarioDocument;
   readonly scenario: Scenario;
 }
@@ -55,16 +55,16 @@ class Attempts {
   smallest: Omit<Shrunk, 'runs'>;
   runs = 0;
   otherSeeds = 0;
-  readonly #crew: Crew;
+  readonly #pool: WorkerPool;
   readonly #isTimeLeft: () => boolean;
   readonly #bucket: string;
-  readonly #held = new Set<string>();
+  readonly #passed = new Set<string>();
 
-  constructor(crew: Crew, found: Omit<Shrunk, 'runs'>, isTimeLeft: () => boolean) {
-    this.#crew = crew;
+  constructor(pool: WorkerPool, failure: Omit<Shrunk, 'runs'>, isTimeLeft: () => boolean) {
+    this.#pool = pool;
     this.#isTimeLeft = isTimeLeft;
-    this.#bucket = bucketOf(found.violation);
-    this.smallest = found;
+    this.#bucket = bucketOf(failure.violation);
+    this.smallest = failure;
   }
 
   /**
@@ -72,7 +72,7 @@ class Attempts {
    * `smallest`.
    */
   async fails(smaller: ScenarioDocument): Promise<boolean> {
-    const document = bearable(smaller);
+    const document = restrictToFaultModel(smaller);
     const scenario = readDocument(document);
     if (scenario === null) return false;
     const { seed } = this.smallest.candidate;
@@ -82,24 +82,24 @@ class Attempts {
     return (await this.#failsWith(smallest, [seed])) || (await this.#failsWith(smallest, others));
   }
 
-  async #failsWith({ document, scenario }: Read, seeds: readonly number[]): Promise<boolean> {
-    const written = JSON.stringify(document);
-    const untried = seeds.filter((seed) => !this.#held.has(`${seed} ${written}`));
+  async #failsWith({ document, scenario }: ParsedScenario, seeds: readonly number[]): Promise<boolean> {
+    const key = JSON.stringify(document);
+    const untried = seeds.filter((seed) => !this.#passed.has(`${seed} ${key}`));
     if (untried.length === 0 || !this.#isTimeLeft()) return false;
-    const isTheSame = ({ violation }: TryOutcome): boolean =>
+    const isSameFailure = ({ violation }: CandidateOutcome): boolean =>
       violation !== null && bucketOf(violation) === this.#bucket;
     const requests = untried.map((seed) => ({ scenario, seed }));
     // Ignore the outcomes after the first failure, because their number depends on the number of workers.
-    for (const [at, outcome] of (await this.#crew.tryAll(requests, isTheSame)).entries()) {
+    for (const [at, outcome] of (await this.#pool.runAll(requests, isSameFailure)).entries()) {
       const { violation } = outcome;
       const seed = untried[at];
       if (seed === undefined) continue;
       this.runs += 1;
-      if (violation !== null && isTheSame(outcome)) {
+      if (violation !== null && isSameFailure(outcome)) {
         this.smallest = { candidate: { document, seed }, violation };
         return true;
       }
-      this.#held.add(`${seed} ${written}`);
+      this.#passed.add(`${seed} ${key}`);
     }
     return false;
   }
@@ -109,7 +109,7 @@ class Attempts {
  * Removes the faults that start after the violation. They cannot have caused it, and later runs are faster
  * without them.
  */
-async function dropWhatCameAfter(attempts: Attempts): Promise<void> {
+async function dropFaultsAfterViolation(attempts: Attempts): Promise<void> {
   const { candidate, violation } = attempts.smallest;
   const { document } = candidate;
   const timeline = document.timeline.filter(({ at }) => at <= violation.atMs);
@@ -134,12 +134,12 @@ async function dropFaults(attempts: Attempts): Promise<void> {
  * bigger simplification may work now.
  */
 async function simplify(attempts: Attempts): Promise<void> {
-  let isPlainer = true;
-  while (isPlainer) {
-    isPlainer = false;
-    for (const document of plainer(attempts.smallest.candidate.document)) {
-      isPlainer = await attempts.fails(document);
-      if (isPlainer) break;
+  let didShrink = true;
+  while (didShrink) {
+    didShrink = false;
+    for (const document of simplifications(attempts.smallest.candidate.document)) {
+      didShrink = await attempts.fails(document);
+      if (didShrink) break;
     }
   }
 }

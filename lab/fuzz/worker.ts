@@ -1,12 +1,12 @@
 import { parentPort } from 'node:worker_threads';
-import type { Answer } from './crew.ts';
-import { type TryRequest, tryCandidate } from './try-candidate.ts';
+import type { WorkerResponse } from './crew.ts';
+import { type CandidateRequest, runCandidate } from './try-candidate.ts';
 
 /** The entry point of a fuzzer worker thread. Runs the scenarios that it receives, one at a time. */
-parentPort?.on('message', (request: TryRequest) => {
-  const answer = (message: Answer): void => parentPort?.postMessage(message);
-  tryCandidate(request).then(
-    (outcome) => answer({ outcome }),
-    (error: unknown) => answer({ error }),
+parentPort?.on('message', (request: CandidateRequest) => {
+  const respond = (message: WorkerResponse): void => parentPort?.postMessage(message);
+  runCandidate(request).then(
+    (outcome) => respond({ outcome }),
+    (error: unknown) => respond({ error }),
   );
 });

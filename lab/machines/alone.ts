@@ -1,19 +1,19 @@
 import { COMMAND_BYTES_MAX } from '../../src/node/options.ts';
 import { fail } from './fault.ts';
-import { Life, type Outcome, type Use } from './life.ts';
-import { modelOf } from './model.ts';
-import { changed } from './outside.ts';
-import { printBriefly, printGiven, printInOrder } from './print.ts';
-import { firstDifference, named, otherAnswer, type Reference } from './reference.ts';
+import { Instance, type NondeterministicCall, type Outcome } from './life.ts';
+import { createModelCheck } from './model.ts';
+import { firstChangedKey } from './outside.ts';
+import { printBriefly, printInOrder, printResult } from './print.ts';
+import { describeCommand, findQueryDifference, firstDifference, type Reference } from './reference.ts';
 import { scramble } from './scramble.ts';
 import type { Subject } from './subject.ts';
-import { survives } from './survives.ts';
+import { checkSnapshots } from './survives.ts';
 
 /** One test case for a state machine that runs standalone, without a cluster. */
 export interface Trial {
   readonly commands: readonly unknown[];
   /** The number of commands after which a snapshot is taken. */
-  readonly cut: number;
+  readonly snapshotAfter: number;
   readonly queries: readonly unknown[];
 }
 
@@ -26,20 +26,23 @@ export interface Trial {
  * @throws FaultFound for the first bug found. The checks are ordered so that causes are reported before their
  *   symptoms.
  */
-export async function tryAlone(subject: Subject, { commands, cut, queries }: Trial): Promise<void> {
+export async function runStandaloneTrial(
+  subject: Subject,
+  { commands, snapshotAfter, queries }: Trial,
+): Promise<void> {
   const encoded = commands.map((command) => encode(subject, command));
-  const reference = await live(subject, encoded);
-  await changesNothingLater(subject, reference);
-  changesNoResult(reference);
-  await leavesOthersAlone(subject, reference);
-  await repeats(subject, reference);
-  if (queries.length > 0) await answers(subject, reference, queries);
-  await refusesWholly(subject, reference, queries);
-  await answersAgain(subject, reference, queries);
-  await givesAway(subject, reference, queries);
-  const { machine } = reference.life;
+  const reference = await runReference(subject, encoded);
+  await checkTimers(subject, reference);
+  checkResultsAreStable(reference);
+  await checkNoSideEffects(subject, reference);
+  await checkDeterminism(subject, reference);
+  if (queries.length > 0) await checkQueries(subject, reference, queries);
+  await checkRefusalsAreAtomic(subject, reference, queries);
+  await checkQueryDeterminism(subject, reference, queries);
+  await checkResultsAreNotShared(subject, reference, queries);
+  const { machine } = reference.instance;
   if (machine.snapshot !== undefined && machine.restore !== undefined) {
-    await survives(subject, reference, { cut, queries });
+    await checkSnapshots(subject, reference, { snapshotAfter, queries });
   }
 }
 
@@ -54,38 +57,40 @@ function encode(subject: Subject, command: unknown): Uint8Array {
   }
 }
 
-async function live(subject: Subject, commands: readonly Uint8Array[]): Promise<Reference> {
-  const life = new Life(subject, 1);
-  const agrees = modelOf(subject);
+async function runReference(subject: Subject, commands: readonly Uint8Array[]): Promise<Reference> {
+  const life = new Instance(subject, 1);
+  const checkAgainstModel = createModelCheck(subject);
   const outcomes: Outcome[] = [];
   for (const bytes of commands) {
     const before = commands.slice(0, outcomes.length);
     const outcome = await applyOr(life, bytes, async (error) => {
-      const field = await halfDone(subject, before, bytes);
-      const half =
+      const field = await findPartialChange(subject, before, bytes);
+      const partialHint =
         field === null ? '' : ` after it had changed ${field}, which leaves the command partly applied`;
-      fail('throws', `apply(${named(subject, bytes)}) threw ${String(error)}${half}`);
+      fail('throws', `apply(${describeCommand(subject, bytes)}) threw ${String(error)}${partialHint}`);
     });
     outcomes.push(outcome);
-    agrees(bytes, outcome.text);
+    checkAgainstModel(bytes, outcome.text);
     const broken =
-      outcomes.length === commands.length ? onlyLooks(subject, life) : subject.broken(life.machine);
+      outcomes.length === commands.length
+        ? checkInvariantIsReadOnly(subject, life)
+        : subject.checkInvariant(life.machine);
     if (broken === null) continue;
-    const field = outcome.kind === 'refusal' ? await halfDone(subject, before, bytes) : null;
-    if (field !== null) tellOfHalf(subject, bytes, field);
-    fail('invariant', `${broken}, after ${named(subject, bytes)}`);
+    const field = outcome.kind === 'refusal' ? await findPartialChange(subject, before, bytes) : null;
+    if (field !== null) failPartialChange(subject, bytes, field);
+    fail('invariant', `${broken}, after ${describeCommand(subject, bytes)}`);
   }
-  return { commands, outcomes, life, state: subject.stateOf(life.machine) };
+  return { commands, outcomes, instance: life, state: subject.stateOf(life.machine) };
 }
 
 /**
  * Evaluates the invariant, and throws if doing so mutates the state machine. Such an invariant would make a
  * correct state machine appear buggy.
  */
-function onlyLooks(subject: Subject, { machine }: Life): string | null {
+function checkInvariantIsReadOnly(subject: Subject, { machine }: Instance): string | null {
   const before = subject.stateOf(machine, printInOrder);
-  const broken = subject.broken(machine);
-  const field = changed(before, subject.stateOf(machine, printInOrder));
+  const broken = subject.checkInvariant(machine);
+  const field = firstChangedKey(before, subject.stateOf(machine, printInOrder));
   if (field === null) return broken;
   throw new TypeError(`invariant: the function changes ${field} of the state machine, but must only read it`);
 }
@@ -94,10 +99,10 @@ function onlyLooks(subject: Subject, { machine }: Life): string | null {
  * Checks that timers set by `apply` do not change the state, because they fire at a different time on each
  * replica.
  */
-async function changesNothingLater(subject: Subject, { life, state }: Reference): Promise<void> {
-  for (const { where, run } of life.timers) {
+async function checkTimers(subject: Subject, { instance, state }: Reference): Promise<void> {
+  for (const { where, run } of instance.timers) {
     await run();
-    const field = changed(state, subject.stateOf(life.machine));
+    const field = firstChangedKey(state, subject.stateOf(instance.machine));
     if (field === null) continue;
     fail(
       'waits',
@@ -107,7 +112,7 @@ async function changesNothingLater(subject: Subject, { life, state }: Reference)
 }
 
 async function applyOr(
-  life: Life,
+  life: Instance,
   bytes: Uint8Array,
   onError: (error: unknown) => Promise<never>,
 ): Promise<Outcome> {
@@ -123,32 +128,32 @@ async function applyOr(
  * Returns the field that a refused or throwing command changed before it failed, or null if no change is
  * visible.
  */
-async function halfDone(
+async function findPartialChange(
   subject: Subject,
   before: readonly Uint8Array[],
   failing: Uint8Array,
 ): Promise<string | null> {
-  const life = new Life(subject, 1);
+  const life = new Instance(subject, 1);
   for (const bytes of before) await life.attempt(bytes);
   const state = subject.stateOf(life.machine);
   await life.attempt(failing);
-  return changed(state, subject.stateOf(life.machine));
+  return firstChangedKey(state, subject.stateOf(life.machine));
 }
 
-function tellOfHalf(subject: Subject, bytes: Uint8Array | undefined, what: string): never {
+function failPartialChange(subject: Subject, bytes: Uint8Array | undefined, what: string): never {
   fail(
     'half-done',
-    `apply(${named(subject, bytes)}) was refused after it had already changed ${what}: validate the command before changing any state`,
+    `apply(${describeCommand(subject, bytes)}) was refused after it had already changed ${what}: validate the command before changing any state`,
   );
 }
 
 /** Checks that results returned by `apply` were not mutated by later commands. */
-function changesNoResult({ outcomes }: Reference): void {
-  for (const { kind, text, given } of outcomes) {
-    if (kind === 'result' && printGiven(given) !== text) {
+function checkResultsAreStable({ outcomes }: Reference): void {
+  for (const { kind, text, value } of outcomes) {
+    if (kind === 'result' && printResult(value) !== text) {
       fail(
         'shared-result',
-        `apply() returned ${text}, which changed to ${printGiven(given)} as later commands were applied, because it is part of the state. Return a copy`,
+        `apply() returned ${text}, which changed to ${printResult(value)} as later commands were applied, because it is part of the state. Return a copy`,
       );
     }
   }
@@ -157,63 +162,63 @@ function changesNoResult({ outcomes }: Reference): void {
 /**
  * Checks that a second instance, with a different clock and random seed, produces the same results and state.
  */
-async function repeats(subject: Subject, reference: Reference): Promise<void> {
-  const again = new Life(subject, 2);
+async function checkDeterminism(subject: Subject, reference: Reference): Promise<void> {
+  const again = new Instance(subject, 2);
   const differs = await firstDifference(subject, again, reference, 0);
-  const field = differs === null ? changed(reference.state, subject.stateOf(again.machine)) : null;
-  if (differs !== null) tellOfTwo(reference.life, again, differs);
-  if (field !== null) tellOfTwo(reference.life, again, twoDifferIn(field));
+  const field = differs === null ? firstChangedKey(reference.state, subject.stateOf(again.machine)) : null;
+  if (differs !== null) failNondeterministic(reference.instance, again, differs);
+  if (field !== null) failNondeterministic(reference.instance, again, describeDivergence(field));
 }
 
 /**
  * Checks that two instances with different clocks and random seeds give the same query results, which covers
  * private state. Earlier checks have established that queries do not change the state.
  */
-async function answersAgain(
+async function checkQueryDeterminism(
   subject: Subject,
   { commands }: Reference,
   queries: readonly unknown[],
 ): Promise<void> {
-  const [one, again] = [new Life(subject, 1), new Life(subject, 2)];
+  const [one, again] = [new Instance(subject, 1), new Instance(subject, 2)];
   for (const bytes of commands) for (const life of [one, again]) await life.attempt(bytes);
-  const answer = await otherAnswer(subject, [one, again], queries);
-  if (answer !== null) tellOfTwo(one, again, twoDifferIn(answer));
+  const answer = await findQueryDifference(subject, [one, again], queries);
+  if (answer !== null) failNondeterministic(one, again, describeDivergence(answer));
 }
 
-const twoDifferIn = (what: string): string =>
+const describeDivergence = (what: string): string =>
   `after the same commands ${what} differs between two state machines`;
 
-function tellOfTwo(one: Life, other: Life, what: string): never {
-  const use = one.used ?? other.used;
+function failNondeterministic(one: Instance, other: Instance, what: string): never {
+  const use = one.callInApply ?? other.callInApply;
   if (use !== null) {
     fail(
       'time-or-chance',
-      `${what}. apply() ${asks(use)}; have the proposer put that value into the command`,
+      `${what}. apply() ${describeUse(use)}; have the proposer put that value into the command`,
     );
   }
-  const { usedWhenMade: made } = one;
-  const ofItsOwn =
+  const { callInSetup: made } = one;
+  const creationHint =
     made === null
       ? ''
       : `; or on ${made.what}, which is called when the state machine is created, at ${made.where}`;
   const outside = 'external state that the first run changed, or on randomness that cannot be reproduced';
-  fail('not-repeatable', `${what}. apply() depends on ${outside}${ofItsOwn}`);
+  fail('not-repeatable', `${what}. apply() depends on ${outside}${creationHint}`);
 }
 
-const asks = ({ what, where }: Use): string => `calls ${what}, at ${where}`;
+const describeUse = ({ what, where }: NondeterministicCall): string => `calls ${what}, at ${where}`;
 
-async function leavesOthersAlone(subject: Subject, { commands }: Reference): Promise<void> {
-  const { outside } = subject;
-  const life = new Life(subject, 3);
+async function checkNoSideEffects(subject: Subject, { commands }: Reference): Promise<void> {
+  const { externalState } = subject;
+  const life = new Instance(subject, 3);
   // The reference run has already filled any cache, so a change during this run is a repeated side effect.
-  const before = outside.look();
+  const before = externalState.capture();
   // Ignore the outcomes here; later checks compare them.
   for (const bytes of commands) await life.attempt(bytes);
-  const thing = changed(before, outside.look());
-  if (thing === null) return;
+  const changedValue = firstChangedKey(before, externalState.capture());
+  if (changedValue === null) return;
   fail(
     'effect-outside',
-    `apply() changes \`${thing}\`, which is outside the state machine, and changes it again each time the same commands are applied`,
+    `apply() changes \`${changedValue}\`, which is outside the state machine, and changes it again each time the same commands are applied`,
   );
 }
 
@@ -221,7 +226,7 @@ async function leavesOthersAlone(subject: Subject, { commands }: Reference): Pro
  * Checks that refused commands change nothing: an instance that skips them must behave identically. A second
  * run skips only the first refused command, because later ones may mask its effect.
  */
-async function refusesWholly(
+async function checkRefusalsAreAtomic(
   subject: Subject,
   reference: Reference,
   queries: readonly unknown[],
@@ -230,64 +235,72 @@ async function refusesWholly(
   const refused = [...outcomes.keys()].filter((at) => outcomes[at]?.kind === 'refusal');
   const [first] = refused;
   if (first === undefined) return;
-  const whole = new Life(subject, 1);
-  for (const bytes of commands) await whole.attempt(bytes);
+  const withRefused = new Instance(subject, 1);
+  for (const bytes of commands) await withRefused.attempt(bytes);
   for (const skipped of refused.length === 1 ? [refused] : [refused, [first]]) {
-    const life = new Life(subject, 1);
+    const life = new Instance(subject, 1);
     const differs = await firstDifference(subject, life, reference, 0, new Set(skipped));
-    const field = changed(reference.state, subject.stateOf(life.machine));
-    const answer = await otherAnswer(subject, [whole, life], queries);
+    const field = firstChangedKey(reference.state, subject.stateOf(life.machine));
+    const answer = await findQueryDifference(subject, [withRefused, life], queries);
     if (differs !== null || field !== null || answer !== null) {
-      tellOfHalf(subject, commands[first], field ?? answer ?? 'something');
+      failPartialChange(subject, commands[first], field ?? answer ?? 'something');
     }
   }
 }
 
-async function answers(subject: Subject, reference: Reference, queries: readonly unknown[]): Promise<void> {
-  const [life, unasked] = [new Life(subject, 1), new Life(subject, 1)];
-  const asked: Outcome[] = [];
+async function checkQueries(
+  subject: Subject,
+  reference: Reference,
+  queries: readonly unknown[],
+): Promise<void> {
+  const [life, unqueried] = [new Instance(subject, 1), new Instance(subject, 1)];
+  const answers: Outcome[] = [];
   for (const bytes of reference.commands) {
-    await unasked.attempt(bytes);
-    for (const query of queries) asked.push(await life.query(query));
+    await unqueried.attempt(bytes);
+    for (const query of queries) answers.push(await life.query(query));
     const outcome = await life.attempt(bytes);
-    const expected = reference.outcomes[asked.length / queries.length - 1];
+    const expected = reference.outcomes[answers.length / queries.length - 1];
     if (outcome.text !== expected?.text) {
       fail(
         'query-changes',
-        `apply(${named(subject, bytes)}) returned ${outcome.text} after queries, but ${expected?.text} without them`,
+        `apply(${describeCommand(subject, bytes)}) returned ${outcome.text} after queries, but ${expected?.text} without them`,
       );
     }
   }
-  const field = changed(reference.state, subject.stateOf(life.machine));
+  const field = firstChangedKey(reference.state, subject.stateOf(life.machine));
   if (field !== null) {
     fail(
       'query-changes',
       `query() changes ${field}. If that is only a cache, exclude it with the \`state\` option`,
     );
   }
-  const answer = await otherAnswer(subject, [unasked, life], queries);
+  const answer = await findQueryDifference(subject, [unqueried, life], queries);
   if (answer !== null) fail('query-changes', `${answer} depends on whether queries were made before`);
-  const late = asked.find(({ kind, text, given }) => kind === 'result' && printGiven(given) !== text);
+  const late = answers.find(({ kind, text, value }) => kind === 'result' && printResult(value) !== text);
   if (late === undefined) return;
   fail(
     'shared-result',
-    `query() returned ${late.text}, which changed to ${printGiven(late.given)} as later commands were applied, because it is part of the state. Return a copy`,
+    `query() returned ${late.text}, which changed to ${printResult(late.value)} as later commands were applied, because it is part of the state. Return a copy`,
   );
 }
 
 /** Checks that a caller can mutate the results of `apply` and `query` without affecting the state machine. */
-async function givesAway(subject: Subject, reference: Reference, queries: readonly unknown[]): Promise<void> {
+async function checkResultsAreNotShared(
+  subject: Subject,
+  reference: Reference,
+  queries: readonly unknown[],
+): Promise<void> {
   for (const call of queries.length === 0 ? ['apply()'] : ['apply()', 'query()']) {
-    const life = new Life(subject, 1);
+    const life = new Instance(subject, 1);
     const undo: (() => void)[] = [];
     let isSame = true;
     for (const [at, bytes] of reference.commands.entries()) {
       const outcome = await life.attempt(bytes);
       isSame &&= outcome.text === reference.outcomes[at]?.text;
-      if (call === 'apply()') scramble(outcome.given, undo);
-      else for (const query of queries) scramble((await life.query(query)).given, undo);
+      if (call === 'apply()') scramble(outcome.value, undo);
+      else for (const query of queries) scramble((await life.query(query)).value, undo);
     }
-    isSame &&= changed(reference.state, subject.stateOf(life.machine)) === null;
+    isSame &&= firstChangedKey(reference.state, subject.stateOf(life.machine)) === null;
     // Undo the mutations, because a result may be an object that the rest of the program shares.
     for (const again of undo.reverse()) again();
     if (isSame) continue;

@@ -1,5 +1,5 @@
 import { CommandRefused } from '../../src/node/errors.ts';
-import { print, printGiven } from './print.ts';
+import { print, printResult } from './print.ts';
 
 /** One client call and its response. Times are simulated milliseconds. */
 export interface Call {
@@ -8,10 +8,10 @@ export interface Call {
   readonly value: unknown;
   readonly calledAtMs: number;
   /** The response, or null while the call is pending. */
-  heard: Heard | null;
+  response: CallResponse | null;
 }
 
-export interface Heard {
+export interface CallResponse {
   readonly atMs: number;
   /**
    * `answer`: the state machine responded. `nothing`: the outcome is unknown. `refused`: the command was
@@ -27,7 +27,7 @@ export interface Heard {
  * error.
  */
 export function textOf(result: unknown): string {
-  if (!(result instanceof CommandRefused)) return printGiven(result);
+  if (!(result instanceof CommandRefused)) return printResult(result);
   const { message, details } = result;
   return `the refusal ${print(message)}${details === undefined ? '' : ` with ${print(details)}`}`;
 }

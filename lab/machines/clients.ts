@@ -19,14 +19,14 @@ export interface ClientsOptions {
   /** The period over which the clients spread the steps. */
   readonly durationMs: number;
   /** Sends a step to the replica on a machine. Returns null if no replica is running there. */
-  readonly ask: (machine: NodeId, step: Step & { readonly operation: number }) => Promise<unknown> | null;
+  readonly send: (machine: NodeId, step: Step & { readonly operation: number }) => Promise<unknown> | null;
 }
 
 const CLIENTS = 4;
-const PAUSE_LEAST_MS = 60;
+const PAUSE_RANGE_MIN_MS = 60;
 /** How long a client keeps trying to find a replica that accepts its call. */
-const PATIENCE_MS = 2_000;
-const ATTEMPT_MS = 1_000;
+const CALL_TIMEOUT_MS = 2_000;
+const ATTEMPT_TIMEOUT_MS = 1_000;
 const RETRY_MS = 20;
 
 /**
@@ -37,7 +37,7 @@ export class Clients {
   readonly calls: Call[] = [];
   readonly #options: ClientsOptions;
   #next = 0;
-  #working = 0;
+  #activeClients = 0;
   #stopped = false;
 
   constructor(options: ClientsOptions) {
@@ -45,7 +45,7 @@ export class Clients {
   }
 
   start(): void {
-    for (let client = 0; client < CLIENTS; client += 1) void this.#work(client);
+    for (let client = 0; client < CLIENTS; client += 1) void this.#runClient(client);
   }
 
   /** Stops the clients from starting new calls. */
@@ -55,13 +55,13 @@ export class Clients {
 
   /** True when no client is running, so that every call has its final outcome. */
   get idle(): boolean {
-    return this.#working === 0;
+    return this.#activeClients === 0;
   }
 
-  async #work(client: number): Promise<void> {
+  async #runClient(client: number): Promise<void> {
     const { random, steps, clock, durationMs } = this.#options;
-    const pauseMaxMs = Math.max(PAUSE_LEAST_MS, Math.ceil((2 * CLIENTS * durationMs) / steps.length));
-    this.#working += 1;
+    const pauseMaxMs = Math.max(PAUSE_RANGE_MIN_MS, Math.ceil((2 * CLIENTS * durationMs) / steps.length));
+    this.#activeClients += 1;
     let at = client;
     while (true) {
       await this.#sleep(random.integer(1, pauseMaxMs));
@@ -69,11 +69,11 @@ export class Clients {
       if (step === undefined || this.#stopped) break;
       const operation = this.#next;
       this.#next += 1;
-      const call: Call = { operation, ...step, calledAtMs: clock.now(), heard: null };
+      const call: Call = { operation, ...step, calledAtMs: clock.now(), response: null };
       this.calls.push(call);
-      at = await this.#make(call, at);
+      at = await this.#performCall(call, at);
     }
-    this.#working -= 1;
+    this.#activeClients -= 1;
   }
 
   /**
@@ -81,31 +81,31 @@ export class Clients {
    *
    * @returns The position of the replica to try first for the next call.
    */
-  async #make(call: Call, first: number): Promise<number> {
-    const { clock, machines, ask } = this.#options;
+  async #performCall(call: Call, first: number): Promise<number> {
+    const { clock, machines, send } = this.#options;
     let at = first;
-    const hear = (kind: 'answer' | 'nothing' | 'refused', text = ''): number => {
-      call.heard = { atMs: clock.now(), kind, text };
+    const finish = (kind: 'answer' | 'nothing' | 'refused', text = ''): number => {
+      call.response = { atMs: clock.now(), kind, text };
       return at;
     };
-    while (clock.now() < call.calledAtMs + PATIENCE_MS) {
-      const answer = ask(machines[at % machines.length] ?? '', call);
-      const outcome = answer === null ? SILENCE : await this.#within(answer);
-      if ('result' in outcome) return hear('answer', textOf(outcome.result));
-      if (outcome.error instanceof CommandRefused) return hear('answer', textOf(outcome.error));
+    while (clock.now() < call.calledAtMs + CALL_TIMEOUT_MS) {
+      const answer = send(machines[at % machines.length] ?? '', call);
+      const outcome = answer === null ? UNREACHABLE : await this.#withTimeout(answer);
+      if ('result' in outcome) return finish('answer', textOf(outcome.result));
+      if (outcome.error instanceof CommandRefused) return finish('answer', textOf(outcome.error));
       at += 1;
       // A query changes nothing, so it can be retried even if its outcome is unknown.
-      if (call.kind === 'command' && !isKnown(outcome.error)) return hear('nothing');
+      if (call.kind === 'command' && !isOutcomeKnown(outcome.error)) return finish('nothing');
       await this.#sleep(RETRY_MS);
     }
-    return hear('refused');
+    return finish('refused');
   }
 
   /** Waits for a response with a timeout, because a connection to a paused machine never reports an error. */
-  #within(answer: Promise<unknown>): Promise<{ result: unknown } | { error: unknown }> {
+  #withTimeout(answer: Promise<unknown>): Promise<{ result: unknown } | { error: unknown }> {
     return new Promise((resolve) => {
       const { clock } = this.#options;
-      const timer = clock.setTimer(ATTEMPT_MS, () => resolve({ error: null }));
+      const timer = clock.setTimer(ATTEMPT_TIMEOUT_MS, () => resolve({ error: null }));
       answer.then(
         (result) => resolve({ result }),
         (error: unknown) => resolve({ error }),
@@ -125,7 +125,7 @@ export class Clients {
  * The outcome of an attempt on a machine with no running replica: it failed and is known to have had no
  * effect.
  */
-const SILENCE = { error: { outcomeKnown: true } };
+const UNREACHABLE = { error: { outcomeKnown: true } };
 
-const isKnown = (error: unknown): boolean =>
+const isOutcomeKnown = (error: unknown): boolean =>
   (error as { readonly outcomeKnown?: unknown } | null)?.outcomeKnown === true;

@@ -13,13 +13,13 @@ import { Simulation, SimulationFailed } from '../world/simulated/simulation.ts';
 import { Timeline } from '../world/timeline.ts';
 import { Clients, type Step } from './clients.ts';
 import { type Fault, FaultFound, fail } from './fault.ts';
-import { chanceOf, ownCopy } from './life.ts';
+import { copyQuery, randomFraction } from './life.ts';
 import { LogWitness } from './log-witness.ts';
-import { changed } from './outside.ts';
+import { firstChangedKey } from './outside.ts';
 import { printBriefly } from './print.ts';
 import { type SentCommand, sentCommandCodec } from './sent-command.ts';
-import type { Handled, Subject } from './subject.ts';
-import { type Surroundings, within } from './surroundings.ts';
+import type { Subject, UntypedStateMachine } from './subject.ts';
+import { type Environment, withEnvironment } from './surroundings.ts';
 
 export interface ClusterTrial {
   readonly scenario: Scenario;
@@ -33,17 +33,17 @@ export interface ClusterTrial {
 }
 
 /** The real-time budget of a cluster trial. */
-export interface TrialTime {
+export interface TimeBudget {
   /**
    * Returns whether clients and faults may continue. If not, they stop early and the shortened run is checked
    * as usual.
    */
-  readonly mayGoOn: () => boolean;
+  readonly mayContinue: () => boolean;
   /** Returns whether any time is left. If not, the trial is abandoned without a result. */
-  readonly isLeft: () => boolean;
+  readonly hasTimeLeft: () => boolean;
 }
 
-const ALL_TIME: TrialTime = { mayGoOn: () => true, isLeft: () => true };
+const UNLIMITED_TIME: TimeBudget = { mayContinue: () => true, hasTimeLeft: () => true };
 
 /** The result of one cluster trial. */
 export interface ClusterOutcome {
@@ -54,38 +54,38 @@ export interface ClusterOutcome {
   /** The trial that was run, with `endsAfterMs` set if the real-time budget ended it early. */
   readonly trial: ClusterTrial;
   /** True if the trial was abandoned for lack of time, so that it proves nothing. */
-  readonly isCutShort: boolean;
+  readonly isAborted: boolean;
 }
 
-class TimeIsOver extends Error {}
+class OutOfTime extends Error {}
 
 const SLICE_MS = 50;
 const FIRST_LEADER_WITHIN_MS = 30_000;
-const AGREES_WITHIN_MS = 30_000;
+const CONVERGES_WITHIN_MS = 30_000;
 /** The minimum simulated time for which clients and faults run, however slow the host is. */
-const TRIED_LEAST_MS = 500;
+const RUN_MIN_MS = 500;
 
 /**
  * Runs the user's state machine in one simulated cluster with clients and faults, from the first election
  * until all replicas converge.
  */
-export async function tryCluster(
+export async function runClusterTrial(
   subject: Subject,
   trial: ClusterTrial,
-  time: TrialTime = ALL_TIME,
+  time: TimeBudget = UNLIMITED_TIME,
 ): Promise<ClusterOutcome> {
   const run = new ClusterRun(subject, trial, time);
   let fault: Fault | null = null;
-  let isCutShort = false;
+  let isAborted = false;
   try {
-    await run.play();
+    await run.run();
   } catch (error) {
     if (error instanceof FaultFound) fault = error.fault;
-    else if (error instanceof TimeIsOver) isCutShort = true;
+    else if (error instanceof OutOfTime) isAborted = true;
     else throw error;
   }
   const { commands, injections, endsAfterMs } = run;
-  return { fault, commands, injections, trial: { ...trial, endsAfterMs }, isCutShort };
+  return { fault, commands, injections, trial: { ...trial, endsAfterMs }, isAborted };
 }
 
 class ClusterRun {
@@ -96,10 +96,10 @@ class ClusterRun {
   readonly #cluster: SimulatedCluster<SentCommand, unknown, unknown, unknown>;
   readonly #clients: Clients;
   readonly #timeline: Timeline;
-  readonly #machines = new Map<NodeId, Handled>();
+  readonly #machines = new Map<NodeId, UntypedStateMachine>();
   /** The calls to `apply` and `query` whose returned promise has not settled yet. */
-  readonly #open = new Set<string>();
-  readonly #time: TrialTime;
+  readonly #pendingCalls = new Set<string>();
+  readonly #time: TimeBudget;
   endsAfterMs: number | null;
   #found: Fault | null = null;
   /**
@@ -108,7 +108,7 @@ class ClusterRun {
    */
   #fatal: readonly unknown[] = [];
 
-  constructor(subject: Subject, { scenario, seed, steps, endsAfterMs }: ClusterTrial, time: TrialTime) {
+  constructor(subject: Subject, { scenario, seed, steps, endsAfterMs }: ClusterTrial, time: TimeBudget) {
     this.#time = time;
     this.endsAfterMs = endsAfterMs;
     this.#subject = subject;
@@ -119,10 +119,10 @@ class ClusterRun {
     this.#cluster = new SimulatedCluster({
       simulation,
       scenario,
-      stateMachine: (machine) => this.#make(machine),
+      stateMachine: (machine) => this.#createStateMachine(machine),
       codec: sentCommandCodec(subject.codec as CommandCodec<unknown>),
       observe: (observation) => this.#catch(() => this.#observe(observation)),
-      found: ({ sentence }) => this.#note({ kind: 'stopped', sentence }),
+      found: ({ message }) => this.#recordFault({ kind: 'stopped', message }),
     });
     const process = new SimulatedProcess(simulation, 'clients');
     this.#clients = new Clients({
@@ -131,7 +131,7 @@ class ClusterRun {
       machines: this.#cluster.machineIds,
       steps,
       durationMs: scenario.durationMs,
-      ask: (machine, { kind, value, operation }) =>
+      send: (machine, { kind, value, operation }) =>
         this.#cluster
           .machine(machine)
           .call((node) =>
@@ -145,7 +145,7 @@ class ClusterRun {
       schedule: (delayMs, label, callback) => {
         simulation.schedule(delayMs * 1000, label, callback);
       },
-      onStrike: () => {},
+      onInject: () => {},
       onMissed: () => {},
     });
   }
@@ -164,24 +164,24 @@ class ClusterRun {
   }
 
   /** @throws FaultFound */
-  async play(): Promise<void> {
+  async run(): Promise<void> {
     const { timeline } = this.#scenario;
     this.#cluster.start();
     await this.#runUntil(FIRST_LEADER_WITHIN_MS, () => this.#cluster.leader() !== null);
     this.#clients.start();
     this.#timeline.start(timeline);
-    await this.#strike();
+    await this.#runFaultPhase();
     this.#timeline.healAll();
     this.#clients.stop();
-    const agreesAt = this.#nowMs + AGREES_WITHIN_MS;
-    await this.#runUntil(agreesAt, () => this.#clients.idle && this.#agree());
-    if (!this.#agree()) {
+    const deadlineMs = this.#nowMs + CONVERGES_WITHIN_MS;
+    await this.#runUntil(deadlineMs, () => this.#clients.idle && this.#hasConverged());
+    if (!this.#hasConverged()) {
       fail(
         'stopped',
-        `the replicas did not converge within ${AGREES_WITHIN_MS / 1000} s after the last fault`,
+        `the replicas did not converge within ${CONVERGES_WITHIN_MS / 1000} s after the last fault`,
       );
     }
-    const state = await this.#witness.judge(this.#clients.calls);
+    const state = await this.#witness.check(this.#clients.calls);
     for (const { id } of members(this.#cluster.settled() ?? emptyConfiguration)) this.#checkState(id, state);
   }
 
@@ -189,7 +189,7 @@ class ClusterRun {
    * Runs the clients and faults until the scenario's duration has passed and no fault is pending, or until
    * the real-time budget is used up.
    */
-  async #strike(): Promise<void> {
+  async #runFaultPhase(): Promise<void> {
     const beganAt = this.#nowMs;
     if (this.endsAfterMs !== null) {
       await this.#runUntil(beganAt + this.endsAfterMs, () => false);
@@ -200,45 +200,48 @@ class ClusterRun {
     await this.#runUntil(beganAt + 2 * durationMs, () => {
       if (isOver()) return true;
       const ranMs = this.#nowMs - beganAt;
-      if (ranMs < TRIED_LEAST_MS || this.commands.length === 0 || this.#time.mayGoOn()) return false;
+      if (ranMs < RUN_MIN_MS || this.commands.length === 0 || this.#time.mayContinue()) return false;
       this.endsAfterMs = ranMs;
       return true;
     });
   }
 
-  #make(name: NodeId): StateMachine<SentCommand, unknown, unknown, unknown> {
+  #createStateMachine(name: NodeId): StateMachine<SentCommand, unknown, unknown, unknown> {
     const { clock } = this.#cluster.machine(name);
     const random = this.#simulation.random.stream(`chance of ${name} at ${this.#simulation.nowUs}`);
     let latestMs = 0;
-    const surroundings: Surroundings = {
+    const environment: Environment = {
       now: () => {
-        latestMs = Math.max(latestMs + LOOK_MS, EPOCH_MS + clock.localUs / 1000);
+        latestMs = Math.max(latestMs + CLOCK_READ_MS, EPOCH_MS + clock.localUs / 1000);
         return latestMs;
       },
-      chance: () => chanceOf(random),
+      random: () => randomFraction(random),
       onUse: () => {},
     };
-    const machine = this.#subject.make(surroundings);
+    const machine = this.#subject.make(environment);
     this.#machines.set(name, machine);
     const { snapshot, restore } = machine;
     return {
       apply: ({ command }, meta) =>
-        this.#watch(
+        this.#trackPending(
           () => `apply(${printBriefly(command)})`,
-          this.#survive(command, () => within(surroundings, () => machine.apply(command, meta))),
+          this.#recordFatalError(command, () =>
+            withEnvironment(environment, () => machine.apply(command, meta)),
+          ),
         ),
       query: (query) =>
-        this.#watch(
+        this.#trackPending(
           () => `query(${printBriefly(query)})`,
-          within(surroundings, () => machine.query(ownCopy(query))),
+          withEnvironment(environment, () => machine.query(copyQuery(query))),
         ),
       ...(snapshot === undefined
         ? {}
-        : { snapshot: () => within(surroundings, () => snapshot.call(machine)) }),
+        : { snapshot: () => withEnvironment(environment, () => snapshot.call(machine)) }),
       ...(restore === undefined
         ? {}
         : {
-            restore: async (chunks) => void (await within(surroundings, () => restore.call(machine, chunks))),
+            restore: async (chunks) =>
+              void (await withEnvironment(environment, () => restore.call(machine, chunks))),
           }),
     };
   }
@@ -247,11 +250,14 @@ class ClusterRun {
    * Calls `apply` and records a failure if it throws anything but `CommandRefused`, because such an error
    * stops the replica.
    */
-  #survive(command: unknown, apply: () => unknown): unknown {
+  #recordFatalError(command: unknown, apply: () => unknown): unknown {
     const onError = (error: unknown): never => {
       if (!(error instanceof CommandRefused) && this.#fatal.length === 0) {
         this.#fatal = [command];
-        this.#note({ kind: 'throws', sentence: `apply(${printBriefly(command)}) threw ${String(error)}` });
+        this.#recordFault({
+          kind: 'throws',
+          message: `apply(${printBriefly(command)}) threw ${String(error)}`,
+        });
       }
       throw error;
     };
@@ -267,11 +273,11 @@ class ClusterRun {
    * Tracks a returned promise until it settles. The simulation finishes each event before it starts the next,
    * so a promise that is still pending by then must be waiting for real I/O or timers.
    */
-  #watch(name: () => string, outcome: unknown): unknown {
+  #trackPending(name: () => string, outcome: unknown): unknown {
     if (!isPromiseLike(outcome)) return outcome;
     const call = name();
-    this.#open.add(call);
-    return Promise.resolve(outcome).finally(() => this.#open.delete(call));
+    this.#pendingCalls.add(call);
+    return Promise.resolve(outcome).finally(() => this.#pendingCalls.delete(call));
   }
 
   #observe(world: WorldObservation): void {
@@ -288,7 +294,7 @@ class ClusterRun {
 
   #checkInvariant(replica: NodeId): void {
     const machine = this.#machines.get(replica);
-    const broken = machine === undefined ? null : this.#subject.broken(machine);
+    const broken = machine === undefined ? null : this.#subject.checkInvariant(machine);
     if (broken !== null) fail('invariant', `${broken}, on ${replica}`);
   }
 
@@ -296,7 +302,7 @@ class ClusterRun {
   #checkState(replica: NodeId, expected: ReadonlyMap<string, string>): void {
     const machine = this.#machines.get(replica);
     if (machine === undefined) return;
-    const field = changed(expected, this.#subject.stateOf(machine));
+    const field = firstChangedKey(expected, this.#subject.stateOf(machine));
     if (field === null) return;
     fail(
       'replicas-differ',
@@ -304,32 +310,32 @@ class ClusterRun {
     );
   }
 
-  #catch(look: () => void): void {
+  #catch(check: () => void): void {
     try {
-      look();
+      check();
     } catch (error) {
       if (!(error instanceof FaultFound)) throw error;
-      this.#note(error.fault);
+      this.#recordFault(error.fault);
     }
   }
 
   /** Records a failure. Only the first one is kept. */
-  #note(fault: Fault): void {
+  #recordFault(fault: Fault): void {
     this.#found ??= fault;
   }
 
   async #runUntil(atMs: number, when: () => boolean): Promise<void> {
-    const isOver = (): boolean => this.#found !== null || this.#open.size > 0;
+    const isOver = (): boolean => this.#found !== null || this.#pendingCalls.size > 0;
     while (this.#nowMs < atMs && !when()) {
       const sliceEndMs = Math.min(atMs, this.#nowMs + SLICE_MS);
       try {
         await this.#simulation.run({ atUs: Math.round(sliceEndMs * 1000), when: isOver });
       } catch (error) {
         if (!(error instanceof SimulationFailed)) throw error;
-        this.#note({ kind: 'stopped', sentence: error.message });
+        this.#recordFault({ kind: 'stopped', message: error.message });
       }
-      if (!this.#time.isLeft()) throw new TimeIsOver();
-      const [call] = this.#open;
+      if (!this.#time.hasTimeLeft()) throw new OutOfTime();
+      const [call] = this.#pendingCalls;
       if (this.#found !== null) throw new FaultFound(this.#found);
       if (call !== undefined)
         fail(
@@ -340,7 +346,7 @@ class ClusterRun {
   }
 
   /** Returns whether every member is running and has applied its entire log, up to the same index. */
-  #agree(): boolean {
+  #hasConverged(): boolean {
     const configuration = this.#cluster.settled();
     if (configuration === null) return false;
     const applied = members(configuration).map(({ id, incarnation }) => {
@@ -357,5 +363,5 @@ class ClusterRun {
  * The minimum amount by which each clock read advances the time. Without it, code that busy-waits on the
  * clock would loop forever.
  */
-const LOOK_MS = 0.01;
+const CLOCK_READ_MS = 0.01;
 const EPOCH_MS = 1_767_222_000_000;

@@ -1,8 +1,8 @@
 import type { ClusterOutcome } from './cluster-trial.ts';
-import { type Fault, promises } from './fault.ts';
+import { type Fault, rules } from './fault.ts';
 import { printBriefly } from './print.ts';
 import { clusterReplay } from './replay.ts';
-import type { FoundAlone } from './search-alone.ts';
+import type { StandaloneFailure } from './search-alone.ts';
 
 /** The number of command sequences and clusters that were tried before a failure was found. */
 export interface Effort {
@@ -13,11 +13,15 @@ export interface Effort {
 const COMMANDS_SHOWN = 30;
 
 /** @param replay - The value of the `replay` option that reproduces the failure. */
-export function describeAlone({ fault, trial, shrinks }: FoundAlone, effort: Effort, replay: string): string {
-  const { commands, cut } = trial;
+export function describeStandaloneFailure(
+  { fault, trial, shrinks }: StandaloneFailure,
+  effort: Effort,
+  replay: string,
+): string {
+  const { commands, snapshotAfter } = trial;
   const lines = commands.map((command, at) => `${at + 1}. ${printBriefly(command)}`);
   // Show the snapshot's position only for failures that involve it.
-  if (/^(snapshot|restore)/.test(fault.kind)) lines.splice(cut, 0, '   -- snapshot taken here --');
+  if (/^(snapshot|restore)/.test(fault.kind)) lines.splice(snapshotAfter, 0, '   -- snapshot taken here --');
   return describe(fault, {
     where: 'A single state machine reproduces the failure with these commands:',
     lines,
@@ -27,7 +31,7 @@ export function describeAlone({ fault, trial, shrinks }: FoundAlone, effort: Eff
   });
 }
 
-export function describeInCluster(
+export function describeClusterFailure(
   { trial, fault, injections, commands }: ClusterOutcome,
   effort: Effort,
 ): string {
@@ -66,8 +70,8 @@ function describe(fault: Fault, { where, lines, effort, shrinks, replay }: Evide
   const tried = [`${sequences} sequences of commands`, ...(clusters === 0 ? [] : [`${clusters} clusters`])];
   const times = shrinks === null ? '' : `, shrunk ${shrinks} times`;
   return [
-    `${promises[fault.kind]} This rule was violated:`,
-    `  ${inShort(fault.sentence)}`,
+    `${rules[fault.kind]} This rule was violated:`,
+    `  ${abbreviate(fault.message)}`,
     '',
     where,
     ...lines.map((line) => `  ${line}`),
@@ -80,13 +84,13 @@ function describe(fault: Fault, { where, lines, effort, shrinks, replay }: Evide
  * Shortens a long message but keeps both of its ends, because the expected value often follows a long actual
  * value.
  */
-function inShort(sentence: string): string {
-  if (sentence.length <= SENTENCE_MAX) return sentence;
-  const half = SENTENCE_MAX / 2;
-  const left = sentence.length - SENTENCE_MAX;
-  return `${sentence.slice(0, half)} (... ${left} characters ...) ${sentence.slice(-half)}`;
+function abbreviate(message: string): string {
+  if (message.length <= MESSAGE_LENGTH_MAX) return message;
+  const half = MESSAGE_LENGTH_MAX / 2;
+  const left = message.length - MESSAGE_LENGTH_MAX;
+  return `${message.slice(0, half)} (... ${left} characters ...) ${message.slice(-half)}`;
 }
 
-const SENTENCE_MAX = 2_000;
+const MESSAGE_LENGTH_MAX = 2_000;
 
 const seconds = (ms: number): string => `${(ms / 1000).toFixed(3)} s`;

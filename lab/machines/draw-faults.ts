@@ -4,14 +4,14 @@ import type { FaultFamily } from './options.ts';
 
 const FAULTS_MAX = 4;
 /** The minimum fault-free time between the end of one fault and the start of the next. */
-const REST_MS = 300;
+const RECOVERY_MS = 300;
 
 /**
  * Generates a few random faults that do not overlap. At most one is a disk wipe, and it happens while all
  * other replicas are healthy. Wiping two disks at once can lose acknowledged data, which would not be a bug
  * in the code under test.
  */
-export function drawFaults(
+export function generateFaults(
   random: SimulatedRandom,
   families: readonly FaultFamily[],
   durationMs: number,
@@ -25,7 +25,7 @@ export function drawFaults(
     const family = left[random.integer(0, left.length)] ?? 'crash';
     if (family === 'wipe') left = left.filter((other) => other !== 'wipe');
     const beginsMs = at * share + random.integer(0, Math.floor(share / 3));
-    const longestMs = (at + 1) * share - REST_MS - beginsMs;
+    const longestMs = (at + 1) * share - RECOVERY_MS - beginsMs;
     steps.push({
       atMs: beginsMs,
       forMs: random.integer(Math.min(100, longestMs - 1), longestMs),

@@ -1,13 +1,13 @@
 /** A bug found in a state machine: its kind, and a message with the specifics. */
 export interface Fault {
   readonly kind: FaultKind;
-  readonly sentence: string;
+  readonly message: string;
 }
 
-export type FaultKind = keyof typeof promises;
+export type FaultKind = keyof typeof rules;
 
 /** For each kind of bug, the rule that it violates. */
-export const promises = {
+export const rules = {
   invariant: 'The invariant holds after every command, on every replica.',
   model: "Every result equals the model's result.",
   'command-refused': 'Every command can be written to the log.',
@@ -42,12 +42,12 @@ export const promises = {
 export class FaultFound extends Error {
   readonly fault: Fault;
   constructor(fault: Fault) {
-    super(fault.sentence);
+    super(fault.message);
     this.name = 'FaultFound';
     this.fault = fault;
   }
 }
 
-export function fail(kind: FaultKind, sentence: string): never {
-  throw new FaultFound({ kind, sentence });
+export function fail(kind: FaultKind, message: string): never {
+  throw new FaultFound({ kind, message });
 }

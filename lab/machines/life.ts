@@ -5,8 +5,8 @@ import { textOf } from './calls.ts';
 import { FaultFound, fail } from './fault.ts';
 import { print, printBriefly } from './print.ts';
 import { settled } from './settled.ts';
-import type { Handled, Subject } from './subject.ts';
-import { type Later, type Surroundings, within } from './surroundings.ts';
+import type { Subject, UntypedStateMachine } from './subject.ts';
+import { type CapturedTimer, type Environment, withEnvironment } from './surroundings.ts';
 
 /** The outcome of one command or query. */
 export interface Outcome {
@@ -14,11 +14,11 @@ export interface Outcome {
   /** The result as canonical text, captured when it was returned. */
   readonly text: string;
   /** The actual object that the caller received. */
-  readonly given: unknown;
+  readonly value: unknown;
 }
 
 /** A call that a state machine made to the clock or to a source of randomness, and its source location. */
-export interface Use {
+export interface NondeterministicCall {
   readonly what: string;
   readonly where: string;
 }
@@ -27,26 +27,26 @@ export interface Use {
  * One instance of the user's state machine, run without a cluster, with its own simulated clock and random
  * numbers.
  */
-export class Life {
-  readonly machine: Handled;
+export class Instance {
+  readonly machine: UntypedStateMachine;
   readonly #subject: Subject;
-  readonly #surroundings: Surroundings;
+  readonly #environment: Environment;
   #index = 0;
   #isApplying = false;
   #isQuerying = false;
   /** The first call to the clock or to a source of randomness from `apply`. */
-  used: Use | null = null;
+  callInApply: NondeterministicCall | null = null;
   /**
    * The first call to the clock or to a source of randomness outside `apply` and `query`, such as during
    * construction or `restore`.
    */
-  usedWhenMade: Use | null = null;
+  callInSetup: NondeterministicCall | null = null;
   /** The timers that `apply` has set. */
-  readonly timers: Later[] = [];
+  readonly timers: CapturedTimer[] = [];
   /** True if the last `restore` had read its snapshot to the end by the time it finished. */
   hasReadAll = false;
   /** True if `query` has used the clock or randomness, so that its results may differ between instances. */
-  asksInQueries = false;
+  hasNondeterministicQueries = false;
 
   /**
    * @param number - Selects the clock and random seed. Instances with different numbers see different times
@@ -57,18 +57,18 @@ export class Life {
     // Put instances years apart, on both sides of the present, so that any date that the code compares with
     // the clock lies between two instances.
     let nowMs = NEW_YEAR_2026 + (number % 2 === 0 ? number : -number) * YEARS_MS;
-    this.#surroundings = {
+    this.#environment = {
       now: () => (nowMs += 1 + number),
-      chance: () => chanceOf(random),
+      random: () => randomFraction(random),
       onUse: (what, where) => {
-        if (this.#isApplying) this.used ??= { what, where };
-        else if (this.#isQuerying) this.asksInQueries = true;
-        else this.usedWhenMade ??= { what, where };
+        if (this.#isApplying) this.callInApply ??= { what, where };
+        else if (this.#isQuerying) this.hasNondeterministicQueries = true;
+        else this.callInSetup ??= { what, where };
       },
-      later: () => (this.#isApplying ? (timer) => this.timers.push(timer) : null),
+      captureTimers: () => (this.#isApplying ? (timer) => this.timers.push(timer) : null),
     };
     this.#subject = subject;
-    this.machine = subject.make(this.#surroundings);
+    this.machine = subject.make(this.#environment);
   }
 
   /** Skips one log index without applying a command. */
@@ -88,14 +88,14 @@ export class Life {
     const call = `apply(${printBriefly(command)})`;
     this.#isApplying = true;
     try {
-      const given = await settled(
-        within(this.#surroundings, () => this.machine.apply(command, meta)),
+      const value = await settled(
+        withEnvironment(this.#environment, () => this.machine.apply(command, meta)),
         call,
       );
-      return { kind: 'result', text: textOf(given), given };
+      return { kind: 'result', text: textOf(value), value };
     } catch (error) {
       if (!(error instanceof CommandRefused)) throw error;
-      return { kind: 'refusal', text: textOf(error), given: error.details };
+      return { kind: 'refusal', text: textOf(error), value: error.details };
     } finally {
       this.#isApplying = false;
     }
@@ -111,7 +111,7 @@ export class Life {
       return await this.apply(bytes);
     } catch (error) {
       if (error instanceof FaultFound) throw error;
-      return { kind: 'refusal', text: `the error ${String(error)}`, given: null };
+      return { kind: 'refusal', text: `the error ${String(error)}`, value: null };
     }
   }
 
@@ -119,15 +119,15 @@ export class Life {
     const call = `query(${query === undefined ? '' : printBriefly(query)})`;
     this.#isQuerying = true;
     try {
-      const given = await settled(
-        within(this.#surroundings, () => this.machine.query(ownCopy(query))),
+      const value = await settled(
+        withEnvironment(this.#environment, () => this.machine.query(copyQuery(query))),
         call,
       );
-      return { kind: 'result', text: textOf(given), given };
+      return { kind: 'result', text: textOf(value), value };
     } catch (error) {
       if (error instanceof Error && error.name === 'FaultFound') throw error;
       const text = error instanceof CommandRefused ? textOf(error) : String(error);
-      return { kind: 'refusal', text, given: null };
+      return { kind: 'refusal', text, value: null };
     } finally {
       this.#isQuerying = false;
     }
@@ -150,21 +150,21 @@ export class Life {
 
   #takeSnapshot(): Iterable<Uint8Array> | AsyncIterable<Uint8Array> | undefined {
     try {
-      return within(this.#surroundings, () => this.machine.snapshot?.());
+      return withEnvironment(this.#environment, () => this.machine.snapshot?.());
     } catch (error) {
-      return noSnapshot(error);
+      return failSnapshot(error);
     }
   }
 
   async #read(chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): Promise<Buffer> {
     const read: Buffer[] = [];
     try {
-      await within(this.#surroundings, async () => {
+      await withEnvironment(this.#environment, async () => {
         for await (const chunk of chunks) read.push(bytesOf(chunk));
       });
     } catch (error) {
       if (error instanceof Error && error.name === 'FaultFound') throw error;
-      return noSnapshot(error);
+      return failSnapshot(error);
     }
     return Buffer.concat(read);
   }
@@ -184,7 +184,7 @@ export class Life {
     let isRead = false;
     this.#index = index;
     try {
-      const restored = within(this.#surroundings, () => this.machine.restore?.(pieces()));
+      const restored = withEnvironment(this.#environment, () => this.machine.restore?.(pieces()));
       // Record this as soon as `restore` resolves, because a read that it did not await continues while this
       // method waits.
       const done = Promise.resolve(restored).then(() => {
@@ -202,7 +202,7 @@ export class Life {
  * Copies a query, because the state machine may mutate it. A query that cannot be cloned faithfully is
  * returned as it is.
  */
-export function ownCopy(query: unknown): unknown {
+export function copyQuery(query: unknown): unknown {
   if (typeof query !== 'object') return query;
   try {
     const copy: unknown = structuredClone(query);
@@ -220,7 +220,7 @@ function bytesOf(chunk: unknown): Buffer {
   );
 }
 
-function noSnapshot(error: unknown): never {
+function failSnapshot(error: unknown): never {
   fail('snapshot-forgets', `snapshot() threw ${String(error)}`);
 }
 
@@ -239,6 +239,6 @@ const PIECE_BYTES = 61;
 const SHORT_BYTES = 512;
 
 /** Returns a random number in [0, 1) with 53 bits of precision, like `Math.random`. */
-export function chanceOf(random: SimulatedRandom): number {
+export function randomFraction(random: SimulatedRandom): number {
   return (random.integer(0, 2 ** 26) * 2 ** 27 + random.integer(0, 2 ** 27)) / 2 ** 53;
 }

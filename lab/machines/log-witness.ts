@@ -2,11 +2,11 @@ import type { NodeId } from '../../src/raft/identity.ts';
 import type { Entry, Index, Term } from '../../src/raft/log/entry.ts';
 import { type Call, textOf } from './calls.ts';
 import { fail } from './fault.ts';
-import { Life } from './life.ts';
-import { modelOf } from './model.ts';
+import { Instance } from './life.ts';
+import { createModelCheck } from './model.ts';
 import { printBriefly } from './print.ts';
-import { tellsOfReplica } from './reference.ts';
-import { operationOf, ownBytes } from './sent-command.ts';
+import { isReplicaSpecific } from './reference.ts';
+import { operationOf, userBytes } from './sent-command.ts';
 import type { Subject } from './subject.ts';
 
 /**
@@ -30,7 +30,7 @@ export class LogWitness {
 
   /** The applied commands, in log order. */
   get commands(): unknown[] {
-    return this.#inOrder().map(({ bytes }) => this.#subject.codec.decode(Buffer.from(ownBytes(bytes))));
+    return this.#inOrder().map(({ bytes }) => this.#subject.codec.decode(Buffer.from(userBytes(bytes))));
   }
 
   /**
@@ -53,7 +53,7 @@ export class LogWitness {
     if (known.text === text) return;
     fail(
       'replicas-differ',
-      `${this.#named(known)} returned ${known.text} on ${known.by}, but ${text} on ${replica}`,
+      `${this.#describeCommand(known)} returned ${known.text} on ${known.by}, but ${text} on ${replica}`,
     );
   }
 
@@ -63,54 +63,57 @@ export class LogWitness {
    * @returns The state that all replicas should be in.
    * @throws FaultFound if the history is not linearizable.
    */
-  async judge(calls: readonly Call[]): Promise<ReadonlyMap<string, string>> {
+  async check(calls: readonly Call[]): Promise<ReadonlyMap<string, string>> {
     const log = this.#inOrder();
-    const places = this.#placesOf(log, calls);
-    const life = new Life(this.#subject, 9);
-    const agrees = modelOf(this.#subject);
-    const questions = calls
-      .filter(({ kind, heard }) => kind === 'query' && heard?.kind === 'answer')
-      .map((call): Question => ({ call, from: passedBefore(call, places, calls), place: null }))
+    const positions = this.#positionsOf(log, calls);
+    const instance = new Instance(this.#subject, 9);
+    const checkAgainstModel = createModelCheck(this.#subject);
+    const queries = calls
+      .filter(({ kind, response }) => kind === 'query' && response?.kind === 'answer')
+      .map(
+        (call): QueryCheck => ({ call, from: positionKnownBefore(call, positions, calls), position: null }),
+      )
       .sort((a, b) => a.call.calledAtMs - b.call.calledAtMs);
-    for (let place = 0; place <= log.length; place += 1) {
-      const entry = log[place - 1];
+    for (let position = 0; position <= log.length; position += 1) {
+      const entry = log[position - 1];
       if (entry !== undefined) {
-        await this.#follows(life, entry, calls);
-        agrees(ownBytes(entry.bytes), entry.text);
+        await this.#replayEntry(instance, entry, calls);
+        checkAgainstModel(userBytes(entry.bytes), entry.text);
       }
-      for (const question of questions) {
-        if (question.place !== null || place < earliest(question, questions)) continue;
-        const { text } = await life.query(question.call.value);
+      for (const query of queries) {
+        if (query.position !== null || position < earliestPosition(query, queries)) continue;
+        const { text } = await instance.query(query.call.value);
         // A query may use the clock or randomness. Its result then cannot be reproduced, so any result is
         // accepted.
-        if (text === question.call.heard?.text || life.asksInQueries) question.place = place;
-        else if ((log[place]?.atMs ?? Number.POSITIVE_INFINITY) > (question.call.heard?.atMs ?? 0)) {
-          const { value, heard } = question.call;
-          if (await tellsOfReplica(this.#subject, value)) {
-            question.place = place;
+        if (text === query.call.response?.text || instance.hasNondeterministicQueries)
+          query.position = position;
+        else if ((log[position]?.atMs ?? Number.POSITIVE_INFINITY) > (query.call.response?.atMs ?? 0)) {
+          const { value, response } = query.call;
+          if (await isReplicaSpecific(this.#subject, value)) {
+            query.position = position;
             continue;
           }
           fail(
             'lost-or-late',
-            `query(${value === undefined ? '' : printBriefly(value)}) returned ${heard?.text}, which matches no state between its call and its return`,
+            `query(${value === undefined ? '' : printBriefly(value)}) returned ${response?.text}, which matches no state between its call and its return`,
           );
         }
       }
     }
-    return this.#subject.stateOf(life.machine);
+    return this.#subject.stateOf(instance.machine);
   }
 
-  async #follows(life: Life, entry: Committed, calls: readonly Call[]): Promise<void> {
+  async #replayEntry(instance: Instance, entry: Committed, calls: readonly Call[]): Promise<void> {
     const { index, term } = entry;
-    const { text } = await life.apply(ownBytes(entry.bytes), { index, term });
-    const call = `apply(${this.#named(entry)})`;
+    const { text } = await instance.apply(userBytes(entry.bytes), { index, term });
+    const call = `apply(${this.#describeCommand(entry)})`;
     if (text !== entry.text) {
       fail(
         'replicas-differ',
         `${call} returned ${entry.text} on ${entry.by}, but ${text} on a state machine that was never restarted`,
       );
     }
-    const heard = calls[operationOf(entry.bytes)]?.heard;
+    const heard = calls[operationOf(entry.bytes)]?.response;
     if (heard?.kind === 'answer' && heard.text !== text) {
       fail('replicas-differ', `${call} returned ${text}, but its caller received ${heard.text}`);
     }
@@ -120,37 +123,40 @@ export class LogWitness {
    * Returns the 1-based position of each command in the log, by operation number, and checks those positions
    * against the clients' responses.
    */
-  #placesOf(log: readonly Committed[], calls: readonly Call[]): ReadonlyMap<number, number> {
-    const places = new Map<number, number>();
+  #positionsOf(log: readonly Committed[], calls: readonly Call[]): ReadonlyMap<number, number> {
+    const positions = new Map<number, number>();
     for (const [at, entry] of log.entries()) {
       const operation = operationOf(entry.bytes);
-      if (places.has(operation)) fail('lost-or-late', `${this.#named(entry)} was applied twice`);
-      places.set(operation, at + 1);
-      if (calls[operation]?.heard?.kind === 'refused') {
-        fail('lost-or-late', `${this.#named(entry)} was refused, but was applied anyway`);
+      if (positions.has(operation)) fail('lost-or-late', `${this.#describeCommand(entry)} was applied twice`);
+      positions.set(operation, at + 1);
+      if (calls[operation]?.response?.kind === 'refused') {
+        fail('lost-or-late', `${this.#describeCommand(entry)} was refused, but was applied anyway`);
       }
     }
-    const acknowledged = calls.filter(({ kind, heard }) => kind === 'command' && heard?.kind === 'answer');
+    const acknowledged = calls.filter(
+      ({ kind, response }) => kind === 'command' && response?.kind === 'answer',
+    );
     for (const { operation, value } of acknowledged) {
-      if (!places.has(operation)) fail('lost-or-late', `${printBriefly(value)} was acknowledged and is lost`);
+      if (!positions.has(operation))
+        fail('lost-or-late', `${printBriefly(value)} was acknowledged and is lost`);
     }
     for (const call of acknowledged) {
-      if ((places.get(call.operation) ?? 0) < passedBefore(call, places, calls)) {
+      if ((positions.get(call.operation) ?? 0) < positionKnownBefore(call, positions, calls)) {
         fail(
           'lost-or-late',
           `${printBriefly(call.value)} precedes in the log a command that had been acknowledged before it was called`,
         );
       }
     }
-    return places;
+    return positions;
   }
 
   #inOrder(): Committed[] {
     return [...this.#committed.values()].sort((a, b) => a.index - b.index);
   }
 
-  #named({ bytes }: Committed): string {
-    return printBriefly(this.#subject.codec.decode(Buffer.from(ownBytes(bytes))));
+  #describeCommand({ bytes }: Committed): string {
+    return printBriefly(this.#subject.codec.decode(Buffer.from(userBytes(bytes))));
   }
 }
 
@@ -165,7 +171,7 @@ interface Committed {
   readonly atMs: number;
 }
 
-interface Question {
+interface QueryCheck {
   readonly call: Call;
   /** The number of commands known to be in the log when the query was called. */
   readonly from: number;
@@ -173,29 +179,33 @@ interface Question {
    * The number of commands after which the state matches the query's result, or null if no match has been
    * found yet.
    */
-  place: number | null;
+  position: number | null;
 }
 
 /** Returns the highest log position of any command that was acknowledged before this call started. */
-function passedBefore(call: Call, places: ReadonlyMap<number, number>, calls: readonly Call[]): number {
-  let passed = 0;
-  for (const { operation, heard } of calls) {
-    if (heard?.kind !== 'answer' || heard.atMs >= call.calledAtMs) continue;
-    passed = Math.max(passed, places.get(operation) ?? 0);
+function positionKnownBefore(
+  call: Call,
+  positions: ReadonlyMap<number, number>,
+  calls: readonly Call[],
+): number {
+  let known = 0;
+  for (const { operation, response } of calls) {
+    if (response?.kind !== 'answer' || response.atMs >= call.calledAtMs) continue;
+    known = Math.max(known, positions.get(operation) ?? 0);
   }
-  return passed;
+  return known;
 }
 
 /**
  * Returns the earliest log position that a query may observe. It must not see an older state than any call
  * that returned before it started.
  */
-function earliest({ call, from }: Question, questions: readonly Question[]): number {
-  let place = from;
-  for (const { call: other, place: answeredAt } of questions) {
-    if ((other.heard?.atMs ?? 0) >= call.calledAtMs) continue;
+function earliestPosition({ call, from }: QueryCheck, queries: readonly QueryCheck[]): number {
+  let position = from;
+  for (const { call: other, position: answeredAt } of queries) {
+    if ((other.response?.atMs ?? 0) >= call.calledAtMs) continue;
     // An earlier query that has no position yet must be matched first, so this query has to wait.
-    place = Math.max(place, answeredAt ?? Number.POSITIVE_INFINITY);
+    position = Math.max(position, answeredAt ?? Number.POSITIVE_INFINITY);
   }
-  return place;
+  return position;
 }

@@ -1,7 +1,7 @@
 import { CommandRefused } from '../../src/node/errors.ts';
 import { textOf } from './calls.ts';
 import { fail } from './fault.ts';
-import { named } from './reference.ts';
+import { describeCommand } from './reference.ts';
 import type { Subject } from './subject.ts';
 
 /**
@@ -10,13 +10,16 @@ import type { Subject } from './subject.ts';
  * @returns A function that applies a command to the model and throws `FaultFound` if the given result differs
  *   from the model's. If the user supplied no model, the function accepts every result.
  */
-export function modelOf(subject: Subject): (command: Uint8Array, text: string) => void {
+export function createModelCheck(subject: Subject): (command: Uint8Array, text: string) => void {
   const model = subject.makeModel();
   if (model === null) return () => {};
   return (command, text) => {
     const expected = resultOf(() => model.apply(subject.codec.decode(Buffer.from(command))));
     if (expected !== text)
-      fail('model', `apply(${named(subject, command)}) returned ${text}; the model returns ${expected}`);
+      fail(
+        'model',
+        `apply(${describeCommand(subject, command)}) returned ${text}; the model returns ${expected}`,
+      );
   };
 }
 

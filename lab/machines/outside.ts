@@ -8,23 +8,23 @@ import { print } from './print.ts';
  * effect repeats on every replica and after every restart. A shared cache is harmless, because applying the
  * same commands again leaves it unchanged.
  */
-export class Outside {
-  readonly #things: readonly Thing[];
+export class ExternalState {
+  readonly #objects: readonly NamedObject[];
 
   constructor(one: object, other: object) {
-    this.#things = distinct([...sharedFields(one, other), ...variablesAround(methodsOf(one))]);
+    this.#objects = distinct([...sharedFields(one, other), ...closureVariables(methodsOf(one))]);
   }
 
   /** Returns the current content of each tracked object as text, keyed by the object's name. */
-  look(): ReadonlyMap<string, string> {
-    return new Map(this.#things.map(({ name, value }) => [name, printThing(value)]));
+  capture(): ReadonlyMap<string, string> {
+    return new Map(this.#objects.map(({ name, value }) => [name, printObject(value)]));
   }
 }
 
 /**
  * Returns the first key that was added, changed or removed between the two maps, or null if they are equal.
  */
-export function changed(
+export function firstChangedKey(
   before: ReadonlyMap<string, string>,
   after: ReadonlyMap<string, string>,
 ): string | null {
@@ -34,25 +34,25 @@ export function changed(
   return null;
 }
 
-interface Thing {
+interface NamedObject {
   readonly name: string;
   readonly value: object;
 }
 
-const isThing = (value: unknown): value is object =>
+const isObjectLike = (value: unknown): value is object =>
   (typeof value === 'object' && value !== null) || typeof value === 'function';
 
-function sharedFields(one: object, other: object): Thing[] {
+function sharedFields(one: object, other: object): NamedObject[] {
   const fields = Object.entries(one).filter(
-    ([name, value]) => isThing(value) && Reflect.get(other, name) === value,
+    ([name, value]) => isObjectLike(value) && Reflect.get(other, name) === value,
   );
-  const own = one.constructor;
-  const statics = own === Object || own !== other.constructor ? [] : [{ name: own.name, value: own }];
+  const type = one.constructor;
+  const statics = type === Object || type !== other.constructor ? [] : [{ name: type.name, value: type }];
   return [...fields.map(([name, value]) => ({ name: `this.${name}`, value: value as object })), ...statics];
 }
 
-function methodsOf(machine: object): Thing[] {
-  const methods: Thing[] = [];
+function methodsOf(machine: object): NamedObject[] {
+  const methods: NamedObject[] = [];
   for (
     let at: object | null = machine;
     at !== null && at !== Object.prototype;
@@ -70,17 +70,17 @@ function methodsOf(machine: object): Thing[] {
  * so this function uses an inspector session. V8 retains only the variables that the function, or another
  * function in the same scope, uses.
  */
-function variablesAround(methods: readonly Thing[]): Thing[] {
+function closureVariables(methods: readonly NamedObject[]): NamedObject[] {
   const session = new Session();
   const key = `kontiki ${Math.floor(performance.now() * 1000)}`;
-  const found: Thing[] = [];
+  const found: NamedObject[] = [];
   const post = <T>(method: string, params: object): T => {
-    let answer: unknown;
+    let response: unknown;
     // The session is connected to the current thread, so the callback runs before `post` returns.
     session.post(method, params, (error: Error | null, result: unknown) => {
-      answer = error === null ? result : {};
+      response = error === null ? result : {};
     });
-    return answer as T;
+    return response as T;
   };
   try {
     session.connect();
@@ -124,9 +124,11 @@ function variablesAround(methods: readonly Thing[]): Thing[] {
  * Expands a module namespace into its individual exports, which is where mocks are found. Any other object is
  * returned as it is.
  */
-function exportsOf(thing: Thing): Thing[] {
-  if (!types.isModuleNamespaceObject(thing.value)) return [thing];
-  return Object.entries(thing.value).flatMap(([name, value]) => (isThing(value) ? [{ name, value }] : []));
+function exportsOf(named: NamedObject): NamedObject[] {
+  if (!types.isModuleNamespaceObject(named.value)) return [named];
+  return Object.entries(named.value).flatMap(([name, value]) =>
+    isObjectLike(value) ? [{ name, value }] : [],
+  );
 }
 
 /**
@@ -141,9 +143,9 @@ function isPlain(value: object): boolean {
   );
 }
 
-function distinct(things: readonly Thing[]): Thing[] {
+function distinct(objects: readonly NamedObject[]): NamedObject[] {
   const seen = new Set<object>();
-  return things.filter(({ value }) => {
+  return objects.filter(({ value }) => {
     const isNew = !seen.has(value);
     seen.add(value);
     return isNew;
@@ -154,7 +156,7 @@ function distinct(things: readonly Thing[]): Thing[] {
  * Formats an object for comparison. A mock is represented by its recorded calls. The depth is limited,
  * because an object may reference the entire program.
  */
-function printThing(value: object): string {
+function printObject(value: object): string {
   // Read `mock` only from functions, because a mocked module throws on access to a property that it does not
   // have.
   const { mock } = typeof value === 'function' ? (value as { mock?: { calls?: unknown } }) : {};

@@ -6,27 +6,27 @@ import { inspect } from 'node:util';
  * called.
  */
 export function print(value: unknown, { depth = Number.POSITIVE_INFINITY } = {}): string {
-  return plain(inspect(value, { ...whole, depth, sorted: true }));
+  return normalize(inspect(value, { ...fullDepth, depth, sorted: true }));
 }
 
 /**
  * Formats a result of `apply` or `query`. `undefined` is formatted as null, which is what a caller would
  * receive.
  */
-export function printGiven(value: unknown): string {
+export function printResult(value: unknown): string {
   return print(value ?? null);
 }
 
 /** Like `print`, but keeps keys and entries in iteration order. */
 export function printInOrder(value: unknown): string {
-  return plain(inspect(value, whole));
+  return normalize(inspect(value, fullDepth));
 }
 
 /**
  * Removes details that codecs do not preserve and programs do not rely on: error stack traces, null
  * prototypes, the difference between Buffer and Uint8Array, fields set to undefined, and the sign of zero.
  */
-function plain(text: string): string {
+function normalize(text: string): string {
   if (!/undefined|null prototype|Buffer\(|-0|\n/.test(text)) return text;
   return text
     .replaceAll(NO_PROTOTYPE, '')
@@ -40,7 +40,7 @@ function plain(text: string): string {
 
 /** Formats a value for an error message, truncated if it is too long. */
 export function printBriefly(value: unknown): string {
-  const options = { ...whole, maxArrayLength: 20, maxStringLength: 100, depth: 6 };
+  const options = { ...fullDepth, maxArrayLength: 20, maxStringLength: 100, depth: 6 };
   const text = inspect(value, options).replaceAll(NO_PROTOTYPE, '');
   return text.length <= BRIEF_LENGTH ? text : `${text.slice(0, BRIEF_LENGTH)}…`;
 }
@@ -52,7 +52,7 @@ const BRIEF_LENGTH = 300;
  */
 const NO_PROTOTYPE = '[Object: null prototype] ';
 
-const whole = {
+const fullDepth = {
   depth: Number.POSITIVE_INFINITY,
   maxArrayLength: Number.POSITIVE_INFINITY,
   maxStringLength: Number.POSITIVE_INFINITY,

@@ -1,5 +1,5 @@
-import { Life, type Outcome } from './life.ts';
-import { changed } from './outside.ts';
+import { Instance, type Outcome } from './life.ts';
+import { firstChangedKey } from './outside.ts';
 import { printBriefly } from './print.ts';
 import type { Subject } from './subject.ts';
 
@@ -7,40 +7,44 @@ import type { Subject } from './subject.ts';
 export interface Reference {
   readonly commands: readonly Uint8Array[];
   readonly outcomes: readonly Outcome[];
-  readonly life: Life;
+  readonly instance: Instance;
   readonly state: ReadonlyMap<string, string>;
 }
 
-export const named = (subject: Subject, bytes: Uint8Array | undefined): string =>
+export const describeCommand = (subject: Subject, bytes: Uint8Array | undefined): string =>
   bytes === undefined ? '' : printBriefly(subject.codec.decode(Buffer.from(bytes)));
 
 /**
  * Returns the name of a field in which two instances differ or, if all fields are equal, of a query whose
  * results differ. Returns null if there is no difference.
  */
-export async function otherState(
+export async function findStateDifference(
   subject: Subject,
-  lives: readonly [Life, Life],
+  instances: readonly [Instance, Instance],
   queries: readonly unknown[],
 ): Promise<string | null> {
-  const [one, other] = lives;
-  const field = changed(subject.stateOf(one.machine), subject.stateOf(other.machine));
-  return field ?? otherAnswer(subject, lives, queries);
+  const [one, other] = instances;
+  const field = firstChangedKey(subject.stateOf(one.machine), subject.stateOf(other.machine));
+  return field ?? findQueryDifference(subject, instances, queries);
 }
 
 /**
  * Describes the first query for which two instances return different results, or returns null if there is
  * none.
  */
-export async function otherAnswer(
+export async function findQueryDifference(
   subject: Subject,
-  [one, other]: readonly [Life, Life],
+  [one, other]: readonly [Instance, Instance],
   queries: readonly unknown[],
 ): Promise<string | null> {
   for (const query of queries) {
     const [{ text }, again] = [await one.query(query), await other.query(query)];
     // A query is allowed to use the clock or randomness.
-    if (text !== again.text && !one.asksInQueries && !(await tellsOfReplica(subject, query))) {
+    if (
+      text !== again.text &&
+      !one.hasNondeterministicQueries &&
+      !(await isReplicaSpecific(subject, query))
+    ) {
       return `the result of query(${query === undefined ? '' : printBriefly(query)})`;
     }
   }
@@ -51,8 +55,8 @@ export async function otherAnswer(
  * Returns whether a query reports something replica-specific, such as uptime or memory use. That is the case
  * if two new instances already answer it differently.
  */
-export async function tellsOfReplica(subject: Subject, query: unknown): Promise<boolean> {
-  const [one, other] = [new Life(subject, 1), new Life(subject, 2)];
+export async function isReplicaSpecific(subject: Subject, query: unknown): Promise<boolean> {
+  const [one, other] = [new Instance(subject, 1), new Instance(subject, 2)];
   return (await one.query(query)).text !== (await other.query(query)).text;
 }
 
@@ -62,7 +66,7 @@ export async function tellsOfReplica(subject: Subject, query: unknown): Promise<
  */
 export async function firstDifference(
   subject: Subject,
-  life: Life,
+  instance: Instance,
   { commands, outcomes }: Pick<Reference, 'commands' | 'outcomes'>,
   from: number,
   skipped: ReadonlySet<number> = new Set(),
@@ -70,13 +74,13 @@ export async function firstDifference(
   for (const [position, bytes] of commands.slice(from).entries()) {
     const { text: expected } = outcomes[from + position] ?? {};
     if (skipped.has(from + position)) {
-      life.skip();
+      instance.skip();
       continue;
     }
-    const call = `apply(${named(subject, bytes)})`;
-    const { text: found } = await life.attempt(bytes);
+    const call = `apply(${describeCommand(subject, bytes)})`;
+    const { text: found } = await instance.attempt(bytes);
     if (found !== expected) return `${call} returned ${expected} in one run, but ${found} in another`;
-    const broken = subject.broken(life.machine);
+    const broken = subject.checkInvariant(instance.machine);
     if (broken !== null) return `${broken} after ${call}`;
   }
   return null;

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
-import { type Trial, tryAlone } from './alone.ts';
+import { runStandaloneTrial, type Trial } from './alone.ts';
 import { type Fault, FaultFound, type FaultKind } from './fault.ts';
 import { realNow } from './real-clock.ts';
 import type { Subject } from './subject.ts';
 
-export interface AloneSearch {
+export interface StandaloneSearch {
   readonly subject: Subject;
   readonly commands: fc.Arbitrary<unknown>;
   /** The arbitrary for queries, or null if `query` is not tested. */
@@ -12,7 +12,7 @@ export interface AloneSearch {
 }
 
 /** A bug and the smallest trial found that reproduces it. */
-export interface FoundAlone {
+export interface StandaloneFailure {
   readonly fault: Fault;
   readonly trial: Trial;
   /** The fast-check seed that, together with `path`, reproduces the failure. */
@@ -21,7 +21,7 @@ export interface FoundAlone {
   readonly shrinks: number;
 }
 
-export interface AloneLimits {
+export interface StandaloneLimits {
   readonly seed: number;
   readonly runsMax: number;
   readonly timeMs: number;
@@ -39,20 +39,20 @@ const COMMANDS_MAX = 30;
 const COMMANDS_MANY = 120;
 const SNAPSHOT_EVERY = 7;
 /** The extra time allowed for `trim`, as a fraction of `timeMs`. */
-const TRIMMING = 0.5;
+const TRIM_TIME_SHARE = 0.5;
 
 const FIRST_COMMANDS = 8;
-const FIRST_CUT = 5;
+const FIRST_SNAPSHOT_AFTER = 5;
 const FIRST_QUERIES = 3;
 
 /**
  * Builds a short first trial that exposes most kinds of bug. With a large state, the time budget may allow
  * only this one trial.
  */
-export function firstTrial({ commands, queries }: AloneSearch, seed: number): Trial {
+export function firstTrial({ commands, queries }: StandaloneSearch, seed: number): Trial {
   return {
     commands: fc.sample(commands, { numRuns: FIRST_COMMANDS, seed }),
-    cut: FIRST_CUT,
+    snapshotAfter: FIRST_SNAPSHOT_AFTER,
     queries: queries === null ? [] : fc.sample(queries, { numRuns: FIRST_QUERIES, seed }),
   };
 }
@@ -60,7 +60,7 @@ export function firstTrial({ commands, queries }: AloneSearch, seed: number): Tr
 /** Runs one trial and returns the bug that it finds, or null. */
 export async function faultOf(subject: Subject, trial: Trial): Promise<Fault | null> {
   try {
-    await tryAlone(subject, trial);
+    await runStandaloneTrial(subject, trial);
     return null;
   } catch (error) {
     if (error instanceof FaultFound) return error.fault;
@@ -69,11 +69,11 @@ export async function faultOf(subject: Subject, trial: Trial): Promise<Fault | n
 }
 
 /** Runs random command sequences on the state machine until one fails, and then shrinks that sequence. */
-export async function searchAlone(
-  { subject, commands, queries }: AloneSearch,
-  { seed, runsMax, timeMs, path, examples = [] }: AloneLimits,
-): Promise<{ readonly found: FoundAlone | null; readonly sequences: number }> {
-  const untilMs = realNow() + timeMs * (1 + TRIMMING);
+export async function searchStandalone(
+  { subject, commands, queries }: StandaloneSearch,
+  { seed, runsMax, timeMs, path, examples = [] }: StandaloneLimits,
+): Promise<{ readonly found: StandaloneFailure | null; readonly sequences: number }> {
+  const untilMs = realNow() + timeMs * (1 + TRIM_TIME_SHARE);
   // The snapshot marker is attached to the command that follows it, so that it keeps its position when
   // shrinking removes other commands.
   const steps = fc.record({ command: commands, snapshots: fc.nat({ max: SNAPSHOT_EVERY }) });
@@ -94,7 +94,7 @@ export async function searchAlone(
   let kind: FaultKind | null = null;
   const property = fc.asyncProperty(sequences, async (sequence) => {
     try {
-      await tryAlone(subject, trialOf(sequence));
+      await runStandaloneTrial(subject, trialOf(sequence));
     } catch (error) {
       if (!(error instanceof FaultFound)) throw error;
       kind ??= error.fault.kind;
@@ -124,13 +124,17 @@ export async function searchAlone(
  */
 async function trim(
   subject: Subject,
-  found: Pick<FoundAlone, 'fault' | 'trial'>,
+  found: Pick<StandaloneFailure, 'fault' | 'trial'>,
   isTimeLeft: () => boolean,
 ): Promise<typeof found> {
   let smallest = found;
   for (let at = found.trial.commands.length - 1; at >= 0 && isTimeLeft(); at -= 1) {
-    const { commands, cut, queries } = smallest.trial;
-    const trial = { commands: commands.toSpliced(at, 1), cut: cut > at ? cut - 1 : cut, queries };
+    const { commands, snapshotAfter, queries } = smallest.trial;
+    const trial = {
+      commands: commands.toSpliced(at, 1),
+      snapshotAfter: snapshotAfter > at ? snapshotAfter - 1 : snapshotAfter,
+      queries,
+    };
     const fault = await faultOf(subject, trial).catch(() => null);
     if (fault?.kind === found.fault.kind) smallest = { trial, fault };
   }
@@ -147,11 +151,18 @@ interface Sequence {
  * it, or after the last step if none is marked.
  */
 function trialOf({ steps, queries }: Sequence): Trial {
-  const cut = steps.findIndex(({ snapshots }) => snapshots === SNAPSHOT_EVERY);
-  return { commands: steps.map(({ command }) => command), cut: cut === -1 ? steps.length : cut, queries };
+  const snapshotAfter = steps.findIndex(({ snapshots }) => snapshots === SNAPSHOT_EVERY);
+  return {
+    commands: steps.map(({ command }) => command),
+    snapshotAfter: snapshotAfter === -1 ? steps.length : snapshotAfter,
+    queries,
+  };
 }
 
-function sequenceOf({ commands, cut, queries }: Trial): Sequence {
-  const steps = commands.map((command, at) => ({ command, snapshots: at === cut ? SNAPSHOT_EVERY : 0 }));
+function sequenceOf({ commands, snapshotAfter, queries }: Trial): Sequence {
+  const steps = commands.map((command, at) => ({
+    command,
+    snapshots: at === snapshotAfter ? SNAPSHOT_EVERY : 0,
+  }));
   return { steps, queries: [...queries] };
 }

@@ -3,8 +3,8 @@ import { parseScenario } from '../scenario/parse.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { SimulatedRandom } from '../world/simulated/random.ts';
 import type { Step } from './clients.ts';
-import { type ClusterOutcome, type ClusterTrial, tryCluster } from './cluster-trial.ts';
-import { drawFaults } from './draw-faults.ts';
+import { type ClusterOutcome, type ClusterTrial, runClusterTrial } from './cluster-trial.ts';
+import { generateFaults } from './draw-faults.ts';
 import type { FaultFamily } from './options.ts';
 import type { Subject } from './subject.ts';
 
@@ -26,22 +26,23 @@ const STEPS = 400;
  * much.
  */
 const STEPS_BYTES = 8 * 1024 * 1024;
-const STEPS_LEAST = 4;
+const STEPS_MIN = 4;
 const QUERIES_PER_MILLE = 250;
 
 /** Generates a cluster trial deterministically from the seed. */
-export function drawTrial(search: ClusterSearch, seed: number): ClusterTrial {
+export function generateTrial(search: ClusterSearch, seed: number): ClusterTrial {
   const random = SimulatedRandom.fromSeed(seed).stream('trial');
   const { commands, queries } = search;
-  const drawn = asManyAsFit(search.subject, fc.sample(commands, { numRuns: STEPS, seed }));
-  const asked = queries === null ? [] : fc.sample(queries, { numRuns: STEPS, seed });
-  const steps = drawn.map((value, at): Step => {
+  const sampledCommands = asManyAsFit(search.subject, fc.sample(commands, { numRuns: STEPS, seed }));
+  const sampledQueries = queries === null ? [] : fc.sample(queries, { numRuns: STEPS, seed });
+  const steps = sampledCommands.map((value, at): Step => {
     const isQuery = queries !== null && random.chance(QUERIES_PER_MILLE);
-    return isQuery ? { kind: 'query', value: asked[at] } : { kind: 'command', value };
+    return isQuery ? { kind: 'query', value: sampledQueries[at] } : { kind: 'command', value };
   });
-  const scenario = search.scenario ?? usualScenario(search.replicas);
+  const scenario = search.scenario ?? defaultScenario(search.replicas);
   const timeline =
-    search.scenario?.timeline ?? drawFaults(random.stream('faults'), borne(search), scenario.durationMs);
+    search.scenario?.timeline ??
+    generateFaults(random.stream('faults'), tolerableFaults(search), scenario.durationMs);
   return { scenario: { ...scenario, timeline }, seed, steps, endsAfterMs: null };
 }
 
@@ -51,14 +52,14 @@ function asManyAsFit({ codec }: Subject, commands: readonly unknown[]): readonly
     bytes += codec.encode(command).length;
     return bytes > STEPS_BYTES;
   });
-  return tooMany === -1 ? commands : commands.slice(0, Math.max(STEPS_LEAST, tooMany));
+  return tooMany === -1 ? commands : commands.slice(0, Math.max(STEPS_MIN, tooMany));
 }
 
 /**
  * Returns the kinds of fault that the cluster can tolerate. A cluster of fewer than three replicas cannot
  * survive a wiped disk.
  */
-function borne({ families, replicas }: ClusterSearch): readonly FaultFamily[] {
+function tolerableFaults({ families, replicas }: ClusterSearch): readonly FaultFamily[] {
   return replicas < 3 ? families.filter((family) => family !== 'wipe') : families;
 }
 
@@ -66,7 +67,7 @@ function borne({ families, replicas }: ClusterSearch): readonly FaultFamily[] {
  * Shrinks a failing trial by removing faults and client calls for as long as the same kind of failure still
  * occurs.
  */
-export async function reduce(
+export async function shrinkTrial(
   subject: Subject,
   found: ClusterOutcome,
   isTimeLeft: () => boolean,
@@ -77,7 +78,10 @@ export async function reduce(
     isSmaller = false;
     for (const trial of smallerThan(smallest.trial)) {
       if (!isTimeLeft()) return smallest;
-      const outcome = await tryCluster(subject, trial, { mayGoOn: () => true, isLeft: isTimeLeft });
+      const outcome = await runClusterTrial(subject, trial, {
+        mayContinue: () => true,
+        hasTimeLeft: isTimeLeft,
+      });
       if (outcome.fault?.kind !== found.fault?.kind) continue;
       smallest = outcome;
       isSmaller = true;
@@ -105,7 +109,7 @@ function* smallerThan(trial: ClusterTrial): Generator<ClusterTrial> {
  * Returns a short scenario with frequent snapshots, so that restarted replicas restore a snapshot and lagging
  * replicas receive one from the leader.
  */
-function usualScenario(replicas: number): Scenario {
+function defaultScenario(replicas: number): Scenario {
   const text = `
 duration: 3s
 cluster:

@@ -17,7 +17,7 @@ export function sentCommandCodec(codec: CommandCodec<unknown>): CommandCodec<Sen
       number.writeUInt32BE(operation);
       return Buffer.concat([number, codec.encode(command)]);
     },
-    decode: (bytes) => ({ operation: operationOf(bytes), command: codec.decode(ownBytes(bytes)) }),
+    decode: (bytes) => ({ operation: operationOf(bytes), command: codec.decode(userBytes(bytes)) }),
   };
 }
 
@@ -25,7 +25,7 @@ export function operationOf(bytes: Uint8Array): number {
   return new DataView(bytes.buffer, bytes.byteOffset, NUMBER_BYTES).getUint32(0);
 }
 
-export function ownBytes(bytes: Uint8Array): Uint8Array {
+export function userBytes(bytes: Uint8Array): Uint8Array {
   return bytes.subarray(NUMBER_BYTES);
 }
 

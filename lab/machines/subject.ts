@@ -2,15 +2,15 @@ import { isPromiseLike } from '../../src/doors/promise-like.ts';
 import { msgpackCodec, userCodec } from '../../src/node/command-codec.ts';
 import { InvalidOptions } from '../../src/node/errors.ts';
 import type { CommandCodec } from '../../src/node/state-machine.ts';
-import { shown } from '../../src/raft/option-mistakes.ts';
+import { formatValue } from '../../src/raft/option-mistakes.ts';
 import type { AnyStateMachine, UnderFaultsOptions } from './options.ts';
-import { Outside } from './outside.ts';
+import { ExternalState } from './outside.ts';
 import { print } from './print.ts';
-import type { Surroundings } from './surroundings.ts';
-import { within } from './surroundings.ts';
+import type { Environment } from './surroundings.ts';
+import { withEnvironment } from './surroundings.ts';
 
 /** The user's state machine with its command, query and result types erased. */
-export interface Handled {
+export interface UntypedStateMachine {
   apply(command: unknown, meta: { readonly index: number; readonly term: number }): unknown;
   query(query: unknown): unknown;
   snapshot?(): Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
@@ -25,8 +25,8 @@ export class Subject {
    * The fields that may differ between replicas, such as a creation time, an instance number or a count of
    * snapshots written.
    */
-  readonly #ownFields = new Set<string>();
-  #outside: Outside | null = null;
+  readonly #ignoredFields = new Set<string>();
+  #externalState: ExternalState | null = null;
 
   constructor(options: UnderFaultsOptions<AnyStateMachine>) {
     this.#options = options;
@@ -34,11 +34,11 @@ export class Subject {
     this.codec = codec === undefined ? msgpackCodec() : userCodec('codec', codec as CommandCodec<unknown>);
   }
 
-  make(surroundings: Surroundings): Handled {
-    const machine: unknown = within(surroundings, () => this.#options.stateMachine());
-    const { apply, query } = (machine ?? {}) as Partial<Handled>;
-    if (typeof apply === 'function' && typeof query === 'function') return machine as Handled;
-    const found = isPromiseLike(machine) ? 'a promise' : shown(machine);
+  make(environment: Environment): UntypedStateMachine {
+    const machine: unknown = withEnvironment(environment, () => this.#options.stateMachine());
+    const { apply, query } = (machine ?? {}) as Partial<UntypedStateMachine>;
+    if (typeof apply === 'function' && typeof query === 'function') return machine as UntypedStateMachine;
+    const found = isPromiseLike(machine) ? 'a promise' : formatValue(machine);
     throw new InvalidOptions([
       `stateMachine: expected the function to return an object with apply() and query(), found ${found}`,
     ]);
@@ -49,26 +49,26 @@ export class Subject {
   }
 
   /** The state that all instances of the state machine share. */
-  get outside(): Outside {
-    if (this.#outside === null)
+  get externalState(): ExternalState {
+    if (this.#externalState === null)
       throw new Error('the external state is unknown until two new instances have been compared');
-    return this.#outside;
+    return this.#externalState;
   }
 
   /**
    * Compares two new instances. Objects that they share are tracked as external state, and fields in which
    * they differ are ignored in later comparisons.
    */
-  compareNew(one: Handled, other: Handled): void {
+  compareNewInstances(one: UntypedStateMachine, other: UntypedStateMachine): void {
     if (one === other) {
       throw new TypeError(
         'stateMachine: the function returned the same object twice; it must create a new instance for each replica and each restart',
       );
     }
-    this.#outside = new Outside(one, other);
+    this.#externalState = new ExternalState(one, other);
     if (this.#options.state !== undefined) return;
     const others = this.stateOf(other);
-    for (const [name, text] of this.stateOf(one)) if (others.get(name) !== text) this.setAside(name);
+    for (const [name, text] of this.stateOf(one)) if (others.get(name) !== text) this.ignoreField(name);
   }
 
   /**
@@ -76,20 +76,23 @@ export class Subject {
    *
    * @returns False if the `state` option is set, in which case nothing is excluded.
    */
-  setAside(field: string): boolean {
+  ignoreField(field: string): boolean {
     if (this.#options.state !== undefined) return false;
-    this.#ownFields.add(field);
+    this.#ignoredFields.add(field);
     return true;
   }
 
   /** Returns the comparable state of an instance as text, keyed by field name. */
-  stateOf(machine: Handled, toText: (value: unknown) => string = print): ReadonlyMap<string, string> {
+  stateOf(
+    machine: UntypedStateMachine,
+    toText: (value: unknown) => string = print,
+  ): ReadonlyMap<string, string> {
     const { state } = this.#options;
     if (state !== undefined)
       return new Map([['the result of `state`', toText(state(machine as AnyStateMachine))]]);
     const fields = Object.entries(machine).filter(
       ([name, value]) =>
-        value !== undefined && typeof value !== 'function' && !this.#ownFields.has(`\`${name}\``),
+        value !== undefined && typeof value !== 'function' && !this.#ignoredFields.has(`\`${name}\``),
     );
     return new Map(fields.map(([name, value]) => [`\`${name}\``, toText(value)]));
   }
@@ -97,7 +100,7 @@ export class Subject {
   /**
    * Evaluates the user's invariant. Returns null if it holds, or else a message that describes the violation.
    */
-  broken(machine: Handled): string | null {
+  checkInvariant(machine: UntypedStateMachine): string | null {
     const { invariant } = this.#options;
     if (invariant === undefined) return null;
     let answer: unknown;

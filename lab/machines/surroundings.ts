@@ -1,11 +1,11 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 
 /** The simulated clock, randomness and timers that one state machine instance sees. */
-export interface Surroundings {
+export interface Environment {
   /** Returns the time in milliseconds since the Unix epoch. */
   readonly now: () => number;
   /** Returns a random number in [0, 1). */
-  readonly chance: () => number;
+  readonly random: () => number;
   /**
    * Called on each use of the clock or of randomness, with the name of the function and the caller's source
    * location.
@@ -15,11 +15,11 @@ export interface Surroundings {
    * Returns a function that captures timer callbacks instead of scheduling them, or null if timers should run
    * normally.
    */
-  readonly later?: () => ((timer: Later) => void) | null;
+  readonly captureTimers?: () => ((timer: CapturedTimer) => void) | null;
 }
 
 /** A timer callback that a state machine scheduled, captured so that the test can run it. */
-export interface Later {
+export interface CapturedTimer {
   /** The source location of the call that set the timer. */
   readonly where: string;
   /** Runs the callback, unless the timer has been cleared. */
@@ -32,57 +32,57 @@ export interface Later {
  * clock and random stream, so runs are repeatable and two replicas never agree by accident. Code that runs
  * outside `withEnvironment`, including the test runner, still gets the real implementations.
  */
-const current = new AsyncLocalStorage<Surroundings>();
+const current = new AsyncLocalStorage<Environment>();
 
-export function within<T>(surroundings: Surroundings, call: () => T): T {
-  return current.run(surroundings, call);
+export function withEnvironment<T>(environment: Environment, call: () => T): T {
+  return current.run(environment, call);
 }
 
 /**
  * Intercepts the global sources of time and randomness until the returned function is called. Calls may
  * overlap: the last release restores the previous globals, including any fake timers.
  */
-export function takeOverTimeAndChance(): () => void {
-  if (users === 0) giveBack = replace();
+export function interceptTimeAndRandomness(): () => void {
+  if (users === 0) restoreGlobals = replaceGlobals();
   users += 1;
-  let isOver = false;
+  let isReleased = false;
   return () => {
-    if (isOver) return;
-    isOver = true;
+    if (isReleased) return;
+    isReleased = true;
     users -= 1;
-    if (users === 0) giveBack();
+    if (users === 0) restoreGlobals();
   };
 }
 
 let users = 0;
-let giveBack = (): void => {};
+let restoreGlobals = (): void => {};
 
-function replace(): () => void {
+function replaceGlobals(): () => void {
   const before = { Date: globalThis.Date, random: Math.random };
   const [clock, ids] = [performance.now.bind(performance), crypto.randomUUID.bind(crypto)];
   // Both functions normally live on a prototype. Save any own property that overrides them, so that it can be
   // restored.
-  const own = [
+  const descriptors = [
     [performance, 'now', Object.getOwnPropertyDescriptor(performance, 'now')],
     [crypto, 'randomUUID', Object.getOwnPropertyDescriptor(crypto, 'randomUUID')],
   ] as const;
   const timers = [...SETTERS, ...CLEARERS].map((name) => [name, globalThis[name]] as const);
   const cleared = new WeakSet<object>();
-  const nothing = globalThis.setTimeout.bind(globalThis, () => {}, 0);
-  for (const name of SETTERS) Reflect.set(globalThis, name, setterOfReplicas(name, { nothing, cleared }));
-  for (const name of CLEARERS) Reflect.set(globalThis, name, clearerOfReplicas(name, cleared));
-  const replicaDate = dateOfReplicas(before.Date);
+  const noopTimer = globalThis.setTimeout.bind(globalThis, () => {}, 0);
+  for (const name of SETTERS) Reflect.set(globalThis, name, interceptedSetter(name, { noopTimer, cleared }));
+  for (const name of CLEARERS) Reflect.set(globalThis, name, interceptedClearer(name, cleared));
+  const replicaDate = interceptedDate(before.Date);
   globalThis.Date = replicaDate;
   before.Date.prototype.constructor = replicaDate;
-  Math.random = () => asked('Math.random()', ({ chance }) => chance()) ?? before.random();
-  performance.now = () => asked('performance.now()', ({ now }) => now()) ?? clock();
-  crypto.randomUUID = () => asked('crypto.randomUUID()', uuidOf) ?? ids();
+  Math.random = () => intercept('Math.random()', ({ random }) => random()) ?? before.random();
+  performance.now = () => intercept('performance.now()', ({ now }) => now()) ?? clock();
+  crypto.randomUUID = () => intercept('crypto.randomUUID()', uuidOf) ?? ids();
   return () => {
     globalThis.Date = before.Date;
     before.Date.prototype.constructor = before.Date;
     Math.random = before.random;
     for (const [name, real] of timers) Reflect.set(globalThis, name, real);
-    for (const [of, name, descriptor] of own) {
+    for (const [of, name, descriptor] of descriptors) {
       Reflect.deleteProperty(of, name);
       if (descriptor !== undefined) Object.defineProperty(of, name, descriptor);
     }
@@ -93,17 +93,17 @@ function replace(): () => void {
  * Returns the result of `answer` for the current environment, or undefined if the caller is not running in
  * one.
  */
-function asked<T>(what: string, answer: (surroundings: Surroundings) => T): T | undefined {
-  const surroundings = current.getStore();
-  if (surroundings === undefined) return undefined;
-  surroundings.onUse(what, callerOf(new Error().stack));
-  return answer(surroundings);
+function intercept<T>(what: string, answer: (environment: Environment) => T): T | undefined {
+  const environment = current.getStore();
+  if (environment === undefined) return undefined;
+  environment.onUse(what, callerOf(new Error().stack));
+  return answer(environment);
 }
 
 const now = (what: string): number | undefined =>
-  asked(what, (surroundings) => Math.floor(surroundings.now()));
+  intercept(what, (environment) => Math.floor(environment.now()));
 
-const dateOfReplicas = (date: DateConstructor): DateConstructor =>
+const interceptedDate = (date: DateConstructor): DateConstructor =>
   new Proxy(date, {
     construct(target, given: [], newTarget) {
       const moment = given.length === 0 ? now('new Date()') : undefined;
@@ -124,16 +124,16 @@ const CLEARERS = ['clearTimeout', 'clearInterval', 'clearImmediate'] as const;
 
 interface Handles {
   /** Returns the handle of a real timer that does nothing. */
-  readonly nothing: () => object;
+  readonly noopTimer: () => object;
   readonly cleared: WeakSet<object>;
 }
 
-const setterOfReplicas = (name: (typeof SETTERS)[number], { nothing, cleared }: Handles): unknown =>
+const interceptedSetter = (name: (typeof SETTERS)[number], { noopTimer, cleared }: Handles): unknown =>
   new Proxy<(...given: unknown[]) => object>(globalThis[name] as never, {
     apply(target, _this, [callback, ...given]: unknown[]) {
-      const keep = current.getStore()?.later?.() ?? null;
+      const keep = current.getStore()?.captureTimers?.() ?? null;
       if (keep === null || typeof callback !== 'function') return target(callback, ...given);
-      const handle = nothing();
+      const handle = noopTimer();
       const values = name === 'setImmediate' ? given : given.slice(1);
       keep({
         where: callerOf(new Error().stack),
@@ -143,7 +143,7 @@ const setterOfReplicas = (name: (typeof SETTERS)[number], { nothing, cleared }: 
     },
   });
 
-const clearerOfReplicas = (name: (typeof CLEARERS)[number], cleared: WeakSet<object>): unknown =>
+const interceptedClearer = (name: (typeof CLEARERS)[number], cleared: WeakSet<object>): unknown =>
   new Proxy<(handle: unknown) => void>(globalThis[name] as never, {
     apply(target, _this, [handle]: unknown[]) {
       if (typeof handle === 'object' && handle !== null) cleared.add(handle);
@@ -151,17 +151,17 @@ const clearerOfReplicas = (name: (typeof CLEARERS)[number], cleared: WeakSet<obj
     },
   });
 
-function uuidOf({ chance }: Surroundings): ReturnType<typeof crypto.randomUUID> {
+function uuidOf({ random }: Environment): ReturnType<typeof crypto.randomUUID> {
   const digits = (count: number): string =>
-    Array.from({ length: count }, () => Math.floor(chance() * 16).toString(16)).join('');
+    Array.from({ length: count }, () => Math.floor(random() * 16).toString(16)).join('');
   return `${digits(8)}-${digits(4)}-4${digits(3)}-8${digits(3)}-${digits(12)}`;
 }
 
 /** Returns the first stack frame that is neither in this file nor in Node itself. */
 function callerOf(stack = ''): string {
   const lines = stack.split('\n').slice(1);
-  const caller = lines.find((line) => !line.includes(ownFile) && !/\((node:|<anonymous>)/.test(line));
+  const caller = lines.find((line) => !line.includes(thisFile) && !/\((node:|<anonymous>)/.test(line));
   return caller?.trim().replace(/^at /, '') ?? 'an unknown location';
 }
 
-const ownFile = import.meta.url.replace(/\?.*$/, '').replace(/^file:\/\//, '');
+const thisFile = import.meta.url.replace(/\?.*$/, '').replace(/^file:\/\//, '');

@@ -1,8 +1,8 @@
 import { fail } from './fault.ts';
-import { Life } from './life.ts';
-import { changed } from './outside.ts';
+import { Instance } from './life.ts';
+import { firstChangedKey } from './outside.ts';
 import { printInOrder } from './print.ts';
-import { firstDifference, otherAnswer, otherState, type Reference } from './reference.ts';
+import { findQueryDifference, findStateDifference, firstDifference, type Reference } from './reference.ts';
 import type { Subject } from './subject.ts';
 
 /**
@@ -10,44 +10,44 @@ import type { Subject } from './subject.ts';
  *
  * @throws FaultFound if a check fails.
  */
-export async function survives(
+export async function checkSnapshots(
   subject: Subject,
   reference: Reference,
-  { cut, queries }: { readonly cut: number; readonly queries: readonly unknown[] },
+  { snapshotAfter, queries }: { readonly snapshotAfter: number; readonly queries: readonly unknown[] },
 ): Promise<void> {
-  const trial = new SnapshotTrial(subject, reference, cut, queries);
-  const there = await trial.live(1, cut);
-  const writer = await trial.live(1, cut);
+  const trial = new SnapshotTrial(subject, reference, snapshotAfter, queries);
+  const original = await trial.runInstance(1, snapshotAfter);
+  const writer = await trial.runInstance(1, snapshotAfter);
   const content = await writer.snapshot()();
-  await trial.changesNothing(there, writer);
-  await trial.bringsBack(there, content);
-  await trial.isOfItsMoment(there, writer, content);
-  await trial.replacesAll(there, content);
+  await trial.checkSnapshotIsReadOnly(original, writer);
+  await trial.checkRestore(original, content);
+  await trial.checkPointInTime(original, writer, content);
+  await trial.checkRestoreReplacesState(original, content);
 }
 
 class SnapshotTrial {
   readonly #subject: Subject;
   readonly #reference: Reference;
-  readonly #cut: number;
+  readonly #snapshotAfter: number;
   readonly #queries: readonly unknown[];
   /** An instance that has applied all commands without taking a snapshot, created on first use. */
-  #last: Promise<Life> | null = null;
+  #last: Promise<Instance> | null = null;
 
-  constructor(subject: Subject, reference: Reference, cut: number, queries: readonly unknown[]) {
+  constructor(subject: Subject, reference: Reference, snapshotAfter: number, queries: readonly unknown[]) {
     this.#subject = subject;
     this.#reference = reference;
-    this.#cut = cut;
+    this.#snapshotAfter = snapshotAfter;
     this.#queries = queries;
   }
 
-  get #at(): string {
-    return `a snapshot after ${this.#cut === 1 ? '1 command' : `${this.#cut} commands`}`;
+  get #snapshotLabel(): string {
+    return `a snapshot after ${this.#snapshotAfter === 1 ? '1 command' : `${this.#snapshotAfter} commands`}`;
   }
 
-  async live(number: number, count = this.#reference.commands.length): Promise<Life> {
-    const life = new Life(this.#subject, number);
-    for (const bytes of this.#reference.commands.slice(0, count)) await life.attempt(bytes);
-    return life;
+  async runInstance(number: number, count = this.#reference.commands.length): Promise<Instance> {
+    const instance = new Instance(this.#subject, number);
+    for (const bytes of this.#reference.commands.slice(0, count)) await instance.attempt(bytes);
+    return instance;
   }
 
   /**
@@ -56,46 +56,48 @@ class SnapshotTrial {
    *
    * @param writer - An instance that has taken a snapshot.
    */
-  async changesNothing(there: Life, writer: Life): Promise<void> {
-    const field = this.#otherField(there, writer);
-    const after = await this.live(1, this.#cut);
+  async checkSnapshotIsReadOnly(original: Instance, writer: Instance): Promise<void> {
+    const field = this.#differingField(original, writer);
+    const after = await this.runInstance(1, this.#snapshotAfter);
     await after.snapshot()();
-    const differs = await this.#goesOn(after);
+    const differs = await this.#checkRemainingCommands(after);
     if (differs !== null)
       fail('snapshot-changes', `snapshot() changes ${field ?? 'the state'}: afterwards, ${differs}`);
-    this.#setAside(there, writer);
+    this.#ignoreDifferingFields(original, writer);
   }
 
-  async bringsBack(there: Life, content: Uint8Array): Promise<void> {
-    const fresh = new Life(this.#subject, 6);
-    await fresh.restore(content, this.#cut);
+  async checkRestore(original: Instance, content: Uint8Array): Promise<void> {
+    const fresh = new Instance(this.#subject, 6);
+    await fresh.restore(content, this.#snapshotAfter);
     // Read the flag now, because any further await would let a restore that was not awaited continue reading.
     const { hasReadAll } = fresh;
-    if (hasReadAll && this.#otherField(there, fresh) !== null) {
-      const another = new Life(this.#subject, 7);
-      await another.restore(content, this.#cut);
+    if (hasReadAll && this.#differingField(original, fresh) !== null) {
+      const another = new Instance(this.#subject, 7);
+      await another.restore(content, this.#snapshotAfter);
       // Ignore fields that differ between two restored instances, such as the time of the restore.
-      this.#setAside(fresh, another);
+      this.#ignoreDifferingFields(fresh, another);
     }
-    const field = this.#otherField(there, fresh);
-    const form = field === null ? '' : this.#inBothForms(field, there, fresh);
-    const reordered = this.#otherField(there, fresh, printInOrder);
-    const forgotten = field ?? (await otherAnswer(this.#subject, [there, fresh], this.#queries));
-    const differs = await this.#goesOn(fresh);
-    if (forgotten === null && differs === null) return;
+    const field = this.#differingField(original, fresh);
+    const form = field === null ? '' : this.#describeBothValues(field, original, fresh);
+    const reordered = this.#differingField(original, fresh, printInOrder);
+    const lost = field ?? (await findQueryDifference(this.#subject, [original, fresh], this.#queries));
+    const differs = await this.#checkRemainingCommands(fresh);
+    if (lost === null && differs === null) return;
     if (!hasReadAll) {
       fail(
         'snapshot-forgets',
-        `restore() finished before it had read all of ${this.#at}: read every chunk, and await the code that reads them`,
+        `restore() finished before it had read all of ${this.#snapshotLabel}: read every chunk, and await the code that reads them`,
       );
     }
     if (field === null && reordered !== null) {
-      const follows =
-        forgotten === null ? `apply() depends on that order: ${differs}` : `${forgotten} differs`;
-      fail('snapshot-reordered', `${this.#at} restores ${reordered} in a different order, and ${follows}`);
+      const follows = lost === null ? `apply() depends on that order: ${differs}` : `${lost} differs`;
+      fail(
+        'snapshot-reordered',
+        `${this.#snapshotLabel} restores ${reordered} in a different order, and ${follows}`,
+      );
     }
-    const then = differs === null ? form : `: ${forgotten === null ? '' : 'afterwards, '}${differs}`;
-    fail('snapshot-forgets', `${this.#at} does not restore ${forgotten ?? 'the entire state'}${then}`);
+    const then = differs === null ? form : `: ${lost === null ? '' : 'afterwards, '}${differs}`;
+    fail('snapshot-forgets', `${this.#snapshotLabel} does not restore ${lost ?? 'the entire state'}${then}`);
   }
 
   /**
@@ -104,64 +106,69 @@ class SnapshotTrial {
    * @param writer - Takes another snapshot, which is read only after the remaining commands have been
    *   applied.
    */
-  async isOfItsMoment(there: Life, writer: Life, content: Uint8Array): Promise<void> {
+  async checkPointInTime(original: Instance, writer: Instance, content: Uint8Array): Promise<void> {
     const readLate = writer.snapshot();
-    for (const bytes of this.#reference.commands.slice(this.#cut)) await writer.attempt(bytes);
+    for (const bytes of this.#reference.commands.slice(this.#snapshotAfter)) await writer.attempt(bytes);
     const late = await readLate();
     if (late.equals(content)) return;
-    const other = new Life(this.#subject, 7);
-    await other.restore(late, this.#cut);
-    const mixed = await this.#otherWays(there, other);
+    const other = new Instance(this.#subject, 7);
+    await other.restore(late, this.#snapshotAfter);
+    const mixed = await this.#findDifference(original, other);
     if (mixed === null) return;
     fail(
       'snapshot-late',
-      `${this.#at} includes changes from later commands if it is read late (${mixed}). Copy the state in snapshot() itself, before any chunk is read`,
+      `${this.#snapshotLabel} includes changes from later commands if it is read late (${mixed}). Copy the state in snapshot() itself, before any chunk is read`,
     );
   }
 
-  async replacesAll(there: Life, content: Uint8Array): Promise<void> {
-    const used = await this.live(8);
+  async checkRestoreReplacesState(original: Instance, content: Uint8Array): Promise<void> {
+    const used = await this.runInstance(8);
     // Run the queries first, because `restore` must also discard cached query results.
     for (const query of this.#queries) await used.query(query);
-    await used.restore(content, this.#cut);
-    const kept = await this.#otherWays(there, used);
+    await used.restore(content, this.#snapshotAfter);
+    const kept = await this.#findDifference(original, used);
     if (kept !== null) {
       fail('restore-keeps', `restore() keeps part of the previous state: ${kept}`);
     }
   }
 
-  async #otherWays(there: Life, restored: Life): Promise<string | null> {
-    const state = await otherState(this.#subject, [there, restored], this.#queries);
-    return state ?? this.#goesOn(restored);
+  async #findDifference(original: Instance, restored: Instance): Promise<string | null> {
+    const state = await findStateDifference(this.#subject, [original, restored], this.#queries);
+    return state ?? this.#checkRemainingCommands(restored);
   }
 
   /**
    * Applies the commands after the snapshot and describes the first difference from the reference run.
    * Returns null if there is none.
    */
-  async #goesOn(life: Life): Promise<string | null> {
-    const differs = await firstDifference(this.#subject, life, this.#reference, this.#cut);
+  async #checkRemainingCommands(instance: Instance): Promise<string | null> {
+    const differs = await firstDifference(this.#subject, instance, this.#reference, this.#snapshotAfter);
     if (differs !== null) return differs;
-    this.#last ??= this.live(1);
-    const answer = await otherAnswer(this.#subject, [await this.#last, life], this.#queries);
+    this.#last ??= this.runInstance(1);
+    const answer = await findQueryDifference(this.#subject, [await this.#last, instance], this.#queries);
     return answer === null ? null : `${answer} differs at the end`;
   }
 
-  #otherField(one: Life, other: Life, toText?: (value: unknown) => string): string | null {
-    return changed(this.#subject.stateOf(one.machine, toText), this.#subject.stateOf(other.machine, toText));
+  #differingField(one: Instance, other: Instance, toText?: (value: unknown) => string): string | null {
+    return firstChangedKey(
+      this.#subject.stateOf(one.machine, toText),
+      this.#subject.stateOf(other.machine, toText),
+    );
   }
 
-  #setAside(one: Life, other: Life): void {
-    let own = this.#otherField(one, other);
-    while (own !== null && this.#subject.setAside(own)) own = this.#otherField(one, other);
+  #ignoreDifferingFields(one: Instance, other: Instance): void {
+    let field = this.#differingField(one, other);
+    while (field !== null && this.#subject.ignoreField(field)) field = this.#differingField(one, other);
   }
 
-  #inBothForms(field: string, there: Life, fresh: Life): string {
-    const [was, is] = [there, fresh].map(({ machine }) => inShort(this.#subject.stateOf(machine).get(field)));
+  #describeBothValues(field: string, original: Instance, fresh: Instance): string {
+    const [was, is] = [original, fresh].map(({ machine }) =>
+      abbreviate(this.#subject.stateOf(machine).get(field)),
+    );
     return `: it was ${was}, but is now ${is}. If these are equivalent, use the \`state\` option to select what must be equal`;
   }
 }
 
 const SHORT = 120;
 
-const inShort = (text = 'nothing'): string => (text.length <= SHORT ? text : `${text.slice(0, SHORT)}…`);
+const abbreviate = (text = 'nothing'): string => (text.length <= SHORT ? text : `${text.slice(0, SHORT)}…`);

@@ -1,17 +1,17 @@
 import fc from 'fast-check';
-import { checkOptions } from './check-options.ts';
-import { type ClusterOutcome, tryCluster } from './cluster-trial.ts';
-import { describeAlone, describeInCluster } from './describe-failure.ts';
-import { Life } from './life.ts';
+import { validateOptions } from './check-options.ts';
+import { type ClusterOutcome, runClusterTrial } from './cluster-trial.ts';
+import { describeClusterFailure, describeStandaloneFailure } from './describe-failure.ts';
+import { Instance } from './life.ts';
 import type { AnyStateMachine, UnderFaultsOptions, UnderFaultsReport } from './options.ts';
 import { faultFamilies } from './options.ts';
 import { realNow } from './real-clock.ts';
 import { clusterReplay, parseReplay } from './replay.ts';
-import { type AloneSearch, faultOf, firstTrial, searchAlone } from './search-alone.ts';
-import { type ClusterSearch, drawTrial, reduce } from './search-clusters.ts';
+import { faultOf, firstTrial, type StandaloneSearch, searchStandalone } from './search-alone.ts';
+import { type ClusterSearch, generateTrial, shrinkTrial } from './search-clusters.ts';
 import { StateMachineAtFault } from './state-machine-at-fault.ts';
 import { Subject } from './subject.ts';
-import { takeOverTimeAndChance } from './surroundings.ts';
+import { interceptTimeAndRandomness } from './surroundings.ts';
 
 const TIME_MS = 4_000;
 const SEQUENCES = 200;
@@ -19,16 +19,16 @@ const SEQUENCES = 200;
  * The `_UNTIL` constants are the deadlines of the phases, as fractions of the time budget. The time after the
  * cluster phase is reserved for shrinking a failure.
  */
-const ALONE_UNTIL = 0.3;
+const STANDALONE_UNTIL = 0.3;
 /**
  * The first cluster stops its clients and faults at this deadline and is checked as far as it got, however
  * slow the host or the user's code is.
  */
 const FIRST_CLUSTER_UNTIL = 0.6;
 const CLUSTERS_UNTIL = 0.8;
-const SMALLER_UNTIL = 0.95;
+const SHRINK_UNTIL = 0.95;
 /** The number of client queries to reuse when a cluster failure is retried on a standalone state machine. */
-const QUERIES_AGAIN = 5;
+const QUERIES_REPLAYED = 5;
 
 /**
  * Tests a state machine in two phases. It first runs standalone on random command sequences, which exposes
@@ -42,11 +42,11 @@ const QUERIES_AGAIN = 5;
 export async function underFaults<Machine extends AnyStateMachine>(
   options: UnderFaultsOptions<Machine>,
 ): Promise<UnderFaultsReport> {
-  const giveBack = takeOverTimeAndChance();
+  const restoreGlobals = interceptTimeAndRandomness();
   try {
     return await new Trials(options as unknown as UnderFaultsOptions<AnyStateMachine>).run();
   } finally {
-    giveBack();
+    restoreGlobals();
   }
 }
 
@@ -54,55 +54,55 @@ class Trials {
   readonly #options: UnderFaultsOptions<AnyStateMachine>;
   readonly #beganAt = realNow();
   readonly #subject: Subject;
-  readonly #alone: AloneSearch;
+  readonly #standalone: StandaloneSearch;
   readonly #clusters: ClusterSearch;
   readonly #seed: number;
   readonly #tried = { sequences: 0, clusters: 0, commands: 0, faults: 0 };
 
   constructor(options: UnderFaultsOptions<AnyStateMachine>) {
-    checkOptions(options);
+    validateOptions(options);
     this.#options = options;
     this.#subject = new Subject(options);
-    const [one, other] = [new Life(this.#subject, 1), new Life(this.#subject, 2)];
-    this.#subject.compareNew(one.machine, other.machine);
+    const [one, other] = [new Instance(this.#subject, 1), new Instance(this.#subject, 2)];
+    this.#subject.compareNewInstances(one.machine, other.machine);
     const { commands, queries, replicas = 3, faults = faultFamilies, scenario = null } = options;
-    const whatever = one.machine.query.length === 0 ? fc.constant(undefined) : null;
-    this.#alone = {
+    const noArguments = one.machine.query.length === 0 ? fc.constant(undefined) : null;
+    this.#standalone = {
       subject: this.#subject,
       commands: commands as unknown as fc.Arbitrary<unknown>,
-      queries: (queries ?? whatever) as unknown as fc.Arbitrary<unknown> | null,
+      queries: (queries ?? noArguments) as unknown as fc.Arbitrary<unknown> | null,
     };
-    this.#clusters = { ...this.#alone, replicas, families: faults, scenario };
+    this.#clusters = { ...this.#standalone, replicas, families: faults, scenario };
     this.#seed = options.seed ?? Math.floor(Math.random() * SEEDS);
   }
 
   async run(): Promise<UnderFaultsReport> {
     const replay = parseReplay(this.#options.replay);
-    if (replay?.kind === 'alone') await this.#searchAlone(replay.seed, replay.path);
-    else if (replay?.kind === 'cluster') await this.#tryOne(replay.seed, replay.endsAfterMs);
+    if (replay?.kind === 'alone') await this.#searchStandalone(replay.seed, replay.path);
+    else if (replay?.kind === 'cluster') await this.#runCluster(replay.seed, replay.endsAfterMs);
     else {
-      await this.#searchAlone(this.#seed);
+      await this.#searchStandalone(this.#seed);
       await this.#searchClusters();
     }
     return { seed: this.#seed, ...this.#tried };
   }
 
-  async #searchAlone(seed: number, path?: string): Promise<void> {
-    const first = firstTrial(this.#alone, seed);
+  async #searchStandalone(seed: number, path?: string): Promise<void> {
+    const first = firstTrial(this.#standalone, seed);
     // The first trial ignores the time budget, because a test that ran no standalone trial proves nothing.
     const fault = path === undefined ? await faultOf(this.#subject, first) : null;
-    const { found: smallest, sequences } = await searchAlone(this.#alone, {
+    const { found: smallest, sequences } = await searchStandalone(this.#standalone, {
       seed,
       runsMax: SEQUENCES,
-      timeMs: this.#left(path === undefined ? ALONE_UNTIL : SMALLER_UNTIL),
+      timeMs: this.#remainingMs(path === undefined ? STANDALONE_UNTIL : SHRINK_UNTIL),
       examples: [first],
       ...(path === undefined ? {} : { path }),
     });
     this.#tried.sequences += Math.max(1, sequences);
-    const asItWas = fault === null ? null : { fault, trial: first, seed, path: FIRST_PATH, shrinks: 0 };
-    const found = smallest ?? asItWas;
+    const unshrunk = fault === null ? null : { fault, trial: first, seed, path: FIRST_PATH, shrinks: 0 };
+    const found = smallest ?? unshrunk;
     if (found === null) return;
-    const text = describeAlone(found, this.#tried, `alone:${found.seed}:${found.path}`);
+    const text = describeStandaloneFailure(found, this.#tried, `alone:${found.seed}:${found.path}`);
     throw new StateMachineAtFault(text, found.fault.kind);
   }
 
@@ -110,61 +110,67 @@ class Trials {
     const { runs = Number.POSITIVE_INFINITY } = this.#options;
     let longestMs = 0;
     // Always run at least one cluster, however busy the host is, because a test without one proves nothing.
-    while (this.#tried.clusters < runs && (this.#tried.clusters === 0 || this.#left(CLUSTERS_UNTIL) > 0)) {
+    while (
+      this.#tried.clusters < runs &&
+      (this.#tried.clusters === 0 || this.#remainingMs(CLUSTERS_UNTIL) > 0)
+    ) {
       const beganAt = realNow();
-      await this.#tryOne((this.#seed + this.#tried.clusters) % SEEDS);
+      await this.#runCluster((this.#seed + this.#tried.clusters) % SEEDS);
       longestMs = Math.max(longestMs, realNow() - beganAt);
-      if (this.#left(CLUSTERS_UNTIL) < longestMs) break;
+      if (this.#remainingMs(CLUSTERS_UNTIL) < longestMs) break;
     }
   }
 
-  async #tryOne(seed: number, endsAfterMs: number | null = null): Promise<void> {
-    const isAgain = this.#options.replay !== undefined;
+  async #runCluster(seed: number, endsAfterMs: number | null = null): Promise<void> {
+    const isReplay = this.#options.replay !== undefined;
     const isFirst = this.#tried.clusters === 0;
-    const outcome = await tryCluster(
+    const outcome = await runClusterTrial(
       this.#subject,
-      { ...drawTrial(this.#clusters, seed), endsAfterMs },
+      { ...generateTrial(this.#clusters, seed), endsAfterMs },
       {
-        mayGoOn: () => isAgain || !isFirst || this.#left(FIRST_CLUSTER_UNTIL) > 0,
-        isLeft: () => isFirst || this.#left(SMALLER_UNTIL) > 0,
+        mayContinue: () => isReplay || !isFirst || this.#remainingMs(FIRST_CLUSTER_UNTIL) > 0,
+        hasTimeLeft: () => isFirst || this.#remainingMs(SHRINK_UNTIL) > 0,
       },
     );
-    if (outcome.isCutShort) return;
+    if (outcome.isAborted) return;
     this.#tried.clusters += 1;
     this.#tried.commands += outcome.commands.length;
     this.#tried.faults += outcome.injections.length;
-    if (outcome.fault !== null) await this.#explain(outcome);
+    if (outcome.fault !== null) await this.#shrinkAndThrow(outcome);
   }
 
   /** Shrinks a cluster failure and throws it. A reproduction without a cluster is preferred if one exists. */
-  async #explain(first: ClusterOutcome): Promise<never> {
+  async #shrinkAndThrow(first: ClusterOutcome): Promise<never> {
     const { commands } = first;
-    const asked = first.trial.steps.filter(({ kind }) => kind === 'query').map(({ value }) => value);
-    const queries = asked.slice(0, QUERIES_AGAIN);
-    const cuts = [commands.length, Math.floor(commands.length / 2)];
-    const { found } = await searchAlone(this.#alone, {
+    const sentQueries = first.trial.steps.filter(({ kind }) => kind === 'query').map(({ value }) => value);
+    const queries = sentQueries.slice(0, QUERIES_REPLAYED);
+    const snapshotPositions = [commands.length, Math.floor(commands.length / 2)];
+    const { found } = await searchStandalone(this.#standalone, {
       seed: first.trial.seed,
-      runsMax: cuts.length,
-      timeMs: this.#left(SMALLER_UNTIL) / 2,
-      examples: cuts.map((cut) => ({ commands, cut, queries })),
+      runsMax: snapshotPositions.length,
+      timeMs: this.#remainingMs(SHRINK_UNTIL) / 2,
+      examples: snapshotPositions.map((snapshotAfter) => ({ commands, snapshotAfter, queries })),
     });
     if (found !== null) {
       // The commands came from a cluster run, so the replay string must refer to that run.
-      const text = describeAlone(
+      const text = describeStandaloneFailure(
         found,
         this.#tried,
         clusterReplay(first.trial.seed, first.trial.endsAfterMs),
       );
       throw new StateMachineAtFault(text, found.fault.kind);
     }
-    const smallest = await reduce(this.#subject, first, () => this.#left(SMALLER_UNTIL) > 0);
-    throw new StateMachineAtFault(describeInCluster(smallest, this.#tried), first.fault?.kind ?? 'stopped');
+    const smallest = await shrinkTrial(this.#subject, first, () => this.#remainingMs(SHRINK_UNTIL) > 0);
+    throw new StateMachineAtFault(
+      describeClusterFailure(smallest, this.#tried),
+      first.fault?.kind ?? 'stopped',
+    );
   }
 
   /**
    * Returns the milliseconds left until this fraction of the time budget is used up, or 0 if it already is.
    */
-  #left(share: number): number {
+  #remainingMs(share: number): number {
     const { timeMs = TIME_MS } = this.#options;
     return Math.max(0, Math.floor(this.#beganAt + timeMs * share - realNow()));
   }

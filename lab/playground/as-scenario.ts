@@ -6,7 +6,7 @@ import type { World } from './world.ts';
 /** One fault on the timeline of the exported scenario. */
 interface Fault {
   readonly atMs: number;
-  readonly what: string;
+  readonly yaml: string;
   /**
    * The links that must heal, or the replica that must restart, for the fault to end. Empty if the fault has
    * no duration.
@@ -16,7 +16,7 @@ interface Fault {
 }
 
 /** How long the scenario keeps running after its last fault. */
-const AFTERWARDS_MS = 10_000;
+const TRAILING_MS = 10_000;
 
 /**
  * Exports the actions so far as a scenario file for `kontiki run`. In a scenario, simulated clients make the
@@ -25,30 +25,30 @@ const AFTERWARDS_MS = 10_000;
  * on individual messages.
  */
 export function asScenario(run: Run): string {
-  const again = new Run(run.setup, run.done);
+  const replay = new Run(run.setup, run.actions);
   const faults: Fault[] = [];
-  const left = new Set<string>();
+  const omitted = new Set<string>();
   let beganAt: number | null = null;
-  while (again.moment.steps < run.moment.steps) {
-    const { leader, network } = again.world;
+  while (replay.moment.steps < run.moment.steps) {
+    const { leader, network } = replay.world;
     const cutBefore = network.cuts;
-    const led = leader?.id ?? null;
-    const step = again.step();
+    const leaderId = leader?.id ?? null;
+    const step = replay.step();
     if (step === null) break;
-    if (beganAt === null && again.world.leader !== null) beganAt = step.atMs;
+    if (beganAt === null && replay.world.leader !== null) beganAt = step.atMs;
     if (step.cause.kind !== 'action' || step.cause.refused !== null) continue;
     const { action } = step.cause;
     if (action.kind === 'propose') continue;
-    const changed = again.world.network.cuts.filter((link) => !cutBefore.includes(link));
-    endFaults(faults, step.atMs, action, again.world);
-    const begun = faultOf(action, led, changed);
-    if (begun === 'none') continue;
-    if (begun === 'unsaid') left.add('actions on individual messages');
-    else if (beganAt === null) left.add('actions before the first leader was elected');
-    else faults.push({ atMs: step.atMs - beganAt, endMs: null, ...begun });
+    const changed = replay.world.network.cuts.filter((link) => !cutBefore.includes(link));
+    endFaults(faults, step.atMs, action, replay.world);
+    const started = faultOf(action, leaderId, changed);
+    if (started === 'none') continue;
+    if (started === 'unsaid') omitted.add('actions on individual messages');
+    else if (beganAt === null) omitted.add('actions before the first leader was elected');
+    else faults.push({ atMs: step.atMs - beganAt, endMs: null, ...started });
   }
   for (const fault of faults) if (fault.endMs !== null) fault.endMs -= beganAt ?? 0;
-  return fileOf(run, faults, [...left]);
+  return fileOf(run, faults, [...omitted]);
 }
 
 function endFaults(faults: readonly Fault[], now: number, action: Action, { network }: World): void {
@@ -67,25 +67,25 @@ function faultOf(
   action: Action,
   leader: NodeId | null,
   cut: readonly string[],
-): Pick<Fault, 'what' | 'until'> | 'none' | 'unsaid' {
+): Pick<Fault, 'yaml' | 'until'> | 'none' | 'unsaid' {
   const nameOf = (id: NodeId): string => (id === leader ? 'leader' : 'one follower');
   switch (action.kind) {
     case 'crash':
-      return { what: `crash: ${nameOf(action.id)}`, until: new Set([action.id]) };
+      return { yaml: `crash: ${nameOf(action.id)}`, until: new Set([action.id]) };
     case 'cut-off':
-      return { what: `partition: ${nameOf(action.id)}`, until: new Set(cut) };
+      return { yaml: `partition: ${nameOf(action.id)}`, until: new Set(cut) };
     case 'cut': {
       const [a, b] = action.between;
-      const isLed = a === leader || b === leader;
-      const what = isLed ? '{on: leader, from: one follower}' : `{on: ${a}, from: ${b}}`;
-      return { what: `partition: ${what}`, until: new Set(cut) };
+      const involvesLeader = a === leader || b === leader;
+      const yaml = involvesLeader ? '{on: leader, from: one follower}' : `{on: ${a}, from: ${b}}`;
+      return { yaml: `partition: ${yaml}`, until: new Set(cut) };
     }
     case 'add':
-      return { what: `membership: {add: ${action.id}}`, until: new Set() };
+      return { yaml: `membership: {add: ${action.id}}`, until: new Set() };
     case 'remove':
-      return { what: `membership: {remove: ${action.id}}`, until: new Set() };
+      return { yaml: `membership: {remove: ${action.id}}`, until: new Set() };
     case 'hand-over':
-      return { what: 'hand-over: one follower', until: new Set() };
+      return { yaml: 'hand-over: one follower', until: new Set() };
     case 'drop':
     case 'hold':
     case 'release':
@@ -95,25 +95,25 @@ function faultOf(
   }
 }
 
-function fileOf({ setup }: Run, faults: readonly Fault[], left: readonly string[]): string {
-  const added = faults.flatMap(({ what }) => /add: n(\d)/.exec(what)?.[1] ?? []).map(Number);
+function fileOf({ setup }: Run, faults: readonly Fault[], omitted: readonly string[]): string {
+  const added = faults.flatMap(({ yaml }) => /add: n(\d)/.exec(yaml)?.[1] ?? []).map(Number);
   const spares = Math.max(0, ...added.map((id) => id - setup.replicas));
-  const isAnybody = faults.filter(({ what }) => what.includes('one follower')).length > 1;
+  const hasSeveralFollowerFaults = faults.filter(({ yaml }) => yaml.includes('one follower')).length > 1;
   const lastMs = Math.max(0, ...faults.map(({ atMs, endMs }) => endMs ?? atMs));
   return [
-    ...(left.length === 0 ? [] : [`# Left out: ${left.join(', and ')}.`]),
-    ...(isAnybody
+    ...(omitted.length === 0 ? [] : [`# Left out: ${omitted.join(', and ')}.`]),
+    ...(hasSeveralFollowerFaults
       ? ['# Each "one follower" is chosen independently, and may differ from the one in the playground.']
       : []),
     'name: from-the-playground',
     `cluster: {replicas: ${setup.replicas}${spares === 0 ? '' : `, spares: ${spares}`}}`,
     'workload: {clients: 5, operations-per-second: 20}',
-    `duration: ${Math.ceil((lastMs + AFTERWARDS_MS) / 1000)}s`,
+    `duration: ${Math.ceil((lastMs + TRAILING_MS) / 1000)}s`,
     ...(faults.length === 0 ? [] : ['timeline:']),
-    ...faults.map(({ atMs, endMs, what }) => {
+    ...faults.map(({ atMs, endMs, yaml }) => {
       // A fault that ended in the same millisecond gets the shortest duration that a scenario allows.
-      const lasting = endMs === null ? '' : `, for: ${Math.max(1, endMs - atMs)}ms`;
-      return `  - {at: ${atMs}ms${lasting}, ${what}}`;
+      const duration = endMs === null ? '' : `, for: ${Math.max(1, endMs - atMs)}ms`;
+      return `  - {at: ${atMs}ms${duration}, ${yaml}}`;
     }),
     '',
   ].join('\n');

@@ -6,7 +6,7 @@ import type { RandomSource } from '../../src/raft/options.ts';
  * Returns a separate random stream for each name, so that what happens to one replica does not change the
  * random numbers of another.
  */
-export function chanceOf(seed: number, name: string): RandomSource {
+export function randomStream(seed: number, name: string): RandomSource {
   const generator = xoroshiro128plus(hashOf(`${seed}/${name}`));
   return { integer: (from, to) => uniformInt(generator, from, to - 1) };
 }

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { Action } from './action.ts';
-import { type Done, type Moment, Run } from './run.ts';
+import { type Moment, type RecordedAction, Run } from './run.ts';
 import { REPLICAS_MAX, type Setup } from './world.ts';
 
 /**
@@ -9,48 +9,52 @@ import { REPLICAS_MAX, type Setup } from './world.ts';
  *
  *     5.7_crash-n1.40.812_propose-n2.90.2034_at.104.2100
  */
-export function linkOf(setup: Setup, done: readonly Done[], { steps, atMs }: Moment): string {
-  const past = done.filter(({ after }) => after < steps);
+export function encodeLink(
+  setup: Setup,
+  actions: readonly RecordedAction[],
+  { steps, atMs }: Moment,
+): string {
+  const past = actions.filter(({ after }) => after < steps);
   return [
     `${setup.replicas}.${setup.seed}`,
-    ...past.map(({ after, atMs: at, action }) => `${wordOf(action)}.${after}.${at}`),
+    ...past.map(({ after, atMs: at, action }) => `${encodeAction(action)}.${after}.${at}`),
     `at.${steps}.${atMs}`,
   ].join('_');
 }
 
 /** Replays the run that a URL fragment describes. Returns null if the fragment is invalid. */
-export function runOf(link: string): Run | null {
+export function decodeLink(link: string): Run | null {
   const [first = '', ...rest] = link.split('_');
   const setup = /^([3-7])\.(\d{1,9})$/.exec(first);
   if (setup === null) return null;
-  const done: Done[] = [];
+  const actions: RecordedAction[] = [];
   let moment: Moment | null = null;
   for (const part of rest) {
-    const [, word = '', after, atMs] = /^([a-z0-9-]+)\.(\d{1,6})\.(\d{1,9})$/.exec(part) ?? [];
+    const [, token = '', after, atMs] = /^([a-z0-9-]+)\.(\d{1,6})\.(\d{1,9})$/.exec(part) ?? [];
     if (moment !== null || after === undefined) return null;
-    if (word === 'at') {
+    if (token === 'at') {
       moment = { steps: Number(after), atMs: Number(atMs) };
       continue;
     }
-    const action = actionOf(word);
+    const action = decodeAction(token);
     if (action === null) return null;
-    done.push({ after: Number(after), atMs: Number(atMs), action });
+    actions.push({ after: Number(after), atMs: Number(atMs), action });
   }
   if (moment === null) return null;
-  const run = new Run({ replicas: Number(setup[1]), seed: Number(setup[2]) }, done);
+  const run = new Run({ replicas: Number(setup[1]), seed: Number(setup[2]) }, actions);
   run.goTo(moment.steps);
-  run.passTo(moment.atMs);
+  run.advanceTo(moment.atMs);
   return run;
 }
 
-function wordOf(action: Action): string {
+function encodeAction(action: Action): string {
   if ('between' in action) return `${action.kind}-${action.between.join('-')}`;
   if ('message' in action) return `${action.kind}-${action.message}`;
   return `${action.kind}-${'to' in action ? action.to : action.id}`;
 }
 
-function actionOf(word: string): Action | null {
-  const [, kind, first = '', second] = /^([a-z-]+?)-(n?\d{1,7})(?:-(n\d))?$/.exec(word) ?? [];
+function decodeAction(token: string): Action | null {
+  const [, kind, first = '', second] = /^([a-z-]+?)-(n?\d{1,7})(?:-(n\d))?$/.exec(token) ?? [];
   switch (kind) {
     case 'propose':
     case 'hand-over':

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { Envelope } from '../../src/raft/message.ts';
-import { chanceOf } from './chance.ts';
+import { randomStream } from './chance.ts';
 
 /**
  * The range of one-way latencies, in integer milliseconds. It is slow for a LAN, so that the user can watch
@@ -8,7 +8,7 @@ import { chanceOf } from './chance.ts';
  */
 const LATENCY_MS = { from: 14, to: 30 };
 
-export interface Travelling {
+export interface InFlightMessage {
   /** A sequence number, starting at 1, in the order of sending. */
   readonly id: number;
   readonly envelope: Envelope;
@@ -25,7 +25,7 @@ export interface Travelling {
  * message order.
  */
 export class Network {
-  travelling: Travelling[] = [];
+  inFlight: InFlightMessage[] = [];
   readonly #cuts = new Set<string>();
   readonly #seed: number;
   #sent = 0;
@@ -40,13 +40,13 @@ export class Network {
   }
 
   isCut(a: NodeId, b: NodeId): boolean {
-    return this.#cuts.has(linkOf(a, b));
+    return this.#cuts.has(linkKey(a, b));
   }
 
   send(now: number, envelope: Envelope): void {
     const { from, to } = envelope;
     this.#sent += 1;
-    this.travelling.push({
+    this.inFlight.push({
       id: this.#sent,
       envelope,
       sentAt: now,
@@ -59,39 +59,39 @@ export class Network {
   /** Cuts or restores the link between two replicas. Returns whether its state changed. */
   setCut(now: number, [a, b]: readonly [NodeId, NodeId], cut: boolean): boolean {
     if (this.isCut(a, b) === cut) return false;
-    const link = linkOf(a, b);
+    const link = linkKey(a, b);
     if (cut) this.#cuts.add(link);
     else this.#cuts.delete(link);
-    for (const message of this.travelling) {
+    for (const message of this.inFlight) {
       const { from, to } = message.envelope;
-      if (linkOf(from.id, to.id) === link && progressOf(message, now) < MIDDLE) message.lost = cut;
+      if (linkKey(from.id, to.id) === link && progressOf(message, now) < MIDDLE) message.lost = cut;
     }
     return true;
   }
 
   /** Returns the next message to arrive, the oldest in a tie. Held and lost messages are skipped. */
-  next(): Travelling | null {
-    let next: Travelling | null = null;
-    for (const message of this.travelling) {
+  next(): InFlightMessage | null {
+    let next: InFlightMessage | null = null;
+    for (const message of this.inFlight) {
       if (message.heldAt !== null || message.lost) continue;
       if (next === null || message.arrivesAt < next.arrivesAt) next = message;
     }
     return next;
   }
 
-  find(id: number): Travelling | undefined {
-    return this.travelling.find((message) => message.id === id);
+  find(id: number): InFlightMessage | undefined {
+    return this.inFlight.find((message) => message.id === id);
   }
 
-  take(message: Travelling): void {
-    this.travelling = this.travelling.filter((one) => one !== message);
+  remove(message: InFlightMessage): void {
+    this.inFlight = this.inFlight.filter((one) => one !== message);
   }
 
-  hold(now: number, message: Travelling): void {
+  hold(now: number, message: InFlightMessage): void {
     message.heldAt = now;
   }
 
-  release(now: number, message: Travelling): void {
+  release(now: number, message: InFlightMessage): void {
     if (message.heldAt === null) return;
     const heldMs = now - message.heldAt;
     message.sentAt += heldMs;
@@ -100,25 +100,25 @@ export class Network {
   }
 
   /** Removes lost messages that have reached the midpoint of their link, where the cut is shown. */
-  forgetLost(now: number): void {
-    this.travelling = this.travelling.filter(
+  removeLost(now: number): void {
+    this.inFlight = this.inFlight.filter(
       (message) => !message.lost || message.heldAt !== null || progressOf(message, now) < MIDDLE,
     );
   }
 
   #latencyMs(a: NodeId, b: NodeId): number {
-    return chanceOf(this.#seed, linkOf(a, b)).integer(LATENCY_MS.from, LATENCY_MS.to);
+    return randomStream(this.#seed, linkKey(a, b)).integer(LATENCY_MS.from, LATENCY_MS.to);
   }
 }
 
 const MIDDLE = 0.5;
 
 /** Returns the fraction of its link that a message has travelled, from 0 to 1. */
-export function progressOf({ sentAt, arrivesAt, heldAt }: Travelling, now: number): number {
+export function progressOf({ sentAt, arrivesAt, heldAt }: InFlightMessage, now: number): number {
   return Math.min(1, ((heldAt ?? now) - sentAt) / (arrivesAt - sentAt));
 }
 
 /** Returns the key of a link, which is the same for both directions. */
-function linkOf(a: NodeId, b: NodeId): string {
+function linkKey(a: NodeId, b: NodeId): string {
   return a < b ? `${a}-${b}` : `${b}-${a}`;
 }

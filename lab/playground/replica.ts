@@ -22,14 +22,14 @@ interface Disk {
 export class Replica {
   readonly id: NodeId;
   readonly #disk: Disk;
-  readonly #chance: RandomSource;
+  readonly #random: RandomSource;
   /** Null while the replica is down. */
   #core: Raft | null = null;
 
-  constructor(id: NodeId, held: Pick<Disk, 'hardState' | 'entries'>, chance: RandomSource) {
+  constructor(id: NodeId, initial: Pick<Disk, 'hardState' | 'entries'>, random: RandomSource) {
     this.id = id;
-    this.#disk = { boot: 0, hardState: held.hardState, entries: [...held.entries] };
-    this.#chance = chance;
+    this.#disk = { boot: 0, hardState: initial.hardState, entries: [...initial.entries] };
+    this.#random = random;
   }
 
   get core(): Raft | null {
@@ -66,7 +66,7 @@ export class Replica {
         snapshot: null,
         appliedIndex: 0,
       },
-      this.#chance,
+      this.#random,
     );
   }
 
@@ -81,14 +81,14 @@ export class Replica {
     for (let effects = this.#core.takeEffects(); effects.length > 0; effects = this.#core.takeEffects()) {
       for (const effect of effects) {
         if (effect.kind === 'send') send(effect.envelope);
-        else this.#do(this.#core, now, effect);
+        else this.#perform(this.#core, now, effect);
         done.push(effect);
       }
     }
     return done;
   }
 
-  #do(core: Raft, now: number, effect: Exclude<Effect, { kind: 'send' }>): void {
+  #perform(core: Raft, now: number, effect: Exclude<Effect, { kind: 'send' }>): void {
     switch (effect.kind) {
       case 'write':
         this.#write(effect);

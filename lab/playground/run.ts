@@ -3,7 +3,7 @@ import type { Step } from './step.ts';
 import { type Setup, World } from './world.ts';
 
 /** A user action and the point in the run at which it was performed. */
-export interface Done {
+export interface RecordedAction {
   /** The number of steps that preceded the action. */
   readonly after: number;
   readonly atMs: number;
@@ -25,16 +25,16 @@ export const STEPS_MAX = 30_000;
 /** One history of a cluster, which can be rewound and replayed. */
 export class Run {
   readonly setup: Setup;
-  #done: Done[];
+  #actions: RecordedAction[];
   #world: World;
   /** The number of recorded actions that have been applied to the world. */
-  #seen = 0;
+  #appliedActions = 0;
   #furthest = 0;
 
   /** Creates a run at step 0 that will replay `actions`. */
-  constructor(setup: Setup, done: readonly Done[] = []) {
+  constructor(setup: Setup, actions: readonly RecordedAction[] = []) {
     this.setup = setup;
-    this.#done = [...done];
+    this.#actions = [...actions];
     this.#world = new World(setup);
   }
 
@@ -53,13 +53,13 @@ export class Run {
   }
 
   /** All recorded actions, including those after the current step if the run was rewound. */
-  get done(): readonly Done[] {
-    return this.#done;
+  get actions(): readonly RecordedAction[] {
+    return this.#actions;
   }
 
   /** Whether the history continues beyond the current step, because the run was rewound. */
   get hasFuture(): boolean {
-    return this.#seen < this.#done.length || this.#world.steps.length < this.#furthest;
+    return this.#appliedActions < this.#actions.length || this.#world.steps.length < this.#furthest;
   }
 
   get isFull(): boolean {
@@ -69,12 +69,12 @@ export class Run {
   /** The time of the next step, or null if there is none or the step limit has been reached. */
   get nextAt(): number | null {
     if (this.isFull) return null;
-    return this.#waiting?.atMs ?? this.#world.nextAt;
+    return this.#dueAction?.atMs ?? this.#world.nextAt;
   }
 
   /** The recorded action that must be applied before any other event, if there is one. */
-  get #waiting(): Done | null {
-    const next = this.#done[this.#seen];
+  get #dueAction(): RecordedAction | null {
+    const next = this.#actions[this.#appliedActions];
     return next !== undefined && next.after <= this.#world.steps.length ? next : null;
   }
 
@@ -86,20 +86,20 @@ export class Run {
   }
 
   /** Runs all steps that are due up to `atMs`, and advances the clock to that time. */
-  passTo(atMs: number): void {
+  advanceTo(atMs: number): void {
     while ((this.nextAt ?? Number.POSITIVE_INFINITY) <= atMs) this.#next();
-    if (atMs > this.#world.now && !this.isFull) this.#world.passTo(atMs);
+    if (atMs > this.#world.now && !this.isFull) this.#world.advanceTo(atMs);
   }
 
   #next(): Step | null {
-    const waiting = this.#waiting;
-    if (waiting === null) return this.#noted(this.#world.step());
-    this.#world.passTo(Math.max(waiting.atMs, this.#world.now));
-    this.#seen += 1;
-    return this.#noted(this.#world.act(waiting.action));
+    const dueAction = this.#dueAction;
+    if (dueAction === null) return this.#trackFurthest(this.#world.step());
+    this.#world.advanceTo(Math.max(dueAction.atMs, this.#world.now));
+    this.#appliedActions += 1;
+    return this.#trackFurthest(this.#world.act(dueAction.action));
   }
 
-  #noted(step: Step | null): Step | null {
+  #trackFurthest(step: Step | null): Step | null {
     this.#furthest = Math.max(this.#furthest, this.#world.steps.length);
     return step;
   }
@@ -109,21 +109,21 @@ export class Run {
    *
    * @returns the actions of the previous history if it continued beyond this step, and otherwise null.
    */
-  act(action: Action): readonly Done[] | null {
+  act(action: Action): readonly RecordedAction[] | null {
     if (this.isFull) return null;
-    const left = this.hasFuture ? this.#done : null;
+    const abandoned = this.hasFuture ? this.#actions : null;
     const { steps, atMs } = this.moment;
-    this.#done = [...this.#done.slice(0, this.#seen), { after: steps, atMs, action }];
+    this.#actions = [...this.#actions.slice(0, this.#appliedActions), { after: steps, atMs, action }];
     this.#furthest = 0;
     this.#next();
-    return left;
+    return abandoned;
   }
 
   /** Moves forward or back to the given step. */
   goTo(steps: number): void {
     if (steps < this.#world.steps.length) {
       this.#world = new World(this.setup);
-      this.#seen = 0;
+      this.#appliedActions = 0;
     }
     while (this.#world.steps.length < steps && this.step() !== null);
   }

@@ -15,7 +15,7 @@ export interface Step {
   readonly replica: NodeId | null;
   readonly cause: Cause;
   /** The replica's state before the step. Null if no replica is affected or it was down. */
-  readonly before: Before | null;
+  readonly before: StateBefore | null;
   readonly effects: readonly Effect[];
 }
 
@@ -26,22 +26,22 @@ export type Cause =
   | { readonly kind: 'action'; readonly action: Action; readonly refused: string | null };
 
 /** The part of a replica's state that determines how it responds to a vote request. */
-export interface Before {
+export interface StateBefore {
   readonly role: Role;
   readonly term: Term;
   readonly votedFor: NodeId | null;
   readonly lastIndex: Index;
   readonly lastTerm: Term;
   /** Whether the replica is the leader, or had contact with one so recently that it refuses to vote. */
-  readonly hearsLeader: boolean;
+  readonly hasRecentLeader: boolean;
   /**
    * Whether the replica started so recently that it refuses to vote, because a leader's lease from before the
    * restart may still be valid.
    */
-  readonly isSilent: boolean;
+  readonly inVoteHoldOff: boolean;
 }
 
-export function before(state: RaftState, now: number): Before {
+export function before(state: RaftState, now: number): StateBefore {
   const { role, hardState, log, leaderHeardAt, silentUntil, options } = state;
   return {
     role,
@@ -49,8 +49,8 @@ export function before(state: RaftState, now: number): Before {
     votedFor: hardState.votedFor?.id ?? null,
     lastIndex: log.lastIndex,
     lastTerm: lastTerm(log),
-    hearsLeader:
+    hasRecentLeader:
       role === 'leader' || (leaderHeardAt !== null && now - leaderHeardAt < options.electionTimeoutMinMs),
-    isSilent: now < silentUntil,
+    inVoteHoldOff: now < silentUntil,
   };
 }

@@ -4,7 +4,7 @@ import { emptyConfiguration } from '../../src/raft/membership/configuration.ts';
 import type { Raft } from '../../src/raft/raft.ts';
 import type { Timers } from '../../src/raft/timers.ts';
 import type { Action } from './action.ts';
-import { chanceOf } from './chance.ts';
+import { randomStream } from './chance.ts';
 import { Network } from './network.ts';
 import { clusterId, identityOf, Replica } from './replica.ts';
 import { before, type Cause, type Step } from './step.ts';
@@ -35,10 +35,10 @@ export class World {
     this.network = new Network(seed);
     const ids = Array.from({ length: replicas }, (_, at) => `n${at + 1}`);
     const configuration = { ...emptyConfiguration, id: '1.1', voters: ids.map(identityOf) };
-    const founding = { kind: 'configuration', index: 1, term: 1, clusterId, configuration } as const;
+    const bootstrapEntry = { kind: 'configuration', index: 1, term: 1, clusterId, configuration } as const;
     this.replicas = ids.map((id) => {
-      const held = { hardState: { term: 1, votedFor: null }, entries: [founding] };
-      return new Replica(id, held, chanceOf(seed, id));
+      const initial = { hardState: { term: 1, votedFor: null }, entries: [bootstrapEntry] };
+      return new Replica(id, initial, randomStream(seed, id));
     });
     for (const replica of this.replicas) this.#start(replica);
   }
@@ -50,7 +50,7 @@ export class World {
   /** The time of the next scheduled event, or null if there is none. */
   get nextAt(): number | null {
     const due = [this.network.next()?.arrivesAt, ...this.replicas.map(({ core }) => core?.deadline)];
-    const next = Math.min(...due.map((moment) => moment ?? Number.POSITIVE_INFINITY));
+    const next = Math.min(...due.map((atMs) => atMs ?? Number.POSITIVE_INFINITY));
     return next === Number.POSITIVE_INFINITY ? null : Math.max(next, this.#now);
   }
 
@@ -72,14 +72,14 @@ export class World {
    * Advances the clock, and discards messages that reach crashed replicas. No event for a running replica may
    * be due before `atMs`.
    */
-  passTo(moment: number): void {
-    this.#now = moment;
-    this.network.forgetLost(moment);
+  advanceTo(atMs: number): void {
+    this.#now = atMs;
+    this.network.removeLost(atMs);
     for (;;) {
       const message = this.network.next();
-      if (message === null || message.arrivesAt > moment) return;
+      if (message === null || message.arrivesAt > atMs) return;
       if (this.replica(message.envelope.to.id)?.core) return;
-      this.network.take(message);
+      this.network.remove(message);
     }
   }
 
@@ -88,39 +88,41 @@ export class World {
    * down.
    */
   step(): Step | null {
-    const moment = this.nextAt;
-    if (moment === null) return null;
-    this.passTo(moment);
+    const atMs = this.nextAt;
+    if (atMs === null) return null;
+    this.advanceTo(atMs);
     const message = this.network.next();
-    if (message !== null && message.arrivesAt <= moment) {
-      this.network.take(message);
-      return this.#tell(message.envelope.to.id, { kind: 'message', envelope: message.envelope }, (core) =>
-        core.receive(moment, message.envelope),
+    if (message !== null && message.arrivesAt <= atMs) {
+      this.network.remove(message);
+      return this.#recordStep(
+        message.envelope.to.id,
+        { kind: 'message', envelope: message.envelope },
+        (core) => core.receive(atMs, message.envelope),
       );
     }
-    const due = this.replicas.find(({ core }) => core !== null && (core.deadline ?? moment + 1) <= moment);
+    const due = this.replicas.find(({ core }) => core !== null && (core.deadline ?? atMs + 1) <= atMs);
     if (due?.core == null) return null;
-    const timers = dueTimers(due.core, moment);
-    return this.#tell(due.id, { kind: 'timer', timers }, (core) => core.tick(moment));
+    const timers = dueTimers(due.core, atMs);
+    return this.#recordStep(due.id, { kind: 'timer', timers }, (core) => core.tick(atMs));
   }
 
   act(action: Action): Step {
-    this.passTo(this.#now);
-    const replica = this.#asked(action);
-    const stood = this.#before(replica);
+    this.advanceTo(this.#now);
+    const replica = this.#targetOf(action);
+    const stateBefore = this.#before(replica);
     const effects: Effect[] = [];
-    const refused = this.#do(action, effects);
+    const refused = this.#perform(action, effects);
     const cause = { kind: 'action', action, refused } as const;
-    const step = { atMs: this.#now, replica, cause, before: stood, effects };
+    const step = { atMs: this.#now, replica, cause, before: stateBefore, effects };
     this.steps.push(step);
     return step;
   }
 
-  #tell(id: NodeId, cause: Cause, input: (core: Raft) => void): Step {
-    const stood = this.#before(id);
+  #recordStep(id: NodeId, cause: Cause, input: (core: Raft) => void): Step {
+    const stateBefore = this.#before(id);
     const effects: Effect[] = [];
-    this.#ask(id, effects, input);
-    const step = { atMs: this.#now, replica: id, cause, before: stood, effects };
+    this.#callCore(id, effects, input);
+    const step = { atMs: this.#now, replica: id, cause, before: stateBefore, effects };
     this.steps.push(step);
     return step;
   }
@@ -131,7 +133,7 @@ export class World {
   }
 
   /** Returns the replica whose core handles `action`, or null if the action affects only the network. */
-  #asked(action: Action): NodeId | null {
+  #targetOf(action: Action): NodeId | null {
     switch (action.kind) {
       case 'propose':
         return action.to;
@@ -148,9 +150,9 @@ export class World {
   }
 
   /** Performs an action. Returns the reason if it was refused, and otherwise null. */
-  #do(action: Action, effects: Effect[]): string | null {
+  #perform(action: Action, effects: Effect[]): string | null {
     const now = this.#now;
-    const missing = named(action).find((id) => this.replica(id) === undefined);
+    const missing = replicasIn(action).find((id) => this.replica(id) === undefined);
     if (missing !== undefined && action.kind !== 'add') return `${missing} does not exist`;
     switch (action.kind) {
       case 'propose':
@@ -184,19 +186,19 @@ export class World {
       case 'release': {
         const message = this.network.find(action.message);
         if (message === undefined) return 'the message is no longer in flight';
-        if (action.kind === 'drop') this.network.take(message);
+        if (action.kind === 'drop') this.network.remove(message);
         else this.network[action.kind](now, message);
         return null;
       }
       case 'add':
         return this.#add(action.id, effects);
       case 'remove':
-        return this.#askLeader(effects, (core) => {
+        return this.#callLeader(effects, (core) => {
           const result = core.proposeMembership(now, { remove: [action.id] }, null);
           return result.accepted ? null : result.why;
         });
       case 'hand-over':
-        return this.#askLeader(effects, (core) => {
+        return this.#callLeader(effects, (core) => {
           const result = core.transferLeadership(now, action.to);
           return result.accepted ? null : result.why;
         });
@@ -206,7 +208,9 @@ export class World {
   #propose(to: NodeId, effects: Effect[]): string | null {
     const letter = String.fromCharCode('a'.charCodeAt(0) + (this.#proposed % 26));
     const payload = new TextEncoder().encode(letter);
-    const result = this.#ask(to, effects, (core) => core.propose(this.#now, [{ kind: 'command', payload }]));
+    const result = this.#callCore(to, effects, (core) =>
+      core.propose(this.#now, [{ kind: 'command', payload }]),
+    );
     if (result === null) return `${to} is down`;
     if (!result.accepted) return result.reason === 'not-leader' ? `${to} is not the leader` : result.reason;
     this.#proposed += 1;
@@ -218,22 +222,22 @@ export class World {
    * from the leader's log.
    */
   #add(id: NodeId, effects: Effect[]): string | null {
-    const refused = this.#askLeader(effects, (core) => {
+    const refused = this.#callLeader(effects, (core) => {
       const result = core.proposeMembership(this.#now, { add: [identityOf(id)] }, null);
       return result.accepted ? null : result.why;
     });
     if (refused !== null || this.replica(id) !== undefined) return refused;
-    const held = { hardState: { term: 0, votedFor: null }, entries: [] };
-    const replica = new Replica(id, held, chanceOf(this.#seed, id));
+    const initial = { hardState: { term: 0, votedFor: null }, entries: [] };
+    const replica = new Replica(id, initial, randomStream(this.#seed, id));
     this.replicas.push(replica);
     this.#start(replica);
     return null;
   }
 
-  #askLeader(effects: Effect[], input: (core: Raft) => string | null): string | null {
+  #callLeader(effects: Effect[], input: (core: Raft) => string | null): string | null {
     const { leader } = this;
     if (leader === null) return 'there is no leader';
-    return this.#ask(leader.id, effects, input);
+    return this.#callCore(leader.id, effects, input);
   }
 
   #start(replica: Replica): Effect[] {
@@ -245,12 +249,12 @@ export class World {
    * Passes an input to a replica's core and performs the resulting effects. Returns the input's result, or
    * null if the replica is down.
    */
-  #ask<Answer>(id: NodeId, effects: Effect[], input: (core: Raft) => Answer): Answer | null {
+  #callCore<Result>(id: NodeId, effects: Effect[], input: (core: Raft) => Result): Result | null {
     const replica = this.replica(id);
     if (replica?.core == null) return null;
-    const answer = input(replica.core);
+    const result = input(replica.core);
     effects.push(...replica.drain(this.#now, (envelope) => this.network.send(this.#now, envelope)));
-    return answer;
+    return result;
   }
 }
 
@@ -259,7 +263,7 @@ function dueTimers({ state: { timers, clockOffsetMs } }: Raft, now: number): (ke
   return names.filter((name) => (timers[name] ?? Number.POSITIVE_INFINITY) - clockOffsetMs <= now);
 }
 
-function named(action: Action): readonly NodeId[] {
+function replicasIn(action: Action): readonly NodeId[] {
   if ('between' in action) return action.between;
   if ('id' in action) return [action.id];
   return 'to' in action ? [action.to] : [];

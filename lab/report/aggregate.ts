@@ -1,5 +1,5 @@
 import { formatCount, formatCounted, formatMoment, formatWall } from './quantities.ts';
-import { againCommand } from './replay.ts';
+import { rerunCommand } from './replay.ts';
 import type { RunResult } from './run-result.ts';
 import type { Style } from './style.ts';
 import { formatVerdict, operationsLine, row, titleOf } from './terminal.ts';
@@ -27,7 +27,7 @@ export function formatAggregate(
   const worst = violated[0] ?? undecided[0];
   return [
     `${titleOf(results, style)}  ${style.strong(first.scenario)}  ${seedsLine(results)}`,
-    ...row('passed', [heldLine(results)], style),
+    ...row('passed', [passedLine(results)], style),
     ...(violated.length === 0 ? [] : row('violated with', [seedList(violated)], style)),
     ...(undecided.length === 0 ? [] : row('undecided with', [seedList(undecided)], style)),
     ...row('faults', [`${rangeOf(results, (result) => result.injections.length)} per run`], style),
@@ -43,7 +43,7 @@ export function formatAggregate(
     ),
     ...row(
       first.world === undefined ? 'replay worst outage' : 'rerun worst outage',
-      [againCommand(longestUnavailable(results, first))],
+      [rerunCommand(longestUnavailable(results, first))],
       style,
     ),
     '',
@@ -61,9 +61,9 @@ function seedsLine(results: readonly RunResult[]): string {
   return `${formatCounted(seeds.length, 'seed')}, ${seeds[0]} to ${seeds.at(-1)}`;
 }
 
-function heldLine(results: readonly RunResult[]): string {
-  const held = results.filter((result) => result.verdict === 'passed');
-  return `${formatCount(held.length)} of ${formatCounted(results.length, 'seed')}`;
+function passedLine(results: readonly RunResult[]): string {
+  const passed = results.filter((result) => result.verdict === 'passed');
+  return `${formatCount(passed.length)} of ${formatCounted(results.length, 'seed')}`;
 }
 
 function seedList(results: readonly RunResult[]): string {

@@ -3,22 +3,22 @@ import { describeEffect, describeEvent, describeMessage } from '../../src/raft/d
 import type { WorldObservation } from '../checkers/checker.ts';
 
 /** Describes one observed event as a line of a trace, starting with the replica's id. */
-export function describeObservation(seen: WorldObservation): string {
-  return `${seen.replica} ${describeWorld(seen)}`;
+export function describeObservation(world: WorldObservation): string {
+  return `${world.replica} ${describeWorld(world)}`;
 }
 
-function describeWorld(seen: WorldObservation): string {
-  switch (seen.kind) {
+function describeWorld(world: WorldObservation): string {
+  switch (world.kind) {
     case 'crashed':
-      return seen.power ? 'loses power' : 'is killed';
+      return world.power ? 'loses power' : 'is killed';
     case 'rotted':
-      return `has its ${seen.what} corrupted in ${seen.places} ${seen.places === 1 ? 'place' : 'places'}`;
+      return `has its ${world.what} corrupted in ${world.places} ${world.places === 1 ? 'place' : 'places'}`;
     case 'wiped':
       return 'has its disk wiped';
     case 'rolled-back':
       return 'has its disk rolled back to an earlier state';
     case 'replica':
-      return describe(seen.observation);
+      return describe(world.observation);
   }
 }
 

@@ -1,10 +1,10 @@
 import { longestOutage } from '../workload/availability.ts';
 import { describeCall } from '../workload/describe-operation.ts';
 import type { Operation } from '../workload/history.ts';
-import type { Drawing, DrawnFault, DrawnOperations, Lane, Trouble } from './drawing.ts';
+import type { Impairment, Lane, OperationColumns, TimelineData, TimelineFault } from './drawing.ts';
 import { evidenceOf } from './evidence.ts';
 import { type PackedLines, packLines } from './packed-lines.ts';
-import type { RunPicture } from './picture.ts';
+import type { RunRecording } from './picture.ts';
 import type { StepBlock } from './recorded-steps.ts';
 import { replayCommand } from './replay.ts';
 import type { RunResult } from './run-result.ts';
@@ -26,46 +26,50 @@ const MOMENTARY = /^(membership|hand-over):|( fails| rot| throws( \d+ times)?)$/
 const PAUSES = ['pause', 'suspend'];
 
 /** The data embedded in an HTML report: the timeline, and the details that are decoded only on demand. */
-export interface DrawnParts {
-  readonly drawing: Drawing;
+export interface PageData {
+  readonly timeline: TimelineData;
   /** A description of each client operation, in call order. */
-  readonly deeds: PackedLines;
+  readonly operationLines: PackedLines;
   /** The recorded steps, in blocks. A block is null if it was omitted to limit the size of the page. */
   readonly blocks: readonly (StepBlock | null)[];
 }
 
-export function drawRun(
+export function buildPageData(
   result: RunResult,
-  picture: RunPicture,
+  recording: RunRecording,
   bytesMax: number = STEPS_BYTES_MAX,
-): DrawnParts {
+): PageData {
   const endMs = Math.max(result.virtualMs, 1);
   const faults = result.injections.map(
-    ({ atMs, healedAtMs, what, on }): DrawnFault => ({
+    ({ atMs, healedAtMs, what, on }): TimelineFault => ({
       fromMs: atMs,
       toMs: healedAtMs ?? (MOMENTARY.test(what) ? atMs : endMs),
       what,
       on,
     }),
   );
-  const outage = longestOutage(picture.operations, endMs);
-  const violation = evidenceOf(result, picture);
-  const blocks = picture.steps.finish(endMs);
-  const told = [
+  const outage = longestOutage(recording.operations, endMs);
+  const violation = evidenceOf(result, recording);
+  const blocks = recording.steps.finish(endMs);
+  const eventTimes = [
     ...faults.flatMap(({ fromMs, toMs }) => [fromMs, toMs]),
     ...result.leaders.map(({ atMs }) => atMs),
     ...(outage === null ? [] : [outage.fromMs, outage.toMs]),
   ];
-  const kept = keptOf(blocks, violation === null ? told : [violation.atMs, ...told], bytesMax);
-  const drawing: Drawing = {
+  const kept = selectBlocks(
+    blocks,
+    violation === null ? eventTimes : [violation.atMs, ...eventTimes],
+    bytesMax,
+  );
+  const timeline: TimelineData = {
     endMs,
-    lanes: picture.lanesUntil(endMs).map((lane) => ({
+    lanes: recording.lanesUntil(endMs).map((lane) => ({
       ...lane,
-      troubles: [...lane.troubles, ...pausesOf(lane, faults)],
-      indexes: thinned(lane.indexes),
+      troubles: [...lane.impairments, ...pausesOf(lane, faults)],
+      indexes: downsample(lane.indexes),
     })),
     faults,
-    operations: columnsOf(picture.operations, endMs),
+    operations: columnsOf(recording.operations, endMs),
     outage,
     violation,
     blocks: blocks.map((block) => ({
@@ -76,15 +80,17 @@ export function drawRun(
     replay:
       result.world === undefined ? replayCommand(result).replace('kontiki run', 'kontiki replay') : null,
   };
-  const deeds = packLines(picture.operations.map((one) => `client ${one.client} ${describeCall(one)}`));
-  return { drawing, deeds, blocks: blocks.map((block) => (kept.has(block) ? block : null)) };
+  const operationLines = packLines(
+    recording.operations.map((one) => `client ${one.client} ${describeCall(one)}`),
+  );
+  return { timeline, operationLines, blocks: blocks.map((block) => (kept.has(block) ? block : null)) };
 }
 
 /**
  * Selects the step blocks that fit in `bytesMax`. Blocks that contain one of the given moments come first,
  * because readers are most likely to open them.
  */
-function keptOf(
+function selectBlocks(
   blocks: readonly StepBlock[],
   moments: readonly number[],
   bytesMax: number,
@@ -100,18 +106,18 @@ function keptOf(
   return kept;
 }
 
-function pausesOf({ replica }: Lane, faults: readonly DrawnFault[]): Trouble[] {
+function pausesOf({ replica }: Lane, faults: readonly TimelineFault[]): Impairment[] {
   return faults
     .filter(({ what, on }) => on.includes(replica) && PAUSES.includes(what.split(':')[0] ?? ''))
     .map(({ fromMs, toMs }) => ({ fromMs, toMs, kind: 'paused' }));
 }
 
-function thinned<Point>(points: readonly Point[]): readonly Point[] {
+function downsample<Point>(points: readonly Point[]): readonly Point[] {
   const every = Math.ceil(points.length / INDEXES_MAX);
   return every <= 1 ? points : points.filter((_, at) => at % every === 0 || at === points.length - 1);
 }
 
-function columnsOf(operations: readonly Operation[], endMs: number): DrawnOperations {
+function columnsOf(operations: readonly Operation[], endMs: number): OperationColumns {
   const micros = (ms: number): number => Math.round(ms * 1000);
   let beforeUs = 0;
   return {

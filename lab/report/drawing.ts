@@ -4,14 +4,14 @@ import type { Index, Term } from '../../src/raft/log/entry.ts';
 import type { PackedLines } from './packed-lines.ts';
 
 /** The timeline of one run in an HTML report. Node.js embeds it as JSON, and the page's script renders it. */
-export interface Drawing {
+export interface TimelineData {
   readonly endMs: number;
   readonly lanes: readonly Lane[];
-  readonly faults: readonly DrawnFault[];
-  readonly operations: DrawnOperations;
+  readonly faults: readonly TimelineFault[];
+  readonly operations: OperationColumns;
   /** The longest period in which clients were waiting and no operation was acknowledged. */
   readonly outage: { readonly fromMs: number; readonly toMs: number } | null;
-  readonly violation: DrawnViolation | null;
+  readonly violation: ViolationEvidence | null;
   /**
    * The consecutive time ranges of the step blocks. `isKept` is false if a block was omitted from the page.
    */
@@ -22,29 +22,29 @@ export interface Drawing {
 
 export interface Lane {
   readonly replica: NodeId;
-  readonly stretches: readonly Stretch[];
-  readonly troubles: readonly Trouble[];
+  readonly roles: readonly RoleInterval[];
+  readonly impairments: readonly Impairment[];
   /** The replica's commit index and applied index over time. */
   readonly indexes: readonly { readonly atMs: number; readonly commit: Index; readonly applied: Index }[];
 }
 
 /** A period in which a replica had one role and term. At `toMs` the next period begins or the run ends. */
-export interface Stretch {
+export interface RoleInterval {
   readonly fromMs: number;
   readonly toMs: number;
   readonly role: Role | 'down' | 'stopped';
   readonly term: Term;
 }
 
-export type TroubleKind = 'paused' | 'disk full' | 'disk hangs' | 'damaged';
+export type ImpairmentKind = 'paused' | 'disk full' | 'disk hangs' | 'damaged';
 
-export interface Trouble {
+export interface Impairment {
   readonly fromMs: number;
   readonly toMs: number;
-  readonly kind: TroubleKind;
+  readonly kind: ImpairmentKind;
 }
 
-export interface DrawnFault {
+export interface TimelineFault {
   readonly fromMs: number;
   /** The end of the fault. Equal to `fromMs` for an instantaneous fault. */
   readonly toMs: number;
@@ -53,7 +53,7 @@ export interface DrawnFault {
 }
 
 /** The client operations in call order, stored as columns because there are many. */
-export interface DrawnOperations {
+export interface OperationColumns {
   /** Microseconds since the previous call, or since the start of the run for the first call. */
   readonly after: readonly number[];
   /** Microseconds from the call until its outcome, or until the end of the run. */
@@ -62,18 +62,18 @@ export interface DrawnOperations {
   readonly outcomes: string;
 }
 
-export interface DrawnViolation {
+export interface ViolationEvidence {
   readonly verdict: 'violation' | 'undecided';
   readonly atMs: number;
-  readonly sentence: string;
+  readonly message: string;
   readonly checker: string;
   /** The operations that cannot be linearized. Empty for other kinds of violation. */
-  readonly unorderable: readonly DrawnOperation[];
+  readonly nonLinearizable: readonly EvidenceOperation[];
   /** An excerpt of each replica's log around the entry that the violation concerns. */
-  readonly logs: readonly DrawnLog[];
+  readonly logs: readonly LogExcerpt[];
 }
 
-export interface DrawnOperation {
+export interface EvidenceOperation {
   readonly client: number;
   readonly fromMs: number;
   /**
@@ -84,15 +84,15 @@ export interface DrawnOperation {
   readonly what: string;
 }
 
-export interface DrawnLog {
+export interface LogExcerpt {
   readonly replica: NodeId;
   readonly commit: Index;
   readonly applied: Index;
   readonly durable: Index;
-  readonly entries: readonly DrawnEntry[];
+  readonly entries: readonly ExcerptEntry[];
 }
 
-export interface DrawnEntry {
+export interface ExcerptEntry {
   readonly index: Index;
   /** The term of the entry, or null if the log does not reach this index or has compacted it. */
   readonly term: Term | null;

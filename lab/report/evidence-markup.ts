@@ -1,18 +1,19 @@
-import type { DrawnEntry, DrawnLog, DrawnOperation, DrawnViolation } from './drawing.ts';
-import { element, escaped } from './markup.ts';
+import type { EvidenceOperation, ExcerptEntry, LogExcerpt, ViolationEvidence } from './drawing.ts';
+import { element, escapeHtml } from './markup.ts';
 import { formatMoment } from './quantities.ts';
 
 /**
  * Renders the evidence for a violation as HTML: the non-linearizable operations as time bars, or a table of
  * log entries with the differences marked.
  */
-export function evidenceMarkup({ unorderable, logs }: DrawnViolation): string {
+export function evidenceMarkup({ nonLinearizable, logs }: ViolationEvidence): string {
   return (
-    (unorderable.length === 0 ? '' : operationsOf(unorderable)) + (logs.length === 0 ? '' : logsOf(logs))
+    (nonLinearizable.length === 0 ? '' : renderOperations(nonLinearizable)) +
+    (logs.length === 0 ? '' : renderLogs(logs))
   );
 }
 
-function operationsOf(operations: readonly DrawnOperation[]): string {
+function renderOperations(operations: readonly EvidenceOperation[]): string {
   const ends = operations.flatMap(({ fromMs, toMs }) => [fromMs, toMs ?? fromMs]);
   const first = ends.reduce((a, b) => Math.min(a, b));
   const width = Math.max(0.001, ends.reduce((a, b) => Math.max(a, b)) - first);
@@ -24,14 +25,14 @@ function operationsOf(operations: readonly DrawnOperation[]): string {
       class: toMs === null ? 'bar open' : 'bar',
       style: `left:${share(fromMs - first)};width:${share((toMs ?? first + width) - fromMs)}`,
     });
-    const told = element(
+    const label = element(
       'span',
       {},
-      escaped(`client ${client} ${what}`),
+      escapeHtml(`client ${client} ${what}`),
       ' ',
       element('small', {}, `${formatMoment(fromMs)} to ${until}`),
     );
-    return element('li', {}, told, element('span', { class: 'track' }, bar));
+    return element('li', {}, label, element('span', { class: 'track' }, bar));
   });
   return element(
     'figure',
@@ -41,7 +42,7 @@ function operationsOf(operations: readonly DrawnOperation[]): string {
   );
 }
 
-function logsOf(logs: readonly DrawnLog[]): string {
+function renderLogs(logs: readonly LogExcerpt[]): string {
   const [first] = logs;
   if (first === undefined) return '';
   const heads = first.entries.map(({ index }) => element('th', { scope: 'col' }, String(index)));
@@ -52,15 +53,15 @@ function logsOf(logs: readonly DrawnLog[]): string {
         index <= applied ? 'applied' : index <= commit ? 'committed' : '',
         index > durable ? 'not durable' : '',
       ].filter((mark) => mark !== '');
-      const told = term === null ? what || '—' : `term ${term} ${what}`;
+      const label = term === null ? what || '—' : `term ${term} ${what}`;
       return element(
         'td',
         differs ? { class: 'differs' } : {},
-        escaped(`${differs ? '≠ ' : ''}${told}`),
+        escapeHtml(`${differs ? '≠ ' : ''}${label}`),
         marks.length === 0 || term === null ? '' : element('small', {}, marks.join(', ')),
       );
     });
-    return element('tr', {}, element('th', { scope: 'row' }, escaped(replica)), ...cells);
+    return element('tr', {}, element('th', { scope: 'row' }, escapeHtml(replica)), ...cells);
   });
   return element(
     'table',
@@ -75,7 +76,7 @@ function logsOf(logs: readonly DrawnLog[]): string {
  * Whether two logs conflict at an index. A missing entry, or content that was not recorded, does not count as
  * a conflict.
  */
-function disagree(one: DrawnEntry, other: DrawnEntry | undefined): boolean {
+function disagree(one: ExcerptEntry, other: ExcerptEntry | undefined): boolean {
   if (other === undefined || one.term === null || other.term === null) return false;
   return one.term !== other.term || (one.what !== '' && other.what !== '' && one.what !== other.what);
 }

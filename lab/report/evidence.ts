@@ -7,34 +7,34 @@ import { checkLinearizable } from '../checkers/linearizability.ts';
 import { describeCall } from '../workload/describe-operation.ts';
 import type { Operation } from '../workload/history.ts';
 import type { KvCommand } from '../workload/kv.ts';
-import type { DrawnEntry, DrawnLog, DrawnOperation, DrawnViolation } from './drawing.ts';
-import { hadNoTime } from './had-no-time.ts';
-import type { RunPicture } from './picture.ts';
+import type { EvidenceOperation, ExcerptEntry, LogExcerpt, ViolationEvidence } from './drawing.ts';
+import { wasMachineTooBusy } from './had-no-time.ts';
+import type { RunRecording } from './picture.ts';
 import type { RunResult } from './run-result.ts';
 
 /** The number of log entries shown on each side of the entry that a violation concerns. */
-const AROUND = 3;
+const CONTEXT_ENTRIES = 3;
 
 /**
  * Collects the evidence for a run's violation: the non-linearizable operations, or each replica's log around
  * the entry named in the violation's message.
  */
-export function evidenceOf(run: RunResult, picture: RunPicture): DrawnViolation | null {
+export function evidenceOf(run: RunResult, recording: RunRecording): ViolationEvidence | null {
   const { violation } = run;
   if (violation === null) return null;
-  const verdict = violation.undecided || hadNoTime(run) ? 'undecided' : 'violation';
-  const { atMs, sentence, checker, undecided } = violation;
-  const isOfClients = checker === 'linearizability' && undecided === undefined;
-  const unorderable = isOfClients ? unorderableOf(picture.operations) : [];
-  const entry = /\bentry (\d+)/.exec(sentence)?.[1];
+  const verdict = violation.undecided || wasMachineTooBusy(run) ? 'undecided' : 'violation';
+  const { atMs, message, checker, undecided } = violation;
+  const isLinearizability = checker === 'linearizability' && undecided === undefined;
+  const nonLinearizable = isLinearizability ? findNonLinearizable(recording.operations) : [];
+  const entry = /\bentry (\d+)/.exec(message)?.[1];
   const logs =
-    entry === undefined || isOfClients
+    entry === undefined || isLinearizability
       ? []
-      : [...picture.states].sort().map(([, state]) => logAround(state, Number(entry)));
-  return { verdict, atMs, sentence, checker, unorderable, logs };
+      : [...recording.states].sort().map(([, state]) => logAround(state, Number(entry)));
+  return { verdict, atMs, message, checker, nonLinearizable, logs };
 }
 
-function unorderableOf(operations: readonly Operation[]): DrawnOperation[] {
+function findNonLinearizable(operations: readonly Operation[]): EvidenceOperation[] {
   const found = checkLinearizable(operations);
   if (found === null || 'undecided' in found) return [];
   return found.operations.map((operation) => {
@@ -44,16 +44,18 @@ function unorderableOf(operations: readonly Operation[]): DrawnOperation[] {
   });
 }
 
-function logAround(state: RaftState, index: Index): DrawnLog {
-  const first = Math.max(1, index - AROUND);
-  const entries = Array.from({ length: index + AROUND - first + 1 }, (_, at) => entryAt(state, first + at));
+function logAround(state: RaftState, index: Index): LogExcerpt {
+  const first = Math.max(1, index - CONTEXT_ENTRIES);
+  const entries = Array.from({ length: index + CONTEXT_ENTRIES - first + 1 }, (_, at) =>
+    entryAt(state, first + at),
+  );
   const { self, commitIndex, appliedIndex, durable } = state;
   return { replica: self.id, commit: commitIndex, applied: appliedIndex, durable: durable.index, entries };
 }
 
-function entryAt({ log }: RaftState, index: Index): DrawnEntry {
-  const held = log.cache.find((entry) => entry.index === index);
-  if (held !== undefined) return { index, term: held.term, what: describeEntry(held) };
+function entryAt({ log }: RaftState, index: Index): ExcerptEntry {
+  const cached = log.cache.find((entry) => entry.index === index);
+  if (cached !== undefined) return { index, term: cached.term, what: describeEntry(cached) };
   if (index > log.lastIndex) return { index, term: null, what: '' };
   return index <= log.floorIndex
     ? { index, term: null, what: 'in a snapshot' }

@@ -8,6 +8,6 @@ const FORMAT_VERSION = 1;
  * give identical bytes on any machine.
  */
 export function formatResultsJson(results: readonly RunResult[]): string {
-  const timeless = results.map(({ wallMs: _, ...result }) => result);
-  return `${JSON.stringify({ version: FORMAT_VERSION, results: timeless }, null, 2)}\n`;
+  const withoutWallTime = results.map(({ wallMs: _, ...result }) => result);
+  return `${JSON.stringify({ version: FORMAT_VERSION, results: withoutWallTime }, null, 2)}\n`;
 }

@@ -1,4 +1,4 @@
-import { againCommand } from './replay.ts';
+import { rerunCommand } from './replay.ts';
 import type { RunResult } from './run-result.ts';
 
 /** Formats results as JUnit XML for CI servers, with a test suite per scenario and a test case per seed. */
@@ -9,7 +9,7 @@ export function formatResultsJunit(results: readonly RunResult[]): string {
     '<?xml version="1.0" encoding="UTF-8"?>',
     `<testsuites ${totalsOf(results)}>`,
     ...[...suites.values()].flatMap((runs) => [
-      `  <testsuite name="${escaped(runs[0]?.scenario ?? '')}" ${totalsOf(runs)}>`,
+      `  <testsuite name="${escapeXml(runs[0]?.scenario ?? '')}" ${totalsOf(runs)}>`,
       ...runs.flatMap(caseOf),
       '  </testsuite>',
     ]),
@@ -25,12 +25,12 @@ function totalsOf(runs: readonly RunResult[]): string {
 
 function caseOf(run: RunResult): string[] {
   const { violation, trace, seed, scenario } = run;
-  const head = `    <testcase classname="${escaped(scenario)}" name="seed ${seed}" time="${secondsOf([run])}"`;
+  const head = `    <testcase classname="${escapeXml(scenario)}" name="seed ${seed}" time="${secondsOf([run])}"`;
   if (violation === null) return [`${head}/>`];
-  const account = [violation.sentence, ...trace, `To reproduce: ${againCommand(run)}`].join('\n');
+  const details = [violation.message, ...trace, `To reproduce: ${rerunCommand(run)}`].join('\n');
   return [
     `${head}>`,
-    `      <failure type="${escaped(violation.checker)}" message="${escaped(violation.sentence)}">${escaped(account)}</failure>`,
+    `      <failure type="${escapeXml(violation.checker)}" message="${escapeXml(violation.message)}">${escapeXml(details)}</failure>`,
     '    </testcase>',
   ];
 }
@@ -39,7 +39,7 @@ function secondsOf(runs: readonly RunResult[]): string {
   return (runs.reduce((sum, { wallMs }) => sum + wallMs, 0) / 1000).toFixed(3);
 }
 
-const names: Readonly<Record<string, string>> = {
+const entities: Readonly<Record<string, string>> = {
   '&': '&amp;',
   '<': '&lt;',
   '>': '&gt;',
@@ -48,8 +48,8 @@ const names: Readonly<Record<string, string>> = {
 };
 
 /** Escapes text for XML, and drops the characters that XML cannot represent. */
-function escaped(text: string): string {
+function escapeXml(text: string): string {
   return text
     .replace(/(?![\t\n\r])[\p{Cc}\p{Cs}\p{Noncharacter_Code_Point}]/gu, '')
-    .replace(/[&<>"\n]/g, (found) => names[found] ?? found);
+    .replace(/[&<>"\n]/g, (found) => entities[found] ?? found);
 }

@@ -11,7 +11,7 @@ export interface PackedLines {
   /** The index of each line's pattern. */
   readonly order: readonly number[];
   /** For each pattern and each number in it, the differences between consecutive lines with that pattern. */
-  readonly growth: readonly (readonly (readonly number[])[])[];
+  readonly deltas: readonly (readonly (readonly number[])[])[];
 }
 
 /**
@@ -23,49 +23,49 @@ const NUMBER = /(?<![\da-wyz])\d{1,15}(?!\d)/gi;
 export function packLines(lines: Iterable<string>): PackedLines {
   const known = new Map<string, number>();
   const patterns: string[][] = [];
-  const growth: number[][][] = [];
+  const deltas: number[][][] = [];
   const latest: number[][] = [];
   const order: number[] = [];
   for (const line of lines) {
-    const { pieces, numbers } = taken(line);
+    const { pieces, numbers } = splitNumbers(line);
     const name = JSON.stringify(pieces);
     let at = known.get(name);
     if (at === undefined) {
       at = patterns.length;
       known.set(name, at);
       patterns.push(pieces);
-      growth.push(numbers.map(() => []));
+      deltas.push(numbers.map(() => []));
       latest.push(numbers.map(() => 0));
     }
     order.push(at);
     const before = latest[at] ?? [];
-    for (const [place, number] of numbers.entries()) {
-      growth[at]?.[place]?.push(number - (before[place] ?? 0));
-      before[place] = number;
+    for (const [slot, number] of numbers.entries()) {
+      deltas[at]?.[slot]?.push(number - (before[slot] ?? 0));
+      before[slot] = number;
     }
   }
-  return { patterns, order, growth };
+  return { patterns, order, deltas };
 }
 
-export function unpackLines({ patterns, order, growth }: PackedLines): string[] {
+export function unpackLines({ patterns, order, deltas }: PackedLines): string[] {
   const latest = patterns.map((pieces) => pieces.slice(1).map(() => 0));
-  const passed = patterns.map(() => 0);
+  const linesSeen = patterns.map(() => 0);
   return order.map((at) => {
     const pieces = patterns[at] ?? [];
     const numbers = latest[at] ?? [];
-    const row = passed[at] ?? 0;
-    passed[at] = row + 1;
+    const row = linesSeen[at] ?? 0;
+    linesSeen[at] = row + 1;
     let line = pieces[0] ?? '';
-    for (let place = 0; place < numbers.length; place += 1) {
-      const number = (numbers[place] ?? 0) + (growth[at]?.[place]?.[row] ?? 0);
-      numbers[place] = number;
-      line += number + (pieces[place + 1] ?? '');
+    for (let slot = 0; slot < numbers.length; slot += 1) {
+      const number = (numbers[slot] ?? 0) + (deltas[at]?.[slot]?.[row] ?? 0);
+      numbers[slot] = number;
+      line += number + (pieces[slot + 1] ?? '');
     }
     return line;
   });
 }
 
-function taken(line: string): { pieces: string[]; numbers: number[] } {
+function splitNumbers(line: string): { pieces: string[]; numbers: number[] } {
   const pieces: string[] = [];
   const numbers: number[] = [];
   let end = 0;

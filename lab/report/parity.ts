@@ -1,17 +1,17 @@
-import { hadNoTime } from './had-no-time.ts';
+import { wasMachineTooBusy } from './had-no-time.ts';
 import { formatMoment } from './quantities.ts';
 import type { RunResult } from './run-result.ts';
 import type { Style } from './style.ts';
 
 /** The results of one scenario in the simulator and on real processes. */
-export interface Pair {
+export interface ParityResult {
   readonly simulated: RunResult;
   readonly processes: RunResult;
 }
 
-export function comparisonOf({ simulated, processes }: Pair): 'agreed' | 'different' | 'undecided' {
+export function comparisonOf({ simulated, processes }: ParityResult): 'agreed' | 'different' | 'undecided' {
   if (simulated.verdict === processes.verdict) return 'agreed';
-  return hadNoTime(processes) ? 'undecided' : 'different';
+  return wasMachineTooBusy(processes) ? 'undecided' : 'different';
 }
 
 const HEADINGS = ['', 'verdict', 'leaders', 'acknowledged', 'unavailable', 'median', 'p99'];
@@ -20,19 +20,19 @@ const HEADINGS = ['', 'verdict', 'leaders', 'acknowledged', 'unavailable', 'medi
  * Formats a comparison of the two results, with a line for each, and lists the settings that real processes
  * do not support. Ends with a newline.
  */
-export function formatPair(pair: Pair, style: Style): string {
+export function formatPair(pair: ParityResult, style: Style): string {
   const { simulated, processes } = pair;
   const lines = [HEADINGS, lineOf('simulated', simulated), lineOf('processes', processes)];
   const comparison = comparisonOf(pair);
   const title = (comparison === 'agreed' ? style.good : style.bad)(comparison.toUpperCase());
-  const broken = [simulated, processes].flatMap(({ violation }) => violation?.sentence ?? []);
+  const violations = [simulated, processes].flatMap(({ violation }) => violation?.message ?? []);
   return [
     `${title}  ${style.strong(simulated.scenario)}  seed ${simulated.seed}`,
     ...lines.map(
       (line) => `  ${line.map((cell, at) => (at === 0 ? cell.padEnd(10) : cell.padStart(13))).join('')}`,
     ),
     ...(processes.notExpressed ?? []).map((what) => `  not supported: ${what}`),
-    ...broken.map((sentence) => `  ${style.bad(sentence)}`),
+    ...violations.map((message) => `  ${style.bad(message)}`),
     ...(processes.kept ? [`  files kept in ${processes.kept}`] : []),
     '',
   ].join('\n');

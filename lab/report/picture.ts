@@ -1,19 +1,19 @@
-import { isForWantOfSpace } from '../../src/doors/free-space.ts';
+import { isOutOfSpaceError } from '../../src/doors/free-space.ts';
 import { describeState } from '../../src/raft/describe.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { Term } from '../../src/raft/log/entry.ts';
 import type { RaftState } from '../../src/raft/state.ts';
 import type { WorldObservation } from '../checkers/checker.ts';
 import type { Operation } from '../workload/history.ts';
-import type { Lane, Stretch, Trouble, TroubleKind } from './drawing.ts';
+import type { Impairment, ImpairmentKind, Lane, RoleInterval } from './drawing.ts';
 import { RecordedSteps } from './recorded-steps.ts';
 
-type Growing<Part extends { readonly toMs: number }> = Omit<Part, 'toMs'> & { toMs: number };
+type Extendable<Part extends { readonly toMs: number }> = Omit<Part, 'toMs'> & { toMs: number };
 
-interface GrowingLane {
+interface MutableLane {
   readonly replica: NodeId;
-  readonly stretches: Growing<Stretch>[];
-  readonly troubles: Growing<Trouble>[];
+  readonly roles: Extendable<RoleInterval>[];
+  readonly impairments: Extendable<Impairment>[];
   readonly indexes: { readonly atMs: number; readonly commit: number; readonly applied: number }[];
 }
 
@@ -23,29 +23,29 @@ interface GrowingLane {
 const INDEXES_EVERY_MS = 50;
 
 /** Records the observations of one run for the HTML report. */
-export class RunPicture {
+export class RunRecording {
   readonly steps: RecordedSteps;
   /**
    * The latest state of each replica. These are the live state objects, so after the run they hold its final
    * state.
    */
   readonly states = new Map<NodeId, RaftState>();
-  readonly #lanes = new Map<NodeId, GrowingLane>();
-  readonly #seesAll: boolean;
+  readonly #lanes = new Map<NodeId, MutableLane>();
+  readonly #hasFullState: boolean;
   operations: readonly Operation[] = [];
 
   /** @param hasFullState - False on real processes, which report only part of their state. */
-  constructor({ seesAll = true }: { readonly seesAll?: boolean } = {}) {
-    this.#seesAll = seesAll;
-    this.steps = new RecordedSteps(seesAll ? describeState : describeRole);
+  constructor({ hasFullState = true }: { readonly hasFullState?: boolean } = {}) {
+    this.#hasFullState = hasFullState;
+    this.steps = new RecordedSteps(hasFullState ? describeState : describeRole);
   }
 
   /** Returns the timeline lane of each replica, sorted by id, with open intervals ending at `endMs`. */
   lanesUntil(endMs: number): readonly Lane[] {
     for (const lane of this.#lanes.values()) {
-      const last = lane.stretches.at(-1);
+      const last = lane.roles.at(-1);
       if (last !== undefined) last.toMs = endMs;
-      for (const trouble of lane.troubles) trouble.toMs = Math.min(trouble.toMs, endMs);
+      for (const impairment of lane.impairments) impairment.toMs = Math.min(impairment.toMs, endMs);
     }
     return [...this.#lanes.values()].sort((a, b) =>
       a.replica.localeCompare(b.replica, 'en', { numeric: true }),
@@ -55,40 +55,44 @@ export class RunPicture {
   observe(world: WorldObservation): void {
     this.steps.observe(world);
     const { atMs, replica } = world;
-    if (world.kind === 'crashed') this.#become(replica, { atMs, role: 'down', term: 0 });
+    if (world.kind === 'crashed') this.#recordRole(replica, { atMs, role: 'down', term: 0 });
     if (world.kind !== 'replica') return;
     const { observation } = world;
     if (observation.kind === 'opened') {
-      this.#become(replica, { atMs, role: 'follower', term: observation.recovered.hardState.term });
-    } else if (observation.kind === 'write-failed' && lacksRoom(observation.error)) {
-      note(this.#laneOf(replica).troubles, 'disk full', true, atMs);
-    } else if (observation.kind === 'stopped') this.#become(replica, { atMs, role: 'stopped', term: 0 });
+      this.#recordRole(replica, { atMs, role: 'follower', term: observation.recovered.hardState.term });
+    } else if (observation.kind === 'write-failed' && isOutOfSpace(observation.error)) {
+      updateImpairment(this.#laneOf(replica).impairments, 'disk full', true, atMs);
+    } else if (observation.kind === 'stopped') this.#recordRole(replica, { atMs, role: 'stopped', term: 0 });
     else if (observation.kind === 'step') {
       const { state } = observation;
-      if (this.#seesAll) this.states.set(replica, state);
-      this.#become(replica, { atMs, role: state.role, term: state.hardState.term });
-      this.#noteTroubles(replica, atMs, state);
-      if (this.#seesAll) this.#noteIndexes(replica, atMs, state);
+      if (this.#hasFullState) this.states.set(replica, state);
+      this.#recordRole(replica, { atMs, role: state.role, term: state.hardState.term });
+      this.#recordImpairments(replica, atMs, state);
+      if (this.#hasFullState) this.#recordIndexes(replica, atMs, state);
     }
   }
 
-  #become(replica: NodeId, { atMs, role, term }: { atMs: number; role: Stretch['role']; term: Term }): void {
-    const { stretches, troubles } = this.#laneOf(replica);
-    const last = stretches.at(-1);
+  #recordRole(
+    replica: NodeId,
+    { atMs, role, term }: { atMs: number; role: RoleInterval['role']; term: Term },
+  ): void {
+    const { roles, impairments } = this.#laneOf(replica);
+    const last = roles.at(-1);
     if (last?.role === role && last.term === term) return;
     if (last !== undefined) last.toMs = atMs;
-    stretches.push({ fromMs: atMs, toMs: atMs, role, term });
-    if (role === 'down' || role === 'stopped') for (const trouble of troubles) end(trouble, atMs);
+    roles.push({ fromMs: atMs, toMs: atMs, role, term });
+    if (role === 'down' || role === 'stopped')
+      for (const impairment of impairments) endImpairment(impairment, atMs);
   }
 
-  #noteTroubles(replica: NodeId, atMs: number, { stall, hardState }: RaftState): void {
-    const { troubles } = this.#laneOf(replica);
-    note(troubles, 'disk full', stall.diskNearlyFull, atMs);
-    note(troubles, 'disk hangs', stall.storageStalled, atMs);
-    note(troubles, 'damaged', hardState.missing !== undefined, atMs);
+  #recordImpairments(replica: NodeId, atMs: number, { stall, hardState }: RaftState): void {
+    const { impairments } = this.#laneOf(replica);
+    updateImpairment(impairments, 'disk full', stall.diskNearlyFull, atMs);
+    updateImpairment(impairments, 'disk hangs', stall.storageStalled, atMs);
+    updateImpairment(impairments, 'damaged', hardState.missing !== undefined, atMs);
   }
 
-  #noteIndexes(replica: NodeId, atMs: number, { commitIndex, appliedIndex }: RaftState): void {
+  #recordIndexes(replica: NodeId, atMs: number, { commitIndex, appliedIndex }: RaftState): void {
     const { indexes } = this.#laneOf(replica);
     const last = indexes.at(-1);
     if (last !== undefined && atMs - last.atMs < INDEXES_EVERY_MS) return;
@@ -96,16 +100,16 @@ export class RunPicture {
     indexes.push({ atMs, commit: commitIndex, applied: appliedIndex });
   }
 
-  #laneOf(replica: NodeId): GrowingLane {
-    const lane = this.#lanes.get(replica) ?? { replica, stretches: [], troubles: [], indexes: [] };
+  #laneOf(replica: NodeId): MutableLane {
+    const lane = this.#lanes.get(replica) ?? { replica, roles: [], impairments: [], indexes: [] };
     this.#lanes.set(replica, lane);
     return lane;
   }
 }
 
 /** Whether a storage error, or any error in its chain of causes, means that the disk is full. */
-function lacksRoom(error: unknown): boolean {
-  return isForWantOfSpace(error) || (error instanceof Error && lacksRoom(error.cause));
+function isOutOfSpace(error: unknown): boolean {
+  return isOutOfSpaceError(error) || (error instanceof Error && isOutOfSpace(error.cause));
 }
 
 /**
@@ -116,12 +120,18 @@ function describeRole({ self, role, hardState }: RaftState): string {
   return `${self.id} ${role} term=${hardState.term}`;
 }
 
-function note(troubles: Growing<Trouble>[], kind: TroubleKind, is: boolean, atMs: number): void {
-  const there = troubles.findLast((one) => one.kind === kind && one.toMs === Number.POSITIVE_INFINITY);
-  if (is && there === undefined) troubles.push({ kind, fromMs: atMs, toMs: Number.POSITIVE_INFINITY });
-  else if (!is && there !== undefined) there.toMs = atMs;
+function updateImpairment(
+  impairments: Extendable<Impairment>[],
+  kind: ImpairmentKind,
+  isActive: boolean,
+  atMs: number,
+): void {
+  const open = impairments.findLast((one) => one.kind === kind && one.toMs === Number.POSITIVE_INFINITY);
+  if (isActive && open === undefined)
+    impairments.push({ kind, fromMs: atMs, toMs: Number.POSITIVE_INFINITY });
+  else if (!isActive && open !== undefined) open.toMs = atMs;
 }
 
-function end(trouble: Growing<Trouble>, atMs: number): void {
-  trouble.toMs = Math.min(trouble.toMs, atMs);
+function endImpairment(impairment: Extendable<Impairment>, atMs: number): void {
+  impairment.toMs = Math.min(impairment.toMs, atMs);
 }

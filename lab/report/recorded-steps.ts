@@ -5,7 +5,7 @@ import type { WorldObservation } from '../checkers/checker.ts';
 import { describeObservation } from './describe-observation.ts';
 import type { PackedSteps } from './drawing.ts';
 import { packLines } from './packed-lines.ts';
-import { newsOf, partsOf, type StateParts } from './state-parts.ts';
+import { describeChanges, parseStateParts, type StateParts } from './state-parts.ts';
 
 /**
  * The compressed steps of one time range of a run. The report page decodes a block only when the reader views
@@ -46,7 +46,7 @@ export class RecordedSteps {
    * Messages that are in flight or lost, and writes that are not yet durable, keyed by description, oldest
    * first.
    */
-  readonly #underWay = new Map<string, Step[]>();
+  readonly #inFlight = new Map<string, Step[]>();
   readonly #states = new Map<string, StateParts>();
   readonly #described = new Map<string, string>();
   readonly #describe: (state: RaftState) => string;
@@ -55,16 +55,16 @@ export class RecordedSteps {
     this.#describe = describe;
   }
 
-  observe(seen: WorldObservation): void {
-    const { atMs, replica } = seen;
-    if (seen.kind !== 'replica') {
-      this.#add(atMs, describeObservation(seen));
+  observe(world: WorldObservation): void {
+    const { atMs, replica } = world;
+    if (world.kind !== 'replica') {
+      this.#add(atMs, describeObservation(world));
       return;
     }
-    const { observation } = seen;
+    const { observation } = world;
     switch (observation.kind) {
       case 'step':
-        this.#noteState(atMs, replica, this.#describe(observation.state));
+        this.#recordState(atMs, replica, this.#describe(observation.state));
         return;
       case 'sent': {
         const { to, message } = observation.envelope;
@@ -74,15 +74,15 @@ export class RecordedSteps {
       }
       case 'received': {
         const { from, message } = observation.envelope;
-        const words = describeMessage(message);
+        const description = describeMessage(message);
         // A duplicated message has no matching send left, so record its arrival as a step of its own.
-        if (!this.#end(atMs, `${from.id} -> ${replica} ${words}`))
-          this.#add(atMs, `${replica} <- ${from.id} ${words}`);
+        if (!this.#end(atMs, `${from.id} -> ${replica} ${description}`))
+          this.#add(atMs, `${replica} <- ${from.id} ${description}`);
         return;
       }
       case 'write': {
         const { boot, sequence } = observation.write.writeId;
-        this.#begin(`${replica} writes ${boot}.${sequence}`, this.#add(atMs, describeObservation(seen)));
+        this.#begin(`${replica} writes ${boot}.${sequence}`, this.#add(atMs, describeObservation(world)));
         return;
       }
       case 'persisted': {
@@ -91,7 +91,7 @@ export class RecordedSteps {
         return;
       }
       default:
-        this.#add(atMs, describeObservation(seen));
+        this.#add(atMs, describeObservation(world));
     }
   }
 
@@ -113,27 +113,27 @@ export class RecordedSteps {
     return step;
   }
 
-  #noteState(atMs: number, replica: string, state: string): void {
+  #recordState(atMs: number, replica: string, state: string): void {
     if (this.#described.get(replica) === state) return;
-    const now = partsOf(state);
-    const news = newsOf(this.#states.get(replica) ?? new Map(), now);
+    const now = parseStateParts(state);
+    const changes = describeChanges(this.#states.get(replica) ?? new Map(), now);
     this.#described.set(replica, state);
     this.#states.set(replica, now);
-    if (news !== '') this.#add(atMs, `${replica}: ${news}`);
+    if (changes !== '') this.#add(atMs, `${replica}: ${changes}`);
   }
 
-  #begin(what: string, step: Step): void {
+  #begin(key: string, step: Step): void {
     step.tookUs = NEVER;
-    const others = this.#underWay.get(what);
-    if (others === undefined) this.#underWay.set(what, [step]);
+    const others = this.#inFlight.get(key);
+    if (others === undefined) this.#inFlight.set(key, [step]);
     else others.push(step);
   }
 
-  #end(atMs: number, what: string): boolean {
-    const begun = this.#underWay.get(what);
+  #end(atMs: number, key: string): boolean {
+    const begun = this.#inFlight.get(key);
     // Match the latest of several identical messages, assuming that the earlier ones were lost.
     const step = begun?.pop();
-    if (begun?.length === 0) this.#underWay.delete(what);
+    if (begun?.length === 0) this.#inFlight.delete(key);
     if (step === undefined) return false;
     // Use at least 1 µs, because a step with duration 0 is not rendered as an arrow.
     step.tookUs = Math.max(1, Math.round(atMs * 1000) - step.atUs);

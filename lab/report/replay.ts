@@ -11,7 +11,7 @@ export function replayCommand(
 /**
  * Returns the command that repeats a finished run in the same environment: the simulator or real processes.
  */
-export function againCommand(run: {
+export function rerunCommand(run: {
   readonly file: string;
   readonly seed: number;
   readonly again?: string;

@@ -12,11 +12,11 @@ const ROW_MS_MIN = 4_000;
 export function formatResources(samples: readonly ResourceSample[]): string {
   const replicas = [...new Set(samples.map(({ replica }) => replica))].sort();
   const rows = Math.min(ROWS, Math.floor(spanOf(samples).ms / ROW_MS_MIN));
-  const parts = partsOf(samples, Math.max(1, rows));
+  const parts = splitByTime(samples, Math.max(1, rows));
   const cell = (part: readonly ResourceSample[], replica: NodeId): string => {
-    const own = part.filter((sample) => sample.replica === replica);
-    if (own.length === 0) return '-';
-    const { memoryBytes, descriptors, diskBytes } = peakOf(own);
+    const replicaSamples = part.filter((sample) => sample.replica === replica);
+    if (replicaSamples.length === 0) return '-';
+    const { memoryBytes, descriptors, diskBytes } = peakOf(replicaSamples);
     return `${megabytes(memoryBytes)} MB ${descriptors} fds ${megabytes(diskBytes)} MB`;
   };
   const lines = parts.map((part) => [
@@ -37,17 +37,17 @@ export function formatResources(samples: readonly ResourceSample[]): string {
  * quarter of the run; the first quarter is warm-up. Returns a message, or null if there is no growth.
  */
 export function findGrowth(samples: readonly ResourceSample[]): string | null {
-  const [, before = [], , after = []] = partsOf(samples, 4);
+  const [, before = [], , after = []] = splitByTime(samples, 4);
   for (const replica of new Set(samples.map((sample) => sample.replica))) {
-    const [then, now] = [before, after].map((part) =>
+    const [earlier, later] = [before, after].map((part) =>
       peakOf(part.filter((sample) => sample.replica === replica)),
     );
-    if (!then || !now || then.memoryBytes === 0) continue;
-    if (now.memoryBytes > 1.3 * then.memoryBytes + MEMORY_SLACK_BYTES) {
-      return `${replica} used ${megabytes(then.memoryBytes)} MB of memory in the second quarter of the run, and ${megabytes(now.memoryBytes)} MB in the last`;
+    if (!earlier || !later || earlier.memoryBytes === 0) continue;
+    if (later.memoryBytes > 1.3 * earlier.memoryBytes + MEMORY_SLACK_BYTES) {
+      return `${replica} used ${megabytes(earlier.memoryBytes)} MB of memory in the second quarter of the run, and ${megabytes(later.memoryBytes)} MB in the last`;
     }
-    if (now.descriptors > then.descriptors + DESCRIPTOR_SLACK) {
-      return `${replica} had ${then.descriptors} descriptors open in the second quarter of the run, and ${now.descriptors} in the last`;
+    if (later.descriptors > earlier.descriptors + DESCRIPTOR_SLACK) {
+      return `${replica} had ${earlier.descriptors} descriptors open in the second quarter of the run, and ${later.descriptors} in the last`;
     }
   }
   return null;
@@ -70,7 +70,7 @@ function peakOf(samples: readonly ResourceSample[]): Omit<ResourceSample, 'atMs'
 }
 
 /** Splits the samples into `count` periods of equal length, and omits empty periods. */
-function partsOf(samples: readonly ResourceSample[], count: number): ResourceSample[][] {
+function splitByTime(samples: readonly ResourceSample[], count: number): ResourceSample[][] {
   const { fromMs, ms } = spanOf(samples);
   const eachMs = ms / count;
   return Array.from({ length: count }, (_, part) =>

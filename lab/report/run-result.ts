@@ -1,5 +1,5 @@
 import type { NodeId } from '../../src/raft/identity.ts';
-import type { Violation } from '../checkers/checker.ts';
+import type { ReportedViolation } from '../checkers/public-types.ts';
 import type { Latencies } from '../workload/latencies.ts';
 
 /** The result of running one scenario with one seed. It can be serialized as JSON. */
@@ -48,7 +48,7 @@ export interface RunResult {
     readonly property: string;
     readonly passed: boolean;
   }[];
-  readonly violation: Violation | null;
+  readonly violation: ReportedViolation | null;
   /** Periodic samples of each replica process's resource use. Absent for a simulated run. */
   readonly resources?: readonly ResourceSample[];
   /**

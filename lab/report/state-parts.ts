@@ -7,19 +7,19 @@ export type StateParts = Map<string, string>;
 const PART =
   /(?:no more )?(?:\[[^\]]*\]|silent for \S+ ms|hands over to \S+|\w+=[^\s(]*\([^)]*\)|(?:receiving|restoring) \S+|\S+)/g;
 const ROLE = /^(follower|pre-candidate|candidate|leader)$/;
-const GONE = 'no more ';
+const REMOVED_PREFIX = 'no more ';
 
 /** Splits the output of `describeState`, which starts with the replica's id, into its parts. */
-export function partsOf(state: string): StateParts {
-  return changed(new Map(), state.slice(state.indexOf(' ') + 1));
+export function parseStateParts(state: string): StateParts {
+  return applyChanges(new Map(), state.slice(state.indexOf(' ') + 1));
 }
 
 /** Returns the state that results from applying the output of `describeChanges` to `before`. */
-export function changed(before: StateParts, news: string): StateParts {
+export function applyChanges(before: StateParts, changes: string): StateParts {
   const parts = new Map(before);
-  for (const part of news.match(PART) ?? []) {
-    if (part.startsWith(GONE)) parts.delete(subjectOf(part.slice(GONE.length)));
-    else parts.set(subjectOf(part), part);
+  for (const part of changes.match(PART) ?? []) {
+    if (part.startsWith(REMOVED_PREFIX)) parts.delete(keyOf(part.slice(REMOVED_PREFIX.length)));
+    else parts.set(keyOf(part), part);
   }
   return parts;
 }
@@ -28,15 +28,15 @@ export function changed(before: StateParts, news: string): StateParts {
  * Describes the parts that were added, changed or removed between two states. The countdown of an ongoing
  * `silent for` part is ignored.
  */
-export function newsOf(before: StateParts, now: StateParts): string {
-  const news: string[] = [];
-  for (const [subject, part] of now) {
-    if (before.get(subject) !== part && !(subject === 'silent' && before.has(subject))) news.push(part);
+export function describeChanges(before: StateParts, now: StateParts): string {
+  const changes: string[] = [];
+  for (const [key, part] of now) {
+    if (before.get(key) !== part && !(key === 'silent' && before.has(key))) changes.push(part);
   }
-  for (const [subject, part] of before) if (!now.has(subject)) news.push(`${GONE}${part}`);
-  return news.join(' ');
+  for (const [key, part] of before) if (!now.has(key)) changes.push(`${REMOVED_PREFIX}${part}`);
+  return changes.join(' ');
 }
 
-function subjectOf(part: string): string {
+function keyOf(part: string): string {
   return ROLE.test(part) ? 'role' : (/^(\[\S+|[a-z]+)/i.exec(part)?.[0] ?? part);
 }

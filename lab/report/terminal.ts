@@ -1,6 +1,6 @@
 import { formatDuration } from '../scenario/durations.ts';
 import { formatCount, formatCounted, formatMoment, formatWall } from './quantities.ts';
-import { againCommand } from './replay.ts';
+import { rerunCommand } from './replay.ts';
 import type { Injection, RunResult } from './run-result.ts';
 import type { Style } from './style.ts';
 
@@ -29,7 +29,7 @@ export function formatVerdict(result: RunResult, style: Style): string {
     ...row('not supported', result.notExpressed ?? [], style),
     ...row('files kept in', result.kept ? [result.kept] : [], style),
     ...(result.world === undefined ? row('digest', [result.digest], style) : []),
-    ...row(result.world === undefined ? 'replay' : 'rerun', [againCommand(result)], style),
+    ...row(result.world === undefined ? 'replay' : 'rerun', [rerunCommand(result)], style),
     '',
   ].join('\n');
 }
@@ -51,7 +51,7 @@ function formatViolation(result: RunResult, style: Style): string[] {
   const property = result.checkers.find((checker) => checker.name === violation.checker)?.property;
   const steps = trace.length === 0 ? ['none were recorded'] : trace;
   return [
-    ...row(violation.undecided ? 'undecided' : 'violation', [style.bad(violation.sentence)], style),
+    ...row(violation.undecided ? 'undecided' : 'violation', [style.bad(violation.message)], style),
     ...row('found by', [`${violation.checker}, at ${formatMoment(violation.atMs)}`], style),
     ...(property === undefined ? [] : row('property', [property], style)),
     ...(violation.undecided ? [] : row('last steps', steps, style)),
@@ -75,12 +75,12 @@ export function row(label: string, lines: readonly string[], style: Style): stri
 const LABEL_WIDTH = 'longest unavailable'.length;
 
 function injectionLines(injections: readonly Injection[]): string[] {
-  return middleCut(
+  return omitMiddle(
     injections.map((injection) => {
       const { atMs, healedAtMs, what, writtenAtMs } = injection;
       const until = healedAtMs === null ? '' : ` to ${formatMoment(healedAtMs)}`;
       const written = writtenAtMs === undefined ? '' : `  (at: ${formatDuration(writtenAtMs)})`;
-      return `${formatMoment(atMs)}${until}  ${what}${unnamed(injection)}${written}`;
+      return `${formatMoment(atMs)}${until}  ${what}${affectedSuffix(injection)}${written}`;
     }),
   );
 }
@@ -88,7 +88,7 @@ function injectionLines(injections: readonly Injection[]): string[] {
 /**
  * Returns a suffix that names the affected replicas, unless the fault's description already names them all.
  */
-function unnamed({ what, on }: Injection): string {
+function affectedSuffix({ what, on }: Injection): string {
   const words = what.split(/[^\w.-]+/);
   if (on.length > 0 && on.every((id) => words.includes(id))) return '';
   return `  (on ${on.length === 0 ? 'no replica' : on.join(', ')})`;
@@ -96,16 +96,16 @@ function unnamed({ what, on }: Injection): string {
 
 function leaderLines(leaders: RunResult['leaders']): string[] {
   if (leaders.length === 0) return ['none was elected'];
-  return middleCut(
+  return omitMiddle(
     leaders.map(({ atMs, replica, term }) => `${formatMoment(atMs)}  ${replica} in term ${term}`),
   );
 }
 
 function checkersLine(result: RunResult): string {
   const passed = result.checkers.filter((checker) => checker.passed).length;
-  const broken = result.checkers.filter((checker) => !checker.passed).map((checker) => checker.name);
-  if (broken.length === 0) return `${formatCounted(passed, 'checker')} passed`;
-  return `${formatCounted(passed, 'checker')} passed; not passed: ${broken.join(', ')}`;
+  const failed = result.checkers.filter((checker) => !checker.passed).map((checker) => checker.name);
+  if (failed.length === 0) return `${formatCounted(passed, 'checker')} passed`;
+  return `${formatCounted(passed, 'checker')} passed; not passed: ${failed.join(', ')}`;
 }
 
 function ranLine(result: RunResult): string {
@@ -115,7 +115,7 @@ function ranLine(result: RunResult): string {
   );
 }
 
-function middleCut(lines: string[]): string[] {
+function omitMiddle(lines: string[]): string[] {
   if (lines.length <= LINES_MAX) return lines;
   const kept = LINES_MAX / 2;
   return [...lines.slice(0, kept), `... ${lines.length - 2 * kept} more ...`, ...lines.slice(-kept)];

@@ -1,7 +1,7 @@
 import type { Contradiction } from './contradiction.ts';
 import { formatDuration } from './durations.ts';
 import { faultKinds } from './fault-settings.ts';
-import { failsWrites, whyMomentary } from './fault-traits.ts';
+import { failsWrites, whyEndsByItself } from './fault-traits.ts';
 import { checkGroups } from './group-checks.ts';
 import { checkLeases } from './lease-checks.ts';
 import { checkMembership, idsUpTo, rangeOf } from './membership-checks.ts';
@@ -19,7 +19,7 @@ export function crossChecks(scenario: PartialScenario): Contradiction[] {
     ...checkOverload(scenario),
     ...scenario.timeline.flatMap(({ path, step }) => [
       ...checkTimes(path, step, durationMs),
-      ...checkIt(path, step),
+      ...checkItSelector(path, step),
       ...(size === null ? [] : checkSelector(path, step, size)),
     ]),
     ...checkMembership(scenario),
@@ -82,9 +82,9 @@ function checkOverload({ overload, durationMs }: PartialScenario): Contradiction
 
 function checkTimes(path: Path, step: RepeatedStep, durationMs: number | null): Contradiction[] {
   const { fault, everyMs, times } = step;
-  const momentary = whyMomentary(fault);
-  if (momentary !== null && step.forMs !== null) {
-    return [{ path: [...path, 'for'], expected: `no \`for\`: ${momentary}` }];
+  const endsByItself = whyEndsByItself(fault);
+  if (endsByItself !== null && step.forMs !== null) {
+    return [{ path: [...path, 'for'], expected: `no \`for\`: ${endsByItself}` }];
   }
   if (times > 1 && fault.kind === 'membership' && fault.any === undefined) {
     return [
@@ -129,14 +129,14 @@ function checkTimes(path: Path, step: RepeatedStep, durationMs: number | null): 
  * The selector `it` means the replica on which the step's `when` event occurred, so it is only valid in a
  * step with `when`.
  */
-function checkIt(path: Path, { fault, when }: RepeatedStep): Contradiction[] {
+function checkItSelector(path: Path, { fault, when }: RepeatedStep): Contradiction[] {
   if (when !== undefined) return [];
-  const saying = (['on', 'from', 'demote', 'remove', 'update'] as const).filter((key) => {
+  const keysUsingIt = (['on', 'from', 'demote', 'remove', 'update'] as const).filter((key) => {
     const selector: unknown = Reflect.get(fault, key);
     return typeof selector === 'object' && selector !== null && 'kind' in selector && selector.kind === 'it';
   });
   const expected = 'a `when` in this step, or a selector other than `it`';
-  return saying.map((key) => ({ path: [...path, fault.kind, key], expected }));
+  return keysUsingIt.map((key) => ({ path: [...path, fault.kind, key], expected }));
 }
 
 /** The size of a cluster, against which selectors are validated. */
@@ -159,10 +159,10 @@ function checkSelector(path: Path, step: TimelineStep, size: ClusterSize): Contr
   // The file may use the shorthand (`pause: leader`) instead of `on`. The error is reported at the longest
   // prefix of this path that exists in the file.
   const at = [...path, kind, 'on'];
-  const wrong = tooMany(on, size);
-  if (wrong !== null) return [{ path: at, expected: wrong }];
+  const problem = validateSelectorSize(on, size);
+  if (problem !== null) return [{ path: at, expected: problem }];
   if (fault.kind === 'network' && fault.from !== undefined) {
-    return checkOthers([...path, kind], { on, from: fault.from }, size);
+    return checkOtherSide([...path, kind], { on, from: fault.from }, size);
   }
   return fault.kind === 'partition' ? checkShape([...path, kind], fault, size) : [];
 }
@@ -170,55 +170,55 @@ function checkSelector(path: Path, step: TimelineStep, size: ClusterSize): Contr
 function checkShape(path: Path, shape: PartitionShape, size: ClusterSize): Contradiction[] {
   const { replicas } = size;
   const at = [...path, 'on'];
-  const isSmall = (least: number): Contradiction[] => {
-    const expected = `a cluster of at least ${least} replicas for a ${shape.shape}; it has ${replicas}`;
-    return replicas < least ? [{ path: [...path, 'shape'], expected }] : [];
+  const requireReplicas = (minimum: number): Contradiction[] => {
+    const expected = `a cluster of at least ${minimum} replicas for a ${shape.shape}; it has ${replicas}`;
+    return replicas < minimum ? [{ path: [...path, 'shape'], expected }] : [];
   };
   switch (shape.shape) {
     case 'ring':
       // In a ring of three, every replica is still connected to every other.
-      return isSmall(4);
+      return requireReplicas(4);
     case 'bridge':
-      return struck(shape.on, replicas) === 1
-        ? isSmall(3)
+      return maxSelected(shape.on, replicas) === 1
+        ? requireReplicas(3)
         : [{ path: at, expected: 'one replica between the two halves, such as leader, one follower or n1' }];
     case 'cut-off': {
       const { on, from } = shape;
       if (from === null) {
-        return struck(on, replicas) < replicas
+        return maxSelected(on, replicas) < replicas
           ? []
           : [{ path: at, expected: 'at least one replica on the other side of the partition' }];
       }
-      return checkOthers(path, { on, from }, size);
+      return checkOtherSide(path, { on, from }, size);
     }
   }
 }
 
-function checkOthers(
+function checkOtherSide(
   path: Path,
   { on, from }: { readonly on: Selector; readonly from: Selector },
   size: ClusterSize,
 ): Contradiction[] {
   const expected =
-    tooMany(from, size) ??
-    (isSameOne(on, from) ? 'a replica other than `on`: a replica has no link to itself' : null);
+    validateSelectorSize(from, size) ??
+    (isSameReplica(on, from) ? 'a replica other than `on`: a replica has no link to itself' : null);
   return expected === null ? [] : [{ path: [...path, 'from'], expected }];
 }
 
 /** Whether both selectors always select the same single replica. */
-function isSameOne(one: Selector, other: Selector): boolean {
+function isSameReplica(one: Selector, other: Selector): boolean {
   if (one.kind === 'leader') return other.kind === 'leader';
   if (one.kind !== 'ids' || other.kind !== 'ids') return false;
   return one.ids.length === 1 && other.ids.length === 1 && one.ids[0] === other.ids[0];
 }
 
-function tooMany(on: Selector, { replicas, machines }: ClusterSize): string | null {
+function validateSelectorSize(on: Selector, { replicas, machines }: ClusterSize): string | null {
   const cluster = `the cluster has ${replicas} replica${replicas === 1 ? '' : 's'}`;
   switch (on.kind) {
     case 'ids': {
       const known = idsUpTo(machines);
-      const strangers = on.ids.filter((id) => !known.includes(id));
-      return strangers.length === 0 ? null : `ids from ${rangeOf(known)}; not ${strangers.join(', ')}`;
+      const unknownIds = on.ids.filter((id) => !known.includes(id));
+      return unknownIds.length === 0 ? null : `ids from ${rangeOf(known)}; not ${unknownIds.join(', ')}`;
     }
     case 'followers':
       if (replicas === 1) return `a selector other than followers; ${cluster}, which is the leader`;
@@ -233,7 +233,7 @@ function tooMany(on: Selector, { replicas, machines }: ClusterSize): string | nu
 }
 
 /** Returns the largest number of replicas that the selector can select. */
-function struck(on: Selector, replicas: number): number {
+function maxSelected(on: Selector, replicas: number): number {
   switch (on.kind) {
     case 'ids':
       return on.ids.length;
@@ -260,18 +260,18 @@ function checkExpectations(expect: Expectations, scenario: PartialScenario): Con
   const lacks = (...kinds: readonly string[]): boolean =>
     scenario.timelineComplete && !scenario.timeline.some(({ step }) => kinds.includes(step.fault.kind));
   const found: Contradiction[] = [];
-  const demand = (key: string, expected: string): void => {
+  const report = (key: string, expected: string): void => {
     found.push({ path: ['expect', key], expected });
   };
   const reopens = scenario.timeline.some(({ step: { fault } }) => failsWrites(fault));
   if (expect.storageReopened && scenario.timelineComplete && !reopens)
-    demand('storage-reopened', 'a disk fault in the timeline to test it');
+    report('storage-reopened', 'a disk fault in the timeline to test it');
   const isRotting = ({ step: { fault } }: PartialScenario['timeline'][number]): boolean =>
     fault.kind === 'disk' && fault.how === 'rots';
   if (expect.damageRepaired && scenario.timelineComplete && !scenario.timeline.some(isRotting))
-    demand('damage-repaired', 'a `rot` fault in the timeline to test it');
+    report('damage-repaired', 'a `rot` fault in the timeline to test it');
   if (expect.snapshotResumed && lacks('partition', 'crash', 'close', 'pause')) {
-    demand(
+    report(
       'snapshot-resumed',
       'a fault in the timeline that can interrupt the leader during a snapshot transfer',
     );
@@ -280,19 +280,19 @@ function checkExpectations(expect: Expectations, scenario: PartialScenario): Con
     expect.newLeaderWithinMs !== null &&
     lacks('partition', 'network', 'disk', 'clock', 'crash', 'close', 'pause', 'suspend', 'wipe')
   ) {
-    demand('new-leader-within', 'a fault in the timeline to test it');
+    report('new-leader-within', 'a fault in the timeline to test it');
   }
   if (expect.stepDownWithinMs !== null && lacks('partition', 'network')) {
-    demand('step-down-within', 'a partition or network fault in the timeline to test it');
+    report('step-down-within', 'a partition or network fault in the timeline to test it');
   }
   if (expect.settlesWithinMs !== null && lacks(...faultKinds)) {
-    demand('settles-within', 'a fault in the timeline to test it');
+    report('settles-within', 'a fault in the timeline to test it');
   }
   if (expect.overloadRefused && scenario.overload === undefined) {
-    demand('overload-refused', 'an overload in the workload to test it');
+    report('overload-refused', 'an overload in the workload to test it');
   }
   if (expect.membershipWithinMs !== null && lacks('membership')) {
-    demand('membership-within', 'a membership change in the timeline to test it');
+    report('membership-within', 'a membership change in the timeline to test it');
   }
   return found;
 }

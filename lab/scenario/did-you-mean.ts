@@ -1,9 +1,9 @@
 /** Returns the word in `words` that `found` most likely misspells, or null if none is close enough. */
 export function didYouMean(found: string, words: readonly string[]): string | null {
-  const wanted = fold(found);
+  const wanted = normalize(found);
   let best: { word: string; distance: number } | null = null;
   for (const word of words) {
-    const distance = editDistance(wanted, fold(word));
+    const distance = editDistance(wanted, normalize(word));
     if (best === null || distance < best.distance) best = { word, distance };
   }
   if (best === null) return null;
@@ -15,7 +15,7 @@ export function didYouMean(found: string, words: readonly string[]): string | nu
  * Normalizes case and separators, so that `electionTimeout`, `election_timeout` and `election-timeout`
  * compare equal.
  */
-function fold(word: string): string {
+function normalize(word: string): string {
   return word
     .slice(0, 64)
     .replace(/([a-z])([A-Z])/g, '$1-$2')

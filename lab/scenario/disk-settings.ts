@@ -1,8 +1,8 @@
 import { z } from 'zod';
-import type { DiskOperation, DiskTrouble, DurationRange, Fault, RottenFiles } from './scenario.ts';
-import { durationRange, flag, section, selector, size, wellFormed, wholeNumber, word } from './settings.ts';
+import type { DiskFaultSpec, DiskOperation, DurationRange, Fault, RotTarget } from './scenario.ts';
+import { durationRange, flag, integer, keyword, section, selector, size, wellFormed } from './settings.ts';
 
-const troubles = ['fail', 'hang', 'latency', 'full', 'rot'] as const;
+const failureModes = ['fail', 'hang', 'latency', 'full', 'rot'] as const;
 const placesExpected = 'an integer from 1 to 1000, or all';
 const fullExpected = 'true, or the remaining free space, such as 64KiB';
 
@@ -12,10 +12,10 @@ const fullExpected = 'true, or the remaining free space, such as 64KiB';
  */
 export const disk = section({
   on: selector,
-  fail: word(['read', 'write', 'sync'])
+  fail: keyword(['read', 'write', 'sync'])
     .optional()
     .describe('The disk operation that fails. This fault ends by itself, so it takes no `for`.'),
-  times: wholeNumber(1, 1_000_000)
+  times: integer(1, 1_000_000)
     .optional()
     .describe('The number of consecutive operations that `fail` makes fail. Default: 1.'),
   hang: flag().optional().describe('The disk completes no operation until the fault ends.'),
@@ -24,22 +24,22 @@ export const disk = section({
     .union([flag(), size()], { error: fullExpected })
     .optional()
     .describe('The disk has no free space (`true`), or only this much, until the fault ends.'),
-  rot: word(['blocks', 'hard-state', 'identity', 'mark', 'floor', 'snapshots'])
+  rot: keyword(['blocks', 'hard-state', 'identity', 'mark', 'floor', 'snapshots'])
     .optional()
     .describe(
       'Which stored files are corrupted at random positions: bits flip and sectors read as zeros; LevelDB loses records, ' +
         'reverts to older ones or opens empty. The corruption is permanent, so this fault takes no `for`.',
     ),
   places: z
-    .union([wholeNumber(1, 1000), z.literal('all')], { error: placesExpected })
+    .union([integer(1, 1000), z.literal('all')], { error: placesExpected })
     .optional()
     .describe(
       'How many positions `rot` corrupts on each disk. `all` destroys the files entirely, and a LevelDB no longer opens. ' +
         'Default: 1.',
     ),
 })
-  .refine((fault) => troubles.filter((one) => fault[one] !== undefined).length === 1, {
-    error: `exactly one of ${troubles.join(', ')}`,
+  .refine((fault) => failureModes.filter((one) => fault[one] !== undefined).length === 1, {
+    error: `exactly one of ${failureModes.join(', ')}`,
     when: wellFormed,
   })
   .refine(({ hang }) => hang !== false, { error: 'true', path: ['hang'], when: wellFormed })
@@ -54,8 +54,8 @@ export const disk = section({
     path: ['places'],
     when: wellFormed,
   })
-  .transform(({ on, ...settings }): Fault => ({ kind: 'disk', on, ...troubleOf(settings) }))
-  .meta({ oneOf: troubles.map((one) => ({ required: [one] })) })
+  .transform(({ on, ...settings }): Fault => ({ kind: 'disk', on, ...diskFaultOf(settings) }))
+  .meta({ oneOf: failureModes.map((one) => ({ required: [one] })) })
   .describe(
     'Makes the disks of the selected replicas fail, hang, slow down, fill up, or corrupt stored data.',
   );
@@ -63,14 +63,14 @@ export const disk = section({
 /**
  * Converts the settings to a disk fault. The schema has already checked that exactly one failure mode is set.
  */
-function troubleOf(settings: {
+function diskFaultOf(settings: {
   readonly fail?: DiskOperation | undefined;
   readonly times?: number | undefined;
   readonly latency?: DurationRange | undefined;
   readonly full?: boolean | number | undefined;
-  readonly rot?: RottenFiles | undefined;
+  readonly rot?: RotTarget | undefined;
   readonly places?: number | 'all' | undefined;
-}): DiskTrouble {
+}): DiskFaultSpec {
   const { fail, times = 1, latency, full, rot, places = 1 } = settings;
   if (fail !== undefined) return { how: 'fails', operation: fail, times };
   if (latency !== undefined) return { how: 'slows', latency };

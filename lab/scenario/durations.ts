@@ -20,13 +20,13 @@ const DURATION_MAX_MS = 24 * 60 * 60 * 1000;
 export function parseDuration(text: string): Parsed<number> {
   const match = /^(\d{1,12})(?:\.(\d{1,6}))?(ms|s|m)$/.exec(text.trim());
   if (!match) return expected(missingUnit(text) ?? durationExpected);
-  const [, whole = '', fraction = '', unit = ''] = match;
+  const [, integerPart = '', fraction = '', unit = ''] = match;
   const unitMs = unit === 'ms' ? 1 : unit === 's' ? 1000 : 60_000;
   // Compute with integers, so that 1.005s is exactly 1005 ms, with no floating-point error.
   const scale = 10 ** fraction.length;
   const scaled = Number(fraction) * unitMs;
   if (scaled % scale !== 0) return expected('a multiple of 1ms, the finest resolution of a scenario');
-  const ms = Number(whole) * unitMs + scaled / scale;
+  const ms = Number(integerPart) * unitMs + scaled / scale;
   return ms <= DURATION_MAX_MS ? parsed(ms) : expected('a duration of at most 1440m (one day)');
 }
 

@@ -1,6 +1,6 @@
 import type { z } from 'zod';
 import { didYouMean } from './did-you-mean.ts';
-import type { Mistake } from './mistakes.ts';
+import type { ScenarioProblem } from './mistakes.ts';
 import type { Path, YamlDocument } from './yaml-document.ts';
 
 /** A zod issue with its full path, extracted from any unions that contained it. */
@@ -16,7 +16,7 @@ export interface FlatIssue {
 export function flattenIssues(issues: readonly z.core.$ZodIssue[], above: Path = []): FlatIssue[] {
   return issues.flatMap((issue) => {
     const path = [...above, ...issue.path];
-    const branch = issue.code === 'invalid_union' ? meantBranch(issue.errors) : null;
+    const branch = issue.code === 'invalid_union' ? intendedBranch(issue.errors) : null;
     return branch ? flattenIssues(branch, path) : [{ path, issue }];
   });
 }
@@ -25,7 +25,7 @@ export function flattenIssues(issues: readonly z.core.$ZodIssue[], above: Path =
  * Converts a zod issue into validation problems that refer to the keys, values and positions in the YAML
  * file.
  */
-export function explainIssue(document: YamlDocument, { path, issue }: FlatIssue): Mistake[] {
+export function explainIssue(document: YamlDocument, { path, issue }: FlatIssue): ScenarioProblem[] {
   if (issue.code === 'unrecognized_keys') {
     return issue.keys.map((key) => ({
       ...document.locateKey([...path, key]),
@@ -35,13 +35,13 @@ export function explainIssue(document: YamlDocument, { path, issue }: FlatIssue)
     }));
   }
   const value = valueAt(document.value, path);
-  const mappingWanted = issue.code === 'invalid_type' && issue.expected === 'object';
+  const expectsMapping = issue.code === 'invalid_type' && issue.expected === 'object';
   return [
     {
       ...document.locate(path),
       where: formatPath(path),
       found: describeFound(value),
-      expected: mappingWanted
+      expected: expectsMapping
         ? `a mapping with any of the keys ${issue.message.replace('one of ', '')}`
         : suggest(issue.message, value),
     },
@@ -76,21 +76,21 @@ export function describeFound(value: unknown): string {
  * Returns the issues of the only union branch whose type matches the value, or null. For example, `{on: ...}`
  * is intended as a mapping even if its contents are invalid.
  */
-function meantBranch(branches: readonly z.core.$ZodIssue[][]): readonly z.core.$ZodIssue[] | null {
-  const meant = branches.filter((issues) => !issues.some(isOtherKind));
-  return meant.length === 1 ? (meant[0] ?? null) : null;
+function intendedBranch(branches: readonly z.core.$ZodIssue[][]): readonly z.core.$ZodIssue[] | null {
+  const intended = branches.filter((issues) => !issues.some(isWrongType));
+  return intended.length === 1 ? (intended[0] ?? null) : null;
 }
 
-function isOtherKind(issue: z.core.$ZodIssue): boolean {
+function isWrongType(issue: z.core.$ZodIssue): boolean {
   if (issue.path.length > 0) return false;
   if (issue.code === 'invalid_type') return true;
-  return issue.code === 'invalid_union' && issue.errors.every((issues) => issues.some(isOtherKind));
+  return issue.code === 'invalid_union' && issue.errors.every((issues) => issues.some(isWrongType));
 }
 
 function suggest(expected: string, found: unknown): string {
   if (!expected.startsWith('one of ') || typeof found !== 'string') return expected;
-  const meant = didYouMean(found, expected.slice('one of '.length).split(', '));
-  return meant === null ? expected : `${expected}; did you mean ${meant}?`;
+  const intended = didYouMean(found, expected.slice('one of '.length).split(', '));
+  return intended === null ? expected : `${expected}; did you mean ${intended}?`;
 }
 
 function valueAt(value: unknown, path: Path): unknown {

@@ -6,6 +6,8 @@ import {
   duration,
   durationRange,
   flag,
+  integer,
+  keyword,
   offset,
   partitionTarget,
   percentage,
@@ -16,22 +18,20 @@ import {
   selector,
   size,
   wellFormed,
-  wholeNumber,
-  word,
 } from './settings.ts';
 import { stateMachine } from './state-machine-settings.ts';
 
-const wholePartition = section({
+const partitionSettings = section({
   on: selector.optional(),
   from: selector
     .optional()
     .describe('The replicas from which the selected replicas are cut off. Default: all others.'),
-  direction: word(['both', 'outgoing', 'incoming'])
+  direction: keyword(['both', 'outgoing', 'incoming'])
     .optional()
     .describe(
       'Which messages of the selected replicas are dropped: both directions (the default), outgoing only, or incoming only.',
     ),
-  shape: word(partitionShapes)
+  shape: keyword(partitionShapes)
     .optional()
     .describe(
       '`bridge`: two halves that cannot reach each other, and one replica (`on`; random by default) that reaches both. ' +
@@ -71,7 +71,7 @@ const partition = z
       partitionTarget.transform((target) =>
         typeof target === 'string' ? partitionOf({ shape: target }) : partitionOf({ on: target }),
       ),
-      wholePartition.transform(partitionOf),
+      partitionSettings.transform(partitionOf),
     ],
     { error: 'a selector such as leader, a shape such as bridge, or a mapping with `on` or `shape`' },
   )
@@ -120,10 +120,13 @@ const network = section({
   duplicate: percentage().optional().describe('The percentage of messages that are duplicated.'),
   bandwidth: size('1B').optional().describe('The bandwidth of each link, per second.'),
 })
-  .refine(({ on: _on, from: _from, ...bad }) => Object.values(bad).some((one) => one !== undefined), {
-    error: 'at least one of latency, loss, duplicate and bandwidth',
-    when: wellFormed,
-  })
+  .refine(
+    ({ on: _on, from: _from, ...conditions }) => Object.values(conditions).some((one) => one !== undefined),
+    {
+      error: 'at least one of latency, loss, duplicate and bandwidth',
+      when: wellFormed,
+    },
+  )
   .transform(
     (fault): Fault => ({
       kind: 'network',
@@ -160,7 +163,7 @@ const clock = section({
   )
   .describe('Shifts the clocks of the selected replicas, or makes them run too fast or too slow.');
 
-const crash = strikes(
+const crash = withSelectorShorthand(
   section({
     on: selector,
     power: flag().default(false).describe('Simulate power loss: unsynced writes are lost or torn.'),
@@ -171,23 +174,23 @@ const crash = strikes(
   .transform(({ moves, ...fault }): Fault => ({ kind: 'crash', ...fault, ...(moves ? { moves } : {}) }))
   .describe('Kills the process. It restarts when the fault ends.');
 
-const close = strikes(section({ on: selector }), {})
+const close = withSelectorShorthand(section({ on: selector }), {})
   .transform((fault): Fault => ({ kind: 'close', ...fault }))
   .describe(
     'Closes the replica gracefully, as for an upgrade, and requires its process to exit. It restarts when the fault ends.',
   );
 
-const pause = strikes(section({ on: selector }), {})
+const pause = withSelectorShorthand(section({ on: selector }), {})
   .transform((fault): Fault => ({ kind: 'pause', ...fault }))
   .describe('Pauses the process, as SIGSTOP does.');
 
-const suspend = strikes(section({ on: selector }), {})
+const suspend = withSelectorShorthand(section({ on: selector }), {})
   .transform((fault): Fault => ({ kind: 'suspend', ...fault }))
   .describe(
     'Suspends the machine: its monotonic clock stops, and its wall clock jumps forward when the fault ends.',
   );
 
-const wipe = strikes(
+const wipe = withSelectorShorthand(
   section({
     on: selector,
     joins: flag()
@@ -203,7 +206,7 @@ const wipe = strikes(
     'Kills the process and erases its disk. It restarts with its original options when the fault ends.',
   );
 
-const handOver = strikes(section({ on: selector }), {})
+const transferLeadership = withSelectorShorthand(section({ on: selector }), {})
   .transform((fault): Fault => ({ kind: 'hand-over', ...fault }))
   .describe(
     'Asks the leader to transfer leadership to the selected replica. The leader may refuse. This fault ends by itself, so it takes no `for`.',
@@ -223,33 +226,39 @@ const membership = section({
     .optional()
     .describe('Members to remove, each mapped to the machine that replaces it.'),
   update: selector.optional().describe('Members whose metadata is updated.'),
-  any: wholeNumber(1, 10)
+  any: integer(1, 10)
     .optional()
     .describe(
       'Instead of the settings above, make this many random steps in one change, chosen from those valid at the time. At least three ' +
         'voters remain, or all of them if there are fewer.',
     ),
 })
-  .refine((wish) => wish.any !== undefined || membershipKinds.some((kind) => wish[kind] !== undefined), {
-    error: `at least one of ${membershipKinds.join(', ')}, any`,
-    when: wellFormed,
-  })
-  .refine((wish) => wish.any === undefined || membershipKinds.every((kind) => wish[kind] === undefined), {
-    error: `no \`any\` together with ${membershipKinds.join(', ')}`,
-    path: ['any'],
-    when: wellFormed,
-  })
+  .refine(
+    (change) => change.any !== undefined || membershipKinds.some((kind) => change[kind] !== undefined),
+    {
+      error: `at least one of ${membershipKinds.join(', ')}, any`,
+      when: wellFormed,
+    },
+  )
+  .refine(
+    (change) => change.any === undefined || membershipKinds.every((kind) => change[kind] === undefined),
+    {
+      error: `no \`any\` together with ${membershipKinds.join(', ')}`,
+      path: ['any'],
+      when: wellFormed,
+    },
+  )
   .transform(
-    (wish): Fault => ({
+    (change): Fault => ({
       kind: 'membership',
-      add: wish.add ?? [],
-      addLearners: wish['add-learners'] ?? [],
-      promote: wish.promote ?? [],
-      demote: wish.demote ?? null,
-      remove: wish.remove ?? null,
-      replace: wish.replace ?? [],
-      ...(wish.any === undefined ? {} : { any: wish.any }),
-      ...(wish.update === undefined ? {} : { update: wish.update }),
+      add: change.add ?? [],
+      addLearners: change['add-learners'] ?? [],
+      promote: change.promote ?? [],
+      demote: change.demote ?? null,
+      remove: change.remove ?? null,
+      replace: change.replace ?? [],
+      ...(change.any === undefined ? {} : { any: change.any }),
+      ...(change.update === undefined ? {} : { update: change.update }),
     }),
   )
   .describe(
@@ -297,15 +306,13 @@ export const step = section({
   every: duration({ positive: true })
     .optional()
     .describe('The interval between the starts of a repeated fault. Requires `times`.'),
-  times: wholeNumber(2, 10_000)
-    .optional()
-    .describe('How many times the fault is injected. Requires `every`.'),
-  when: word(triggers)
+  times: integer(2, 10_000).optional().describe('How many times the fault is injected. Requires `every`.'),
+  when: keyword(triggers)
     .optional()
     .describe(
       'From `at` on, wait for this event on any replica before injecting the fault. The selector `it` means that replica. Each event triggers one fault.',
     ),
-  burst: wholeNumber(1, 10_000)
+  burst: integer(1, 10_000)
     .optional()
     .describe('Send this many writes to the leader at once, up to 5 ms before the fault is injected.'),
   partition: partition.optional(),
@@ -318,7 +325,7 @@ export const step = section({
   suspend: suspend.optional(),
   wipe: wipe.optional(),
   'state-machine': stateMachine.optional(),
-  'hand-over': handOver.optional(),
+  'hand-over': transferLeadership.optional(),
   membership: membership.optional(),
 })
   .refine((item) => faultKinds.filter((kind) => item[kind] !== undefined).length === 1, {
@@ -356,7 +363,7 @@ export const step = section({
 /**
  * Lets a fault whose other settings all have defaults be written as just its selector, as in `crash: leader`.
  */
-function strikes<Full extends z.ZodType<{ on: Selector }>, Defaults extends object>(
+function withSelectorShorthand<Full extends z.ZodType<{ on: Selector }>, Defaults extends object>(
   full: Full,
   defaults: Defaults,
 ) {

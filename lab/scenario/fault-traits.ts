@@ -1,10 +1,10 @@
-import type { Fault, RottenFiles } from './scenario.ts';
+import type { Fault, RotTarget } from './scenario.ts';
 
 /**
  * Returns the reason why a fault takes no `for` duration, for an error message. Returns null if the fault
  * lasts until it is healed.
  */
-export function whyMomentary(fault: Fault): string | null {
+export function whyEndsByItself(fault: Fault): string | null {
   if (fault.kind === 'membership') return 'a membership change ends when it completes';
   if (fault.kind === 'hand-over') return 'a leadership transfer ends by itself';
   if (fault.kind === 'state-machine' && fault.how === 'throws')
@@ -25,7 +25,7 @@ export function fillsDisk(fault: Fault): boolean {
  * Whether these files hold the durable state behind a replica's votes and acknowledgements. A replica that
  * loses them must rejoin as a new server.
  */
-export function holdPromises(files: RottenFiles): boolean {
+export function holdsDurableState(files: RotTarget): boolean {
   return files === 'hard-state' || files === 'identity' || files === 'floor';
 }
 

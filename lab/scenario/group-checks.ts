@@ -19,9 +19,12 @@ export function checkGroups({ groups, spares, timeline, expect }: PartialScenari
     const expected = 'no membership change with several `groups`, because their membership is fixed';
     found.push({ path: [...path, 'membership'], expected });
   }
-  const ofOneGroup = { 'stale-read': expect?.staleRead, 'damage-repaired': expect?.damageRepaired };
-  for (const [key, isAsked] of Object.entries(ofOneGroup)) {
-    if (isAsked !== true) continue;
+  const singleGroupExpectations = {
+    'stale-read': expect?.staleRead,
+    'damage-repaired': expect?.damageRepaired,
+  };
+  for (const [key, isExpected] of Object.entries(singleGroupExpectations)) {
+    if (isExpected !== true) continue;
     found.push({
       path: ['expect', key],
       expected:

@@ -16,7 +16,7 @@ export function driftPerMille({ fault }: Pick<TimelineStep, 'fault'>): number {
  * Whether the clock faults in a timeline keep the drift between any two clocks within the bound that the
  * replicas are configured with.
  */
-export function keepToDrift(
+export function staysWithinDrift(
   timeline: readonly Pick<TimelineStep, 'fault'>[],
   declaredPerMille: number,
 ): boolean {

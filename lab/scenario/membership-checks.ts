@@ -19,25 +19,25 @@ export function checkMembership(scenario: PartialScenario): Contradiction[] {
     const { fault } = step;
     if (fault.kind !== 'membership') continue;
     const at = [...path, 'membership'];
-    const wrong = checkWish(at, fault, machines, members);
-    found.push(...wrong);
-    members = members === null || wrong.length > 0 ? null : membersAfter(fault, members);
+    const conflicts = checkChange(at, fault, machines, members);
+    found.push(...conflicts);
+    members = members === null || conflicts.length > 0 ? null : membersAfter(fault, members);
     if (members?.size === 0) found.push({ path: at, expected: 'at least one member to remain' });
   }
   return found;
 }
 
-function checkWish(
+function checkChange(
   at: Path,
-  wish: MembershipWish,
+  change: MembershipWish,
   machines: readonly NodeId[],
   members: ReadonlySet<NodeId> | null,
 ): Contradiction[] {
   const found: Contradiction[] = [];
-  const newcomers = (path: Path, ids: readonly NodeId[]): void => {
-    const strangers = ids.filter((id) => !machines.includes(id));
-    if (strangers.length > 0) {
-      const known = `machine ids from ${rangeOf(machines)}; not ${strangers.join(', ')} (raise cluster.spares for more machines)`;
+  const requireNonMembers = (path: Path, ids: readonly NodeId[]): void => {
+    const unknownIds = ids.filter((id) => !machines.includes(id));
+    if (unknownIds.length > 0) {
+      const known = `machine ids from ${rangeOf(machines)}; not ${unknownIds.join(', ')} (raise cluster.spares for more machines)`;
       found.push({ path, expected: known });
     } else {
       const present = ids.filter((id) => members?.has(id) === true);
@@ -45,35 +45,35 @@ function checkWish(
         found.push({ path, expected: `ids that are not members yet; not ${present.join(', ')}` });
     }
   };
-  const listed = (path: Path, ids: readonly NodeId[]): void => {
-    const strangers = members === null ? [] : ids.filter((id) => !members.has(id));
-    if (strangers.length > 0) {
+  const requireMembers = (path: Path, ids: readonly NodeId[]): void => {
+    const unknownIds = members === null ? [] : ids.filter((id) => !members.has(id));
+    if (unknownIds.length > 0) {
       const known = [...(members ?? [])].join(', ');
-      found.push({ path, expected: `ids of members at that time (${known}); not ${strangers.join(', ')}` });
+      found.push({ path, expected: `ids of members at that time (${known}); not ${unknownIds.join(', ')}` });
     }
   };
-  newcomers([...at, 'add'], wish.add);
-  newcomers([...at, 'add-learners'], wish.addLearners);
-  newcomers(
+  requireNonMembers([...at, 'add'], change.add);
+  requireNonMembers([...at, 'add-learners'], change.addLearners);
+  requireNonMembers(
     [...at, 'replace'],
-    wish.replace.map(({ by }) => by),
+    change.replace.map(({ by }) => by),
   );
-  listed([...at, 'promote'], wish.promote);
-  listed(
+  requireMembers([...at, 'promote'], change.promote);
+  requireMembers(
     [...at, 'replace'],
-    wish.replace.map(({ id }) => id),
+    change.replace.map(({ id }) => id),
   );
-  listed([...at, 'demote'], idsOf(wish.demote));
-  listed([...at, 'remove'], idsOf(wish.remove));
+  requireMembers([...at, 'demote'], idsOf(change.demote));
+  requireMembers([...at, 'remove'], idsOf(change.remove));
   return found;
 }
 
 /** Returns the members after a change, or null if they are only known at run time. */
-function membersAfter(wish: MembershipWish, before: ReadonlySet<NodeId>): ReadonlySet<NodeId> | null {
-  if (wish.any !== undefined || (wish.remove !== null && wish.remove.kind !== 'ids')) return null;
-  const members = new Set([...before, ...wish.add, ...wish.addLearners]);
-  for (const id of idsOf(wish.remove)) members.delete(id);
-  for (const { id, by } of wish.replace) {
+function membersAfter(change: MembershipWish, before: ReadonlySet<NodeId>): ReadonlySet<NodeId> | null {
+  if (change.any !== undefined || (change.remove !== null && change.remove.kind !== 'ids')) return null;
+  const members = new Set([...before, ...change.add, ...change.addLearners]);
+  for (const id of idsOf(change.remove)) members.delete(id);
+  for (const { id, by } of change.replace) {
     members.delete(id);
     members.add(by);
   }

@@ -1,5 +1,5 @@
 /** One validation problem in a scenario file. */
-export interface Mistake {
+export interface ScenarioProblem {
   /** The position in the file. Line and column both start at 1. */
   readonly line: number;
   readonly column: number;
@@ -12,16 +12,22 @@ export interface Mistake {
   readonly expected: string;
 }
 
+/** @deprecated Use `ScenarioProblem`. */
+export type Mistake = ScenarioProblem;
+
 /** The error for an invalid scenario. `problems` lists every validation problem, in file order. */
 export class ScenarioError extends Error {
   readonly code = 'KONTIKI_SCENARIO_INVALID';
   readonly file: string;
-  readonly mistakes: readonly Mistake[];
-  constructor(file: string, mistakes: readonly Mistake[]) {
-    const ordered = [...mistakes].sort((a, b) => a.line - b.line || a.column - b.column);
-    super(ordered.map((mistake) => formatMistake(file, mistake)).join('\n'));
+  readonly problems: readonly ScenarioProblem[];
+  /** @deprecated Use `problems`. */
+  readonly mistakes: readonly ScenarioProblem[];
+  constructor(file: string, problems: readonly ScenarioProblem[]) {
+    const ordered = [...problems].sort((a, b) => a.line - b.line || a.column - b.column);
+    super(ordered.map((problem) => formatProblem(file, problem)).join('\n'));
     this.name = 'ScenarioError';
     this.file = file;
+    this.problems = ordered;
     this.mistakes = ordered;
   }
 }
@@ -30,7 +36,7 @@ export class ScenarioError extends Error {
  * Formats a problem as `file:line:column: where: found X, expected Y`. Editors and terminals turn the prefix
  * into a link.
  */
-export function formatMistake(file: string, mistake: Mistake): string {
-  const where = mistake.where === '' ? '' : `${mistake.where}: `;
-  return `${file}:${mistake.line}:${mistake.column}: ${where}found ${mistake.found}, expected ${mistake.expected}`;
+export function formatProblem(file: string, problem: ScenarioProblem): string {
+  const where = problem.where === '' ? '' : `${problem.where}: `;
+  return `${file}:${problem.line}:${problem.column}: ${where}found ${problem.found}, expected ${problem.expected}`;
 }

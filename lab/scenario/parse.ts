@@ -1,7 +1,7 @@
 import type { Contradiction } from './contradiction.ts';
 import { crossChecks } from './cross-checks.ts';
 import { describeFound, explainIssue, flattenIssues, formatPath } from './explain-issues.ts';
-import { type Mistake, ScenarioError } from './mistakes.ts';
+import { ScenarioError, type ScenarioProblem } from './mistakes.ts';
 import { readPartially } from './partial-scenario.ts';
 import type { Scenario, TimelineStep } from './scenario.ts';
 import { scenarioSchema } from './schema.ts';
@@ -22,9 +22,9 @@ export function parseScenario(source: {
   readonly file: string;
   readonly charactersMax?: number;
 }): Scenario {
-  const { document, mistakes } = readYaml(source.text, source.charactersMax);
-  if (document === null) throw new ScenarioError(source.file, mistakes);
-  return readScenario(document, mistakes, source.file);
+  const { document, problems } = readYaml(source.text, source.charactersMax);
+  if (document === null) throw new ScenarioError(source.file, problems);
+  return readScenario(document, problems, source.file);
 }
 
 /**
@@ -38,14 +38,14 @@ export function scenarioOf(value: unknown, file: string): Scenario {
   return readScenario({ value, locate, locateKey: locate }, [], file);
 }
 
-function readScenario(document: YamlDocument, mistakes: Mistake[], file: string): Scenario {
+function readScenario(document: YamlDocument, problems: ScenarioProblem[], file: string): Scenario {
   const checked = scenarioSchema.safeParse(document.value);
   const issues = checked.success ? [] : flattenIssues(checked.error.issues);
-  for (const issue of issues) mistakes.push(...explainIssue(document, issue));
+  for (const issue of issues) problems.push(...explainIssue(document, issue));
   for (const contradiction of crossChecks(readPartially(document.value, issues))) {
-    mistakes.push(explainContradiction(document, contradiction));
+    problems.push(explainContradiction(document, contradiction));
   }
-  if (!checked.success || mistakes.length > 0) throw new ScenarioError(file, mistakes);
+  if (!checked.success || problems.length > 0) throw new ScenarioError(file, problems);
 
   const { name, duration, timeline, ...rest } = checked.data;
   return {
@@ -62,8 +62,8 @@ function readScenario(document: YamlDocument, mistakes: Mistake[], file: string)
   };
 }
 
-function explainContradiction(document: YamlDocument, contradiction: Contradiction): Mistake {
-  const { path, found } = deepest(document.value, contradiction.path);
+function explainContradiction(document: YamlDocument, contradiction: Contradiction): ScenarioProblem {
+  const { path, found } = longestExistingPath(document.value, contradiction.path);
   return {
     ...document.locate(path),
     where: formatPath(path),
@@ -76,7 +76,10 @@ function explainContradiction(document: YamlDocument, contradiction: Contradicti
  * Returns the longest prefix of the path that exists in the document, and the value there. For example, the
  * shorthand `partition: leader` has no `on` key.
  */
-function deepest(value: unknown, path: readonly PropertyKey[]): { path: PropertyKey[]; found: unknown } {
+function longestExistingPath(
+  value: unknown,
+  path: readonly PropertyKey[],
+): { path: PropertyKey[]; found: unknown } {
   const known: PropertyKey[] = [];
   let found = value;
   for (const part of path) {

@@ -217,7 +217,7 @@ export type Fault =
       readonly bytesPerSecond?: number | null;
     }
   /** A fault of the selected replicas' disks. */
-  | ({ readonly kind: 'disk'; readonly on: Selector } & DiskTrouble)
+  | ({ readonly kind: 'disk'; readonly on: Selector } & DiskFaultSpec)
   /**
    * Shifts the wall clock and the monotonic clock by `offsetMs` until the fault ends, and runs them at a rate
    * of `ratePerMille`/1000.
@@ -259,7 +259,7 @@ export type Fault =
       readonly joins?: boolean;
     }
   /** A fault of the selected replicas' state machines. */
-  | ({ readonly kind: 'state-machine'; readonly on: Selector } & StateMachineTrouble)
+  | ({ readonly kind: 'state-machine'; readonly on: Selector } & StateMachineFaultSpec)
   /** Asks the leader to transfer leadership to the selected replica. */
   | { readonly kind: 'hand-over'; readonly on: Selector }
   /** Requests a membership change. Changes run one at a time. */
@@ -281,7 +281,7 @@ export type PartitionShape =
   /** Each replica reaches only its two neighbours in a ring. */
   | { readonly shape: 'ring'; readonly on: Selector };
 
-export type StateMachineTrouble =
+export type StateMachineFaultSpec =
   /** No command finishes applying until the fault ends. */
   | { readonly how: 'hangs' }
   /** Each command takes `latency` to apply. */
@@ -292,13 +292,13 @@ export type StateMachineTrouble =
    */
   | { readonly how: 'throws'; readonly times: number };
 
-export type DiskTrouble =
+export type DiskFaultSpec =
   /** The next `times` operations of this kind fail. The fault then ends by itself. */
   | { readonly how: 'fails'; readonly operation: DiskOperation; readonly times: number }
   /** The disk has only `bytesLeft` of free space until the fault ends. */
   | { readonly how: 'fills'; readonly bytesLeft: number }
   /** Permanently corrupts the stored files at `places` positions, or entirely with `all`. */
-  | { readonly how: 'rots'; readonly what: RottenFiles; readonly places: number | 'all' }
+  | { readonly how: 'rots'; readonly what: RotTarget; readonly places: number | 'all' }
   /** The disk completes no operation until the fault ends, and then completes all of them. */
   | { readonly how: 'hangs' }
   /** Each disk operation takes `latency`. */
@@ -307,7 +307,7 @@ export type DiskTrouble =
 export type DiskOperation = 'read' | 'write' | 'sync';
 
 /** The kind of stored file that a `rot` fault corrupts. */
-export type RottenFiles = 'blocks' | 'hard-state' | 'identity' | 'mark' | 'floor' | 'snapshots';
+export type RotTarget = 'blocks' | 'hard-state' | 'identity' | 'mark' | 'floor' | 'snapshots';
 
 /** A membership change requested by a scenario. All its parts are applied as one change. */
 export interface MembershipWish {

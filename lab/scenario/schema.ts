@@ -1,24 +1,24 @@
 import { z } from 'zod';
 import { step } from './fault-settings.ts';
-import { duration, durationRange, flag, percentage, section, size, wholeNumber, word } from './settings.ts';
+import { duration, durationRange, flag, integer, keyword, percentage, section, size } from './settings.ts';
 
 export const clusterSettings = {
-  replicas: wholeNumber(1, 15)
+  replicas: integer(1, 15)
     .default(3)
     .describe('The number of replicas that bootstrap the cluster. Their ids are n1, n2, ...'),
-  spares: wholeNumber(0, 15)
+  spares: integer(0, 15)
     .default(0)
     .describe(
       'The number of extra machines that a timeline step can add to the cluster. Their ids follow those of the replicas.',
     ),
-  groups: wholeNumber(1, 16)
+  groups: integer(1, 16)
     .default(1)
     .describe(
       'The number of Raft groups. With more than one, each process is a `RaftHost` with a replica of every group. Selectors such as `leader` refer to the first group. Every second group gets the full `workload`; the others get a request only every few seconds.',
     ),
-  backend: word(['files', 'level']).default('files').describe('The storage backend for the log.'),
-  codec: word(['none', 'gzip', 'zstd']).default('none').describe('The compression codec for log blocks.'),
-  shards: wholeNumber(1, 64)
+  backend: keyword(['files', 'level']).default('files').describe('The storage backend for the log.'),
+  codec: keyword(['none', 'gzip', 'zstd']).default('none').describe('The compression codec for log blocks.'),
+  shards: integer(1, 64)
     .default(1)
     .describe('The number of storage shards over which the groups are spread.'),
   segment: size('64KiB')
@@ -49,16 +49,16 @@ export const clusterSettings = {
       'The bound on clock drift that the replicas are configured with. Setting it allows lease reads.',
     ),
   snapshots: section({
-    entries: wholeNumber(1, 1_000_000_000)
+    entries: integer(1, 1_000_000_000)
       .default(10_000)
       .describe('Replicas take a snapshot at every multiple of this index.'),
-    'keep-entries': wholeNumber(0, 1_000_000_000)
+    'keep-entries': integer(0, 1_000_000_000)
       .default(1_000)
       .describe('The number of entries before a snapshot that stay in the log, for lagging followers.'),
     chunk: size('1B')
       .prefault('256KiB')
       .describe('The size of the chunks in which a leader sends a snapshot.'),
-    'bytes-per-second': wholeNumber(0, 1_000_000_000)
+    'bytes-per-second': integer(0, 1_000_000_000)
       .default(0)
       .describe(
         'The rate limit on the snapshot data that a leader sends to all followers combined. 0 means no limit.',
@@ -73,7 +73,7 @@ export const clusterSettings = {
     .prefault({})
     .describe('When the log is compacted, and how snapshots are transferred.'),
   sessions: section({
-    max: wholeNumber(1, 1_000_000)
+    max: integer(1, 1_000_000)
       .default(10_000)
       .describe('The maximum number of sessions. Opening one more evicts the least recently active session.'),
     timeout: duration({ positive: true, least: '1s' })
@@ -92,7 +92,7 @@ export const clusterSettings = {
     .describe('The limits on client sessions. They apply to a workload with `sessions`.'),
   limits: section({
     message: size('1B').prefault('256KiB').describe('The maximum size of the entries in one message.'),
-    'window-messages': wholeNumber(1, 1_000_000)
+    'window-messages': integer(1, 1_000_000)
       .default(64)
       .describe('The maximum number of messages in flight to one follower.'),
     window: size('1B')
@@ -106,7 +106,7 @@ export const clusterSettings = {
     apply: size('1B')
       .prefault('1MiB')
       .describe('The maximum size of the entries passed to the state machine in one batch.'),
-    'pending-requests': wholeNumber(1, 10_000_000)
+    'pending-requests': integer(1, 10_000_000)
       .default(65_536)
       .describe('The maximum number of pending requests on one replica.'),
   })
@@ -137,7 +137,7 @@ export const workloadSettings = {
       'When the overload starts, measured from the election of the first leader.',
     ),
     for: duration({ positive: true }).describe('How long the overload lasts.'),
-    'operations-per-second': wholeNumber(1, 100_000).describe(
+    'operations-per-second': integer(1, 100_000).describe(
       'The rate of extra operations, on top of those of the regular clients.',
     ),
   })
@@ -164,7 +164,7 @@ export const workloadSettings = {
     .transform((quiet) => ({ atMs: quiet.at, forMs: quiet.for, everyMs: quiet.every ?? null }))
     .optional()
     .describe('A period in which clients only read, so that no new entries are appended.'),
-  reads: word(['linearizable', 'lease'])
+  reads: keyword(['linearizable', 'lease'])
     .default('linearizable')
     .describe('The consistency mode that clients request for reads. `lease` requires `cluster.clock-drift`.'),
 };
@@ -222,38 +222,38 @@ export const sections = {
     .describe("The baseline behaviour of the replicas' disks."),
 
   workload: section({
-    kind: word(['kv'])
+    kind: keyword(['kv'])
       .default('kv')
       .describe('The kind of workload. `kv` clients read, write and compare-and-set keys.'),
-    clients: wholeNumber(1, 1000).default(5).describe('The number of concurrent clients.'),
-    'operations-per-second': wholeNumber(1, 100_000)
+    clients: integer(1, 1000).default(5).describe('The number of concurrent clients.'),
+    'operations-per-second': integer(1, 100_000)
       .default(100)
       .describe('The combined request rate of all clients.'),
-    keys: wholeNumber(1, 10_000)
+    keys: integer(1, 10_000)
       .default(5)
       .describe(
         'The number of keys. Fewer keys cause more conflicts, which makes the checks more sensitive.',
       ),
     mix: section({
-      read: wholeNumber(0, 1000).default(0),
-      write: wholeNumber(0, 1000).default(0),
-      cas: wholeNumber(0, 1000).default(0),
+      read: integer(0, 1000).default(0),
+      write: integer(0, 1000).default(0),
+      cas: integer(0, 1000).default(0),
     })
       .refine((mix) => mix.read + mix.write + mix.cas > 0, { error: 'at least one weight above 0' })
       .prefault({ read: 4, write: 4, cas: 2 })
       .describe('The relative weights of the kinds of operation. An omitted kind does not occur.'),
     reads: workloadSettings.reads,
-    'reads-at': word(['served', 'each', 'all'])
+    'reads-at': keyword(['served', 'each', 'all'])
       .default('served')
       .describe(
         'Which replica a client reads from: the one that last served it (`served`), or each in turn (`each`). `all` is like `each`, and also reads from all other replicas at once whenever a write is acknowledged by a different replica than the previous write. With `writes-at: each` that happens after every write; writes of `outside` clients never trigger it.',
       ),
-    'writes-at': word(['served', 'each'])
+    'writes-at': keyword(['served', 'each'])
       .default('served')
       .describe(
         'Which replica a client writes to: the one that last served it (`served`), or each in turn (`each`). A follower forwards the write to the leader.',
       ),
-    outside: word(['none', 'half', 'all'])
+    outside: keyword(['none', 'half', 'all'])
       .default('none')
       .describe(
         'Which clients run as separate processes and use `kontiki/client`, which chooses replicas itself. Each is located next to one machine and shares its network links.',
@@ -359,7 +359,7 @@ export const sections = {
     'membership-within': duration({ positive: true })
       .optional()
       .describe('The maximum time from requesting a membership change until it completes. Default: 20s.'),
-    'log-at-most': wholeNumber(1, 1_000_000_000)
+    'log-at-most': integer(1, 1_000_000_000)
       .optional()
       .describe("The maximum number of entries in each replica's log, at any time."),
     'disk-at-most': size()

@@ -55,8 +55,10 @@ export function parseSelector(text: string): Parsed<Selector> {
   if (/^n\d+([ ,]+n\d+)+$/.test(words)) {
     return expected(`several ids as a list: [${words.split(/[ ,]+/).join(', ')}]`);
   }
-  const meant = didYouMean(words, selectorWords);
-  return expected(meant === null ? selectorExpected : `${selectorExpected}; did you mean ${meant}?`);
+  const suggestion = didYouMean(words, selectorWords);
+  return expected(
+    suggestion === null ? selectorExpected : `${selectorExpected}; did you mean ${suggestion}?`,
+  );
 }
 
 export const partitionShapes = ['bridge', 'ring'] as const;
@@ -67,10 +69,12 @@ export const partitionExpected = `${selectorExpected}; or a shape: ${partitionSh
 export function parsePartition(text: string): Parsed<Selector | PartitionShapeName> {
   const shape = partitionShapes.find((name) => name === text.trim());
   if (shape !== undefined) return parsed(shape);
-  const read = parseSelector(text);
-  if (read.ok || !read.expected.startsWith(selectorExpected)) return read;
-  const meant = didYouMean(text.trim(), [...selectorWords, ...partitionShapes]);
-  return expected(meant === null ? partitionExpected : `${partitionExpected}; did you mean ${meant}?`);
+  const result = parseSelector(text);
+  if (result.ok || !result.expected.startsWith(selectorExpected)) return result;
+  const suggestion = didYouMean(text.trim(), [...selectorWords, ...partitionShapes]);
+  return expected(
+    suggestion === null ? partitionExpected : `${partitionExpected}; did you mean ${suggestion}?`,
+  );
 }
 
 export const replicaIdsExpected = 'replica ids such as n4 or [n4, n5]';

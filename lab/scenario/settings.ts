@@ -34,7 +34,7 @@ import { parseSize, sizeExpected, sizePattern } from './sizes.ts';
  * expected; explain-issues.ts adds what was found and where. A message that begins with `one of ` must
  * continue with words separated by `, `, from which spelling suggestions are taken.
  */
-export function word<const Words extends readonly string[]>(words: Words) {
+export function keyword<const Words extends readonly string[]>(words: Words) {
   return z.enum(words, { error: `one of ${words.join(', ')}` });
 }
 
@@ -43,7 +43,7 @@ export function section<Shape extends z.core.$ZodLooseShape>(shape: Shape) {
   return z.strictObject(shape, { error: `one of ${Object.keys(shape).join(', ')}` });
 }
 
-export function wholeNumber(from: number, to: number) {
+export function integer(from: number, to: number) {
   const error = `an integer from ${from} to ${to}`;
   return z.int({ error }).min(from, { error }).max(to, { error });
 }
@@ -56,12 +56,13 @@ export function flag() {
 export function duration(options: { readonly positive: boolean; readonly least?: string }) {
   const { least = '0ms' } = options;
   return text(durationExpected, (found) => {
-    const read = parseDuration(found);
+    const result = parseDuration(found);
     const bound = parseDuration(least);
-    if (read.ok && bound.ok && read.value < bound.value) return { ok: false, expected: `at least ${least}` };
-    return options.positive && read.ok && read.value === 0
+    if (result.ok && bound.ok && result.value < bound.value)
+      return { ok: false, expected: `at least ${least}` };
+    return options.positive && result.ok && result.value === 0
       ? { ok: false, expected: 'a duration greater than 0ms' }
-      : read;
+      : result;
   }).meta({ pattern: durationPattern });
 }
 
@@ -80,11 +81,11 @@ export function percentage() {
 /** @param least - The minimum size, in scenario syntax such as `64KiB`. */
 export function size(least = '0B') {
   return text(sizeExpected, (found) => {
-    const read = parseSize(found);
+    const result = parseSize(found);
     const bound = parseSize(least);
-    return read.ok && bound.ok && read.value < bound.value
+    return result.ok && bound.ok && result.value < bound.value
       ? { ok: false, expected: `at least ${least}` }
-      : read;
+      : result;
   }).meta({ pattern: sizePattern });
 }
 
@@ -102,7 +103,7 @@ export function rate() {
 const idList = (error: string) =>
   z
     .array(z.string({ error: 'a replica id such as n1' }).meta({ pattern: replicaIdPattern }), { error })
-    .transform((value, context) => take(parseReplicaIds(value), context))
+    .transform((value, context) => unwrap(parseReplicaIds(value), context))
     .meta({ minItems: 1, uniqueItems: true });
 
 /** The schema of one replica id or a list of them: `n4` or `[n4, n5]`. */
@@ -117,7 +118,7 @@ export function replacements() {
     .record(z.string(), z.string({ error: 'a replica id such as n1' }).meta({ pattern: replicaIdPattern }), {
       error: replacementsExpected,
     })
-    .transform((value, context) => take(parseReplacements(value), context))
+    .transform((value, context) => unwrap(parseReplacements(value), context))
     .meta({ minProperties: 1, propertyNames: { pattern: replicaIdPattern } });
 }
 
@@ -153,12 +154,12 @@ export const partitionTarget = z.union(
 function text<T>(expected: string, parse: (found: string) => Parsed<T>) {
   return z
     .string({ error: ({ input }) => expectedInsteadOf(input, expected, parse) })
-    .transform((found, context) => take(parse(found), context));
+    .transform((found, context) => unwrap(parse(found), context));
 }
 
-function take<T>(read: Parsed<T>, context: z.core.$RefinementCtx<unknown>): T {
-  if (read.ok) return read.value;
-  context.addIssue({ code: 'custom', message: read.expected });
+function unwrap<T>(result: Parsed<T>, context: z.core.$RefinementCtx<unknown>): T {
+  if (result.ok) return result.value;
+  context.addIssue({ code: 'custom', message: result.expected });
   return z.NEVER;
 }
 
@@ -171,8 +172,8 @@ function expectedInsteadOf(
   expected: string,
   parse: (found: string) => Parsed<unknown>,
 ): string {
-  const read = typeof input === 'number' ? parse(String(input)) : null;
-  return read === null || read.ok ? expected : read.expected;
+  const result = typeof input === 'number' ? parse(String(input)) : null;
+  return result === null || result.ok ? expected : result.expected;
 }
 
 /**

@@ -1,7 +1,7 @@
 import type { Fault } from './scenario.ts';
-import { durationRange, flag, section, selector, wellFormed, wholeNumber } from './settings.ts';
+import { durationRange, flag, integer, section, selector, wellFormed } from './settings.ts';
 
-const troubles = ['hang', 'latency', 'throw'] as const;
+const failureModes = ['hang', 'latency', 'throw'] as const;
 
 /**
  * The schema of a state machine fault. Each fault has exactly one failure mode; to combine two, use two
@@ -13,14 +13,14 @@ export const stateMachine = section({
   latency: durationRange()
     .optional()
     .describe('The time that each command takes to apply until the fault ends.'),
-  throw: wholeNumber(1, 1000)
+  throw: integer(1, 1000)
     .optional()
     .describe(
       'The state machine throws on this many of the next commands. Each time, the replica stops and its process restarts. This fault ends by itself, so it takes no `for`.',
     ),
 })
-  .refine((fault) => troubles.filter((one) => fault[one] !== undefined).length === 1, {
-    error: `exactly one of ${troubles.join(', ')}`,
+  .refine((fault) => failureModes.filter((one) => fault[one] !== undefined).length === 1, {
+    error: `exactly one of ${failureModes.join(', ')}`,
     when: wellFormed,
   })
   .refine(({ hang }) => hang !== false, { error: 'true', path: ['hang'], when: wellFormed })
@@ -29,5 +29,5 @@ export const stateMachine = section({
     if (times !== undefined) return { kind, on, how: 'throws', times };
     return latency === undefined ? { kind, on, how: 'hangs' } : { kind, on, how: 'slows', latency };
   })
-  .meta({ oneOf: troubles.map((one) => ({ required: [one] })) })
+  .meta({ oneOf: failureModes.map((one) => ({ required: [one] })) })
   .describe('Makes the state machines of the selected replicas hang, slow down, or throw.');

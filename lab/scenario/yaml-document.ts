@@ -9,7 +9,7 @@ import {
   parseDocument,
   visit,
 } from 'yaml';
-import type { Mistake } from './mistakes.ts';
+import type { ScenarioProblem } from './mistakes.ts';
 
 export type Path = readonly PropertyKey[];
 
@@ -39,11 +39,11 @@ const CHARACTERS_MAX = 256 * 1024;
 export function readYaml(
   text: string,
   charactersMax = CHARACTERS_MAX,
-): { document: YamlDocument | null; mistakes: Mistake[] } {
+): { document: YamlDocument | null; problems: ScenarioProblem[] } {
   if (text.length > charactersMax) {
     const found = `${text.length} characters`;
     return fatal([
-      mistake({ line: 1, column: 1 }, found, `a scenario of at most ${charactersMax} characters`),
+      createProblem({ line: 1, column: 1 }, found, `a scenario of at most ${charactersMax} characters`),
     ]);
   }
   const lines = new LineCounter();
@@ -54,39 +54,45 @@ export function readYaml(
     return { line: Math.max(1, position.line), column: Math.max(1, position.col) };
   };
 
-  const problems = [...document.errors, ...document.warnings];
-  const mistakes = problems.map((problem) => syntaxMistake(text, at(problem.pos[0]), problem));
-  const tooDeep = mistakes.find((_, index) => problems[index]?.code === 'RESOURCE_EXHAUSTION');
+  const yamlErrors = [...document.errors, ...document.warnings];
+  const problems = yamlErrors.map((yamlError) => syntaxProblem(text, at(yamlError.pos[0]), yamlError));
+  const tooDeep = problems.find((_, index) => yamlErrors[index]?.code === 'RESOURCE_EXHAUSTION');
   if (tooDeep) return fatal([tooDeep]);
-  if (problems.some((problem) => problem.code !== 'DUPLICATE_KEY')) return fatal(mistakes);
+  if (yamlErrors.some((yamlError) => yamlError.code !== 'DUPLICATE_KEY')) return fatal(problems);
 
-  const aliases = aliasMistakes(document, at);
-  if (aliases.length > 0) return fatal([...mistakes, ...aliases]);
+  const aliases = findAliases(document, at);
+  if (aliases.length > 0) return fatal([...problems, ...aliases]);
 
   const value: unknown = document.toJS();
   if (value === null || value === undefined) {
     const start = { line: 1, column: 1 };
     return fatal([
-      ...mistakes,
-      mistake(start, 'an empty document', 'a scenario with at least a duration, such as `duration: 30s`'),
+      ...problems,
+      createProblem(
+        start,
+        'an empty document',
+        'a scenario with at least a duration, such as `duration: 30s`',
+      ),
     ]);
   }
-  return { document: { value, ...locators(document, at) }, mistakes };
+  return { document: { value, ...locators(document, at) }, problems };
 }
 
 /**
  * Reports each YAML alias as a problem. Scenarios do not need aliases, and a few lines of them can expand to
  * gigabytes.
  */
-function aliasMistakes(document: Document, at: (offset: number) => Position): Mistake[] {
-  const mistakes: Mistake[] = [];
+function findAliases(document: Document, at: (offset: number) => Position): ScenarioProblem[] {
+  const problems: ScenarioProblem[] = [];
   visit(document, {
     Alias(_, alias) {
       const found = `the alias *${alias.source}`;
-      mistakes.push(mistake(at(alias.range?.[0] ?? 0), found, 'the value itself; aliases are not supported'));
+      problems.push(
+        createProblem(at(alias.range?.[0] ?? 0), found, 'the value itself; aliases are not supported'),
+      );
     },
   });
-  return mistakes;
+  return problems;
 }
 
 function locators(
@@ -124,35 +130,35 @@ function startOf(node: unknown): number | null {
   return node.range?.[0] ?? null;
 }
 
-function syntaxMistake(
+function syntaxProblem(
   text: string,
   at: Position,
-  problem: { code: string; message: string; pos: [number, number] },
-): Mistake {
-  switch (problem.code) {
+  yamlError: { code: string; message: string; pos: [number, number] },
+): ScenarioProblem {
+  switch (yamlError.code) {
     case 'DUPLICATE_KEY': {
-      const key = /^(?:"[^"\n]*"|'[^'\n]*'|[^\s:,{}[\]]+)/.exec(text.slice(problem.pos[0]))?.[0] ?? '';
-      return mistake(at, `the key ${key} a second time`, 'each key only once');
+      const key = /^(?:"[^"\n]*"|'[^'\n]*'|[^\s:,{}[\]]+)/.exec(text.slice(yamlError.pos[0]))?.[0] ?? '';
+      return createProblem(at, `the key ${key} a second time`, 'each key only once');
     }
     case 'TAB_AS_INDENT':
-      return mistake(at, 'a tab as indentation', 'spaces');
+      return createProblem(at, 'a tab as indentation', 'spaces');
     case 'MULTIPLE_DOCS':
-      return mistake(at, 'a second document after ---', 'one scenario per file');
+      return createProblem(at, 'a second document after ---', 'one scenario per file');
     case 'RESOURCE_EXHAUSTION':
-      return mistake(at, 'nesting too deep to parse', 'a scenario, which has at most 5 levels');
+      return createProblem(at, 'nesting too deep to parse', 'a scenario, which has at most 5 levels');
     default: {
       const line = (text.split(/\r?\n/)[at.line - 1] ?? '').trim();
       const found = line === '' ? 'the end of the text' : JSON.stringify(line.slice(0, 60));
-      const message = problem.message.replace(/\s+/g, ' ').replace(/[.:]$/, '');
-      return mistake(at, found, `valid YAML (${message})`);
+      const message = yamlError.message.replace(/\s+/g, ' ').replace(/[.:]$/, '');
+      return createProblem(at, found, `valid YAML (${message})`);
     }
   }
 }
 
-function mistake(at: Position, found: string, expected: string): Mistake {
+function createProblem(at: Position, found: string, expected: string): ScenarioProblem {
   return { ...at, where: '', found, expected };
 }
 
-function fatal(mistakes: Mistake[]): { document: null; mistakes: Mistake[] } {
-  return { document: null, mistakes };
+function fatal(problems: ScenarioProblem[]): { document: null; problems: ScenarioProblem[] } {
+  return { document: null, problems };
 }

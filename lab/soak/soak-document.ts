@@ -6,12 +6,12 @@ const REPLICAS = 3;
 /**
  * The interval between faults. A fault lasts for at most half of it, and the cluster recovers in the rest.
  */
-const EVERY_MS = 4_500;
+const FAULT_INTERVAL_MS = 4_500;
 /**
  * The minimum interval between faults that lose a server, so that one has fully recovered before the next is
  * lost.
  */
-const LOSS_EVERY_MS = 40_000;
+const SERVER_LOSS_INTERVAL_MS = 40_000;
 
 /**
  * The limit on client operations. The checkers keep about 3 kB for each, and all must fit in the memory of
@@ -19,8 +19,8 @@ const LOSS_EVERY_MS = 40_000;
  */
 const OPERATIONS_MAX = 500_000;
 
-const fit = families.filter(({ replicasMin }) => replicasMin <= REPLICAS);
-const kinds = [...new Set(fit.map(({ name }) => name))];
+const applicable = families.filter(({ replicasMin }) => replicasMin <= REPLICAS);
+const kinds = [...new Set(applicable.map(({ name }) => name))];
 
 /**
  * Generates a soak test scenario: random faults of all kinds, one at a time, for `seconds` seconds. A correct
@@ -30,25 +30,25 @@ export function soakDocument(random: SimulatedRandom, seconds: number): Scenario
   const timeline: StepDocument[] = [];
   let lastLossAt = 0;
   const endMs = seconds * 1_000;
-  for (let at = EVERY_MS; at + 3 * EVERY_MS <= endMs; at += EVERY_MS) {
-    const step = drawStep(random, at, at - lastLossAt >= LOSS_EVERY_MS);
+  for (let at = FAULT_INTERVAL_MS; at + 3 * FAULT_INTERVAL_MS <= endMs; at += FAULT_INTERVAL_MS) {
+    const step = generateStep(random, at, at - lastLossAt >= SERVER_LOSS_INTERVAL_MS);
     timeline.push(step);
     if (!losesServer(step.fault)) continue;
     lastLossAt = at;
     // Recovering a lost server takes two intervals.
-    at += EVERY_MS;
+    at += FAULT_INTERVAL_MS;
   }
-  const cutPower = (on: string, beforeEndMs: number): StepDocument => ({
+  const powerLoss = (on: string, beforeEndMs: number): StepDocument => ({
     at: endMs - beforeEndMs,
     for: 500,
     fault: { crash: { on, power: true } },
   });
   timeline.push(
     // A power loss on all servers checks that every acknowledged write is on disk.
-    cutPower('all', 6_000),
+    powerLoss('all', 6_000),
     // A power loss on one follower leaves its peers with half-open connections, which they must detect and
     // replace.
-    cutPower('one follower', 1_500),
+    powerLoss('one follower', 1_500),
   );
   return {
     name: 'soak',
@@ -77,17 +77,17 @@ export function soakDocument(random: SimulatedRandom, seconds: number): Scenario
   };
 }
 
-function drawStep(random: SimulatedRandom, at: number, mayLose: boolean): StepDocument {
+function generateStep(random: SimulatedRandom, at: number, mayLose: boolean): StepDocument {
   while (true) {
     const name = pick(random, kinds);
-    const { longestMs, draw } = pick(
+    const { longestMs, generate } = pick(
       random,
-      fit.filter((family) => family.name === name),
+      applicable.filter((family) => family.name === name),
     );
-    const fault = { [name]: draw(random, REPLICAS) };
+    const fault = { [name]: generate(random, REPLICAS) };
     if (!mayLose && losesServer(fault)) continue;
     if (longestMs === null) return { at, fault };
-    return { at, for: random.integer(200, Math.min(longestMs, EVERY_MS / 2) + 1), fault };
+    return { at, for: random.integer(200, Math.min(longestMs, FAULT_INTERVAL_MS / 2) + 1), fault };
   }
 }
 

@@ -12,8 +12,8 @@ export interface Address {
  * @throws Error with the same message as the real Toxiproxy.
  */
 export function parseAddress(text: string): Address {
-  const refuse = (why: string): never => {
-    throw new Error(`address ${text}: ${why}`);
+  const refuse = (reason: string): never => {
+    throw new Error(`address ${text}: ${reason}`);
   };
   const colon = text.lastIndexOf(':');
   if (colon < 0 || text.endsWith(']')) refuse('missing port in address');

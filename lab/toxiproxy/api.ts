@@ -1,29 +1,29 @@
 import { randomBytes } from 'node:crypto';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import { BadBody, decode, encode } from './go-json.ts';
-import type { TcpProxy, ToldToxic } from './proxy.ts';
+import type { ConfiguredToxic, TcpProxy } from './proxy.ts';
 import { Refusal } from './refusal.ts';
 import type { Registry } from './registry.ts';
 
 /** The version of the real Toxiproxy whose API this server implements. */
 const VERSION = '2.12.0';
 
-interface Answer {
+interface ApiResponse {
   readonly status: number;
   readonly type?: string;
   readonly body?: string;
 }
 
-type Handler = (registry: Registry, names: readonly string[], body: () => unknown) => Promise<Answer>;
+type Handler = (registry: Registry, names: readonly string[], body: () => unknown) => Promise<ApiResponse>;
 
-const json = (value: unknown, status = 200): Answer => ({
+const json = (value: unknown, status = 200): ApiResponse => ({
   status,
   type: 'application/json',
   body: encode(value),
 });
-const done: Answer = { status: 204 };
+const noContent: ApiResponse = { status: 204 };
 
-const toldToxic = ({ attributes, name, type, stream, toxicity }: ToldToxic): object => ({
+const toxicJson = ({ attributes, name, type, stream, toxicity }: ConfiguredToxic): object => ({
   attributes,
   name,
   type,
@@ -34,19 +34,19 @@ const toldToxic = ({ attributes, name, type, stream, toxicity }: ToldToxic): obj
 /**
  * Returns the JSON form of a proxy. The empty `Logger` field is there because the real Toxiproxy returns it.
  */
-const toldProxy = ({ name, settings, toxics }: TcpProxy): object => ({
+const proxyJson = ({ name, settings, toxics }: TcpProxy): object => ({
   name,
   listen: settings.listen,
   upstream: settings.upstream,
   enabled: settings.enabled,
   Logger: {},
-  toxics: toxics.map(toldToxic),
+  toxics: toxics.map(toxicJson),
 });
 
 const changeProxy: Handler = async (registry, [name = ''], body) =>
-  json(toldProxy(await registry.change(name, body())));
+  json(proxyJson(await registry.change(name, body())));
 const changeToxic: Handler = async (registry, [proxy = '', toxic = ''], body) =>
-  json(toldToxic(await registry.changeToxic(proxy, toxic, body())));
+  json(toxicJson(await registry.changeToxic(proxy, toxic, body())));
 
 /** The handlers by path and HTTP method. In a path, `*` matches a proxy or toxic name. */
 const routes: Readonly<Record<string, Readonly<Record<string, Handler>>>> = {
@@ -60,51 +60,51 @@ const routes: Readonly<Record<string, Readonly<Record<string, Handler>>>> = {
   proxies: {
     GET: async (registry) => {
       // Build the JSON by hand, because an object would move numeric names to the front.
-      const fields = registry.all.map((one) => `${encode(one.name)}:${encode(toldProxy(one))}`);
+      const fields = registry.all.map((one) => `${encode(one.name)}:${encode(proxyJson(one))}`);
       return { status: 200, type: 'application/json', body: `{${fields.join()}}` };
     },
-    POST: async (registry, _names, body) => json(toldProxy(await registry.create(body())), 201),
+    POST: async (registry, _names, body) => json(proxyJson(await registry.create(body())), 201),
   },
   populate: { POST: populate },
   reset: {
     POST: async (registry) => {
       await registry.reset();
-      return done;
+      return noContent;
     },
   },
   'proxies/*': {
-    GET: async (registry, [name = '']) => json(toldProxy(registry.proxy(name))),
+    GET: async (registry, [name = '']) => json(proxyJson(registry.proxy(name))),
     POST: changeProxy,
     PATCH: changeProxy,
     DELETE: async (registry, [name = '']) => {
       registry.remove(name);
-      return done;
+      return noContent;
     },
   },
   'proxies/*/toxics': {
-    GET: async (registry, [name = '']) => json(registry.proxy(name).toxics.map(toldToxic)),
-    POST: async (registry, [name = ''], body) => json(toldToxic(await registry.addToxic(name, body()))),
+    GET: async (registry, [name = '']) => json(registry.proxy(name).toxics.map(toxicJson)),
+    POST: async (registry, [name = ''], body) => json(toxicJson(await registry.addToxic(name, body()))),
   },
   'proxies/*/toxics/*': {
-    GET: async (registry, [proxy = '', toxic = '']) => json(toldToxic(registry.toxic(proxy, toxic))),
+    GET: async (registry, [proxy = '', toxic = '']) => json(toxicJson(registry.toxic(proxy, toxic))),
     POST: changeToxic,
     PATCH: changeToxic,
     DELETE: async (registry, [proxy = '', toxic = '']) => {
       await registry.removeToxic(proxy, toxic);
-      return done;
+      return noContent;
     },
   },
 };
 
-async function populate(...[registry, , body]: Parameters<Handler>): Promise<Answer> {
-  const made: TcpProxy[] = [];
-  const told = (): object => ({ proxies: made.length === 0 ? null : made.map(toldProxy) });
+async function populate(...[registry, , body]: Parameters<Handler>): Promise<ApiResponse> {
+  const created: TcpProxy[] = [];
+  const proxiesJson = (): object => ({ proxies: created.length === 0 ? null : created.map(proxyJson) });
   try {
-    await registry.populate(body(), made);
-    return json(told(), 201);
+    await registry.populate(body(), created);
+    return json(proxiesJson(), 201);
   } catch (error) {
-    const { message, status } = refusalIn(error);
-    return json({ error: message, status, ...told() }, status);
+    const { message, status } = toRefusal(error);
+    return json({ error: message, status, ...proxiesJson() }, status);
   }
 }
 
@@ -138,7 +138,7 @@ export async function handle(
   else if (request.headers['user-agent']?.startsWith('Mozilla/') === true) {
     write(response, { status: 403, type: 'text/plain; charset=utf-8', body: 'User agent not allowed\n' });
   } else {
-    write(response, await answerOf(() => handler(registry, names, () => decode(text))));
+    write(response, await responseOf(() => handler(registry, names, () => decode(text))));
   }
 }
 
@@ -151,11 +151,11 @@ function namesIn(parts: readonly string[]): string[] | null {
   }
 }
 
-async function answerOf(answer: () => Promise<Answer>): Promise<Answer> {
+async function responseOf(respond: () => Promise<ApiResponse>): Promise<ApiResponse> {
   try {
-    return await answer();
+    return await respond();
   } catch (error) {
-    const { status, message } = refusalIn(error);
+    const { status, message } = toRefusal(error);
     return {
       status,
       type: 'text/plain; charset=utf-8',
@@ -165,7 +165,7 @@ async function answerOf(answer: () => Promise<Answer>): Promise<Answer> {
 }
 
 /** Converts an error caused by the request into a Refusal, and rethrows any other error. */
-function refusalIn(error: unknown): Refusal {
+function toRefusal(error: unknown): Refusal {
   if (error instanceof BadBody) return new Refusal(400, `bad request body: ${error.message}`);
   if (error instanceof Refusal) return error;
   throw error;
@@ -177,7 +177,7 @@ export async function bodyOf(request: IncomingMessage): Promise<string> {
   return Buffer.concat(chunks).toString('utf8');
 }
 
-function write(response: ServerResponse, { status, type, body }: Answer): void {
+function write(response: ServerResponse, { status, type, body }: ApiResponse): void {
   if (type?.startsWith('text/plain') === true) response.setHeader('x-content-type-options', 'nosniff');
   response.writeHead(status, type === undefined ? {} : { 'content-type': type }).end(body);
 }

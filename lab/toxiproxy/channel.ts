@@ -10,9 +10,9 @@ export interface Chunk {
 /** A queue of chunks between two consecutive stages of a link. */
 export class Channel {
   /** Called when a chunk is added or the channel is closed. */
-  onNews: () => void = () => {};
+  onReadable: () => void = () => {};
   /** Called when a chunk is removed, so that a waiting writer can continue. */
-  onRoom: () => void = () => {};
+  onWritable: () => void = () => {};
   #chunks: Chunk[] = [];
   #capacity: number;
   #isClosed = false;
@@ -32,20 +32,20 @@ export class Channel {
   put(chunk: Chunk): void {
     if (this.#isClosed) return;
     this.#chunks.push(chunk);
-    this.onNews();
+    this.onReadable();
   }
 
   /** Closes the channel. Queued chunks can still be taken. */
   close(): void {
     this.#isClosed = true;
-    this.onNews();
+    this.onReadable();
   }
 
   /** Returns the next chunk, `closed` after the last one, or null if nothing is available yet. */
   take(): Chunk | 'closed' | null {
     const chunk = this.#chunks.shift();
     if (chunk === undefined) return this.#isClosed ? 'closed' : null;
-    this.onRoom();
+    this.onWritable();
     return chunk;
   }
 
@@ -53,10 +53,10 @@ export class Channel {
    * Moves all queued chunks to `next`, and closes `next` if this channel is closed. Used when the stage that
    * reads this channel is removed.
    */
-  emptyInto(next: Channel): void {
+  drainInto(next: Channel): void {
     this.#capacity = Number.POSITIVE_INFINITY;
     for (const chunk of this.#chunks.splice(0)) next.put(chunk);
     if (this.#isClosed) next.close();
-    this.onRoom();
+    this.onWritable();
   }
 }

@@ -50,7 +50,7 @@ export class Connection {
     return this.#links[direction].remove(name);
   }
 
-  get isOver(): boolean {
+  get isClosed(): boolean {
     return this.#sockets.every((socket) => socket.closed);
   }
 

@@ -70,15 +70,15 @@ export function fieldsOf(
   if (typeof value !== 'object' || Array.isArray(value) || value instanceof Fraction)
     throw new BadBody(`json: cannot unmarshal ${nameOf(value)} into an object`);
   const fields: Record<string, unknown> = {};
-  for (const [written, given] of Object.entries(value)) {
-    const name = Object.keys(types).find((known) => known.toLowerCase() === written.toLowerCase());
+  for (const [key, given] of Object.entries(value)) {
+    const name = Object.keys(types).find((known) => known.toLowerCase() === key.toLowerCase());
     const type = name === undefined ? undefined : types[name];
     if (name === undefined || type === undefined || given === null) continue;
-    const read = readAs(type, given);
-    if (read === undefined) {
+    const parsed = readAs(type, given);
+    if (parsed === undefined) {
       throw new BadBody(`json: cannot unmarshal ${nameOf(given)} into field ${name} of type ${type}`);
     }
-    fields[name] = read;
+    fields[name] = parsed;
   }
   return fields;
 }

@@ -5,7 +5,7 @@ import { Stage, type Toxic } from './stage.ts';
 import { noop } from './toxics.ts';
 
 const CAPACITY = 16;
-const nothing: Toxic = { kind: noop, attributes: {}, toxicity: 1 };
+const passThrough: Toxic = { kind: noop, attributes: {}, toxicity: 1 };
 
 /**
  * One direction of a connection. Data flows from one socket through a chain of toxics to the other socket.
@@ -32,7 +32,7 @@ export class Link {
       this.#byName.set(toxic.name, stage);
       output = stage.input;
     }
-    const first = new Stage(nothing, output, random);
+    const first = new Stage(passThrough, output, random);
     this.#stages.unshift(first);
     for (const stage of this.#stages) stage.start();
     this.#read(from, first.input);
@@ -43,13 +43,13 @@ export class Link {
 
   /** Adds a toxic at the end of the chain. */
   async add(name: string, toxic: Toxic): Promise<void> {
-    const before = this.#last();
-    await before.halt();
-    const stage = new Stage(toxic, before.output, this.#random);
-    before.output = stage.input;
+    const previous = this.#last();
+    await previous.halt();
+    const stage = new Stage(toxic, previous.output, this.#random);
+    previous.output = stage.input;
     this.#stages.push(stage);
     this.#byName.set(name, stage);
-    before.start();
+    previous.start();
     stage.start();
   }
 
@@ -62,17 +62,17 @@ export class Link {
   async remove(name: string): Promise<void> {
     const stage = this.#byName.get(name);
     const at = stage === undefined ? -1 : this.#stages.indexOf(stage);
-    const before = this.#stages[at - 1];
-    if (stage === undefined || before === undefined) return;
+    const previous = this.#stages[at - 1];
+    if (stage === undefined || previous === undefined) return;
     await stage.halt();
-    stage.input.emptyInto(stage.output);
-    await before.halt();
-    stage.input.emptyInto(stage.output);
-    before.output = stage.output;
+    stage.input.drainInto(stage.output);
+    await previous.halt();
+    stage.input.drainInto(stage.output);
+    previous.output = stage.output;
     this.#stages.splice(at, 1);
     this.#byName.delete(name);
     if (stage.closesWhenRemoved) stage.close();
-    before.start();
+    previous.start();
   }
 
   #last(): Stage {
@@ -84,7 +84,7 @@ export class Link {
       input.put({ bytes, atMs: performance.now() });
       if (input.isFull) from.pause();
     });
-    input.onRoom = () => {
+    input.onWritable = () => {
       if (from.isPaused()) from.resume();
     };
     // As in the real Toxiproxy, a half-close is treated as a close of the whole connection.
@@ -93,7 +93,7 @@ export class Link {
 
   async #write(to: Socket): Promise<void> {
     const gate = new Gate();
-    this.#end.onNews = () => gate.open();
+    this.#end.onReadable = () => gate.open();
     to.on('drain', () => gate.open());
     to.on('close', () => gate.open());
     while (!to.destroyed) {

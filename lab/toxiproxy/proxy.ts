@@ -9,7 +9,7 @@ export interface ProxySettings {
 }
 
 /** A toxic together with the `type` and `stream` strings from the request that created it. */
-export interface ToldToxic extends NamedToxic {
+export interface ConfiguredToxic extends NamedToxic {
   readonly type: string;
   /** The direction as spelled in the request, in its original case. */
   readonly stream: string;
@@ -22,7 +22,7 @@ export class TcpProxy {
   readonly #connections = new Set<Connection>();
   #settings: ProxySettings;
   #server: Server | null = null;
-  #toxics: readonly ToldToxic[] = [];
+  #toxics: readonly ConfiguredToxic[] = [];
 
   constructor(name: string, settings: ProxySettings, random: () => number) {
     this.name = name;
@@ -35,13 +35,13 @@ export class TcpProxy {
   }
 
   /** The upstream toxics followed by the downstream ones, each in order of creation. */
-  get toxics(): readonly ToldToxic[] {
-    const of = (direction: Direction): ToldToxic[] =>
+  get toxics(): readonly ConfiguredToxic[] {
+    const of = (direction: Direction): ConfiguredToxic[] =>
       this.#toxics.filter((toxic) => toxic.direction === direction);
     return [...of('upstream'), ...of('downstream')];
   }
 
-  toxic(name: string): ToldToxic | undefined {
+  toxic(name: string): ConfiguredToxic | undefined {
     return this.#toxics.find((toxic) => toxic.name === name);
   }
 
@@ -61,7 +61,7 @@ export class TcpProxy {
       return;
     }
     // Release the old address first, because the new one may be another name for it.
-    this.#unlisten();
+    this.#stopListening();
     try {
       this.#settings = { ...to, listen: await this.#listen(to.listen) };
     } catch (error) {
@@ -74,21 +74,21 @@ export class TcpProxy {
   /** Stops listening and closes all connections. */
   stop(): void {
     this.#closeConnections();
-    this.#unlisten();
+    this.#stopListening();
     this.#settings = { ...this.#settings, enabled: false };
   }
 
-  async addToxic(toxic: ToldToxic): Promise<void> {
+  async addToxic(toxic: ConfiguredToxic): Promise<void> {
     this.#toxics = [...this.#toxics, toxic];
     await this.#onEach((connection) => connection.add(toxic));
   }
 
-  async updateToxic(toxic: ToldToxic): Promise<void> {
+  async updateToxic(toxic: ConfiguredToxic): Promise<void> {
     this.#toxics = this.#toxics.map((known) => (known.name === toxic.name ? toxic : known));
     await this.#onEach((connection) => connection.update(toxic));
   }
 
-  async removeToxic(toxic: ToldToxic): Promise<void> {
+  async removeToxic(toxic: ConfiguredToxic): Promise<void> {
     this.#toxics = this.#toxics.filter(({ name }) => name !== toxic.name);
     await this.#onEach((connection) => connection.remove(toxic));
   }
@@ -117,7 +117,7 @@ export class TcpProxy {
   }
 
   /** Releases the port immediately. Existing connections stay open. */
-  #unlisten(): void {
+  #stopListening(): void {
     this.#server?.close();
     this.#server = null;
   }
@@ -157,7 +157,7 @@ export class TcpProxy {
       this.#connections.add(connection);
       for (const socket of [client, server]) {
         socket.once('close', () => {
-          if (connection.isOver) this.#connections.delete(connection);
+          if (connection.isClosed) this.#connections.delete(connection);
         });
       }
       client.resume();

@@ -1,6 +1,6 @@
 import type { Direction } from './connection.ts';
 import { BadBody, type FieldType, fieldsOf } from './go-json.ts';
-import { TcpProxy, type ToldToxic } from './proxy.ts';
+import { type ConfiguredToxic, TcpProxy } from './proxy.ts';
 import { Refusal } from './refusal.ts';
 import { toxicKinds } from './toxics.ts';
 
@@ -51,7 +51,7 @@ export class Registry {
     return proxy;
   }
 
-  toxic(proxy: string, name: string): ToldToxic {
+  toxic(proxy: string, name: string): ConfiguredToxic {
     const toxic = this.proxy(proxy).toxic(name);
     if (toxic === undefined) throw new Refusal(404, 'toxic not found');
     return toxic;
@@ -61,7 +61,7 @@ export class Registry {
     const fields: ProxyFields = read(body, PROXY_FIELDS);
     const { name, upstream } = required(fields, '');
     if (this.#proxies.has(name)) throw new Refusal(409, 'proxy already exists');
-    return this.#begin(name, { ...fields, upstream });
+    return this.#startProxy(name, { ...fields, upstream });
   }
 
   /**
@@ -70,17 +70,17 @@ export class Registry {
    * @param created - Receives each proxy as it is handled, so that the caller has them even if a later one
    *   fails.
    */
-  async populate(body: unknown, made: TcpProxy[]): Promise<void> {
+  async populate(body: unknown, created: TcpProxy[]): Promise<void> {
     if (!Array.isArray(body)) throw new Refusal(400, 'bad request body: json: cannot unmarshal into a list');
     const wanted = body.map((one, at) => {
       const fields: ProxyFields = read(one, PROXY_FIELDS);
       return { ...fields, ...required(fields, ` at proxy ${at + 1}`) };
     });
     for (const one of wanted) {
-      const known = this.#proxies.get(one.name);
-      const isSame = known?.settings.upstream === one.upstream && known.settings.listen === one.listen;
-      if (known !== undefined && !isSame) await this.#replace(known, one);
-      made.push(known ?? (await this.#begin(one.name, one)));
+      const existing = this.#proxies.get(one.name);
+      const isSame = existing?.settings.upstream === one.upstream && existing.settings.listen === one.listen;
+      if (existing !== undefined && !isSame) await this.#replace(existing, one);
+      created.push(existing ?? (await this.#startProxy(one.name, one)));
     }
   }
 
@@ -108,7 +108,7 @@ export class Registry {
     }
   }
 
-  async addToxic(proxyName: string, body: unknown): Promise<ToldToxic> {
+  async addToxic(proxyName: string, body: unknown): Promise<ConfiguredToxic> {
     const proxy = this.proxy(proxyName);
     const fields: ToxicFields = read(body, TOXIC_FIELDS);
     const { stream = 'downstream', type = '', toxicity = 1 } = fields;
@@ -122,18 +122,18 @@ export class Registry {
     if (proxy.toxic(name) !== undefined) throw new Refusal(409, 'toxic already exists');
     const attributes = attributesOf(kind.attributes, fields.attributes, {});
     const toxic = { name, type, stream, direction, kind, toxicity, attributes };
-    refuseMistake(toxic);
+    validateAttributes(toxic);
     await proxy.addToxic(toxic);
     return toxic;
   }
 
   /** Updates a toxic. Only its attributes and toxicity can change. */
-  async changeToxic(proxyName: string, name: string, body: unknown): Promise<ToldToxic> {
-    const known = this.toxic(proxyName, name);
-    const { toxicity = known.toxicity, attributes }: ToxicFields = read(body, TOXIC_FIELDS);
-    const changed = attributesOf(known.kind.attributes, attributes, known.attributes);
-    const toxic = { ...known, toxicity, attributes: changed };
-    refuseMistake(toxic);
+  async changeToxic(proxyName: string, name: string, body: unknown): Promise<ConfiguredToxic> {
+    const existing = this.toxic(proxyName, name);
+    const { toxicity = existing.toxicity, attributes }: ToxicFields = read(body, TOXIC_FIELDS);
+    const changed = attributesOf(existing.kind.attributes, attributes, existing.attributes);
+    const toxic = { ...existing, toxicity, attributes: changed };
+    validateAttributes(toxic);
     await this.proxy(proxyName).updateToxic(toxic);
     return toxic;
   }
@@ -154,7 +154,10 @@ export class Registry {
     for (const toxic of proxy.toxics) await proxy.removeToxic(toxic);
   }
 
-  async #begin(name: string, { listen = '', upstream = '', enabled = true }: ProxyFields): Promise<TcpProxy> {
+  async #startProxy(
+    name: string,
+    { listen = '', upstream = '', enabled = true }: ProxyFields,
+  ): Promise<TcpProxy> {
     const proxy = new TcpProxy(name, { listen, upstream, enabled }, this.#random);
     await orRefuse(proxy.change({ listen, upstream, enabled }));
     this.#proxies.set(name, proxy);
@@ -190,13 +193,13 @@ function attributesOf(
   given: unknown,
   before: Readonly<Record<string, number>>,
 ): Readonly<Record<string, number>> {
-  const read_ = read(given, Object.fromEntries(names.map((name) => [name, 'int'])));
-  return Object.fromEntries(names.map((name) => [name, Number(read_[name] ?? before[name] ?? 0)]));
+  const parsed = read(given, Object.fromEntries(names.map((name) => [name, 'int'])));
+  return Object.fromEntries(names.map((name) => [name, Number(parsed[name] ?? before[name] ?? 0)]));
 }
 
-function refuseMistake({ kind, attributes }: ToldToxic): void {
-  const mistake = kind.mistakeIn?.(attributes) ?? null;
-  if (mistake !== null) throw new Refusal(400, `bad request body: ${mistake}`);
+function validateAttributes({ kind, attributes }: ConfiguredToxic): void {
+  const problem = kind.validate?.(attributes) ?? null;
+  if (problem !== null) throw new Refusal(400, `bad request body: ${problem}`);
 }
 
 async function orRefuse(change: Promise<void>): Promise<void> {

@@ -26,12 +26,12 @@ export class Toxiproxy {
   readonly url: string;
   readonly #server: Server;
   readonly #registry: Registry;
-  readonly #end: AbortController;
+  readonly #shutdown: AbortController;
 
-  private constructor(server: Server, registry: Registry, end: AbortController) {
+  private constructor(server: Server, registry: Registry, shutdown: AbortController) {
     this.#server = server;
     this.#registry = registry;
-    this.#end = end;
+    this.#shutdown = shutdown;
     this.url = `http://${formatAddress(addressOf(server))}`;
   }
 
@@ -43,15 +43,15 @@ export class Toxiproxy {
   static async start(options: ToxiproxyOptions = {}): Promise<Toxiproxy> {
     const { host = 'localhost', port = 8474, random = Math.random } = options;
     const registry = new Registry(random);
-    const end = new AbortController();
+    const shutdown = new AbortController();
     // Only clients close idle connections. If the server did too, a client could send a request on a
     // connection that has just closed, and fail.
-    const server = createServer({ keepAliveTimeout: 0 }, oneByOne(registry, end.signal));
+    const server = createServer({ keepAliveTimeout: 0 }, serializedHandler(registry, shutdown.signal));
     await new Promise<void>((resolve, reject) => {
       server.once('error', reject);
       server.listen({ host, port }, resolve);
     });
-    return new Toxiproxy(server, registry, end);
+    return new Toxiproxy(server, registry, shutdown);
   }
 
   /**
@@ -65,7 +65,7 @@ export class Toxiproxy {
 
   /** Closes the HTTP API, all proxies and their connections. */
   async close(): Promise<void> {
-    this.#end.abort();
+    this.#shutdown.abort();
     this.#registry.clear();
     this.#server.closeAllConnections();
     await new Promise((resolve) => this.#server.close(resolve));
@@ -76,24 +76,24 @@ export class Toxiproxy {
  * Returns a request handler that runs conflicting changes one at a time. A request joins the queue only when
  * its body is complete, so a slow client blocks no others.
  */
-function oneByOne(
+function serializedHandler(
   registry: Registry,
-  end: AbortSignal,
+  shutdown: AbortSignal,
 ): (request: IncomingMessage, response: ServerResponse) => void {
-  const turns = new Turns();
+  const queue = new ChangeQueue();
   return (request, response) => {
     const fail = (error: unknown): void => {
       response.destroy(error instanceof Error ? error : new Error(String(error)));
     };
     bodyOf(request).then((text) => {
-      const answer = async (): Promise<void> => {
-        if (end.aborted) return;
+      const respond = async (): Promise<void> => {
+        if (shutdown.aborted) return;
         await handle(registry, { request, text }, response).catch(fail);
         // The server closed during this request. Remove any proxy that the request created.
-        if (end.aborted) registry.clear();
+        if (shutdown.aborted) registry.clear();
       };
-      if (request.method === 'GET') answer();
-      else turns.take(request.url ?? '', answer);
+      if (request.method === 'GET') respond();
+      else queue.enqueue(request.url ?? '', respond);
     }, fail);
   };
 }
@@ -102,7 +102,7 @@ function oneByOne(
  * Serializes the changes to each proxy, because concurrent ones would interfere. Different proxies have
  * separate queues, because a change can take long: removing a `reset_peer` toxic waits for its reset.
  */
-class Turns {
+class ChangeQueue {
   /**
    * The latest pending change for each proxy since the last global change. Requests that create a proxy share
    * the empty key.
@@ -110,9 +110,9 @@ class Turns {
   readonly #last = new Map<string, Promise<void>>();
   #lastOfAll: Promise<void> = Promise.resolve();
 
-  take(path: string, change: () => Promise<void>): void {
-    const [, what, proxy = ''] = path.split(/[/?]/);
-    if (what === 'proxies') {
+  enqueue(path: string, change: () => Promise<void>): void {
+    const [, resource, proxy = ''] = path.split(/[/?]/);
+    if (resource === 'proxies') {
       const done = (this.#last.get(proxy) ?? this.#lastOfAll).then(change);
       this.#last.set(proxy, done);
       done.then(() => {

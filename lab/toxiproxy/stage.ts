@@ -17,7 +17,7 @@ const CAPACITY = 16;
  * random whether the toxic is active.
  */
 export class Stage implements Stream {
-  readonly memory = { passed: 0 };
+  readonly state = { passed: 0 };
   readonly random: () => number;
   readonly input: Channel;
   output: Channel;
@@ -25,28 +25,28 @@ export class Stage implements Stream {
   readonly #gate = new Gate();
   #running: Promise<void> = Promise.resolve();
   #isInterrupted = false;
-  #isAtWork = false;
+  #isActive = false;
 
   constructor(toxic: Toxic, output: Channel, random: () => number) {
     this.#toxic = toxic;
     this.random = random;
     this.input = new Channel(toxic.kind.capacity ?? CAPACITY);
-    this.input.onNews = () => this.#gate.open();
+    this.input.onReadable = () => this.#gate.open();
     this.output = output;
-    output.onRoom = () => this.#gate.open();
+    output.onWritable = () => this.#gate.open();
   }
 
   /** Whether removing this stage must close the connection. */
   get closesWhenRemoved(): boolean {
-    return this.#isAtWork && this.#toxic.kind.closesWhenRemoved === true;
+    return this.#isActive && this.#toxic.kind.closesWhenRemoved === true;
   }
 
   start(toxic: Toxic = this.#toxic): void {
     this.#toxic = toxic;
     this.#isInterrupted = false;
-    this.output.onRoom = () => this.#gate.open();
-    this.#isAtWork = this.random() < toxic.toxicity;
-    const kind = this.#isAtWork ? toxic.kind : noop;
+    this.output.onWritable = () => this.#gate.open();
+    this.#isActive = this.random() < toxic.toxicity;
+    const kind = this.#isActive ? toxic.kind : noop;
     this.#running = kind.run(this, toxic.attributes).then(() => {
       if (!this.#isInterrupted) this.close();
     });
@@ -59,8 +59,8 @@ export class Stage implements Stream {
     return this.#running;
   }
 
-  async next(silenceMs?: number): Promise<Chunk | 'closed' | 'interrupted' | 'silence'> {
-    const untilMs = silenceMs === undefined ? null : performance.now() + silenceMs;
+  async next(idleMs?: number): Promise<Chunk | 'closed' | 'interrupted' | 'silence'> {
+    const untilMs = idleMs === undefined ? null : performance.now() + idleMs;
     while (true) {
       if (this.#isInterrupted) return 'interrupted';
       const next = this.input.take();
@@ -81,7 +81,7 @@ export class Stage implements Stream {
     return false;
   }
 
-  async sleepThrough(ms: number): Promise<void> {
+  async sleepUninterruptibly(ms: number): Promise<void> {
     const untilMs = performance.now() + ms;
     for (let leftMs = ms; leftMs > 0; leftMs = untilMs - performance.now())
       await new Promise<void>((resolve) => callLater(resolve, leftMs));

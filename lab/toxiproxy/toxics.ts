@@ -6,17 +6,17 @@ export interface Stream {
    * Returns the next chunk. Returns `closed` after the last chunk, `interrupted` if the toxic was changed or
    * removed, and `silence` if nothing arrived for `idleMs`.
    */
-  next(silenceMs?: number): Promise<Chunk | 'closed' | 'interrupted' | 'silence'>;
+  next(idleMs?: number): Promise<Chunk | 'closed' | 'interrupted' | 'silence'>;
   /** Waits for `ms`. Returns false if the toxic was interrupted first. */
   sleep(ms: number): Promise<boolean>;
   /** Waits for `ms`, ignoring interrupts. */
-  sleepThrough(ms: number): Promise<void>;
+  sleepUninterruptibly(ms: number): Promise<void>;
   send(bytes: Buffer, atMs?: number): Promise<void>;
   /** Closes the connection. */
   close(): void;
   random(): number;
   /** Per-connection state that survives changes to the toxic. */
-  readonly memory: { passed: number };
+  readonly state: { passed: number };
 }
 
 export type Attributes = Readonly<Record<string, number>>;
@@ -25,7 +25,7 @@ export interface ToxicKind {
   /** The attribute names, in the order in which the API returns them. */
   readonly attributes: readonly string[];
   /** Returns an error message if the attributes are invalid, and otherwise null. */
-  readonly mistakeIn?: (attributes: Attributes) => string | null;
+  readonly validate?: (attributes: Attributes) => string | null;
   /** The number of chunks that the toxic's input queue holds. */
   readonly capacity?: number;
   /** Whether removing the toxic closes the connections that it was affecting. */
@@ -37,12 +37,12 @@ export interface ToxicKind {
 }
 
 /** Forwards every chunk unchanged. */
-async function pass(stream: Stream): Promise<void> {
+async function passThrough(stream: Stream): Promise<void> {
   for (let next = await stream.next(); typeof next === 'object'; next = await stream.next())
     await stream.send(next.bytes, next.atMs);
 }
 
-export const noop: ToxicKind = { attributes: [], run: pass };
+export const noop: ToxicKind = { attributes: [], run: passThrough };
 
 const latency: ToxicKind = {
   attributes: ['latency', 'jitter'],
@@ -51,9 +51,9 @@ const latency: ToxicKind = {
     for (let next = await stream.next(); typeof next === 'object'; next = await stream.next()) {
       const delayMs = ms + (jitter > 0 ? (2 * stream.random() - 1) * jitter : 0);
       const atMs = next.atMs + Math.max(0, delayMs);
-      const goesOn = await stream.sleep(atMs - performance.now());
+      const shouldContinue = await stream.sleep(atMs - performance.now());
       await stream.send(next.bytes, atMs);
-      if (!goesOn) return;
+      if (!shouldContinue) return;
     }
   },
 };
@@ -63,21 +63,21 @@ const PIECE_MS = 100;
 
 const bandwidth: ToxicKind = {
   attributes: ['rate'],
-  mistakeIn: ({ rate = 0 }) => (rate < 0 ? 'rate is below 0' : null),
+  validate: ({ rate = 0 }) => (rate < 0 ? 'rate is below 0' : null),
   async run(stream, { rate = 0 }) {
     // The rate is in KB/s, which equals bytes per millisecond.
     const pieceBytes = rate * PIECE_MS;
     for (let next = await stream.next(); typeof next === 'object'; next = await stream.next()) {
       let { bytes } = next;
-      let goesOn = true;
-      while (goesOn && bytes.length > 0) {
+      let shouldContinue = true;
+      while (shouldContinue && bytes.length > 0) {
         const piece = bytes.subarray(0, pieceBytes);
-        goesOn = await stream.sleep(rate === 0 ? Number.POSITIVE_INFINITY : piece.length / rate);
-        if (!goesOn) break;
+        shouldContinue = await stream.sleep(rate === 0 ? Number.POSITIVE_INFINITY : piece.length / rate);
+        if (!shouldContinue) break;
         await stream.send(piece);
         bytes = bytes.subarray(piece.length);
       }
-      if (!goesOn) {
+      if (!shouldContinue) {
         await stream.send(bytes);
         return;
       }
@@ -98,10 +98,10 @@ const timeout: ToxicKind = {
   attributes: ['timeout'],
   closesWhenRemoved: true,
   async run(stream, { timeout: ms = 0 }) {
-    const silenceMs = ms > 0 ? ms : undefined;
-    let next = await stream.next(silenceMs);
+    const idleMs = ms > 0 ? ms : undefined;
+    let next = await stream.next(idleMs);
     // Discard all data. Each chunk restarts the timeout.
-    while (typeof next === 'object') next = await stream.next(silenceMs);
+    while (typeof next === 'object') next = await stream.next(idleMs);
     if (next === 'silence') stream.close();
   },
 };
@@ -112,25 +112,25 @@ const resetPeer: ToxicKind = {
   async run(stream, { timeout: ms = 0 }) {
     const next = await stream.next();
     if (next === 'interrupted') return;
-    await stream.sleepThrough(ms);
+    await stream.sleepUninterruptibly(ms);
     stream.close();
   },
 };
 
 const slicer: ToxicKind = {
   attributes: ['average_size', 'size_variation', 'delay'],
-  mistakeIn({ average_size: average = 0, size_variation: variation = 0 }) {
+  validate({ average_size: average = 0, size_variation: variation = 0 }) {
     if (average <= 0) return 'average_size is not above 0';
     return variation < 0 || variation > average ? 'size_variation is not between 0 and average_size' : null;
   },
   async run(stream, { average_size: average = 1, size_variation: variation = 0, delay = 0 }) {
     for (let next = await stream.next(); typeof next === 'object'; next = await stream.next()) {
-      let goesOn = true;
+      let shouldContinue = true;
       for (const slice of slicesOf(next.bytes, { average, variation, random: () => stream.random() })) {
         await stream.send(slice, next.atMs);
-        goesOn = goesOn && (await stream.sleep(delay / 1000));
+        shouldContinue = shouldContinue && (await stream.sleep(delay / 1000));
       }
-      if (!goesOn) return;
+      if (!shouldContinue) return;
     }
   },
 };
@@ -158,11 +158,11 @@ const limitData: ToxicKind = {
   attributes: ['bytes'],
   async run(stream, { bytes: limit = 0 }) {
     for (let next = await stream.next(); typeof next === 'object'; next = await stream.next()) {
-      const left = Math.max(0, limit - stream.memory.passed);
-      const passing = next.bytes.subarray(0, left);
-      stream.memory.passed += passing.length;
-      if (passing.length > 0) await stream.send(passing, next.atMs);
-      if (stream.memory.passed >= limit) {
+      const left = Math.max(0, limit - stream.state.passed);
+      const allowed = next.bytes.subarray(0, left);
+      stream.state.passed += allowed.length;
+      if (allowed.length > 0) await stream.send(allowed, next.atMs);
+      if (stream.state.passed >= limit) {
         stream.close();
         return;
       }

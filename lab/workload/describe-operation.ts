@@ -9,10 +9,11 @@ export function describeOperation(operation: Operation): string {
 export function describeCall({ call, outcome }: Operation): string {
   if (outcome?.kind === 'ok') {
     const { result } = outcome;
-    if (call.kind === 'read' && result.kind === 'read') return `read ${shown(result.value)} from ${call.key}`;
+    if (call.kind === 'read' && result.kind === 'read')
+      return `read ${formatValue(result.value)} from ${call.key}`;
     if (call.kind === 'write') return `wrote ${call.value} to ${call.key}`;
     if (call.kind === 'cas' && result.kind === 'cas') {
-      const change = `${call.key} from ${shown(call.expected)} to ${call.value}`;
+      const change = `${call.key} from ${formatValue(call.expected)} to ${call.value}`;
       return result.swapped ? `changed ${change}` : `did not change ${change}`;
     }
   }
@@ -27,7 +28,7 @@ function attempt(call: KvCall): string {
     case 'write':
       return `write ${call.value} to ${call.key}`;
     case 'cas':
-      return `change ${call.key} from ${shown(call.expected)} to ${call.value}`;
+      return `change ${call.key} from ${formatValue(call.expected)} to ${call.value}`;
   }
 }
 
@@ -37,6 +38,6 @@ function interval({ calledAtMs, outcome }: Operation): string {
     : `from ${calledAtMs} ms`;
 }
 
-function shown(value: number | null): string {
+function formatValue(value: number | null): string {
   return value === null ? 'nothing' : String(value);
 }

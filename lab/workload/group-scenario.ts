@@ -4,7 +4,7 @@ import type { Scenario } from '../scenario/scenario.ts';
  * The mean interval between the operations of a lightly loaded group. It is longer than the group needs to
  * quiesce and to elect a new leader.
  */
-const ASKED_EVERY_S = 6;
+const OPERATION_INTERVAL_S = 6;
 
 /**
  * Returns the scenario for one of several groups, numbered from 0. Odd-numbered groups get a single client
@@ -15,7 +15,7 @@ export function scenarioOfGroup(scenario: Scenario, group: number): Scenario {
   const { workload, expect } = scenario;
   return {
     ...scenario,
-    workload: { ...workload, clients: 1, operationsPerSecond: 1 / ASKED_EVERY_S, overload: null },
+    workload: { ...workload, clients: 1, operationsPerSecond: 1 / OPERATION_INTERVAL_S, overload: null },
     // A client that is mostly idle cannot measure how long the group was unavailable.
     expect: { ...expect, unavailableAtMostMs: null, settlesWithinMs: null, overloadRefused: false },
   };

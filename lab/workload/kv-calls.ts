@@ -24,17 +24,17 @@ export class KvCalls {
    * @param sinceStartMs - The time since the clients started. During the workload's quiet periods, only reads
    *   are generated.
    */
-  draw(sinceStartMs: number): KvCall {
+  next(sinceStartMs: number): KvCall {
     const { read, write, cas } = this.#spec.mix;
     const key = this.#key();
-    const drawn = this.#random.integer(0, read + write + cas);
-    if (drawn < read || isQuiet(this.#spec.quiet ?? null, sinceStartMs)) return { kind: 'read', key };
-    if (drawn < read + write) return this.#write(key);
+    const roll = this.#random.integer(0, read + write + cas);
+    if (roll < read || isQuiet(this.#spec.quiet ?? null, sinceStartMs)) return { kind: 'read', key };
+    if (roll < read + write) return this.#write(key);
     this.#lastValue += 1;
     return { kind: 'cas', key, expected: this.#lastSeen.get(key) ?? null, value: this.#lastValue };
   }
 
-  drawWrite(): KvCall {
+  nextWrite(): KvCall {
     return this.#write(this.#key());
   }
 

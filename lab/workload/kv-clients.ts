@@ -8,7 +8,7 @@ import type { KvCall, KvResult, Operation } from './history.ts';
 import { History } from './history.ts';
 import type { KvCommand, KvQuery } from './kv.ts';
 import { KvCalls } from './kv-calls.ts';
-import { isOutside, type OutsideClient } from './outside.ts';
+import { type ExternalClient, isExternal } from './outside.ts';
 
 export interface WriteOptions {
   readonly timeoutMs: number;
@@ -51,7 +51,7 @@ export interface KvClientsOptions {
    * Creates an external client, for the client numbers that the workload makes external. If omitted, no
    * client is external.
    */
-  readonly connect?: (client: number) => OutsideClient;
+  readonly connect?: (client: number) => ExternalClient;
   /** The history to record into. Default: a new one. */
   readonly history?: History;
 }
@@ -62,7 +62,7 @@ const RETRY_MS = 20;
  * How long after its timeout an external client may take to finish an operation. It is generous, to allow for
  * a busy host.
  */
-const LATE_MS = 5000;
+const OUTCOME_GRACE_MS = 5000;
 
 /**
  * Concurrent clients of the key-value map.
@@ -90,12 +90,12 @@ export class KvClients {
   readonly #options: KvClientsOptions;
   readonly #clients: Client[] = [];
   /** The one-shot clients whose operation has not ended. */
-  readonly #guests = new Set<Client>();
+  readonly #oneShotClients = new Set<Client>();
   /** The numbers of the one-shot clients that an overload started. */
-  readonly #offered = new Set<number>();
-  #lastGuest: { number: number; replica: number };
+  readonly #overloadClients = new Set<number>();
+  #lastOneShot: { number: number; replica: number };
   /** The position of the replica that acknowledged the last write. */
-  #writesEndAt: number | null = null;
+  #lastWriteReplica: number | null = null;
   readonly #calls: KvCalls;
   #startedAt = 0;
   #state: 'new' | 'running' | 'stopping' = 'new';
@@ -105,7 +105,7 @@ export class KvClients {
     requireSpec(options.spec);
     this.#options = options;
     this.#calls = new KvCalls(options.random, options.spec);
-    this.#lastGuest = { number: options.spec.clients - 1, replica: 0 };
+    this.#lastOneShot = { number: options.spec.clients - 1, replica: 0 };
     this.history = options.history ?? new History();
   }
 
@@ -125,13 +125,13 @@ export class KvClients {
       const client: Client = {
         number,
         replica,
-        wasLetDown: false,
+        shouldSwitchReplica: false,
         dueAt: clock.now(),
         operation: null,
         timer: null,
         session: null,
-        outside: isOutside(number, spec) ? (this.#options.connect?.(number) ?? null) : null,
-        comesFor: null,
+        external: isExternal(number, spec) ? (this.#options.connect?.(number) ?? null) : null,
+        purpose: null,
       };
       this.#clients.push(client);
       this.#scheduleNext(client);
@@ -139,7 +139,7 @@ export class KvClients {
     const { overload } = spec;
     if (overload === null) return;
     const fromMs = clock.now() + overload.atMs;
-    clock.setTimer(overload.atMs, () => this.#invite(overload, fromMs, fromMs));
+    clock.setTimer(overload.atMs, () => this.#generateOverload(overload, fromMs, fromMs));
   }
 
   /**
@@ -151,7 +151,7 @@ export class KvClients {
     const { clock, spec } = this.#options;
     for (const client of this.#clients) {
       const { operation: running } = client;
-      if (running === null) this.#leave(client);
+      if (running === null) this.#shutDown(client);
       else if (running.inSession) clock.setTimer(spec.timeoutMs, () => this.#giveUp(client, running));
     }
     return new Promise((resolve) => {
@@ -162,7 +162,7 @@ export class KvClients {
 
   /** The number of operations in flight. */
   get running(): number {
-    return this.#clients.filter((client) => client.operation !== null).length + this.#guests.size;
+    return this.#clients.filter((client) => client.operation !== null).length + this.#oneShotClients.size;
   }
 
   /**
@@ -172,47 +172,47 @@ export class KvClients {
   burst(writes: number, replica: NodeId): void {
     if (this.#state !== 'running') return;
     const at = this.#options.target.replicas().indexOf(replica);
-    for (let write = 0; write < writes; write += 1) this.#receive('burst', at, this.#calls.drawWrite());
+    for (let write = 0; write < writes; write += 1) this.#startOneShot('burst', at, this.#calls.nextWrite());
   }
 
   /** The operations that an overload started. */
-  get offered(): readonly Operation[] {
-    return this.history.operations.filter(({ client }) => this.#offered.has(client));
+  get overloadOperations(): readonly Operation[] {
+    return this.history.operations.filter(({ client }) => this.#overloadClients.has(client));
   }
 
-  #receive(comesFor: Errand, replica: number, call: KvCall): void {
-    this.#lastGuest.number += 1;
-    const { number } = this.#lastGuest;
-    if (comesFor === 'overload') this.#offered.add(number);
+  #startOneShot(purpose: OneShotPurpose, replica: number, call: KvCall): void {
+    this.#lastOneShot.number += 1;
+    const { number } = this.#lastOneShot;
+    if (purpose === 'overload') this.#overloadClients.add(number);
     const dueAt = this.#options.clock.now();
-    const guest: Client = {
+    const oneShot: Client = {
       number,
       replica,
-      wasLetDown: false,
+      shouldSwitchReplica: false,
       dueAt,
       operation: null,
       timer: null,
       session: null,
-      outside: null,
-      comesFor,
+      external: null,
+      purpose,
     };
-    this.#guests.add(guest);
-    this.#begin(guest, call);
+    this.#oneShotClients.add(oneShot);
+    this.#begin(oneShot, call);
   }
 
   /**
    * Starts the overload operation that was due at `dueAt`, and schedules the next one without waiting for the
    * outcome.
    */
-  #invite(overload: OverloadSpec, fromMs: number, dueAt: number): void {
+  #generateOverload(overload: OverloadSpec, fromMs: number, dueAt: number): void {
     if (this.#state !== 'running') return;
     const { clock, random } = this.#options;
-    this.#receive('overload', this.#lastGuest.replica, this.#draw());
+    this.#startOneShot('overload', this.#lastOneShot.replica, this.#nextCall());
     const meanUs = Math.ceil(1_000_000 / overload.operationsPerSecond);
     const next = dueAt + random.integer(Math.ceil(meanUs / 2), Math.ceil((meanUs * 3) / 2) + 1) / 1000;
     if (next >= fromMs + overload.forMs) return;
     const now = clock.now();
-    clock.setTimer(next > now ? next - now : 0, () => this.#invite(overload, fromMs, next));
+    clock.setTimer(next > now ? next - now : 0, () => this.#generateOverload(overload, fromMs, next));
   }
 
   #scheduleNext(client: Client): void {
@@ -224,34 +224,34 @@ export class KvClients {
     const now = clock.now();
     // Do not catch up in a burst on the operations that were missed while one was hanging.
     if (client.dueAt < now) client.dueAt = now;
-    client.timer = clock.setTimer(client.dueAt - now, () => this.#begin(client, this.#draw()));
+    client.timer = clock.setTimer(client.dueAt - now, () => this.#begin(client, this.#nextCall()));
   }
 
-  #draw(): KvCall {
-    return this.#calls.draw(this.#options.clock.now() - this.#startedAt);
+  #nextCall(): KvCall {
+    return this.#calls.next(this.#options.clock.now() - this.#startedAt);
   }
 
   #begin(client: Client, call: KvCall): void {
     const { clock, spec } = this.#options;
     const now = clock.now();
-    const asked = (call.kind === 'read' ? spec.readsAt : spec.writesAt) ?? 'served';
-    const goesRound = asked !== 'served' && client.comesFor !== 'cross-check';
+    const placement = (call.kind === 'read' ? spec.readsAt : spec.writesAt) ?? 'served';
+    const rotates = placement !== 'served' && client.purpose !== 'cross-check';
     // Advance only once even if both reasons apply, because advancing twice would skip every second replica.
-    if (goesRound || client.wasLetDown) this.#moveOn(client);
-    client.wasLetDown = false;
+    if (rotates || client.shouldSwitchReplica) this.#switchReplica(client);
+    client.shouldSwitchReplica = false;
     const running: RunningOperation = {
       operation: this.history.call(client.number, call, now),
       deadline: now + spec.timeoutMs,
       attempt: 0,
-      attemptUnderWay: false,
+      attemptInFlight: false,
       lastError: null,
-      inSession: spec.sessions && call.kind !== 'read' && client.comesFor === null && client.outside === null,
+      inSession: spec.sessions && call.kind !== 'read' && client.purpose === null && client.external === null,
       isSent: false,
-      isDoubtful: false,
+      mayHaveApplied: false,
     };
     client.operation = running;
-    if (client.outside !== null) {
-      this.#ask(client, client.outside, running);
+    if (client.external !== null) {
+      this.#callExternal(client, client.external, running);
       return;
     }
     if (!running.inSession) {
@@ -261,17 +261,17 @@ export class KvClients {
   }
 
   /** Sends the operation through an external client, once, because that client does its own retries. */
-  #ask(client: Client, outside: OutsideClient, running: RunningOperation): void {
+  #callExternal(client: Client, external: ExternalClient, running: RunningOperation): void {
     const { clock, spec } = this.#options;
     const { timeoutMs } = spec;
     const { call, id } = running.operation;
-    client.timer = clock.setTimer(timeoutMs + LATE_MS, () => {
+    client.timer = clock.setTimer(timeoutMs + OUTCOME_GRACE_MS, () => {
       throw new Error(
-        `client ${client.number} has not finished operation ${id} ${LATE_MS} ms after its timeout`,
+        `client ${client.number} has not finished operation ${id} ${OUTCOME_GRACE_MS} ms after its timeout`,
       );
     });
     const answer =
-      call.kind === 'read' ? outside.read(call, { timeoutMs }) : outside.propose(call, { timeoutMs });
+      call.kind === 'read' ? external.read(call, { timeoutMs }) : external.propose(call, { timeoutMs });
     answer.then(
       (result) => this.#ok(client, running, result),
       (error: unknown) => {
@@ -290,7 +290,7 @@ export class KvClients {
     if (replica === undefined) throw new Error('the target has no replicas');
     const timeoutMs = running.inSession ? spec.timeoutMs : running.deadline - clock.now();
     running.attempt += 1;
-    running.attemptUnderWay = true;
+    running.attemptInFlight = true;
     const { attempt } = running;
     if (running.inSession) {
       client.timer = clock.setTimer(timeoutMs, () => {
@@ -342,7 +342,7 @@ export class KvClients {
     const { nextSequence } = client.session;
     const retried = { ...client.session, nextSequence: nextSequence + 1, unanswered: [nextSequence] };
     // Send the write as a retry only if an earlier attempt may have taken effect.
-    return target.proposeIn(replica, running.isDoubtful ? retried : client.session, call, options);
+    return target.proposeIn(replica, running.mayHaveApplied ? retried : client.session, call, options);
   }
 
   /** Randomly decides whether to drop a response, which the client then notices only through its timeout. */
@@ -358,38 +358,39 @@ export class KvClients {
       client.session = { ...client.session, nextSequence: client.session.nextSequence + 1 };
     }
     this.#calls.noteResult(call, result);
-    if (call.kind !== 'read' && client.outside === null) this.#doubtOthers(client.replica, call.key);
+    if (call.kind !== 'read' && client.external === null)
+      this.#readFromOtherReplicas(client.replica, call.key);
     this.#end(client);
   }
 
-  #doubtOthers(replica: number, key: string): void {
-    const isNew = replica !== this.#writesEndAt;
-    this.#writesEndAt = replica;
+  #readFromOtherReplicas(replica: number, key: string): void {
+    const isNew = replica !== this.#lastWriteReplica;
+    this.#lastWriteReplica = replica;
     if (!isNew || this.#options.spec.readsAt !== 'all' || this.#state !== 'running') return;
     for (const other of this.#options.target.replicas().keys()) {
-      if (other !== replica) this.#receive('cross-check', other, { kind: 'read', key });
+      if (other !== replica) this.#startOneShot('cross-check', other, { kind: 'read', key });
     }
   }
 
   #refused(client: Client, running: RunningOperation, error: unknown): void {
     const { clock, target } = this.#options;
-    running.attemptUnderWay = false;
+    running.attemptInFlight = false;
     running.lastError = nameOf(error);
-    if (client.comesFor !== null && error instanceof Overloaded) {
+    if (client.purpose !== null && error instanceof Overloaded) {
       this.history.failed(running.operation, running.lastError, clock.now());
       this.#end(client);
       return;
     }
-    const harmless = running.operation.call.kind === 'read' || outcomeKnown(error);
+    const hadNoEffect = running.operation.call.kind === 'read' || outcomeKnown(error);
     if (running.inSession) {
       this.#clearTimer(client);
-      if (!harmless) running.isDoubtful = true;
+      if (!hadNoEffect) running.mayHaveApplied = true;
       // A new session cannot deduplicate against the expired one, so a write with an unknown outcome is not
       // retried in it.
       if (error instanceof SessionExpired) client.session = null;
     }
-    if (!harmless && (!running.inSession || client.session === null)) {
-      client.wasLetDown = true;
+    if (!hadNoEffect && (!running.inSession || client.session === null)) {
+      client.shouldSwitchReplica = true;
       this.history.unknown(running.operation, running.lastError, clock.now());
       this.#end(client);
       return;
@@ -399,7 +400,7 @@ export class KvClients {
     // Following a hint that names the replica just tried would be a busy loop.
     const follow = known >= 0 && known !== client.replica;
     if (follow) client.replica = known;
-    else this.#moveOn(client);
+    else this.#switchReplica(client);
     const { attempt } = running;
     clock.setTimer(follow ? 1 : RETRY_MS, () => {
       if (client.operation === running && running.attempt === attempt) this.#attempt(client, running);
@@ -409,11 +410,11 @@ export class KvClients {
   #timeout(client: Client, running: RunningOperation): void {
     if (client.operation !== running) return;
     const now = this.#options.clock.now();
-    const harmless = running.operation.call.kind === 'read' || !running.attemptUnderWay;
+    const hadNoEffect = running.operation.call.kind === 'read' || !running.attemptInFlight;
     const error = `timed out${running.lastError ? ` after ${running.lastError}` : ''}`;
-    if (harmless) this.history.failed(running.operation, error, now);
+    if (hadNoEffect) this.history.failed(running.operation, error, now);
     else this.history.unknown(running.operation, error, now);
-    client.wasLetDown = true;
+    client.shouldSwitchReplica = true;
     this.#end(client);
   }
 
@@ -424,7 +425,7 @@ export class KvClients {
     if (client.operation !== running) return;
     const now = this.#options.clock.now();
     const error = `given up${running.lastError ? ` after ${running.lastError}` : ''}`;
-    if (running.isDoubtful || (running.attemptUnderWay && running.isSent))
+    if (running.mayHaveApplied || (running.attemptInFlight && running.isSent))
       this.history.unknown(running.operation, error, now);
     else this.history.failed(running.operation, error, now);
     // Discard the session, because the write may still take effect under its sequence number.
@@ -435,24 +436,24 @@ export class KvClients {
   #end(client: Client): void {
     this.#clearTimer(client);
     client.operation = null;
-    if (client.comesFor !== null) {
-      this.#guests.delete(client);
-      if (client.wasLetDown) this.#moveOn(client);
-      if (client.comesFor !== 'cross-check') this.#lastGuest.replica = client.replica;
+    if (client.purpose !== null) {
+      this.#oneShotClients.delete(client);
+      if (client.shouldSwitchReplica) this.#switchReplica(client);
+      if (client.purpose !== 'cross-check') this.#lastOneShot.replica = client.replica;
     }
-    if (this.#state === 'running' && client.comesFor === null) this.#scheduleNext(client);
+    if (this.#state === 'running' && client.purpose === null) this.#scheduleNext(client);
     if (this.#state === 'stopping') {
-      this.#leave(client);
+      this.#shutDown(client);
       this.#resolveIfDrained();
     }
   }
 
-  #leave(client: Client): void {
+  #shutDown(client: Client): void {
     this.#clearTimer(client);
-    void client.outside?.close();
+    void client.external?.close();
   }
 
-  #moveOn(client: Client): void {
+  #switchReplica(client: Client): void {
     client.replica = (client.replica + 1) % this.#options.target.replicas().length;
   }
 
@@ -474,7 +475,7 @@ interface Client {
    * Whether the last operation timed out or had an unknown outcome, so that the next one goes to another
    * replica.
    */
-  wasLetDown: boolean;
+  shouldSwitchReplica: boolean;
   /** When the next operation is due according to the client's schedule. */
   dueAt: number;
   operation: RunningOperation | null;
@@ -489,16 +490,16 @@ interface Client {
    */
   session: SessionToken | null;
   /** The external client to use, or null if this client calls replicas directly. */
-  readonly outside: OutsideClient | null;
+  readonly external: ExternalClient | null;
   /** Why a one-shot client, which makes a single operation, was started. Null for a regular client. */
-  readonly comesFor: Errand | null;
+  readonly purpose: OneShotPurpose | null;
 }
 
 /**
  * Why a one-shot client was started. `cross-check` reads from one replica a key that another replica has just
  * acknowledged writing.
  */
-type Errand = 'overload' | 'burst' | 'cross-check';
+type OneShotPurpose = 'overload' | 'burst' | 'cross-check';
 
 interface RunningOperation {
   readonly operation: Operation;
@@ -507,14 +508,14 @@ interface RunningOperation {
   /**
    * False between a refusal and the next attempt, when no attempt is in flight that could still take effect.
    */
-  attemptUnderWay: boolean;
+  attemptInFlight: boolean;
   lastError: string | null;
   /** Whether the operation is a write in a session, which is retried until it gets a response. */
   readonly inSession: boolean;
   /** Whether the current attempt has a session and has sent the write. */
   isSent: boolean;
   /** Whether an earlier attempt may have taken effect. */
-  isDoubtful: boolean;
+  mayHaveApplied: boolean;
 }
 
 /** The attempt failed before the write was sent, whether or not a session was opened. */

@@ -44,19 +44,25 @@ export async function decodeKvSnapshot(chunks: AsyncIterable<Uint8Array>): Promi
   const [head = '', ...lines] = text.split('\n');
   const { appliedIndex, high, low, keys } = JSON.parse(head) as Record<string, unknown>;
   const last = lines.pop();
-  if (!isWhole(appliedIndex) || !isWhole(high) || !isWhole(low) || keys !== lines.length || last !== '') {
+  if (
+    !isInteger(appliedIndex) ||
+    !isInteger(high) ||
+    !isInteger(low) ||
+    keys !== lines.length ||
+    last !== ''
+  ) {
     throw new Error(`invalid snapshot of a key-value map: ${lines.length} keys after the header ${head}`);
   }
   const values = lines.map((line): [string, number] => {
     const [key, value] = JSON.parse(line) as unknown[];
-    if (typeof key !== 'string' || !isWhole(value))
+    if (typeof key !== 'string' || !isInteger(value))
       throw new Error(`invalid key-value pair in a snapshot: ${line}`);
     return [key, value];
   });
   return { appliedIndex, high, low, values };
 }
 
-function isWhole(value: unknown): value is number {
+function isInteger(value: unknown): value is number {
   return Number.isSafeInteger(value);
 }
 

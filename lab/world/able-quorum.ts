@@ -1,9 +1,9 @@
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { Configuration, Member } from '../../src/raft/membership/configuration.ts';
-import { isQuorum, pairOf } from '../checkers/quorums.ts';
+import { identityKey, isQuorum } from '../checkers/quorums.ts';
 
 /** The health of a cluster's members and links, as seen by an outside observer. */
-export interface Soundness {
+export interface ClusterHealth {
   /**
    * The configurations that members may currently be using, oldest first. Only the first can be known to be
    * committed. Empty until the first leader is elected.
@@ -13,19 +13,19 @@ export interface Soundness {
    * Whether this exact member (id and incarnation) is running at its listed address, with no fault active on
    * its process, disk, clocks or state machine.
    */
-  isSound(member: Member): boolean;
+  isHealthy(member: Member): boolean;
   /**
    * Whether replica `one` would use the member's current address, according to the configuration in its own
    * log.
    */
-  looksFor(one: NodeId, member: Member): boolean;
+  knowsAddressOf(one: NodeId, member: Member): boolean;
   /**
    * Whether the leader's state machine is slow or hung. Such a leader may wait ten election timeouts before
    * it transfers leadership.
    */
   readonly leaderAppliesSlowly: boolean;
   /** Whether messages pass in both directions between the two machines, with low latency and little loss. */
-  connects(one: NodeId, other: NodeId): boolean;
+  areConnected(one: NodeId, other: NodeId): boolean;
 }
 
 /**
@@ -39,29 +39,34 @@ export interface Soundness {
  * @param clientMachines - The machines whose links the clients share, if any. At least one must reach every
  *   member of the quorum.
  */
-export function ableQuorum(cluster: Soundness, places: readonly NodeId[] = []): string | null {
+export function findHealthyQuorum(
+  cluster: ClusterHealth,
+  clientMachines: readonly NodeId[] = [],
+): string | null {
   const { configurations } = cluster;
   const latest = configurations.at(-1);
   if (latest === undefined || cluster.leaderAppliesSlowly) return null;
   const { voters, outgoing } = latest;
-  const members = new Map([...voters, ...outgoing].map((member) => [pairOf(member), member]));
-  const sound = [...members.values()].filter((member) => cluster.isSound(member));
+  const members = new Map([...voters, ...outgoing].map((member) => [identityKey(member), member]));
+  const healthy = [...members.values()].filter((member) => cluster.isHealthy(member));
   // A replica that missed a member's change of address still uses the old address.
-  const meet = (one: Member, other: Member): boolean =>
-    cluster.connects(one.id, other.id) && cluster.looksFor(one.id, other) && cluster.looksFor(other.id, one);
-  for (const first of sound) {
+  const canCommunicate = (one: Member, other: Member): boolean =>
+    cluster.areConnected(one.id, other.id) &&
+    cluster.knowsAddressOf(one.id, other) &&
+    cluster.knowsAddressOf(other.id, one);
+  for (const first of healthy) {
     const group = [first];
-    for (const one of sound) {
-      if (one !== first && group.every((member) => meet(member, one))) group.push(one);
+    for (const one of healthy) {
+      if (one !== first && group.every((member) => canCommunicate(member, one))) group.push(one);
     }
-    const pairs = new Set(group.map(pairOf));
-    if (!configurations.every((configuration) => isQuorum(configuration, pairs))) continue;
-    const isReached = (place: NodeId): boolean =>
-      group.every(({ id }) => id === place || cluster.connects(place, id));
-    if (places.length > 0 && !places.some(isReached)) continue;
-    const hears = ({ id }: Member): boolean => group.some((one) => cluster.connects(one.id, id));
-    if (latest.learners.filter((learner) => !hears(learner)).length > group.length) continue;
-    return `${group.map(pairOf).join(' ')} of ${sound.map(pairOf).join(' ')}`;
+    const identities = new Set(group.map(identityKey));
+    if (!configurations.every((configuration) => isQuorum(configuration, identities))) continue;
+    const isReached = (clientMachine: NodeId): boolean =>
+      group.every(({ id }) => id === clientMachine || cluster.areConnected(clientMachine, id));
+    if (clientMachines.length > 0 && !clientMachines.some(isReached)) continue;
+    const isConnected = ({ id }: Member): boolean => group.some((one) => cluster.areConnected(one.id, id));
+    if (latest.learners.filter((learner) => !isConnected(learner)).length > group.length) continue;
+    return `${group.map(identityKey).join(' ')} of ${healthy.map(identityKey).join(' ')}`;
   }
   return null;
 }

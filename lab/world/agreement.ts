@@ -3,7 +3,7 @@ import { type Configuration, members } from '../../src/raft/membership/configura
 import type { Machine } from './machine.ts';
 
 /** A cluster whose members are expected to converge on the same log and applied index. */
-export interface Agreeing {
+export interface ConvergingCluster {
   readonly members: readonly NodeId[];
   readonly configuration: Configuration | null;
   settled(): Configuration | null;
@@ -14,7 +14,7 @@ export interface Agreeing {
  * Whether every member of the committed configuration is running with its listed incarnation, has the same
  * last index, and has applied its entire log.
  */
-export function allAgree(cluster: Agreeing): boolean {
+export function allAgree(cluster: ConvergingCluster): boolean {
   const configuration = cluster.settled();
   if (configuration === null) return false;
   const listed = members(configuration);
@@ -32,7 +32,7 @@ export function allAgree(cluster: Agreeing): boolean {
 }
 
 /** Describes how far each member has applied its log, for a violation message. */
-export function describeMembers(cluster: Agreeing): string {
+export function describeMembers(cluster: ConvergingCluster): string {
   const applied = cluster.members.map((id) => {
     const status = cluster.machine(id).node?.status();
     return status === undefined ? `${id} is down` : `${id} has applied ${status.appliedIndex}`;

@@ -9,20 +9,20 @@ import type { Scenario } from '../scenario/scenario.ts';
  * is returned unchanged.
  */
 export function blameDrift(
-  found: Violation,
+  violation: Violation,
   { cluster: { clockDriftPerMille }, timeline }: Scenario,
   injections: readonly Injection[],
 ): Violation {
-  const broken = timeline.filter((step) => driftPerMille(step) > (clockDriftPerMille ?? 1000));
-  const struck = injections
-    .filter(({ what, atMs }) => what.startsWith('clock: ') && atMs <= found.atMs)
+  const excessiveDrifts = timeline.filter((step) => driftPerMille(step) > (clockDriftPerMille ?? 1000));
+  const affected = injections
+    .filter(({ what, atMs }) => what.startsWith('clock: ') && atMs <= violation.atMs)
     .flatMap(({ on }) => on);
-  const worst = broken.toSorted((a, b) => driftPerMille(b) - driftPerMille(a))[0];
-  if (worst === undefined || struck.length === 0) return found;
+  const worst = excessiveDrifts.toSorted((a, b) => driftPerMille(b) - driftPerMille(a))[0];
+  if (worst === undefined || affected.length === 0) return violation;
   const declared = (clockDriftPerMille ?? 0) / 10;
   const why =
     `a lease was treated as valid after another leader had been elected: the clock fault on line ${worst.line} ` +
-    `made the clocks of ${[...new Set(struck)].sort().join(', ')} drift by ${driftPerMille(worst) / 10}%, ` +
+    `made the clocks of ${[...new Set(affected)].sort().join(', ')} drift by ${driftPerMille(worst) / 10}%, ` +
     `but the replicas were configured for at most ${declared}%`;
-  return { ...found, sentence: `${found.sentence}; ${why}` };
+  return { ...violation, message: `${violation.message}; ${why}` };
 }

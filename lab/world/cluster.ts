@@ -1,22 +1,27 @@
 import { MembershipRefused, Removed, Retired, StateMachineFailed } from '../../src/node/errors.ts';
 import type { Observation } from '../../src/node/observing/observation.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
-import { type Configuration, type Member, membersNamed } from '../../src/raft/membership/configuration.ts';
+import { type Configuration, type Member, membersWithId } from '../../src/raft/membership/configuration.ts';
 import type { Violation, WorldObservation } from '../checkers/checker.ts';
-import { holdPromises } from '../scenario/fault-traits.ts';
+import { holdsDurableState } from '../scenario/fault-traits.ts';
 import { idsUpTo } from '../scenario/membership-checks.ts';
-import type { DiskOperation, DurationRange, RottenFiles, Scenario } from '../scenario/scenario.ts';
+import type { DiskOperation, DurationRange, RotTarget, Scenario } from '../scenario/scenario.ts';
 import { GroupView, type Leadership } from './group-view.ts';
-import type { EntryFlags, Machine, MachineHooks } from './machine.ts';
-import { askForChange, askToHandOver, settledConfiguration, whatIsKnown } from './operate.ts';
+import type { Machine, MachineHooks, StartupFlags } from './machine.ts';
+import {
+  localConfiguration,
+  requestLeadershipTransfer,
+  requestMembershipChange,
+  settledConfiguration,
+} from './operate.ts';
 import { Operator } from './operator.ts';
 import { Supervisor } from './supervisor.ts';
-import type { Link, LinkTrouble, OrderedChange, World } from './world.ts';
+import type { Link, LinkDegradation, ResolvedChange, World } from './world.ts';
 
 /** The network links between the machines. */
 export interface Links extends Pick<World, 'cut' | 'flap' | 'degrade'> {
   /** Whether the link delivers nearly all messages, within the given latency. */
-  isSound(link: Link, latencyMaxMs: number): boolean;
+  isHealthy(link: Link, latencyMaxMs: number): boolean;
 }
 
 export interface ClusterOptions<AnyMachine extends Machine> {
@@ -28,7 +33,7 @@ export interface ClusterOptions<AnyMachine extends Machine> {
   /** Called with every observation from a replica, after the cluster has updated its own view. */
   readonly observe: (replica: NodeId, observation: Observation) => void;
   /** Called when a fault crashes a machine, wipes its disk or causes bit rot on it. */
-  readonly befalls: (happened: Exclude<WorldObservation, { readonly kind: 'replica' }>) => void;
+  readonly onMachineEvent: (happened: Exclude<WorldObservation, { readonly kind: 'replica' }>) => void;
   /**
    * Called with a violation: a membership change or a close took too long, or a replica gave the operator a
    * wrong answer.
@@ -38,12 +43,12 @@ export interface ClusterOptions<AnyMachine extends Machine> {
   readonly failed: (error: unknown, what: string) => void;
 }
 
-const MEMBERSHIP_WITHIN_MS = 20_000;
+const MEMBERSHIP_TIMEOUT_MS = 20_000;
 /**
  * The time a replica may take to close, not counting its leadership transfer. After 10 s, `close()` abandons
  * anything that has not finished.
  */
-const CLOSES_WITHIN_MS = 12_000;
+const CLOSE_TIMEOUT_MS = 12_000;
 
 /**
  * A set of replicas on networked machines, with the operations that faults perform on them. Shared by the
@@ -58,27 +63,27 @@ export class Cluster<AnyMachine extends Machine> implements World {
   readonly #options: ClusterOptions<AnyMachine>;
   readonly #operator: Operator;
   readonly #supervisor: Supervisor;
-  readonly #founders: readonly NodeId[];
+  readonly #bootstrapIds: readonly NodeId[];
   readonly #view: GroupView;
   /**
    * Ids that were removed and later added again as a new server. A leader may have heard from both
    * incarnations.
    */
-  readonly #returned = new Set<NodeId>();
+  readonly #readded = new Set<NodeId>();
   /** Ids that the operator is adding and whose membership change has not finished. */
   readonly #joining = new Set<NodeId>();
   /** Machines whose durable Raft state (term, vote, acknowledgements) has ever been hit by bit rot. */
-  readonly #promisesRotted = new Set<NodeId>();
+  readonly #durableStateRotted = new Set<NodeId>();
 
   constructor(options: ClusterOptions<AnyMachine>) {
     this.#options = options;
     const { found } = options;
     const { cluster, expect } = options.scenario;
-    this.#founders = idsUpTo(cluster.replicas);
+    this.#bootstrapIds = idsUpTo(cluster.replicas);
     this.machineIds = idsUpTo(cluster.replicas + cluster.spares);
     this.#view = new GroupView({
       machineIds: this.machineIds,
-      founders: this.#founders,
+      bootstrapIds: this.#bootstrapIds,
       nowMs: () => this.nowMs,
       isRunning: (id) => this.machine(id).running,
     });
@@ -87,42 +92,46 @@ export class Cluster<AnyMachine extends Machine> implements World {
         id,
         options.build(
           id,
-          this.hooksOf(id, () => this.#flagsOf(id)),
+          this.hooksOf(id, () => this.#startupFlagsOf(id)),
         ),
       ]),
     );
-    const complain =
+    const reporterFor =
       (checker: string, withinMs?: number) =>
-      (sentence: string): void =>
-        found({ checker, sentence, atMs: this.nowMs, ...(withinMs === undefined ? {} : { withinMs }) });
-    const closesWithinMs = CLOSES_WITHIN_MS + 2 * cluster.electionTimeout.toMs;
-    const membershipWithinMs = expect.membershipWithinMs ?? MEMBERSHIP_WITHIN_MS;
+      (message: string): void =>
+        found({ checker, message, atMs: this.nowMs, ...(withinMs === undefined ? {} : { withinMs }) });
+    const closesWithinMs = CLOSE_TIMEOUT_MS + 2 * cluster.electionTimeout.toMs;
+    const membershipWithinMs = expect.membershipWithinMs ?? MEMBERSHIP_TIMEOUT_MS;
     const schedule: typeof options.schedule = (...when) => options.schedule(...when);
     this.#supervisor = new Supervisor({
-      mayDecide: (id) => this.#view.mayDecide(id),
+      mayBeNeeded: (id) => this.#view.mayBeNeeded(id),
       machine: (id) => this.machine(id),
       kill: (id) => this.crash(id, { power: false }),
       schedule,
       closesWithinMs,
-      late: complain(Cluster.closes, closesWithinMs),
+      onCloseTimeout: reporterFor(Cluster.closes, closesWithinMs),
     });
     this.#operator = new Operator({
       cluster: {
         leader: () => this.leader(),
-        ask: (replica, change, timeoutMs) => {
-          const coming = newcomersOf(change).find((id) => this.#returned.has(id) && !this.#incarnationOf(id));
-          return coming === undefined
-            ? askForChange(this.machine(replica), change, timeoutMs, (id) => this.#incarnationOf(id))
-            : Promise.reject(new MembershipRefused('newcomer-not-heard', `${coming} is starting`));
+        requestChange: (replica, change, timeoutMs) => {
+          const starting = newcomersOf(change).find(
+            (id) => this.#readded.has(id) && !this.#incarnationOf(id),
+          );
+          return starting === undefined
+            ? requestMembershipChange(this.machine(replica), change, timeoutMs, (id) =>
+                this.#incarnationOf(id),
+              )
+            : Promise.reject(new MembershipRefused('newcomer-not-heard', `${starting} is starting`));
         },
-        knows: (replica) => whatIsKnown(this.machine(replica)),
+        localConfiguration: (replica) => localConfiguration(this.machine(replica)),
         settled: () => this.settled(),
       },
       nowMs: () => this.nowMs,
       schedule,
       withinMs: membershipWithinMs,
-      late: complain(Cluster.membershipWithin, membershipWithinMs),
-      wrong: complain(Cluster.membership),
+      onTimeout: reporterFor(Cluster.membershipWithin, membershipWithinMs),
+      onWrongAnswer: reporterFor(Cluster.membership),
     });
   }
 
@@ -157,7 +166,7 @@ export class Cluster<AnyMachine extends Machine> implements World {
 
   /** Starts the members that bootstrap the cluster. Spare machines stay down until they are added. */
   start(): void {
-    for (const id of this.#founders) this.machine(id).start();
+    for (const id of this.#bootstrapIds) this.machine(id).start();
   }
 
   machine(id: NodeId): AnyMachine {
@@ -194,7 +203,7 @@ export class Cluster<AnyMachine extends Machine> implements World {
     if (error === null) return this.#supervisor.isClosing(machine);
     if (error instanceof StateMachineFailed) return this.machine(machine).hasThrown;
     if (error instanceof Removed) return this.#supervisor.isLeaving(machine) || this.#joining.has(machine);
-    return error instanceof Retired && this.#promisesRotted.has(machine);
+    return error instanceof Retired && this.#durableStateRotted.has(machine);
   }
 
   /**
@@ -204,34 +213,34 @@ export class Cluster<AnyMachine extends Machine> implements World {
   unexpectedStop(machine: NodeId, observation: Observation): Violation | null {
     if (observation.kind !== 'stopped' || this.mayStop(machine, observation.error)) return null;
     const { error } = observation;
-    const sentence = `${machine} stopped: ${error instanceof Error ? error.message : String(error)}`;
-    return { checker: 'no-failure', sentence, atMs: this.nowMs };
+    const message = `${machine} stopped: ${error instanceof Error ? error.message : String(error)}`;
+    return { checker: 'no-failure', message, atMs: this.nowMs };
   }
 
-  isSound({ id, incarnation, address }: Member): boolean {
+  isHealthy({ id, incarnation, address }: Member): boolean {
     const machine = this.machine(id);
-    return machine.address === address && machine.soundIncarnation === incarnation;
+    return machine.address === address && machine.healthyIncarnation === incarnation;
   }
 
-  looksFor(one: NodeId, member: Member): boolean {
-    return this.#view.looksFor(one, member);
+  knowsAddressOf(one: NodeId, member: Member): boolean {
+    return this.#view.knowsAddressOf(one, member);
   }
 
   get leaderAppliesSlowly(): boolean {
     const leader = this.leader();
-    return leader !== null && !this.machine(leader).appliesInTime;
+    return leader !== null && !this.machine(leader).appliesAtFullSpeed;
   }
 
   /**
    * Whether both directions are healthy. A latency of up to a quarter of the election timeout each way leaves
    * time for a response and one retry.
    */
-  connects(one: NodeId, other: NodeId): boolean {
+  areConnected(one: NodeId, other: NodeId): boolean {
     const latencyMaxMs = this.#options.scenario.cluster.electionTimeout.fromMs / 4;
     return [
       { from: one, to: other },
       { from: other, to: one },
-    ].every((link) => this.#options.links.isSound(link, latencyMaxMs));
+    ].every((link) => this.#options.links.isHealthy(link, latencyMaxMs));
   }
 
   ranSince(machine: NodeId, atMs: number): boolean {
@@ -246,8 +255,8 @@ export class Cluster<AnyMachine extends Machine> implements World {
     return this.#options.links.flap(links, turn);
   }
 
-  degrade(links: readonly Link[], trouble: LinkTrouble): () => void {
-    return this.#options.links.degrade(links, trouble);
+  degrade(links: readonly Link[], degradation: LinkDegradation): () => void {
+    return this.#options.links.degrade(links, degradation);
   }
 
   failDisk(replica: NodeId, operation: DiskOperation, times: number): void {
@@ -270,12 +279,12 @@ export class Cluster<AnyMachine extends Machine> implements World {
    * Causes bit rot on a replica's disk. Does nothing before the first commit in a cluster of several members:
    * the disk may hold the only copy of the bootstrap entry, which could not be repaired.
    */
-  rotDisk(replica: NodeId, what: RottenFiles, places: number | 'all'): void {
-    if (this.#founders.length > 1 && !this.#view.hasCommitted) return;
-    const hit = this.machine(replica).rotDisk(what, places);
-    if (hit === 0) return;
-    if (holdPromises(what)) this.#promisesRotted.add(replica);
-    this.#options.befalls({ atMs: this.nowMs, replica, kind: 'rotted', what, places: hit });
+  rotDisk(replica: NodeId, what: RotTarget, places: number | 'all'): void {
+    if (this.#bootstrapIds.length > 1 && !this.#view.hasCommitted) return;
+    const damagedCount = this.machine(replica).rotDisk(what, places);
+    if (damagedCount === 0) return;
+    if (holdsDurableState(what)) this.#durableStateRotted.add(replica);
+    this.#options.onMachineEvent({ atMs: this.nowMs, replica, kind: 'rotted', what, places: damagedCount });
   }
 
   hangStateMachine(replica: NodeId): () => void {
@@ -290,24 +299,24 @@ export class Cluster<AnyMachine extends Machine> implements World {
     this.machine(replica).failStateMachine(times);
   }
 
-  handOver(replica: NodeId): void {
+  transferLeadership(replica: NodeId): void {
     const leader = this.leader();
-    const asked = leader === null ? null : askToHandOver(this.machine(leader), replica);
-    asked?.catch((error: unknown) => this.#options.failed(error, `a leadership transfer to ${replica}`));
+    const transfer = leader === null ? null : requestLeadershipTransfer(this.machine(leader), replica);
+    transfer?.catch((error: unknown) => this.#options.failed(error, `a leadership transfer to ${replica}`));
   }
 
   jumpClock(replica: NodeId, byMs: number): void {
     this.machine(replica).jumpClock(byMs);
   }
 
-  bendClock(replica: NodeId, perMille: number): () => void {
-    return this.machine(replica).bendClock(perMille);
+  setClockRate(replica: NodeId, perMille: number): () => void {
+    return this.machine(replica).setClockRate(perMille);
   }
 
   crash(replica: NodeId, options: { readonly power: boolean }): void {
     this.machine(replica).crash(options);
     this.#view.ended(replica);
-    this.#options.befalls({ atMs: this.nowMs, replica, kind: 'crashed', power: options.power });
+    this.#options.onMachineEvent({ atMs: this.nowMs, replica, kind: 'crashed', power: options.power });
     this.#supervisor.ended(replica);
   }
 
@@ -315,9 +324,9 @@ export class Cluster<AnyMachine extends Machine> implements World {
     this.crash(replica, { power: false });
     this.machine(replica).wipeDisk();
     // Switch the replica to joining only if another member has a log, and so a cluster to join.
-    const hasBegun = (id: NodeId): boolean => (this.machine(id).node?.status().lastIndex ?? 0) > 0;
-    if (joins && this.members.some((id) => id !== replica && hasBegun(id))) this.#joinMembers(replica);
-    this.#options.befalls({ atMs: this.nowMs, replica, kind: 'wiped' });
+    const hasLog = (id: NodeId): boolean => (this.machine(id).node?.status().lastIndex ?? 0) > 0;
+    if (joins && this.members.some((id) => id !== replica && hasLog(id))) this.#joinMembers(replica);
+    this.#options.onMachineEvent({ atMs: this.nowMs, replica, kind: 'wiped' });
   }
 
   /**
@@ -349,49 +358,49 @@ export class Cluster<AnyMachine extends Machine> implements World {
     return this.machine(replica).suspend();
   }
 
-  changeMembership(change: OrderedChange, onOver: () => void): void {
+  changeMembership(change: ResolvedChange, onOver: () => void): void {
     for (const id of newcomersOf(change)) {
       // A removed replica's directory cannot be reused (docs/identity.md), and its old seeds may have left
       // the cluster.
-      if (this.#supervisor.takeBack(id)) {
+      if (this.#supervisor.unmarkLeaving(id)) {
         this.wipe(id);
-        this.machine(id).enterBy(() => ({ seeds: this.replicas }));
-        this.#returned.add(id);
+        this.machine(id).setStartupFlags(() => ({ seeds: this.replicas }));
+        this.#readded.add(id);
       }
       this.#joining.add(id);
       this.restart(id);
     }
     const leavers = [...change.remove, ...change.replace.map(({ id }) => id)];
-    for (const id of leavers) this.#supervisor.letGo(id);
-    this.#operator.change(change, (passedOver) => {
+    for (const id of leavers) this.#supervisor.markLeaving(id);
+    this.#operator.change(change, (supersededBy) => {
       for (const id of newcomersOf(change)) this.#joining.delete(id);
       for (const id of leavers) {
-        const stays = passedOver !== undefined && membersNamed(passedOver, id).length > 0;
-        if (stays) this.#supervisor.takeBack(id);
-        else this.#supervisor.seeOut(id);
+        const stays = supersededBy !== undefined && membersWithId(supersededBy, id).length > 0;
+        if (stays) this.#supervisor.unmarkLeaving(id);
+        else this.#supervisor.stopRemoved(id);
       }
       onOver();
     });
   }
 
-  protected hooksOf(name: NodeId, flags: () => EntryFlags): MachineHooks {
+  protected hooksOf(name: NodeId, flags: () => StartupFlags): MachineHooks {
     return {
       flags,
       observe: (observation) => this.#onObservation(name, observation),
-      kept: () => this.#supervisor.startAnew(name),
+      onOpenFailed: () => this.#supervisor.killAndRestart(name),
     };
   }
 
   #joinMembers(replica: NodeId): void {
-    this.machine(replica).enterBy(() => ({ seeds: this.members.filter((id) => id !== replica) }));
+    this.machine(replica).setStartupFlags(() => ({ seeds: this.members.filter((id) => id !== replica) }));
   }
 
   /**
    * Initial members bootstrap the cluster. A machine that starts later joins, with the current voters as
    * seeds.
    */
-  #flagsOf(id: NodeId): EntryFlags {
-    return this.#founders.includes(id) ? { members: this.#founders } : { seeds: this.replicas };
+  #startupFlagsOf(id: NodeId): StartupFlags {
+    return this.#bootstrapIds.includes(id) ? { members: this.#bootstrapIds } : { seeds: this.replicas };
   }
 
   /**
@@ -399,14 +408,14 @@ export class Cluster<AnyMachine extends Machine> implements World {
    * is unambiguous, or if the replica is still starting.
    */
   #incarnationOf(id: NodeId): string | undefined {
-    return this.#returned.has(id) ? this.machine(id).node?.status().incarnation : undefined;
+    return this.#readded.has(id) ? this.machine(id).node?.status().incarnation : undefined;
   }
 
   #onObservation(replica: NodeId, observation: Observation): void {
     this.#view.observe(replica, observation);
     // Restart in a separate event, so that the replica can first emit its remaining observations.
-    if (observation.kind === 'stopped' && this.#startsAnew(replica, observation.error)) {
-      this.#options.schedule(0, `${replica} ends`, () => this.#supervisor.startAnew(replica));
+    if (observation.kind === 'stopped' && this.#needsRestart(replica, observation.error)) {
+      this.#options.schedule(0, `${replica} ends`, () => this.#supervisor.killAndRestart(replica));
     }
     this.#options.observe(replica, observation);
   }
@@ -415,15 +424,15 @@ export class Cluster<AnyMachine extends Machine> implements World {
    * Whether the replica stopped with an expected error that requires a process restart: one caused by a fault
    * or by an abandoned membership change.
    */
-  #startsAnew(machine: NodeId, error: unknown): boolean {
-    const saysSo =
+  #needsRestart(machine: NodeId, error: unknown): boolean {
+    const requiresRestart =
       error instanceof StateMachineFailed ||
-      (error instanceof Retired && this.#promisesRotted.has(machine)) ||
+      (error instanceof Retired && this.#durableStateRotted.has(machine)) ||
       (error instanceof Removed && this.#joining.has(machine));
-    return saysSo && this.mayStop(machine, error) && this.machines.has(machine);
+    return requiresRestart && this.mayStop(machine, error) && this.machines.has(machine);
   }
 }
 
-function newcomersOf({ add, addLearners, replace }: OrderedChange): NodeId[] {
+function newcomersOf({ add, addLearners, replace }: ResolvedChange): NodeId[] {
   return [...add, ...addLearners, ...replace.map(({ by }) => by)];
 }

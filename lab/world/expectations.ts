@@ -1,8 +1,8 @@
 import { LeadershipBounds } from '../checkers/leadership-bounds.ts';
-import { nothingShown } from '../checkers/nothing-shown.ts';
-import { serves } from '../checkers/obligations.ts';
+import { vacuousRunChecker } from '../checkers/nothing-shown.ts';
+import { serviceChecker } from '../checkers/obligations.ts';
 import { overloadRefused } from '../checkers/overload-refused.ts';
-import { settling } from '../checkers/settling.ts';
+import { settlingChecker } from '../checkers/settling.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { Cluster } from './cluster.ts';
 
@@ -15,10 +15,10 @@ export function expectationsOf({ expect, timeline }: Scenario): { name: string; 
   return [
     { name: 'no-failure', property: 'No replica stops by itself, and nothing throws unexpectedly.' },
     {
-      name: serves,
+      name: serviceChecker,
       property: 'While a quorum is healthy and connected, clients are served, even during faults.',
     },
-    { name: nothingShown, property: 'Clients are served, and every fault has a target to affect.' },
+    { name: vacuousRunChecker, property: 'Clients are served, and every fault has a target to affect.' },
     {
       name: 'recovery-within',
       property: `Within ${expect.recoveryWithinMs} ms after the last fault clients are served, and all replicas agree.`,
@@ -72,7 +72,7 @@ export function expectationsOf({ expect, timeline }: Scenario): { name: string; 
       ? []
       : [
           {
-            name: settling,
+            name: settlingChecker,
             property: `Within ${expect.settlesWithinMs} ms after a fault starts or ends, one leader is stable and serves clients until the faults change again.`,
           },
         ]),

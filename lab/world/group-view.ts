@@ -12,7 +12,7 @@ export interface Leadership {
 
 export interface GroupViewOptions {
   readonly machineIds: readonly NodeId[];
-  readonly founders: readonly NodeId[];
+  readonly bootstrapIds: readonly NodeId[];
   readonly nowMs: () => number;
   readonly isRunning: (machine: NodeId) => boolean;
 }
@@ -28,20 +28,20 @@ export class GroupView {
   hasCommitted = false;
   readonly #options: GroupViewOptions;
   /** The term in which each replica is leader, as of its last step. */
-  readonly #leads = new Map<NodeId, number>();
+  readonly #termsLed = new Map<NodeId, number>();
   /** The configurations of the latest leader. Null until the first leader is elected. */
-  #inForce: {
+  #leaderConfiguration: {
     readonly term: number;
     readonly configuration: Configuration;
     readonly configurations: readonly Configuration[];
   } | null = null;
   #voters: readonly NodeId[];
   /** The latest configuration in each replica's own log. */
-  readonly #ownConfigurations = new Map<NodeId, Configuration>();
+  readonly #localConfigurations = new Map<NodeId, Configuration>();
 
   constructor(options: GroupViewOptions) {
     this.#options = options;
-    this.#voters = options.founders;
+    this.#voters = options.bootstrapIds;
   }
 
   /** The voters in the latest leader's configuration. */
@@ -50,49 +50,49 @@ export class GroupView {
   }
 
   get learners(): readonly NodeId[] {
-    const learners = this.#inOrder(this.#inForce?.configuration.learners ?? []);
+    const learners = this.#inOrder(this.#leaderConfiguration?.configuration.learners ?? []);
     return learners.filter((id) => !this.#voters.includes(id));
   }
 
   /** The latest leader's configuration, or null until the first leader is elected. */
   get configuration(): Configuration | null {
-    return this.#inForce?.configuration ?? null;
+    return this.#leaderConfiguration?.configuration ?? null;
   }
 
   /** The configurations that members may currently be using, oldest first. */
   get configurations(): readonly Configuration[] {
-    return this.#inForce?.configurations ?? [];
+    return this.#leaderConfiguration?.configurations ?? [];
   }
 
   /** Every member in machine order, including learners and outgoing voters. */
   get members(): readonly NodeId[] {
-    return this.#inForce === null
-      ? this.#options.founders
-      : this.#inOrder(members(this.#inForce.configuration));
+    return this.#leaderConfiguration === null
+      ? this.#options.bootstrapIds
+      : this.#inOrder(members(this.#leaderConfiguration.configuration));
   }
 
   /**
    * Whether the cluster may still need this replica. A member that is being removed is needed until the
    * removal is committed, because other members may not have received the new configuration.
    */
-  mayDecide(id: NodeId): boolean {
+  mayBeNeeded(id: NodeId): boolean {
     const isListed = (configuration: Configuration): boolean =>
       members(configuration).some((one) => one.id === id);
-    return this.#inForce === null
-      ? this.#options.founders.includes(id)
-      : this.#inForce.configurations.some(isListed);
+    return this.#leaderConfiguration === null
+      ? this.#options.bootstrapIds.includes(id)
+      : this.#leaderConfiguration.configurations.some(isListed);
   }
 
   /**
    * Whether replica `one` would use the member's current address, according to the configuration in its own
    * log.
    */
-  looksFor(one: NodeId, member: Member): boolean {
-    const own = this.#ownConfigurations.get(one);
-    if (own === undefined) return true;
+  knowsAddressOf(one: NodeId, member: Member): boolean {
+    const local = this.#localConfigurations.get(one);
+    if (local === undefined) return true;
     const isElsewhere = (known: Member): boolean =>
       sameMember(known, member) && known.address !== member.address;
-    return ![own.voters, own.outgoing, own.learners].some((set) => set.some(isElsewhere));
+    return ![local.voters, local.outgoing, local.learners].some((set) => set.some(isElsewhere));
   }
 
   /** Returns the running replica that leads in the highest term, or null if there is none. */
@@ -100,7 +100,7 @@ export class GroupView {
     let found: NodeId | null = null;
     let term = 0;
     for (const id of this.#options.machineIds) {
-      const leads = this.#leads.get(id) ?? 0;
+      const leads = this.#termsLed.get(id) ?? 0;
       if (leads > term && this.#options.isRunning(id)) {
         found = id;
         term = leads;
@@ -111,26 +111,26 @@ export class GroupView {
 
   /** Returns the term in which the replica is leader, or 0 if it is not a leader. */
   termLedBy(id: NodeId): number {
-    return this.#leads.get(id) ?? 0;
+    return this.#termsLed.get(id) ?? 0;
   }
 
   /** Records that the replica's process has died. */
   ended(replica: NodeId): void {
-    this.#leads.delete(replica);
+    this.#termsLed.delete(replica);
   }
 
   observe(replica: NodeId, observation: Observation): void {
-    if (observation.kind === 'write-failed' || observation.kind === 'stopped') this.#leads.delete(replica);
+    if (observation.kind === 'write-failed' || observation.kind === 'stopped') this.#termsLed.delete(replica);
     if (observation.kind !== 'step') return;
     const { role, hardState, configurations } = observation.state;
-    const own = configurations.at(-1)?.configuration;
-    if (own !== undefined) this.#ownConfigurations.set(replica, own);
+    const local = configurations.at(-1)?.configuration;
+    if (local !== undefined) this.#localConfigurations.set(replica, local);
     if (role !== 'leader') {
-      this.#leads.delete(replica);
+      this.#termsLed.delete(replica);
       return;
     }
-    if (this.#leads.get(replica) !== hardState.term) {
-      this.#leads.set(replica, hardState.term);
+    if (this.#termsLed.get(replica) !== hardState.term) {
+      this.#termsLed.set(replica, hardState.term);
       this.leaderships.push({ atMs: this.#options.nowMs(), replica, term: hardState.term });
     }
     this.hasCommitted ||= observation.state.commitIndex > 0;
@@ -139,14 +139,14 @@ export class GroupView {
 
   #noteConfiguration({ hardState: { term }, configurations: all, commitIndex }: RaftState): void {
     const configuration = all.at(-1)?.configuration;
-    const known = this.#inForce;
+    const known = this.#leaderConfiguration;
     const isKnown = configuration === known?.configuration && known?.configurations.length === 1;
     if (!configuration || isKnown || term < (known?.term ?? 0)) return;
     // A configuration is no longer in use once its successor is committed.
     const configurations = all
       .filter((_, at) => (all[at + 1]?.index ?? Number.POSITIVE_INFINITY) > commitIndex)
       .map((one) => one.configuration);
-    this.#inForce = { term, configuration, configurations };
+    this.#leaderConfiguration = { term, configuration, configurations };
     this.#voters = this.#inOrder(configuration.voters);
   }
 

@@ -18,10 +18,10 @@ export class Holds {
   /** Takes a hold and returns a function that releases it. Calling that function again has no effect. */
   take(): () => void {
     this.#count += 1;
-    let isOver = false;
+    let isReleased = false;
     return () => {
-      if (isOver) return;
-      isOver = true;
+      if (isReleased) return;
+      isReleased = true;
       this.#count -= 1;
       if (this.#count === 0) this.#released();
     };

@@ -1,14 +1,14 @@
 import type { Observation } from '../../src/node/observing/observation.ts';
 import type { RaftNode } from '../../src/node/raft-node.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
-import type { DiskOperation, DurationRange, RottenFiles } from '../scenario/scenario.ts';
+import type { DiskOperation, DurationRange, RotTarget } from '../scenario/scenario.ts';
 import type { SupervisedMachine } from './supervisor.ts';
 
 /**
  * How a replica starts: it bootstraps a cluster with `members`, or asks `seeds` to admit it to an existing
  * one.
  */
-export type EntryFlags = { readonly members: readonly NodeId[] } | { readonly seeds: readonly NodeId[] };
+export type StartupFlags = { readonly members: readonly NodeId[] } | { readonly seeds: readonly NodeId[] };
 
 /** The methods of a replica that the operator calls. */
 export type OperatedNode = Pick<
@@ -29,18 +29,18 @@ export interface Machine extends SupervisedMachine {
    * The incarnation of the running replica, if no fault is active on the machine and the replica's log is
    * non-empty and undamaged. Null otherwise.
    */
-  readonly soundIncarnation: string | null;
+  readonly healthyIncarnation: string | null;
   /** Whether a fault has ever made this machine's state machine throw. */
   readonly hasThrown: boolean;
   /** Whether the state machine applies commands without an injected delay or hang. */
-  readonly appliesInTime: boolean;
+  readonly appliesAtFullSpeed: boolean;
   /**
    * Whether a process was alive on this machine at any time since `atMs`. A process that died exactly at
    * `atMs` counts.
    */
   livedSince(atMs: number): boolean;
   /** Sets how the replica bootstraps or joins from its next start on. `flags` is evaluated at that start. */
-  enterBy(flags: () => EntryFlags): void;
+  setStartupFlags(flags: () => StartupFlags): void;
   /** Makes the replica listen on a new address from its next start on. */
   move(): void;
   /** Kills the process, optionally with a power loss. Does nothing if the process is down. */
@@ -64,12 +64,12 @@ export interface Machine extends SupervisedMachine {
   slowDisk(latency: DurationRange): () => void;
   fillDisk(bytesLeft: number): () => void;
   /** Causes bit rot in the given files, and returns the number of locations damaged. */
-  rotDisk(what: RottenFiles, places: number | 'all'): number;
+  rotDisk(what: RotTarget, places: number | 'all'): number;
   hangStateMachine(): () => void;
   slowStateMachine(latency: DurationRange): () => void;
   failStateMachine(times: number): void;
   jumpClock(byMs: number): void;
-  bendClock(perMille: number): () => void;
+  setClockRate(perMille: number): () => void;
   pause(): () => void;
   suspend(): () => void;
 }
@@ -79,10 +79,10 @@ export interface MachineHooks {
   /**
    * Returns how the replica bootstraps or joins. Called at the first start; later starts reuse the result.
    */
-  readonly flags: () => EntryFlags;
+  readonly flags: () => StartupFlags;
   readonly observe: (observation: Observation) => void;
   /**
    * Called when an injected fault prevented the replica from opening, so that its process must be restarted.
    */
-  readonly kept: () => void;
+  readonly onOpenFailed: () => void;
 }

@@ -45,6 +45,6 @@ export function storageSettings({
   segmentBytes,
   scrubIntervalMs,
   reserveBytes,
-}: ClusterSpec): Omit<FileStorageOptions, 'directory' | 'doors'> {
+}: ClusterSpec): Omit<FileStorageOptions, 'directory' | 'platform'> {
   return { backend, codec, shards, segmentBytes, scrubIntervalMs, reserveBytes };
 }

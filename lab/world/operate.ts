@@ -3,7 +3,7 @@ import type { NodeId } from '../../src/raft/identity.ts';
 import type { Index } from '../../src/raft/log/entry.ts';
 import type { Configuration } from '../../src/raft/membership/configuration.ts';
 import type { Machine } from './machine.ts';
-import type { OrderedChange } from './world.ts';
+import type { ResolvedChange } from './world.ts';
 
 /**
  * Requests a membership change from one replica, over a connection that breaks if the replica dies. Returns
@@ -12,9 +12,9 @@ import type { OrderedChange } from './world.ts';
  * @param incarnationOf - Returns the incarnation for an id that is ambiguous on its own, and undefined for
  *   any other id.
  */
-export function askForChange(
+export function requestMembershipChange(
   machine: Machine,
-  change: OrderedChange,
+  change: ResolvedChange,
   timeoutMs: number,
   incarnationOf: (id: NodeId) => string | undefined = () => undefined,
 ): Promise<Configuration> | null {
@@ -39,7 +39,7 @@ export function askForChange(
 }
 
 /** Returns the configuration and commit index that a replica reports in its status, or null if it is down. */
-export function whatIsKnown(
+export function localConfiguration(
   machine: Machine,
 ): { readonly configuration: Configuration; readonly commitIndex: Index } | null {
   return machine.node?.status() ?? null;
@@ -57,7 +57,7 @@ export function settledConfiguration(machine: Pick<Machine, 'node'>): Configurat
 }
 
 /** Asks a replica to transfer leadership. Ignores the documented failures, and rethrows any other error. */
-export async function askToHandOver(machine: Machine, to: NodeId): Promise<void> {
+export async function requestLeadershipTransfer(machine: Machine, to: NodeId): Promise<void> {
   try {
     await machine.call((node) => node.transferLeadership(to));
   } catch (error) {

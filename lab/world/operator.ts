@@ -10,7 +10,7 @@ import type { NodeId } from '../../src/raft/identity.ts';
 import type { Index } from '../../src/raft/log/entry.ts';
 import { type Configuration, members } from '../../src/raft/membership/configuration.ts';
 import { describeChange } from '../faults/membership.ts';
-import type { OrderedChange } from './world.ts';
+import type { ResolvedChange } from './world.ts';
 
 /** The view of a cluster that the operator needs. */
 export interface OperatedCluster {
@@ -18,9 +18,11 @@ export interface OperatedCluster {
   /**
    * Requests the change from this replica. Returns null if the replica is down. The promise may never settle.
    */
-  ask(replica: NodeId, change: OrderedChange, timeoutMs: number): Promise<Configuration> | null;
+  requestChange(replica: NodeId, change: ResolvedChange, timeoutMs: number): Promise<Configuration> | null;
   /** Returns this replica's current configuration and commit index, or null if it is down. */
-  knows(replica: NodeId): { readonly configuration: Configuration; readonly commitIndex: Index } | null;
+  localConfiguration(
+    replica: NodeId,
+  ): { readonly configuration: Configuration; readonly commitIndex: Index } | null;
   /**
    * Returns the leader's committed configuration, or null if there is no leader or a change is in progress.
    */
@@ -34,29 +36,29 @@ export interface OperatorOptions {
   /** The time limit for one membership change, including all retries. */
   readonly withinMs: number;
   /** Called with a message when a change exceeds the time limit. The operator then abandons the change. */
-  readonly late: (sentence: string) => void;
+  readonly onTimeout: (message: string) => void;
   /** Called with a message when a replica gives a wrong answer. The operator then abandons the change. */
-  readonly wrong: (sentence: string) => void;
+  readonly onWrongAnswer: (message: string) => void;
 }
 
-type OnOver = (passedOver?: Configuration) => void;
+type OnDone = (supersededBy?: Configuration) => void;
 
-const ASK_AGAIN_MS = 100;
+const RETRY_DELAY_MS = 100;
 /** How long to wait for the leader's response before assuming that the leader is gone. */
-const ANSWER_WITHIN_MS = 5_000;
+const RESPONSE_TIMEOUT_MS = 5_000;
 
 /**
  * Refusals that are temporary: the leader has changed or will, another change will finish, or the new member
  * will start.
  */
-const passing: readonly MembershipRefused['reason'][] = [
+const retryableReasons: readonly MembershipRefused['reason'][] = [
   'not-leader',
   'change-in-progress',
   'term-not-committed',
   'newcomer-not-heard',
 ];
 /** Refusals that a leader gives for a change that has already been applied, at least in part. */
-const soAlready: readonly MembershipRefused['reason'][] = [
+const alreadyAppliedReasons: readonly MembershipRefused['reason'][] = [
   'nothing-to-change',
   'already-member',
   'unknown-member',
@@ -76,7 +78,7 @@ export class Operator {
   #attempt = 0;
   #lastAnswer = 'no replica answered';
   /** Whether an earlier attempt may already have applied the current change. */
-  #mayBeSo = false;
+  #mayBeApplied = false;
 
   constructor(options: OperatorOptions) {
     this.#options = options;
@@ -88,78 +90,81 @@ export class Operator {
    * @param onDone - Called once, when the change completes, times out or becomes obsolete. For an obsolete
    *   change, it receives the configuration of the leader that refused the change.
    */
-  change(change: OrderedChange, onOver: OnOver): void {
+  change(change: ResolvedChange, onDone: OnDone): void {
     this.#lastAnswer = 'no replica answered';
-    this.#mayBeSo = false;
-    this.#try(change, this.#options.nowMs(), onOver);
+    this.#mayBeApplied = false;
+    this.#try(change, this.#options.nowMs(), onDone);
   }
 
-  #try(change: OrderedChange, sinceMs: number, onOver: OnOver): void {
-    const { cluster, nowMs, schedule, withinMs, late, wrong } = this.#options;
+  #try(change: ResolvedChange, sinceMs: number, onDone: OnDone): void {
+    const { cluster, nowMs, schedule, withinMs, onTimeout, onWrongAnswer } = this.#options;
     const settled = cluster.settled();
-    if (settled !== null && isSo(change, settled)) {
-      onOver();
+    if (settled !== null && isApplied(change, settled)) {
+      onDone();
       return;
     }
     if (nowMs() - sinceMs >= withinMs) {
-      const sentence = `the membership change (${describeChange(change)}) requested at ${sinceMs} ms did not complete within ${withinMs} ms: ${this.#lastAnswer}`;
-      late(sentence);
-      onOver();
+      const message = `the membership change (${describeChange(change)}) requested at ${sinceMs} ms did not complete within ${withinMs} ms: ${this.#lastAnswer}`;
+      onTimeout(message);
+      onDone();
       return;
     }
     this.#attempt += 1;
     const attempt = this.#attempt;
-    const again = (answer: string, afterMs = ASK_AGAIN_MS): void => {
+    const retry = (answer: string, afterMs = RETRY_DELAY_MS): void => {
       // Ignore a response that arrives after this attempt has been superseded.
       if (this.#attempt !== attempt) return;
       this.#attempt += 1;
       this.#lastAnswer = answer;
-      schedule(afterMs, 'the operator asks again', () => this.#try(change, sinceMs, onOver));
+      schedule(afterMs, 'the operator asks again', () => this.#try(change, sinceMs, onDone));
     };
-    const blame = (sentence: string): void => {
+    const reportWrongAnswer = (message: string): void => {
       this.#attempt += 1;
-      wrong(`the operator asked to ${describeChange(change)}, and ${sentence}`);
-      onOver();
+      onWrongAnswer(`the operator asked to ${describeChange(change)}, and ${message}`);
+      onDone();
     };
     const leader = cluster.leader();
-    const asked = leader === null ? null : cluster.ask(leader, change, ANSWER_WITHIN_MS);
-    if (leader === null || asked === null) {
-      again(leader === null ? 'there is no leader' : `${leader} cannot be reached`);
+    const response = leader === null ? null : cluster.requestChange(leader, change, RESPONSE_TIMEOUT_MS);
+    if (leader === null || response === null) {
+      retry(leader === null ? 'there is no leader' : `${leader} cannot be reached`);
       return;
     }
-    asked.then(
+    response.then(
       (configuration) => {
         if (this.#attempt !== attempt) return;
-        const lie = lieIn(change, configuration, cluster.knows(leader));
-        this.#mayBeSo = true;
-        if (lie === null) again(`${leader} reported success`, 0);
-        else blame(`${leader} reported success with ${lie}`);
+        const problem = problemInAnswer(change, configuration, cluster.localConfiguration(leader));
+        this.#mayBeApplied = true;
+        if (problem === null) retry(`${leader} reported success`, 0);
+        else reportWrongAnswer(`${leader} reported success with ${problem}`);
       },
       (error: unknown) => {
         if (this.#attempt !== attempt) return;
-        const said = `${leader} answered: ${error instanceof Error ? error.message : String(error)}`;
-        if (!this.#mayBeRefused(error)) {
-          const known = cluster.knows(leader);
-          if (known === null || !isOutdated(change, error, known.configuration)) blame(said);
+        const refusal = `${leader} answered: ${error instanceof Error ? error.message : String(error)}`;
+        if (!this.#isExpectedRefusal(error)) {
+          const known = cluster.localConfiguration(leader);
+          if (known === null || !isOutdated(change, error, known.configuration)) reportWrongAnswer(refusal);
           else {
             this.#attempt += 1;
-            onOver(known.configuration);
+            onDone(known.configuration);
           }
           return;
         }
-        if (error instanceof OutcomeUnknown) this.#mayBeSo = true;
-        again(said);
+        if (error instanceof OutcomeUnknown) this.#mayBeApplied = true;
+        retry(refusal);
       },
     );
-    schedule(ANSWER_WITHIN_MS, 'the operator waits no longer', () => {
-      if (this.#attempt === attempt) this.#mayBeSo = true;
-      again(`${leader} did not answer`);
+    schedule(RESPONSE_TIMEOUT_MS, 'the operator waits no longer', () => {
+      if (this.#attempt === attempt) this.#mayBeApplied = true;
+      retry(`${leader} did not answer`);
     });
   }
 
-  #mayBeRefused(error: unknown): boolean {
+  #isExpectedRefusal(error: unknown): boolean {
     if (error instanceof MembershipRefused) {
-      return passing.includes(error.reason) || (this.#mayBeSo && soAlready.includes(error.reason));
+      return (
+        retryableReasons.includes(error.reason) ||
+        (this.#mayBeApplied && alreadyAppliedReasons.includes(error.reason))
+      );
     }
     return (
       error instanceof OutcomeUnknown ||
@@ -174,15 +179,15 @@ export class Operator {
  * Whether the change was planned against a configuration that has since been discarded, for example because
  * it was never committed. Such a change names a replica that is not a member, or adds one that already is.
  */
-function isOutdated(change: OrderedChange, error: unknown, configuration: Configuration): boolean {
+function isOutdated(change: ResolvedChange, error: unknown, configuration: Configuration): boolean {
   const isListed = (id: NodeId): boolean => members(configuration).some((one) => one.id === id);
   const { promote, demote, remove, replace, update = [] } = change;
-  const taken = [...promote, ...demote, ...remove, ...[...replace, ...update].map(({ id }) => id)];
-  const brought = [...change.add, ...change.addLearners, ...replace.map(({ by }) => by)];
+  const existing = [...promote, ...demote, ...remove, ...[...replace, ...update].map(({ id }) => id)];
+  const added = [...change.add, ...change.addLearners, ...replace.map(({ by }) => by)];
   const reason = error instanceof MembershipRefused ? error.reason : null;
   return (
-    (reason === 'unknown-member' && !taken.every(isListed)) ||
-    (reason === 'already-member' && brought.some(isListed))
+    (reason === 'unknown-member' && !existing.every(isListed)) ||
+    (reason === 'already-member' && added.some(isListed))
   );
 }
 
@@ -190,12 +195,13 @@ function isOutdated(change: OrderedChange, error: unknown, configuration: Config
  * Describes what is wrong with the configuration that a leader returned for a change, or returns null if it
  * is correct.
  */
-function lieIn(
-  change: OrderedChange,
+function problemInAnswer(
+  change: ResolvedChange,
   answer: Configuration,
-  known: ReturnType<OperatedCluster['knows']>,
+  known: ReturnType<OperatedCluster['localConfiguration']>,
 ): string | null {
-  if (!isSo(change, answer)) return `configuration ${answer.id}, which does not contain the requested change`;
+  if (!isApplied(change, answer))
+    return `configuration ${answer.id}, which does not contain the requested change`;
   if (known === null) return null;
   const index = indexOf(answer);
   if (index > known.commitIndex) {
@@ -214,19 +220,19 @@ function indexOf({ id }: Configuration): Index {
 }
 
 /** Whether the configuration reflects the change, regardless of which request caused that. */
-export function isSo(change: OrderedChange, { voters, outgoing, learners }: Configuration): boolean {
-  const says = ({ id, metadata }: NonNullable<OrderedChange['update']>[number]): boolean =>
+export function isApplied(change: ResolvedChange, { voters, outgoing, learners }: Configuration): boolean {
+  const hasMetadata = ({ id, metadata }: NonNullable<ResolvedChange['update']>[number]): boolean =>
     [...voters, ...learners].some((one) => one.id === id && isDeepStrictEqual(one.metadata, metadata));
-  const votes = (id: NodeId): boolean => voters.some((member) => member.id === id);
-  const learns = (id: NodeId): boolean => learners.some((member) => member.id === id);
+  const isVoter = (id: NodeId): boolean => voters.some((member) => member.id === id);
+  const isLearner = (id: NodeId): boolean => learners.some((member) => member.id === id);
   return (
     outgoing.length === 0 &&
-    change.add.every(votes) &&
-    change.promote.every(votes) &&
-    (change.update ?? []).every(says) &&
-    change.addLearners.every((id) => learns(id) || votes(id)) &&
-    change.demote.every((id) => learns(id) && !votes(id)) &&
-    change.remove.every((id) => !learns(id) && !votes(id)) &&
-    change.replace.every(({ id, by }) => !learns(id) && !votes(id) && (votes(by) || learns(by)))
+    change.add.every(isVoter) &&
+    change.promote.every(isVoter) &&
+    (change.update ?? []).every(hasMetadata) &&
+    change.addLearners.every((id) => isLearner(id) || isVoter(id)) &&
+    change.demote.every((id) => isLearner(id) && !isVoter(id)) &&
+    change.remove.every((id) => !isLearner(id) && !isVoter(id)) &&
+    change.replace.every(({ id, by }) => !isLearner(id) && !isVoter(id) && (isVoter(by) || isLearner(by)))
   );
 }

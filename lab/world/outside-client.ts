@@ -4,7 +4,7 @@ import { idsUpTo } from '../scenario/membership-checks.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import type { KvResult } from '../workload/history.ts';
 import type { KvCommand, KvQuery } from '../workload/kv.ts';
-import type { OutsideClient } from '../workload/outside.ts';
+import type { ExternalClient } from '../workload/outside.ts';
 
 type Options = ClientOptions<KvCommand, KvResult, KvQuery, KvResult>;
 
@@ -12,16 +12,16 @@ type Options = ClientOptions<KvCommand, KvResult, KvQuery, KvResult>;
  * Creates a production client (`kontiki/client`) that initially knows only the members that bootstrap the
  * cluster.
  */
-export function outsideClient(
+export function externalClient(
   { cluster, workload }: Scenario,
-  addressOf: (founder: NodeId) => string,
-  doors: Options['doors'],
+  addressOf: (member: NodeId) => string,
+  platform: Options['platform'],
   group?: GroupId,
-): OutsideClient {
+): ExternalClient {
   return connect<KvCommand, KvResult, KvQuery, KvResult>({
     members: idsUpTo(cluster.replicas).map((id) => ({ id, address: addressOf(id) })),
     readConsistency: workload.reads,
     group,
-    doors,
+    platform,
   });
 }

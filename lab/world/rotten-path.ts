@@ -1,6 +1,6 @@
-import type { RottenFiles } from '../scenario/scenario.ts';
+import type { RotTarget } from '../scenario/scenario.ts';
 
-const PATHS: Readonly<Record<RottenFiles, RegExp>> = {
+const PATHS: Readonly<Record<RotTarget, RegExp>> = {
   blocks: /\.blocks$/,
   'hard-state': /\/hard-state-[12]$/,
   identity: /\/identity$/,
@@ -14,6 +14,6 @@ const PATHS: Readonly<Record<RottenFiles, RegExp>> = {
  *
  * @param path - The file's path relative to the storage directory, with a leading slash.
  */
-export function rottenPath(what: RottenFiles, path: string): boolean {
+export function isRotTarget(what: RotTarget, path: string): boolean {
   return PATHS[what].test(path) && !path.startsWith('/damaged-');
 }

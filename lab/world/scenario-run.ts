@@ -1,8 +1,8 @@
 import type { Violation, WorldObservation } from '../checkers/checker.ts';
 import { DamageRepaired } from '../checkers/damage-repaired.ts';
-import { findNothingShown, type MissedFault } from '../checkers/nothing-shown.ts';
+import { findVacuousRun, type MissedFault } from '../checkers/nothing-shown.ts';
 import { SnapshotResumed } from '../checkers/snapshot-resumed.ts';
-import { StepsAside } from '../checkers/steps-aside.ts';
+import { LowDiskSpace } from '../checkers/steps-aside.ts';
 import { StorageReopened } from '../checkers/storage-reopened.ts';
 import type { Injection, RunResult } from '../report/run-result.ts';
 import { verdictOf } from '../report/verdict.ts';
@@ -13,8 +13,8 @@ import type { Operation, OperationCounts } from '../workload/history.ts';
 import { latenciesOf } from '../workload/latencies.ts';
 import { blameDrift } from './blame-drift.ts';
 import { expectationsOf, staleRead } from './expectations.ts';
-import type { JudgedGroup } from './judged-group.ts';
-import { Service } from './service.ts';
+import type { GroupUnderTest } from './judged-group.ts';
+import { AvailabilityMonitor } from './service.ts';
 import type { Stage, StageHooks } from './stage.ts';
 import { Timeline } from './timeline.ts';
 
@@ -38,12 +38,12 @@ export interface PlayOptions {
 
 export type Outcome = Omit<RunResult, 'seed' | 'digest' | 'events' | 'virtualMs' | 'wallMs' | 'trace'>;
 
-const FIRST_LEADER_WITHIN_MS = 30_000;
+const FIRST_LEADER_TIMEOUT_MS = 30_000;
 /** The extra time allowed for the last operations to finish after their timeout. */
-const DRAINED_LATER_MS = 50;
+const DRAIN_GRACE_MS = 50;
 
 /** The interval between the writes that test whether an additional group has recovered. */
-const ASKED_EVERY_MS = 1_000;
+const PROBE_INTERVAL_MS = 1_000;
 
 /** Runs one scenario once, in the simulated world or on real processes, and checks the result. */
 export class ScenarioRun<AnyStage extends Stage> {
@@ -51,9 +51,9 @@ export class ScenarioRun<AnyStage extends Stage> {
   readonly #scenario: Scenario;
   readonly #options: PlayOptions;
   readonly #timeline: Timeline;
-  readonly #groups: readonly JudgedGroup[];
+  readonly #groups: readonly GroupUnderTest[];
   /** One availability monitor for each group. */
-  readonly #services: readonly Service[];
+  readonly #monitors: readonly AvailabilityMonitor[];
   /**
    * The message of the expected violation (a stale read) that the scenario is meant to demonstrate, once it
    * has occurred.
@@ -70,7 +70,7 @@ export class ScenarioRun<AnyStage extends Stage> {
     this.#scenario = scenario;
     this.#options = options;
     const storageReopened = new StorageReopened();
-    const stepsAside = new StepsAside(scenario.cluster.reserveBytes);
+    const stepsAside = new LowDiskSpace(scenario.cluster.reserveBytes);
     const stage = makeStage({
       observe: (observation) => {
         this.#timeline.observe(observation);
@@ -87,14 +87,14 @@ export class ScenarioRun<AnyStage extends Stage> {
     options.onOperations?.(stage.clients.history.operations);
     const { cluster } = stage;
     const schedule: Stage['schedule'] = (...when) => stage.schedule(...when);
-    const first: JudgedGroup = {
+    const first: GroupUnderTest = {
       scenario,
       replicas: cluster,
       clients: stage.clients,
       found: (violation) => stage.found(violation),
     };
-    this.#groups = [first, ...stage.furtherGroups];
-    this.#services = this.#groups.map((group) => new Service(group, schedule));
+    this.#groups = [first, ...stage.otherGroups];
+    this.#monitors = this.#groups.map((group) => new AvailabilityMonitor(group, schedule));
     this.#timeline = new Timeline({
       world: cluster,
       random: stage.timelineRandom,
@@ -104,19 +104,19 @@ export class ScenarioRun<AnyStage extends Stage> {
         const leader = cluster.leader();
         if (leader !== null) stage.clients.burst(writes, leader);
       },
-      onStrike: (struck) => {
-        stage.note(`the fault on line ${struck.step.line} is injected into ${struck.on.join(', ')}`);
-        for (const service of this.#services) service.onStrike(struck);
-        const { fault } = struck.step;
-        stage.tellCheckers(() => {
-          if (failsWrites(fault)) storageReopened.onStrike(struck.on);
-          if (fillsDisk(fault)) stepsAside.onStrike(struck.on);
+      onInject: (fired) => {
+        stage.note(`the fault on line ${fired.step.line} is injected into ${fired.on.join(', ')}`);
+        for (const monitor of this.#monitors) monitor.onInject(fired);
+        const { fault } = fired.step;
+        stage.notifyCheckers(() => {
+          if (failsWrites(fault)) storageReopened.onInject(fired.on);
+          if (fillsDisk(fault)) stepsAside.onInject(fired.on);
         });
       },
       onInjection: options.onInjection,
       onMissed: (step, why, withinMs) => {
-        const sentence = `the fault on line ${step.line} ${why}`;
-        this.#missed.push({ sentence, atMs: stage.nowMs, withinMs });
+        const message = `the fault on line ${step.line} ${why}`;
+        this.#missed.push({ message, atMs: stage.nowMs, withinMs });
       },
     });
   }
@@ -134,7 +134,7 @@ export class ScenarioRun<AnyStage extends Stage> {
     const { durationMs, timeline, expect, workload } = this.#scenario;
     const within = expect.recoveryWithinMs;
     cluster.start();
-    if (!(await this.#comes((one) => one.whyUnled(), FIRST_LEADER_WITHIN_MS, 0))) return;
+    if (!(await this.#waitForAllGroups((one) => one.whyNoLeader(), FIRST_LEADER_TIMEOUT_MS, 0))) return;
     const base = this.#nowMs;
     this.#loadBeganAt = base;
     for (const { clients } of this.#groups) clients.start();
@@ -146,25 +146,26 @@ export class ScenarioRun<AnyStage extends Stage> {
     this.#loadEndedAt = this.#nowMs;
     this.#timeline.healAll();
     const healedAt = this.#timeline.lastHealedAtMs ?? base;
-    this.#askFurtherGroups(within);
-    if (!(await this.#comes((one) => one.whyUnserved(healedAt), within, healedAt))) return;
+    this.#probeOtherGroups(within);
+    if (!(await this.#waitForAllGroups((one) => one.whyNotRecovered(healedAt), within, healedAt))) return;
     let drained = false;
     void Promise.all(this.#groups.map(({ clients }) => clients.stop())).then(() => {
       drained = true;
     });
-    await this.#runUntil(this.#nowMs + workload.timeoutMs + DRAINED_LATER_MS, () => drained);
-    if (await this.#comes((one) => one.whyApart(), within, this.#nowMs)) await this.#judge();
+    await this.#runUntil(this.#nowMs + workload.timeoutMs + DRAIN_GRACE_MS, () => drained);
+    if (await this.#waitForAllGroups((one) => one.whyNotConverged(), within, this.#nowMs))
+      await this.#runFinalChecks();
   }
 
   /**
    * Sends periodic writes to the additional groups. Some have so little load that their recovery would
    * otherwise not be visible in time.
    */
-  #askFurtherGroups(forMs: number): void {
-    for (const { clients, replicas } of this.stage.furtherGroups) {
-      const ask = (): void => clients.burst(1, replicas.leader() ?? replicas.machineIds[0] ?? '');
-      for (let atMs = 0; atMs < forMs; atMs += ASKED_EVERY_MS) {
-        this.stage.schedule(atMs, 'a group is asked', ask);
+  #probeOtherGroups(forMs: number): void {
+    for (const { clients, replicas } of this.stage.otherGroups) {
+      const probe = (): void => clients.burst(1, replicas.leader() ?? replicas.machineIds[0] ?? '');
+      for (let atMs = 0; atMs < forMs; atMs += PROBE_INTERVAL_MS) {
+        this.stage.schedule(atMs, 'a group is asked', probe);
       }
     }
   }
@@ -173,33 +174,33 @@ export class ScenarioRun<AnyStage extends Stage> {
    * Runs until `whyNot` returns null for every group, and returns true. If the time limit passes first,
    * reports a violation for the first group that is late, and returns false.
    */
-  async #comes(
-    whyNot: (service: Service) => string | null,
+  async #waitForAllGroups(
+    whyNot: (monitor: AvailabilityMonitor) => string | null,
     withinMs: number,
     sinceMs: number,
   ): Promise<boolean> {
-    await this.#runUntil(sinceMs + withinMs, () => this.#services.every((one) => whyNot(one) === null));
-    for (const service of this.#services) {
-      const why = whyNot(service);
+    await this.#runUntil(sinceMs + withinMs, () => this.#monitors.every((one) => whyNot(one) === null));
+    for (const monitor of this.#monitors) {
+      const why = whyNot(monitor);
       if (why === null) continue;
-      service.late(why, withinMs, this.#nowMs);
+      monitor.reportTimeout(why, withinMs, this.#nowMs);
       return false;
     }
     return true;
   }
 
   /** Runs the checks that need the complete run. */
-  async #judge(): Promise<void> {
+  async #runFinalChecks(): Promise<void> {
     const stage = this.stage;
     if (stage.violation !== null) return;
-    const found = this.#judgeStaleness(await stage.finish());
+    const found = this.#checkStaleRead(await stage.finish());
     if (found !== null) stage.found(found);
     const evidence = {
-      changedAtMs: this.#changes(),
+      changedAtMs: this.#faultChangeTimes(),
       untilMs: this.#loadEndedAt,
       nowMs: this.#nowMs,
     };
-    for (const service of this.#services) service.judge(evidence);
+    for (const monitor of this.#monitors) monitor.runFinalChecks(evidence);
     const nothing = this.#nothingShown();
     if (nothing !== null) stage.found(nothing);
   }
@@ -208,7 +209,7 @@ export class ScenarioRun<AnyStage extends Stage> {
    * Attributes a stale lease read to clock drift beyond the configured bound, if there was any. If the
    * scenario expects a stale read, its absence is the violation.
    */
-  #judgeStaleness(found: Violation | null): Violation | null {
+  #checkStaleRead(found: Violation | null): Violation | null {
     const { expect, workload } = this.#scenario;
     const isStale =
       found?.checker === 'linearizability' && found.undecided !== true && workload.reads === 'lease';
@@ -216,16 +217,16 @@ export class ScenarioRun<AnyStage extends Stage> {
       found === null || !isStale ? found : blameDrift(found, this.#scenario, this.#timeline.injections);
     if (!expect.staleRead) return stale;
     if (stale !== null && isStale) {
-      this.#shown = stale.sentence;
+      this.#shown = stale.message;
       return null;
     }
-    return stale ?? { checker: staleRead, sentence: 'no read was stale', atMs: this.#nowMs };
+    return stale ?? { checker: staleRead, message: 'no read was stale', atMs: this.#nowMs };
   }
 
   #nothingShown(): Violation | null {
     // A run that the caller ended early is not expected to have injected every fault.
     if (this.#options.endEarly?.aborted === true) return null;
-    return findNothingShown({
+    return findVacuousRun({
       operations: this.stage.clients.history.operations,
       fromMs: this.#loadBeganAt,
       toMs: this.#loadEndedAt,
@@ -234,7 +235,7 @@ export class ScenarioRun<AnyStage extends Stage> {
   }
 
   /** Returns the times at which a fault started or ended. */
-  #changes(): number[] {
+  #faultChangeTimes(): number[] {
     return this.#timeline.injections.flatMap(({ atMs, healedAtMs }) =>
       healedAtMs === null ? [atMs] : [atMs, healedAtMs],
     );
@@ -243,7 +244,7 @@ export class ScenarioRun<AnyStage extends Stage> {
   async #runUntil(atMs: number, when: () => boolean): Promise<void> {
     const { history } = this.stage.clients;
     await this.stage.runUntil(atMs, when, () => {
-      for (const service of this.#services) service.look(this.#nowMs);
+      for (const monitor of this.#monitors) monitor.sampleQuorum(this.#nowMs);
       this.#options.signal?.throwIfAborted();
       this.#options.onProgress?.({ virtualMs: this.#nowMs, operations: history.operations.length });
     });
@@ -274,7 +275,7 @@ export class ScenarioRun<AnyStage extends Stage> {
         ...results,
         ...expectationsOf(this.#scenario).map((one) => ({ ...one, passed: violation?.checker !== one.name })),
       ],
-      violation,
+      violation: violation && { ...violation, sentence: violation.message },
       shown: this.#shown,
     };
   }

@@ -1,19 +1,24 @@
 import type { Violation } from '../checkers/checker.ts';
 import { LeadershipBounds } from '../checkers/leadership-bounds.ts';
-import { findRestless, findUnserved, Obligations, owesService } from '../checkers/obligations.ts';
+import {
+  findUnserved,
+  findUnstableLeadership,
+  isServiceExpected,
+  ServiceObligations,
+} from '../checkers/obligations.ts';
 import { findOverloadNotRefused } from '../checkers/overload-refused.ts';
 import { recoveryAfter, unansweredSince } from '../checkers/recovery.ts';
 import { findUnsettled } from '../checkers/settling.ts';
 import { longestOutage } from '../workload/availability.ts';
 import type { Operation } from '../workload/history.ts';
-import { hasOutside, isOutside, noticesWithinMs, placesOfAll } from '../workload/outside.ts';
-import { ableQuorum } from './able-quorum.ts';
+import { hasExternalClients, isExternal, machinesOfClients, noticesWithinMs } from '../workload/outside.ts';
+import { findHealthyQuorum } from './able-quorum.ts';
 import { allAgree, describeMembers } from './agreement.ts';
-import type { JudgedGroup } from './judged-group.ts';
-import type { Struck } from './timeline.ts';
+import type { GroupUnderTest } from './judged-group.ts';
+import type { FiredStep } from './timeline.ts';
 
 /** The timing of a run's faults, which is the same for all groups. */
-export interface Evidence {
+export interface FaultTimes {
   /** The times at which a fault started or ended. */
   readonly changedAtMs: readonly number[];
   /** When the remaining faults were healed at the end of the timeline. */
@@ -22,33 +27,36 @@ export interface Evidence {
 }
 
 /** Checks that one group serves its clients, both during faults and after them. */
-export class Service {
-  readonly #group: JudgedGroup;
-  readonly #obligations = new Obligations();
+export class AvailabilityMonitor {
+  readonly #group: GroupUnderTest;
+  readonly #obligations = new ServiceObligations();
   readonly #owesService: boolean;
   readonly #bounds: LeadershipBounds;
 
-  constructor(group: JudgedGroup, schedule: (delayMs: number, label: string, callback: () => void) => void) {
+  constructor(
+    group: GroupUnderTest,
+    schedule: (delayMs: number, label: string, callback: () => void) => void,
+  ) {
     this.#group = group;
-    this.#owesService = owesService(group.scenario);
+    this.#owesService = isServiceExpected(group.scenario);
     const found = (violation: Violation): void => group.found(violation);
     this.#bounds = new LeadershipBounds(group.replicas, group.scenario.expect, schedule, found);
   }
 
-  onStrike(struck: Struck): void {
-    this.#bounds.onStrike(struck);
+  onInject(fired: FiredStep): void {
+    this.#bounds.onInject(fired);
   }
 
   /** Records whether a healthy quorum exists now, if the scenario requires service during faults. */
-  look(nowMs: number): void {
+  sampleQuorum(nowMs: number): void {
     const { replicas, scenario } = this.#group;
     if (!this.#owesService) return;
-    const places = placesOfAll(scenario.workload, replicas.machineIds);
-    this.#obligations.note(nowMs, ableQuorum(replicas, places));
+    const clientMachines = machinesOfClients(scenario.workload, replicas.machineIds);
+    this.#obligations.recordQuorum(nowMs, findHealthyQuorum(replicas, clientMachines));
   }
 
   /** Returns null if the group has a leader, and otherwise a message that says it has none. */
-  whyUnled(): string | null {
+  whyNoLeader(): string | null {
     const { replicas, scenario } = this.#group;
     if (replicas.leader() !== null) return null;
     // An election takes four disk operations in sequence: the candidate writes and syncs its vote, then each
@@ -64,9 +72,9 @@ export class Service {
    * Returns null if clients were served again within the recovery bound, and otherwise the reason. Clients
    * may keep running long after the bound, but later acknowledgements do not count.
    */
-  whyUnserved(sinceMs: number): string | null {
+  whyNotRecovered(sinceMs: number): string | null {
     const recovery = recoveryAfter(this.#operations, sinceMs);
-    const [lost] = this.#lostSince(sinceMs);
+    const [lost] = this.#unservedClientsSince(sinceMs);
     const { recoveryWithinMs } = this.#group.scenario.expect;
     if (recovery !== null && recovery.durationMs <= recoveryWithinMs && lost === undefined) return null;
     const who = lost === undefined ? 'no operation' : `no operation of external client ${lost}`;
@@ -77,7 +85,7 @@ export class Service {
    * Returns null if all members have the same log and applied index, and otherwise a description of each
    * member.
    */
-  whyApart(): string | null {
+  whyNotConverged(): string | null {
     const { replicas } = this.#group;
     return allAgree(replicas) ? null : `the members did not converge: ${describeMembers(replicas)}`;
   }
@@ -85,18 +93,18 @@ export class Service {
   /**
    * Reports a `recovery-within` violation: the condition described by `what` was not resolved in `withinMs`.
    */
-  late(what: string, withinMs: number, atMs: number): void {
-    const sentence = `${what} within ${withinMs} ms`;
-    this.#group.found({ checker: 'recovery-within', sentence, atMs, withinMs });
+  reportTimeout(what: string, withinMs: number, atMs: number): void {
+    const message = `${what} within ${withinMs} ms`;
+    this.#group.found({ checker: 'recovery-within', message, atMs, withinMs });
   }
 
   /** Runs the availability checks that need the complete history. */
-  judge(evidence: Evidence): void {
+  runFinalChecks(faultTimes: FaultTimes): void {
     const violation =
-      this.#findUnavailable(evidence) ??
-      this.#findUnserved(evidence) ??
-      this.#findUnsettled(evidence) ??
-      this.#findOverloadNotRefused(evidence);
+      this.#findUnavailable(faultTimes) ??
+      this.#findUnserved(faultTimes) ??
+      this.#findUnsettled(faultTimes) ??
+      this.#findOverloadNotRefused(faultTimes);
     if (violation !== null) this.#group.found(violation);
   }
 
@@ -108,29 +116,29 @@ export class Service {
    * Returns the external clients that have not been served since the faults healed. Each reconnects on its
    * own, so one client's recovery does not imply another's.
    */
-  #lostSince(healedAtMs: number): number[] {
+  #unservedClientsSince(healedAtMs: number): number[] {
     const { workload } = this.#group.scenario;
-    if (!hasOutside(workload)) return [];
-    return unansweredSince(this.#operations, healedAtMs).filter((client) => isOutside(client, workload));
+    if (!hasExternalClients(workload)) return [];
+    return unansweredSince(this.#operations, healedAtMs).filter((client) => isExternal(client, workload));
   }
 
-  #findUnavailable({ nowMs }: Evidence): Violation | null {
+  #findUnavailable({ nowMs }: FaultTimes): Violation | null {
     const bound = this.#group.scenario.expect.unavailableAtMostMs;
     const outage = longestOutage(this.#operations, nowMs);
     if (bound === null || outage === null || outage.durationMs <= bound) return null;
-    const sentence =
+    const message =
       `clients waited ${outage.durationMs} ms with nothing acknowledged, from ${outage.fromMs} ms ` +
       `to ${outage.toMs} ms; at most ${bound} ms were allowed`;
-    return { checker: 'unavailable-at-most', sentence, atMs: outage.toMs, withinMs: bound };
+    return { checker: 'unavailable-at-most', message, atMs: outage.toMs, withinMs: bound };
   }
 
-  #findUnserved({ changedAtMs, untilMs }: Evidence): Violation | null {
+  #findUnserved({ changedAtMs, untilMs }: FaultTimes): Violation | null {
     const { scenario, replicas } = this.#group;
     if (!this.#owesService) return null;
     const { cluster, workload } = scenario;
     const bounds = { electionTimeoutMs: cluster.electionTimeout.toMs, clientTimeoutMs: workload.timeoutMs };
     const { leaderships, machineIds } = replicas;
-    const areOutside = placesOfAll(workload, machineIds).length > 0;
+    const areExternal = machinesOfClients(workload, machineIds).length > 0;
     // At under one operation per second, clients are idle for longer than they wait, so their waits do not
     // measure an outage.
     const wait =
@@ -138,27 +146,27 @@ export class Service {
         ? null
         : this.#obligations.longestWait(this.#operations, changedAtMs, untilMs);
     return (
-      findUnserved(wait, { ...bounds, noticesWithinMs: areOutside ? noticesWithinMs : 0 }) ??
-      findRestless(this.#obligations, leaderships, changedAtMs, { ...bounds, untilMs })
+      findUnserved(wait, { ...bounds, noticesWithinMs: areExternal ? noticesWithinMs : 0 }) ??
+      findUnstableLeadership(this.#obligations, leaderships, changedAtMs, { ...bounds, untilMs })
     );
   }
 
-  #findUnsettled({ changedAtMs, untilMs }: Evidence): Violation | null {
+  #findUnsettled({ changedAtMs, untilMs }: FaultTimes): Violation | null {
     const { scenario, replicas } = this.#group;
     const { expect, cluster } = scenario;
     if (expect.settlesWithinMs === null) return null;
-    const evidence = {
+    const faultTimes = {
       changedAtMs,
       leaderships: replicas.leaderships,
       operations: this.#operations,
       untilMs,
     };
     const bounds = { withinMs: expect.settlesWithinMs, unservedAtMostMs: cluster.electionTimeout.toMs };
-    return findUnsettled(evidence, bounds);
+    return findUnsettled(faultTimes, bounds);
   }
 
-  #findOverloadNotRefused({ nowMs }: Evidence): Violation | null {
+  #findOverloadNotRefused({ nowMs }: FaultTimes): Violation | null {
     const { scenario, clients } = this.#group;
-    return scenario.expect.overloadRefused ? findOverloadNotRefused(clients.offered, nowMs) : null;
+    return scenario.expect.overloadRefused ? findOverloadNotRefused(clients.overloadOperations, nowMs) : null;
   }
 }

@@ -3,7 +3,7 @@ import type { Checker, Violation, WorldObservation } from '../checkers/checker.t
 import type { CheckerResult } from '../checkers/checker-set.ts';
 import type { KvClients } from '../workload/kv-clients.ts';
 import type { Cluster } from './cluster.ts';
-import type { JudgedGroup } from './judged-group.ts';
+import type { GroupUnderTest } from './judged-group.ts';
 import type { Machine } from './machine.ts';
 
 /** The hooks that a scenario run passes to the stage on which it runs. */
@@ -22,7 +22,7 @@ export interface Stage {
   readonly cluster: Pick<Cluster<Machine>, keyof Cluster<Machine>>;
   readonly clients: KvClients;
   /** The Raft groups other than the first, which is the one that `cluster` and `clients` belong to. */
-  readonly furtherGroups: readonly JudgedGroup[];
+  readonly otherGroups: readonly GroupUnderTest[];
   /** The random stream for the timeline's choices, such as the targets of faults. */
   readonly timelineRandom: Random;
   readonly nowMs: number;
@@ -32,7 +32,7 @@ export interface Stage {
   /** Adds a line to the trace that is shown with a violation. */
   note(line: string): void;
   /** Runs the callback once the checkers have seen everything that happened before now. */
-  tellCheckers(tell: () => void): void;
+  notifyCheckers(notify: () => void): void;
   found(violation: Violation): void;
   /**
    * Runs until `atMs`, until `when` returns true, or until a violation is found. Calls `onSlice` periodically

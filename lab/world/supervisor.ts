@@ -4,7 +4,7 @@ import { Holds } from './holds.ts';
 /** A process that was asked to close and must exit by itself. */
 export interface ClosingProcess {
   /** Whether to restart the process as soon as it has exited. */
-  startsAgain: boolean;
+  restartOnExit: boolean;
   begin(close: () => Promise<void>): void;
 }
 
@@ -16,27 +16,27 @@ export interface SupervisedMachine {
   /** Gracefully closes everything that runs in the process. */
   close(): Promise<void>;
   /** Creates a watcher for the process's graceful exit. Returns null if the process is down. */
-  closing(withinMs: number, ended: (lingers: string | null) => void): ClosingProcess | null;
+  closing(withinMs: number, ended: (whyStillAlive: string | null) => void): ClosingProcess | null;
 }
 
 export interface SupervisorOptions {
   readonly machine: (id: NodeId) => SupervisedMachine;
   /** Whether the cluster may still need this replica, because a configuration in use lists it. */
-  readonly mayDecide: (id: NodeId) => boolean;
+  readonly mayBeNeeded: (id: NodeId) => boolean;
   /** Kills the machine's process. */
   readonly kill: (id: NodeId) => void;
   readonly schedule: (delayMs: number, label: string, callback: () => void) => void;
   /** The time limit for a replica to close. */
   readonly closesWithinMs: number;
   /** Called with a message when a replica exceeds that limit. Its process is then killed. */
-  readonly late: (sentence: string) => void;
+  readonly onCloseTimeout: (message: string) => void;
 }
 
 /** The delay before a failed process is restarted. */
-const STARTS_AGAIN_AFTER_MS = 1_000;
+const RESTART_DELAY_MS = 1_000;
 /** How long a removed replica has to stop by itself before its process is killed. */
-const LEAVES_WITHIN_MS = 5_000;
-const LOOK_EVERY_MS = 100;
+const REMOVED_STOP_TIMEOUT_MS = 5_000;
+const POLL_INTERVAL_MS = 100;
 
 /** Starts and stops the processes of a cluster, as systemd or Kubernetes would. */
 export class Supervisor {
@@ -72,16 +72,16 @@ export class Supervisor {
   start(id: NodeId): void {
     if (this.#keptDown.get(id)?.held === true) return;
     const closing = this.#closing.get(id);
-    if (closing !== undefined) closing.startsAgain = true;
+    if (closing !== undefined) closing.restartOnExit = true;
     // A replica that is being removed still starts until the removal is committed, because the removal may
     // need it.
-    else if (!this.#leaving.has(id) || this.#options.mayDecide(id)) this.#options.machine(id).start();
+    else if (!this.#leaving.has(id) || this.#options.mayBeNeeded(id)) this.#options.machine(id).start();
   }
 
   /** Kills a process that can no longer do useful work, and restarts it after a delay. */
-  startAnew(id: NodeId): void {
+  killAndRestart(id: NodeId): void {
     this.#options.kill(id);
-    this.#options.schedule(STARTS_AGAIN_AFTER_MS, `${id} starts again`, () => this.start(id));
+    this.#options.schedule(RESTART_DELAY_MS, `${id} starts again`, () => this.start(id));
   }
 
   keepDown(id: NodeId): () => void {
@@ -93,12 +93,13 @@ export class Supervisor {
   close(id: NodeId): void {
     // Ignore a second request to close. A second watcher would hide the outcome of the first request.
     if (this.#closing.has(id)) return;
-    const { machine, kill, closesWithinMs, late } = this.#options;
+    const { machine, kill, closesWithinMs, onCloseTimeout } = this.#options;
     const { node } = machine(id);
-    const closing = machine(id).closing(closesWithinMs, (lingers) => {
-      if (lingers !== null) late(`${id} was asked to close ${closesWithinMs} ms ago, but ${lingers}`);
+    const closing = machine(id).closing(closesWithinMs, (whyStillAlive) => {
+      if (whyStillAlive !== null)
+        onCloseTimeout(`${id} was asked to close ${closesWithinMs} ms ago, but ${whyStillAlive}`);
       kill(id);
-      if (closing?.startsAgain === true) this.start(id);
+      if (closing?.restartOnExit === true) this.start(id);
     });
     // A process that is still opening its storage has nothing to close, so it is simply killed.
     if (closing === null || node === null) kill(id);
@@ -109,22 +110,25 @@ export class Supervisor {
   }
 
   /** Marks a replica as being removed, which makes it legitimate for the replica to stop. */
-  letGo(id: NodeId): void {
+  markLeaving(id: NodeId): void {
     this.#leaving.add(id);
   }
 
   /** Clears the mark set by `markLeaving`, and returns whether it was set. */
-  takeBack(id: NodeId): boolean {
+  unmarkLeaving(id: NodeId): boolean {
     return this.#leaving.delete(id);
   }
 
   /** Kills a removed replica's process once the replica has stopped by itself, or after a timeout. */
-  seeOut(id: NodeId, patienceMs = LEAVES_WITHIN_MS): void {
+  stopRemoved(id: NodeId, remainingMs = REMOVED_STOP_TIMEOUT_MS): void {
     if (!this.#leaving.has(id)) return;
     const { machine, kill, schedule } = this.#options;
     const { node, running } = machine(id);
     if (!running) return;
-    if (patienceMs <= 0 || node?.status().state === 'stopped') kill(id);
-    else schedule(LOOK_EVERY_MS, `${id} is leaving`, () => this.seeOut(id, patienceMs - LOOK_EVERY_MS));
+    if (remainingMs <= 0 || node?.status().state === 'stopped') kill(id);
+    else
+      schedule(POLL_INTERVAL_MS, `${id} is leaving`, () =>
+        this.stopRemoved(id, remainingMs - POLL_INTERVAL_MS),
+      );
   }
 }

@@ -1,34 +1,34 @@
 import type { Random } from '../../src/doors/random.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { WorldObservation } from '../checkers/checker.ts';
-import { resolveTargets, strike } from '../faults/fault.ts';
+import { injectFault, resolveTargets } from '../faults/fault.ts';
 import { legalPart } from '../faults/legal-change.ts';
 import { describeChange, namedIn } from '../faults/membership.ts';
-import type { StrikingFault } from '../faults/strike.ts';
-import { about, triggerOf } from '../faults/trigger.ts';
-import { resolveWish } from '../faults/wish.ts';
+import type { InjectableFault } from '../faults/strike.ts';
+import { bindTriggerReplica, triggerOf } from '../faults/trigger.ts';
+import { resolveChange } from '../faults/wish.ts';
 import type { Injection } from '../report/run-result.ts';
-import { needsProcess, whyMomentary } from '../scenario/fault-traits.ts';
+import { needsProcess, whyEndsByItself } from '../scenario/fault-traits.ts';
 import type { Fault, MembershipWish, TimelineStep } from '../scenario/scenario.ts';
-import type { OrderedChange, World } from './world.ts';
+import type { ResolvedChange, World } from './world.ts';
 
 /** How long a fault that targets the leader waits for one to be elected. */
-const LEADER_WITHIN_MS = 10_000;
-const LOOK_EVERY_MS = 10;
+const LEADER_TIMEOUT_MS = 10_000;
+const POLL_INTERVAL_MS = 10;
 /**
  * The longest delay between a burst of writes and its fault. The delay is random, so the writes may be at any
  * stage of replication.
  */
-const BURST_BEFORE_MS = 5;
+const BURST_LEAD_MAX_MS = 5;
 
 /** A timeline step at the moment its fault is injected, with the affected replicas. */
-export interface Struck {
+export interface FiredStep {
   readonly step: TimelineStep;
   readonly on: readonly NodeId[];
   readonly atMs: number;
 }
 
-interface StruckFault {
+interface InjectedFault {
   readonly step: TimelineStep;
   injection: Injection;
   /** Ends the fault. Null if there is nothing left to heal. */
@@ -43,7 +43,7 @@ export interface TimelineOptions {
   /** Sends this many concurrent writes to the leader. If omitted, bursts are skipped. */
   readonly burst?: (writes: number) => void;
   /** Called just before a fault is injected. */
-  readonly onStrike: (struck: Struck) => void;
+  readonly onInject: (injected: FiredStep) => void;
   /** Called when a fault has been injected, and again when it ends. */
   readonly onInjection?: ((injection: Injection) => void) | undefined;
   /**
@@ -56,11 +56,11 @@ export interface TimelineOptions {
 /** Injects and heals the faults of a scenario at their scheduled times. */
 export class Timeline {
   readonly #options: TimelineOptions;
-  readonly #injections: StruckFault[] = [];
+  readonly #injections: InjectedFault[] = [];
   #waiting = 0;
   #isOver = false;
   /** Steps whose time has come but whose trigger event has not occurred yet, oldest first. */
-  readonly #triggered: TimelineStep[] = [];
+  readonly #awaitingTrigger: TimelineStep[] = [];
   /** The queue of membership changes that are due. The first one is in progress. */
   readonly #changes: (() => void)[] = [];
   #lastHealedAtMs: number | null = null;
@@ -80,7 +80,7 @@ export class Timeline {
    * a trigger event are ignored.
    */
   get done(): boolean {
-    return this.#waiting === this.#triggered.length;
+    return this.#waiting === this.#awaitingTrigger.length;
   }
 
   /**
@@ -98,31 +98,31 @@ export class Timeline {
       this.#options.schedule(step.atMs, `fault ${position + 1}`, () => {
         if (this.#isOver) return;
         if (step.when === undefined) this.#afterBurst(step, fault);
-        else this.#triggered.push(step);
+        else this.#awaitingTrigger.push(step);
       });
     }
   }
 
   /** Injects the fault that has been waiting longest for this observation as its trigger, if there is one. */
   observe(observation: WorldObservation): void {
-    if (this.#triggered.length === 0) return;
+    if (this.#awaitingTrigger.length === 0) return;
     const trigger = triggerOf(observation);
-    const at = trigger === null ? -1 : this.#triggered.findIndex(({ when }) => when === trigger);
-    const [step] = at < 0 ? [] : this.#triggered.splice(at, 1);
+    const at = trigger === null ? -1 : this.#awaitingTrigger.findIndex(({ when }) => when === trigger);
+    const [step] = at < 0 ? [] : this.#awaitingTrigger.splice(at, 1);
     if (step === undefined) return;
     // Inject in a separate event, because the replica is in the middle of a step.
-    const fault = about(step.fault, observation.replica);
+    const fault = bindTriggerReplica(step.fault, observation.replica);
     this.#options.schedule(0, `a fault at ${trigger}`, () => this.#afterBurst(step, fault));
   }
 
   /** Heals all active faults and stops injecting new ones. */
   healAll(): void {
     this.#isOver = true;
-    for (const step of this.#triggered.splice(0)) {
+    for (const step of this.#awaitingTrigger.splice(0)) {
       const waitedMs = this.#options.nowMs() - this.#startedAtMs - step.atMs;
       this.#miss(step, `was never injected: ${step.when} did not happen`, waitedMs);
     }
-    for (const struck of this.#injections) this.#heal(struck);
+    for (const injected of this.#injections) this.#heal(injected);
   }
 
   #afterBurst(step: TimelineStep, fault: Fault): void {
@@ -137,34 +137,34 @@ export class Timeline {
     }
     this.#options.burst?.(burst);
     this.#options.schedule(
-      this.#options.random.integer(0, BURST_BEFORE_MS + 1),
+      this.#options.random.integer(0, BURST_LEAD_MAX_MS + 1),
       'a burst is under way',
       begin,
     );
   }
 
-  #begin(step: TimelineStep, fault: StrikingFault): void {
+  #begin(step: TimelineStep, fault: InjectableFault): void {
     const { world, random, schedule, nowMs } = this.#options;
     this.#whenResolved(
       () => resolveTargets(fault, world, random),
       (targets) => {
         const { on } = targets;
         const atMs = nowMs();
-        this.#options.onStrike({ step, on, atMs });
-        const { what, heal } = strike(fault, targets, world, random);
-        const momentary = whyMomentary(fault) !== null;
-        const struck: StruckFault = {
+        this.#options.onInject({ step, on, atMs });
+        const { what, heal } = injectFault(fault, targets, world, random);
+        const momentary = whyEndsByItself(fault) !== null;
+        const injected: InjectedFault = {
           step,
           injection: { atMs, healedAtMs: null, what, on },
           heal: momentary ? null : heal,
         };
-        this.#keep(struck);
+        this.#record(injected);
         if (momentary) this.#lastHealedAtMs = atMs;
         if (step.forMs === null) this.#waiting -= 1;
         else {
           schedule(step.forMs, 'the end of a fault', () => {
             this.#waiting -= 1;
-            this.#heal(struck);
+            this.#heal(injected);
           });
         }
       },
@@ -172,47 +172,47 @@ export class Timeline {
     );
   }
 
-  #queue(step: TimelineStep, wish: MembershipWish): void {
-    this.#changes.push(() => this.#change(step, wish));
+  #queue(step: TimelineStep, spec: MembershipWish): void {
+    this.#changes.push(() => this.#change(step, spec));
     if (this.#changes.length === 1) this.#changes[0]?.();
   }
 
-  #change(step: TimelineStep, wish: MembershipWish): void {
+  #change(step: TimelineStep, spec: MembershipWish): void {
     const { world, random, nowMs } = this.#options;
     const next = (): void => {
       this.#changes.shift();
       this.#changes[0]?.();
     };
-    const resolve = (): OrderedChange | null => resolveWish(wish, world, random);
+    const resolve = (): ResolvedChange | null => resolveChange(spec, world, random);
     const missed = (why: string, withinMs: number): void => {
       this.#miss(step, why, withinMs);
       next();
     };
-    const go = (wished: OrderedChange): void => {
-      const change = legalPart(wished, world);
+    const proceed = (requested: ResolvedChange): void => {
+      const change = legalPart(requested, world);
       const atMs = nowMs();
       if (change === null) {
-        const what = `membership: skipped, because it was not valid to ${describeChange(wished) || 'make any change'}`;
-        this.#keep({ step, injection: { atMs, healedAtMs: atMs, what, on: [] }, heal: null });
+        const what = `membership: skipped, because it was not valid to ${describeChange(requested) || 'make any change'}`;
+        this.#record({ step, injection: { atMs, healedAtMs: atMs, what, on: [] }, heal: null });
         this.#waiting -= 1;
         next();
         return;
       }
       const on = namedIn(change);
-      this.#options.onStrike({ step, on, atMs });
-      const struck: StruckFault = {
+      this.#options.onInject({ step, on, atMs });
+      const injected: InjectedFault = {
         step,
         injection: { atMs, healedAtMs: null, what: `membership: ${describeChange(change)}`, on },
         heal: null,
       };
-      this.#keep(struck);
+      this.#record(injected);
       world.changeMembership(change, () => {
-        this.#end(struck);
+        this.#end(injected);
         this.#waiting -= 1;
         next();
       });
     };
-    this.#whenResolved(resolve, go, missed);
+    this.#whenResolved(resolve, proceed, missed);
   }
 
   #miss(step: TimelineStep, why: string, withinMs: number): void {
@@ -224,47 +224,47 @@ export class Timeline {
    * Resolves the targets of a fault and then proceeds. If they depend on the leader, polls until there is
    * one.
    */
-  #whenResolved<Whom>(
-    resolve: () => Whom | null,
-    go: (whom: Whom) => void,
+  #whenResolved<Resolved>(
+    resolve: () => Resolved | null,
+    proceed: (resolved: Resolved) => void,
     missed: (why: string, withinMs: number) => void,
-    patienceMs = LEADER_WITHIN_MS,
+    remainingMs = LEADER_TIMEOUT_MS,
   ): void {
-    const whom = resolve();
-    if (whom !== null) {
-      go(whom);
-    } else if (patienceMs > 0) {
-      this.#options.schedule(LOOK_EVERY_MS, 'waiting for a leader to strike', () =>
-        this.#whenResolved(resolve, go, missed, patienceMs - LOOK_EVERY_MS),
+    const resolved = resolve();
+    if (resolved !== null) {
+      proceed(resolved);
+    } else if (remainingMs > 0) {
+      this.#options.schedule(POLL_INTERVAL_MS, 'waiting for a leader to strike', () =>
+        this.#whenResolved(resolve, proceed, missed, remainingMs - POLL_INTERVAL_MS),
       );
     } else {
-      missed(`was never injected: no leader was elected within ${LEADER_WITHIN_MS} ms`, LEADER_WITHIN_MS);
+      missed(`was never injected: no leader was elected within ${LEADER_TIMEOUT_MS} ms`, LEADER_TIMEOUT_MS);
     }
   }
 
-  #heal(struck: StruckFault): void {
-    const { heal, step } = struck;
+  #heal(injected: InjectedFault): void {
+    const { heal, step } = injected;
     if (heal === null) return;
-    struck.heal = null;
-    const { on, atMs } = struck.injection;
+    injected.heal = null;
+    const { on, atMs } = injected.injection;
     const { world, onMissed, nowMs } = this.#options;
     if (needsProcess(step.fault) && !on.some((id) => world.ranSince(id, atMs))) {
       onMissed(step, `had no effect: no process ran on ${on.join(', ')} while it lasted`, nowMs() - atMs);
     }
     heal();
-    this.#end(struck);
+    this.#end(injected);
   }
 
-  #keep(struck: StruckFault): void {
-    struck.injection = { ...struck.injection, writtenAtMs: struck.step.atMs };
-    this.#injections.push(struck);
-    this.#options.onInjection?.(struck.injection);
+  #record(injected: InjectedFault): void {
+    injected.injection = { ...injected.injection, writtenAtMs: injected.step.atMs };
+    this.#injections.push(injected);
+    this.#options.onInjection?.(injected.injection);
   }
 
-  #end(struck: StruckFault): void {
+  #end(injected: InjectedFault): void {
     const healedAtMs = this.#options.nowMs();
-    struck.injection = { ...struck.injection, healedAtMs };
+    injected.injection = { ...injected.injection, healedAtMs };
     this.#lastHealedAtMs = healedAtMs;
-    this.#options.onInjection?.(struck.injection);
+    this.#options.onInjection?.(injected.injection);
   }
 }

@@ -1,9 +1,9 @@
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { Metadata } from '../../src/raft/membership/configuration.ts';
-import type { DiskOperation, DurationRange, RottenFiles } from '../scenario/scenario.ts';
+import type { DiskOperation, DurationRange, RotTarget } from '../scenario/scenario.ts';
 
 /** The effect of a network fault on a link. A null field leaves that property unchanged. */
-export interface LinkTrouble {
+export interface LinkDegradation {
   readonly latency: DurationRange | null;
   readonly lossPerMille: number | null;
   readonly duplicatePerMille: number | null;
@@ -37,9 +37,9 @@ export interface World {
    */
   cut(links: readonly Link[]): () => void;
   /** Alternately partitions and heals these links until the returned function is called. */
-  flap(links: readonly Link[], turn: DurationRange): () => void;
+  flap(links: readonly Link[], period: DurationRange): () => void;
   /** Degrades these links until the returned function is called. If such faults overlap, the latest wins. */
-  degrade(links: readonly Link[], trouble: LinkTrouble): () => void;
+  degrade(links: readonly Link[], degradation: LinkDegradation): () => void;
   /** Fails the next `times` reads, writes or syncs on the replica's disk. */
   failDisk(replica: NodeId, operation: DiskOperation, times: number): void;
   /** Hangs all pending and new operations on the replica's disk until the returned function is called. */
@@ -55,7 +55,7 @@ export interface World {
    * Corrupts `places` durable locations in the given files, or all of their contents, whether or not the
    * replica is running.
    */
-  rotDisk(replica: NodeId, what: RottenFiles, places: number | 'all'): void;
+  rotDisk(replica: NodeId, what: RotTarget, places: number | 'all'): void;
   /** Blocks every command in the replica's state machine until the returned function is called. */
   hangStateMachine(replica: NodeId): () => void;
   /**
@@ -69,14 +69,14 @@ export interface World {
    */
   failStateMachine(replica: NodeId, times: number): void;
   /** Asks the leader, once, to transfer leadership to this replica. */
-  handOver(replica: NodeId): void;
+  transferLeadership(replica: NodeId): void;
   /** Moves both the monotonic clock and the wall clock of the replica's machine. */
   jumpClock(replica: NodeId, byMs: number): void;
   /**
    * Runs the machine's clocks fast or slow until the returned function is called. If such faults overlap, the
    * latest wins.
    */
-  bendClock(replica: NodeId, perMille: number): () => void;
+  setClockRate(replica: NodeId, perMille: number): () => void;
   /** Kills the process. With `power`, unsynced disk writes can also be lost. */
   crash(replica: NodeId, options: { readonly power: boolean }): void;
   /** Closes the replica gracefully, as for an upgrade. Its process exits once the replica has closed. */
@@ -107,11 +107,11 @@ export interface World {
    * Has the operator request a membership change and retry until it completes or times out, and then calls
    * `onDone`. Only one change may be in progress at a time.
    */
-  changeMembership(change: OrderedChange, onOver: () => void): void;
+  changeMembership(change: ResolvedChange, onDone: () => void): void;
 }
 
 /** A membership change in which all selectors have been resolved to ids. */
-export interface OrderedChange {
+export interface ResolvedChange {
   readonly add: readonly NodeId[];
   readonly addLearners: readonly NodeId[];
   readonly promote: readonly NodeId[];

@@ -1,5 +1,5 @@
 /** A bug that consensus implementations really had, to be planted in this one. */
-export interface Animal {
+export interface Mutant {
   /** What it is called on the command line. */
   readonly name: string;
   /** What it does wrong, in a sentence. */

@@ -5,7 +5,7 @@ export interface Catch {
   readonly wallMs: number;
   /** null: it got away. */
   readonly checker: string | null;
-  readonly sentence: string;
+  readonly message: string;
   /** Faults that its smallest scenario has; null: it was not made small. */
   readonly faults: number | null;
 }

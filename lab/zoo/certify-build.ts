@@ -8,13 +8,13 @@ export async function certifyBuild(seed: number, now: () => number): Promise<Cat
   let runs = 0;
   for (const backend of ['files', 'level'] satisfies FileStorageOptions['backend'][]) {
     const { crashes, damages, failure } = await certify(
-      (doors) => fileStorage({ directory: '/data', backend, doors }),
+      (platform) => fileStorage({ directory: '/data', backend, platform }),
       { seed },
     );
     runs += crashes.states + damages.states;
     if (failure === null) continue;
-    const sentence = `${failure.workload}; ${failure.struck}: ${failure.found}`;
-    return { runs, wallMs: Math.round(now() - beganAt), checker: 'certification', sentence, faults: 1 };
+    const message = `${failure.workload}; ${failure.struck}: ${failure.found}`;
+    return { runs, wallMs: Math.round(now() - beganAt), checker: 'certification', message, faults: 1 };
   }
-  return { runs, wallMs: Math.round(now() - beganAt), checker: null, sentence: '', faults: null };
+  return { runs, wallMs: Math.round(now() - beganAt), checker: null, message: '', faults: null };
 }

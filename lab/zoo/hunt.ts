@@ -1,14 +1,14 @@
 import { runCampaign } from '../fuzz/campaign.ts';
-import { type Crew, soloCrew, WorkerCrew } from '../fuzz/crew.ts';
+import { inlinePool, ThreadPool, type WorkerPool } from '../fuzz/crew.ts';
 import { shrink } from '../fuzz/shrink.ts';
-import type { Animal } from './animal.ts';
+import type { Mutant } from './animal.ts';
 import type { Catch } from './catch.ts';
 import { certifyBuild } from './certify-build.ts';
 import { soakBuild } from './soak-build.ts';
 
 /** What a hunt is told. */
 export interface HuntRequest {
-  readonly instrument: Animal['instrument'];
+  readonly instrument: Mutant['instrument'];
   readonly seed: number;
   readonly timeMs: number;
   readonly guided: boolean;
@@ -30,7 +30,7 @@ export function hunt(request: HuntRequest, now: () => number): Promise<Catch> {
 }
 
 async function fuzzBuild(request: HuntRequest, now: () => number): Promise<Catch> {
-  const crew = request.threads === 1 ? soloCrew : new WorkerCrew(request.threads);
+  const crew = request.threads === 1 ? inlinePool : new ThreadPool(request.threads);
   try {
     return await searchAndShrink(request, crew, now);
   } finally {
@@ -40,30 +40,30 @@ async function fuzzBuild(request: HuntRequest, now: () => number): Promise<Catch
 
 async function searchAndShrink(
   { seed, timeMs, guided, shrinkMs }: HuntRequest,
-  crew: Crew,
+  crew: WorkerPool,
   now: () => number,
 ): Promise<Catch> {
   const beganAt = now();
-  const { found, runs } = await runCampaign({
+  const { findings, runs } = await runCampaign({
     // Once something is found, the rest of the round is of no interest any more.
-    crew: {
+    pool: {
       close: () => crew.close(),
-      tryAll: (requests) => crew.tryAll(requests, ({ violation }) => violation !== null),
+      runAll: (requests) => crew.runAll(requests, ({ violation }) => violation !== null),
     },
     seed,
     guided,
-    isOver: ({ found: soFar }) => soFar.size > 0 || now() - beganAt > timeMs,
+    shouldStop: ({ findings: soFar }) => soFar.size > 0 || now() - beganAt > timeMs,
   });
   const wallMs = Math.round(now() - beganAt);
-  const [first] = [...found.values()].sort((a, b) => a.afterRuns - b.afterRuns);
-  if (first === undefined) return { runs, wallMs, checker: null, sentence: '', faults: null };
+  const [first] = [...findings.values()].sort((a, b) => a.afterRuns - b.afterRuns);
+  if (first === undefined) return { runs, wallMs, checker: null, message: '', faults: null };
   const until = now() + shrinkMs;
   const { candidate, violation } = shrinkMs === 0 ? first : await shrink(crew, first, () => now() < until);
   return {
     runs: first.afterRuns,
     wallMs,
     checker: violation.checker,
-    sentence: violation.sentence.split('\n')[0] ?? '',
+    message: violation.message.split('\n')[0] ?? '',
     faults: shrinkMs === 0 ? null : candidate.document.timeline.length,
   };
 }

@@ -1,13 +1,13 @@
 import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Animal } from './animal.ts';
+import type { Mutant } from './animal.ts';
 
 /**
  * Copies the build, and plants the bug there; the real one is never touched, and has no hook for it.
  *
  * @throws Error when the code is not as the animal knows it: then the animal has to be looked after.
  */
-export function plant({ name, file, edits }: Animal, build: string, into: string): void {
+export function plant({ name, file, edits }: Mutant, build: string, into: string): void {
   for (const part of ['src', 'lab']) {
     if (!existsSync(join(build, part))) throw new Error(`there is no build in ${build}: run npm run build`);
     cpSync(join(build, part), join(into, part), {

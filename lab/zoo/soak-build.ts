@@ -18,11 +18,11 @@ export async function soakBuild(seed: number, timeMs: number, now: () => number)
     const text = toYaml(soakDocument(random.stream(`run ${runs}`), SECONDS));
     const { violation } = await runOnProcesses(parseScenario({ text, file: 'soak.yaml' }), {
       seed,
-      keeps: false,
+      keepOnViolation: false,
     });
     if (violation === null || violation.undecided === true) continue;
-    const { checker, sentence } = violation;
-    return { runs, wallMs: Math.round(now() - beganAt), checker, sentence, faults: null };
+    const { checker, message } = violation;
+    return { runs, wallMs: Math.round(now() - beganAt), checker, message, faults: null };
   }
-  return { runs, wallMs: Math.round(now() - beganAt), checker: null, sentence: '', faults: null };
+  return { runs, wallMs: Math.round(now() - beganAt), checker: null, message: '', faults: null };
 }

@@ -21,7 +21,7 @@ export function observeMetrics(options: {
 }): { stop(): void } {
   const meter = (options.meterProvider ?? metrics).getMeter('kontiki');
   const observed: Observable[] = [];
-  const tellers: ((result: BatchObservableResult, snapshot: Snapshot) => void)[] = [];
+  const reporters: ((result: BatchObservableResult, snapshot: Snapshot) => void)[] = [];
   const observable = (
     make: 'Counter' | 'UpDownCounter' | 'Gauge',
     name: string,
@@ -40,7 +40,7 @@ export function observeMetrics(options: {
       const bucket = observable('UpDownCounter', `${name}_bucket`, help, units.count);
       const sum = observable('UpDownCounter', `${name}_sum`, help, unit);
       const count = observable('UpDownCounter', `${name}_count`, help, units.count);
-      tellers.push((result, snapshot) => {
+      reporters.push((result, snapshot) => {
         for (const { labels, value } of snapshot.histograms(name)) {
           for (const { le, count } of value.buckets)
             result.observe(bucket, count, { ...labels, le: String(le) });
@@ -51,16 +51,16 @@ export function observeMetrics(options: {
       });
       continue;
     }
-    const grows = isTotal(name, definition) ? 'Counter' : 'UpDownCounter';
-    const instrument = observable(kind === 'counter' ? grows : 'Gauge', name, help, unit);
-    tellers.push((result, snapshot) => {
+    const counterType = isTotal(name, definition) ? 'Counter' : 'UpDownCounter';
+    const instrument = observable(kind === 'counter' ? counterType : 'Gauge', name, help, unit);
+    reporters.push((result, snapshot) => {
       for (const { labels, value } of snapshot.samples(name)) result.observe(instrument, value, labels);
     });
   }
 
   const observe = (result: BatchObservableResult): void => {
     const snapshot = new Snapshot(options.nodes);
-    for (const tell of tellers) tell(result, snapshot);
+    for (const report of reporters) report(result, snapshot);
   };
   meter.addBatchObservableCallback(observe, observed);
   return { stop: () => meter.removeBatchObservableCallback(observe, observed) };

@@ -116,13 +116,13 @@ class Tracing {
     const inLog = this.#inLog.get(keyOf(message));
     const { from, to, term } = message;
     if (inLog === undefined) return;
-    const tell = (propose: ProposeMessage | undefined): void => {
+    const addEvent = (propose: ProposeMessage | undefined): void => {
       if (propose?.entry?.term === term) this.#proposals.get(propose)?.span.addEvent(event);
     };
     // Iterate over whichever is smaller, the index range or the map of pending proposals. Either can be
     // large.
-    if (to - from < inLog.size) for (let index = from; index <= to; index += 1) tell(inLog.get(index));
-    else for (const [index, propose] of inLog) if (index >= from && index <= to) tell(propose);
+    if (to - from < inLog.size) for (let index = from; index <= to; index += 1) addEvent(inLog.get(index));
+    else for (const [index, propose] of inLog) if (index >= from && index <= to) addEvent(propose);
   }
 
   /**
@@ -165,9 +165,9 @@ function subscribe<Message>(
   },
   listener: (message: Message) => void,
 ): () => void {
-  const heard: ChannelListener = (message) => listener(message as Message);
-  channel.subscribe(heard);
-  return () => channel.unsubscribe(heard);
+  const untypedListener: ChannelListener = (message) => listener(message as Message);
+  channel.subscribe(untypedListener);
+  return () => channel.unsubscribe(untypedListener);
 }
 
 function end(span: Span | undefined, outcome: { readonly error?: unknown }): void {

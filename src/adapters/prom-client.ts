@@ -29,10 +29,10 @@ export function collectMetrics(options: {
   readonly nodes: MetricsSources;
 }): void {
   const { registry, nodes } = options;
-  const taken = definitions.filter(([name]) => registry.getSingleMetric(name) !== undefined);
-  if (taken.length > 0) {
+  const conflicts = definitions.filter(([name]) => registry.getSingleMetric(name) !== undefined);
+  if (conflicts.length > 0) {
     throw new Error(
-      `the registry already has ${taken.map(([name]) => name).join(', ')}; call collectMetrics once, with all nodes`,
+      `the registry already has ${conflicts.map(([name]) => name).join(', ')}; call collectMetrics once, with all nodes`,
     );
   }
   const scrape = new Scrape(nodes);

@@ -1,16 +1,16 @@
 import { Closed, InvalidOptions, Overloaded, ProposalDropped, ReadFailed } from '../node/errors.ts';
 import {
   type Anything,
-  consistencyMistakes,
   type ReadOptions,
-  stalenessMistake,
+  validateConsistencyName,
+  validateMaxStaleness,
 } from '../node/requests/read-options.ts';
 import { type GiveUp, type RequestLimits, type RequestOptions, refusalOf } from '../node/requests/request.ts';
 import type { NodeId } from '../raft/identity.ts';
-import { Courier } from './courier.ts';
+import { Dispatcher } from './courier.ts';
 import { type ClientOptions, type ClientSettings, clientSettings } from './options.ts';
-import { OwnSession } from './own-session.ts';
-import { type Asking, Question } from './question.ts';
+import { ManagedSession } from './own-session.ts';
+import { ReadCall, type ReadCallContext } from './question.ts';
 
 /**
  * Creates a client, which uses a cluster from a process that is not a member. Returns immediately; the client
@@ -35,21 +35,21 @@ export function connect<Command, Result = unknown, Query = Anything, Answer = un
 /** A client of a cluster, created by `connect`. The type parameters are those of the nodes' state machine. */
 export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
   readonly #settings: ClientSettings<Command, Result, Query, Answer>;
-  readonly #reading: Asking<Answer>;
-  readonly #courier: Courier;
-  readonly #session: OwnSession<Result>;
-  #underWay = 0;
+  readonly #readContext: ReadCallContext<Answer>;
+  readonly #dispatcher: Dispatcher;
+  readonly #session: ManagedSession<Result>;
+  #pendingCalls = 0;
   #closing: Promise<void> | null = null;
 
   constructor(settings: ClientSettings<Command, Result, Query, Answer>) {
     const { codecs, requestTimeoutMs: timeoutMs } = settings;
-    const courier = new Courier(settings.members, settings, timeoutMs);
+    const dispatcher = new Dispatcher(settings.members, settings, timeoutMs);
     const onEnded = this.#onEnded;
     this.#settings = settings;
-    this.#courier = courier;
-    this.#session = new OwnSession({ courier, results: codecs.result, timeoutMs, onEnded });
-    this.#reading = {
-      carrier: courier,
+    this.#dispatcher = dispatcher;
+    this.#session = new ManagedSession({ dispatcher, results: codecs.result, timeoutMs, onEnded });
+    this.#readContext = {
+      dispatcher,
       answerOf: (outcome) => {
         if (outcome.kind !== 'answered') throw new Error(`unexpected answer to a read: ${outcome.kind}`);
         return codecs.answer.decode(outcome.payload);
@@ -73,9 +73,9 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
   propose(command: Command, options: RequestOptions = {}): Promise<Result> {
     // Neither this method nor `read` is `async`, which would allocate two more promises per call.
     try {
-      const limits = this.#limitsOf(options, notProposed);
+      const limits = this.#limitsOf(options, proposalNotStarted);
       const encoded = this.#settings.codecs.command.encode(command);
-      this.#underWay += 1;
+      this.#pendingCalls += 1;
       return this.#session.propose(encoded, limits);
     } catch (error) {
       return Promise.reject(error);
@@ -95,23 +95,23 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
   read(query: Query, options: ReadOptions = {}): Promise<Answer> {
     const { codecs, readConsistency } = this.#settings;
     try {
-      const limits = this.#limitsOf(options, notRead);
+      const limits = this.#limitsOf(options, readNotStarted);
       const consistency = options.consistency ?? readConsistency;
       const { maxStalenessMs } = options;
-      const mistakes = consistency === null ? [] : consistencyMistakes(consistency);
-      if (mistakes.length > 0) throw new InvalidOptions(mistakes);
-      const mistake = stalenessMistake(consistency ?? 'linearizable', maxStalenessMs);
-      if (mistake !== null) throw mistake;
+      const problems = consistency === null ? [] : validateConsistencyName(consistency);
+      if (problems.length > 0) throw new InvalidOptions(problems);
+      const problem = validateMaxStaleness(consistency ?? 'linearizable', maxStalenessMs);
+      if (problem !== null) throw problem;
       const request = {
         kind: 'read',
         consistency,
         maxStalenessMs: maxStalenessMs ?? null,
         query: codecs.query.encode(query),
       } as const;
-      const question = new Question(this.#reading, request, limits);
-      this.#underWay += 1;
-      this.#courier.carry(question);
-      return question.promise;
+      const call = new ReadCall(this.#readContext, request, limits);
+      this.#pendingCalls += 1;
+      this.#dispatcher.dispatch(call);
+      return call.promise;
     } catch (error) {
       return Promise.reject(error);
     }
@@ -125,9 +125,9 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
    * @throws Closed if the client is closed.
    */
   async waitForLeader(options: RequestOptions = {}): Promise<{ id: NodeId; address: string }> {
-    const limits = this.#limitsOf(options, notRead);
-    this.#underWay += 1;
-    return this.#courier.waitForLeader(limits).finally(this.#onEnded);
+    const limits = this.#limitsOf(options, readNotStarted);
+    this.#pendingCalls += 1;
+    return this.#dispatcher.waitForLeader(limits).finally(this.#onEnded);
   }
 
   /**
@@ -135,8 +135,8 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
    * rejects any calls that are still pending. Idempotent.
    */
   close(): Promise<void> {
-    this.#courier.isClosing = true;
-    this.#closing ??= this.#session.close(CLOSE_WITHIN_MS).finally(() => this.#courier.close());
+    this.#dispatcher.isClosing = true;
+    this.#closing ??= this.#session.close(CLOSE_WITHIN_MS).finally(() => this.#dispatcher.close());
     return this.#closing;
   }
 
@@ -150,27 +150,30 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
    * @param notStartedError - Creates the error for a call whose signal is already aborted.
    * @throws if the client is closed or overloaded, the options are invalid, or the signal is already aborted.
    */
-  #limitsOf(options: RequestOptions, neverBegan: GiveUp): RequestLimits {
-    const refused = this.#refusal(options, neverBegan);
+  #limitsOf(options: RequestOptions, notStartedError: GiveUp): RequestLimits {
+    const refused = this.#refusal(options, notStartedError);
     if (refused !== null) throw refused;
     return { timeoutMs: options.timeoutMs ?? this.#settings.requestTimeoutMs, signal: options.signal };
   }
 
   readonly #onEnded = (): void => {
-    this.#underWay -= 1;
+    this.#pendingCalls -= 1;
   };
 
-  #refusal(options: RequestOptions, neverBegan: GiveUp): Error | null {
+  #refusal(options: RequestOptions, notStartedError: GiveUp): Error | null {
     if (this.#closing !== null) return new Closed(null, 'client');
-    const mistake = refusalOf(options, neverBegan);
-    if (mistake !== null || this.#underWay < this.#settings.pendingRequestsMax) return mistake;
-    return new Overloaded('pending-requests', `${this.#underWay} calls are pending; wait for some to finish`);
+    const problem = refusalOf(options, notStartedError);
+    if (problem !== null || this.#pendingCalls < this.#settings.pendingRequestsMax) return problem;
+    return new Overloaded(
+      'pending-requests',
+      `${this.#pendingCalls} calls are pending; wait for some to finish`,
+    );
   }
 }
 
 const CLOSE_WITHIN_MS = 1000;
 
-const notRead: GiveUp = (_isSent, why, cause) =>
+const readNotStarted: GiveUp = (_isSent, why, cause) =>
   new ReadFailed(`the call was not started: ${why}`, { cause });
-const notProposed: GiveUp = (_isSent, why, cause) =>
+const proposalNotStarted: GiveUp = (_isSent, why, cause) =>
   new ProposalDropped(`the command was not proposed: ${why}`, { cause });

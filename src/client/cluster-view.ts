@@ -1,4 +1,4 @@
-import type { ClusterNews } from '../node/clients/client-answer.ts';
+import type { TopologyUpdate } from '../node/clients/client-answer.ts';
 import type { ClusterId, NodeId } from '../raft/identity.ts';
 import type { BootstrapMember } from '../raft/message.ts';
 import { type LinkSettings, ReplicaLink } from './replica-link.ts';
@@ -9,22 +9,22 @@ import { type LinkSettings, ReplicaLink } from './replica-link.ts';
  * were added or moved.
  */
 export class ClusterView {
-  readonly #given: readonly BootstrapMember[];
+  readonly #seeds: readonly BootstrapMember[];
   readonly #settings: LinkSettings;
   readonly #onChange: () => void;
   readonly #links = new Map<NodeId, ReplicaLink>();
   #clusterId: ClusterId | null = null;
-  #wayToLeader: ReplicaLink | null = null;
+  #routeToLeader: ReplicaLink | null = null;
 
   /**
    * @param onChange - Called when a replica becomes reachable or unreachable, or reports a new leader or
    *   configuration.
    */
-  constructor(given: readonly BootstrapMember[], settings: LinkSettings, onChange: () => void) {
-    this.#given = given;
+  constructor(seeds: readonly BootstrapMember[], settings: LinkSettings, onChange: () => void) {
+    this.#seeds = seeds;
     this.#settings = settings;
     this.#onChange = onChange;
-    this.#follow(given);
+    this.#syncLinks(seeds);
   }
 
   /**
@@ -43,7 +43,7 @@ export class ClusterView {
   get leaderLink(): ReplicaLink | null {
     const latest = this.#latest;
     const link = this.#links.get(latest?.leader?.id ?? '');
-    const { leader = null, term } = link?.news ?? {};
+    const { leader = null, term } = link?.topology ?? {};
     return link !== undefined && leader?.id === link.id && term === latest?.term ? link : null;
   }
 
@@ -51,31 +51,32 @@ export class ClusterView {
    * The link for requests that need the leader: the leader itself or, if the client cannot reach it, a
    * replica that knows the leader and forwards to it.
    */
-  get wayToLeader(): ReplicaLink | null {
-    return this.#wayToLeader;
+  get routeToLeader(): ReplicaLink | null {
+    return this.#routeToLeader;
   }
 
-  #findWayToLeader(): ReplicaLink | null {
+  #findRouteToLeader(): ReplicaLink | null {
     const { leader } = this;
     if (leader === null) return null;
-    const hears = (link: ReplicaLink): boolean => link.news?.leader?.id === leader.id;
-    return this.leaderLink ?? [...this.#links.values()].find(hears) ?? null;
+    const knowsLeader = (link: ReplicaLink): boolean => link.topology?.leader?.id === leader.id;
+    return this.leaderLink ?? [...this.#links.values()].find(knowsLeader) ?? null;
   }
 
   /** A link to any reachable replica, preferring the leader. Null if none is reachable. */
   get anyLink(): ReplicaLink | null {
-    return this.leaderLink ?? [...this.#links.values()].find(({ news }) => news !== null) ?? null;
+    return this.leaderLink ?? [...this.#links.values()].find(({ topology }) => topology !== null) ?? null;
   }
 
   /** Describes the known leader and the state of each link, for the error of a call that timed out. */
   get whyNoLeader(): string {
     const links = [...this.#links.values()];
-    const unreached = links.filter(({ news }) => news === null).map(({ why }) => why);
-    const reached = links.filter(({ news }) => news !== null).map(({ id }) => id);
-    const isReached = this.leaderLink === null ? ', but cannot be reached' : '';
-    const who = this.leader === null ? 'no leader is known' : `${this.leader.id} is the leader${isReached}`;
-    const heard = reached.length === 0 ? [] : [`${reached.join(', ')} can be reached`];
-    return [who, ...heard, ...unreached].join('; ');
+    const unreached = links.filter(({ topology }) => topology === null).map(({ why }) => why);
+    const reached = links.filter(({ topology }) => topology !== null).map(({ id }) => id);
+    const unreachableSuffix = this.leaderLink === null ? ', but cannot be reached' : '';
+    const leaderText =
+      this.leader === null ? 'no leader is known' : `${this.leader.id} is the leader${unreachableSuffix}`;
+    const reachable = reached.length === 0 ? [] : [`${reached.join(', ')} can be reached`];
+    return [leaderText, ...reachable, ...unreached].join('; ');
   }
 
   /**
@@ -94,20 +95,21 @@ export class ClusterView {
    * The most recent topology update that names a leader: the one with the highest term and, within a term,
    * the latest configuration.
    */
-  get #latest(): ClusterNews | null {
-    let latest: ClusterNews | null = null;
-    for (const { news } of this.#links.values()) {
-      if (news === null || news.leader === null) continue;
-      const later = latest === null ? 1 : news.term - latest.term || news.membersSince - latest.membersSince;
-      if (later > 0) latest = news;
+  get #latest(): TopologyUpdate | null {
+    let latest: TopologyUpdate | null = null;
+    for (const { topology } of this.#links.values()) {
+      if (topology === null || topology.leader === null) continue;
+      const later =
+        latest === null ? 1 : topology.term - latest.term || topology.membersSince - latest.membersSince;
+      if (later > 0) latest = topology;
     }
     return latest;
   }
 
-  #onNews(): void {
+  #onTopologyUpdate(): void {
     const latest = this.#latest;
-    if (latest?.leader) this.#follow([...latest.members, latest.leader]);
-    this.#wayToLeader = this.#findWayToLeader();
+    if (latest?.leader) this.#syncLinks([...latest.members, latest.leader]);
+    this.#routeToLeader = this.#findRouteToLeader();
     this.#onChange();
   }
 
@@ -115,7 +117,7 @@ export class ClusterView {
    * Opens and closes links to match the member list. One id can be listed twice for a while: the incarnations
    * of a server from before and after its disk was wiped.
    */
-  #follow(members: readonly BootstrapMember[]): void {
+  #syncLinks(members: readonly BootstrapMember[]): void {
     const ids = new Set(members.map(({ id }) => id));
     for (const [id, link] of this.#links) {
       if (ids.has(id)) continue;
@@ -123,22 +125,22 @@ export class ClusterView {
       link.close();
     }
     for (const id of ids) {
-      const places = [...members, ...this.#given].filter((one) => one.id === id);
+      const candidates = [...members, ...this.#seeds].filter((one) => one.id === id);
       const link = this.#links.get(id) ?? this.#newLink(id);
-      link.reachAt([...new Set(places.map(({ address }) => address))]);
+      link.setAddresses([...new Set(candidates.map(({ address }) => address))]);
     }
   }
 
   #newLink(id: NodeId): ReplicaLink {
     const link = new ReplicaLink(id, this.#settings, {
-      doubt: (clusterId) => this.#doubt(clusterId),
-      onNews: () => this.#onNews(),
+      checkClusterId: (clusterId) => this.#checkClusterId(clusterId),
+      onTopologyUpdate: () => this.#onTopologyUpdate(),
     });
     this.#links.set(id, link);
     return link;
   }
 
-  #doubt(clusterId: ClusterId | null): string | null {
+  #checkClusterId(clusterId: ClusterId | null): string | null {
     this.#clusterId ??= clusterId;
     return clusterId === null || clusterId === this.#clusterId
       ? null

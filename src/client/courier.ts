@@ -2,25 +2,25 @@ import type { Clock, TimerHandle } from '../doors/clock.ts';
 import type { Random } from '../doors/random.ts';
 import { Closed, ProposalDropped, ReadFailed } from '../node/errors.ts';
 import { AwaitedRequest } from '../node/requests/awaited-request.ts';
-import { CommonTimer } from '../node/requests/common-timer.ts';
+import { SharedTimer } from '../node/requests/common-timer.ts';
 import type { GiveUp, RequestLimits } from '../node/requests/request.ts';
 import type { BootstrapMember } from '../raft/message.ts';
 import { ClusterView } from './cluster-view.ts';
-import type { Carried, Carrier } from './errand.ts';
+import type { CallDispatcher, DispatchedCall } from './errand.ts';
 import type { LinkSettings, ReplicaLink } from './replica-link.ts';
 
 /**
  * Sends each attempt of a client call to a replica that can serve it, as soon as one is reachable, and
  * schedules retries.
  */
-export class Courier implements Carrier {
-  readonly timers: CommonTimer;
+export class Dispatcher implements CallDispatcher {
+  readonly timers: SharedTimer;
   isClosing = false;
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #cluster: ClusterView;
   /** The calls for which no suitable replica is reachable at the moment. */
-  readonly #waiting = new Set<Carried>();
+  readonly #waiting = new Set<DispatchedCall>();
   readonly #waitingForLeader = new Set<AwaitedRequest<BootstrapMember>>();
   /** The link most recently chosen for requests that need the leader. */
   #leader: ReplicaLink | null = null;
@@ -34,7 +34,7 @@ export class Courier implements Carrier {
   constructor(members: readonly BootstrapMember[], settings: LinkSettings, requestTimeoutMs: number) {
     this.#clock = settings.clock;
     this.#random = settings.random;
-    this.timers = new CommonTimer(settings.clock, requestTimeoutMs);
+    this.timers = new SharedTimer(settings.clock, requestTimeoutMs);
     this.#cluster = new ClusterView(members, settings, () => this.#onChange());
   }
 
@@ -48,19 +48,19 @@ export class Courier implements Carrier {
    * @param timeoutMs - The timeout sent to the replica. A first attempt sends the call's full timeout,
    *   because requests with equal timeouts can share a timer on the replica.
    */
-  carry(errand: Carried, timeoutMs = errand.timeoutMs): void {
-    const what = errand.what();
-    const isLocal = what.kind === 'read' && what.consistency === 'local';
-    const link = isLocal ? this.#cluster.anyLink : this.#cluster.wayToLeader;
+  dispatch(call: DispatchedCall, timeoutMs = call.timeoutMs): void {
+    const request = call.nextRequest();
+    const isLocal = request.kind === 'read' && request.consistency === 'local';
+    const link = isLocal ? this.#cluster.anyLink : this.#cluster.routeToLeader;
     if (link === null) {
-      this.#waiting.add(errand);
+      this.#waiting.add(call);
       this.#cluster.expectNews();
       return;
     }
-    this.forget(errand);
-    errand.request.inLog = true;
-    const tooLarge = link.ask(what, Math.min(Math.ceil(timeoutMs), Number.MAX_SAFE_INTEGER), errand);
-    if (tooLarge !== null) errand.end(new ProposalDropped(`the request was not sent: ${tooLarge}`));
+    this.remove(call);
+    call.request.inLog = true;
+    const tooLarge = link.send(request, Math.min(Math.ceil(timeoutMs), Number.MAX_SAFE_INTEGER), call);
+    if (tooLarge !== null) call.end(new ProposalDropped(`the request was not sent: ${tooLarge}`));
   }
 
   /**
@@ -68,15 +68,15 @@ export class Courier implements Carrier {
    * under a tenth of the timeout the full timeout is still sent, and the call can share a timer on the
    * replica.
    */
-  carryAfterWait(errand: Carried): void {
-    if (this.now() - errand.begunAt < errand.timeoutMs / 10) this.carry(errand);
-    else this.#carryLate(errand);
+  dispatchAfterWait(call: DispatchedCall): void {
+    if (this.now() - call.begunAt < call.timeoutMs / 10) this.dispatch(call);
+    else this.#dispatchWithRemainingTime(call);
   }
 
-  carryAgain(errand: Carried, failures: number): void {
-    this.afterPause(failures, () => {
-      if (this.isClosing) errand.end(new Closed(null, 'client'));
-      else if (!errand.request.settled) this.#carryLate(errand);
+  retry(call: DispatchedCall, failures: number): void {
+    this.afterBackoff(failures, () => {
+      if (this.isClosing) call.end(new Closed(null, 'client'));
+      else if (!call.request.settled) this.#dispatchWithRemainingTime(call);
     });
   }
 
@@ -84,12 +84,12 @@ export class Courier implements Carrier {
    * Calls back after an exponential backoff with random jitter, so that calls that failed together do not
    * retry together.
    */
-  afterPause(failures: number, goOn: () => void): void {
-    this.#clock.setTimer(this.#random.integer(1, 2 + Math.min(PAUSE_MS_MAX, 2 ** failures)), goOn);
+  afterBackoff(failures: number, callback: () => void): void {
+    this.#clock.setTimer(this.#random.integer(1, 2 + Math.min(BACKOFF_MS_MAX, 2 ** failures)), callback);
   }
 
-  forget(errand: Carried): void {
-    if (this.#waiting.size > 0) this.#waiting.delete(errand);
+  remove(call: DispatchedCall): void {
+    if (this.#waiting.size > 0) this.#waiting.delete(call);
   }
 
   /**
@@ -113,7 +113,7 @@ export class Courier implements Carrier {
   }
 
   close(): void {
-    for (const errand of [...this.#waiting]) errand.end(new Closed(null, 'client'));
+    for (const call of [...this.#waiting]) call.end(new Closed(null, 'client'));
     for (const request of [...this.#waitingForLeader]) request.fail(new Closed(null, 'client'));
     for (const timer of this.#deposed.values()) this.#clock.clearTimer(timer);
     this.#cluster.close();
@@ -124,15 +124,16 @@ export class Courier implements Carrier {
    * Dispatches a call with only its remaining time, so that the replica drops the request when the caller
    * times out.
    */
-  #carryLate(errand: Carried): void {
-    this.carry(errand, Math.max(1, errand.begunAt + errand.timeoutMs - this.now()));
+  #dispatchWithRemainingTime(call: DispatchedCall): void {
+    this.dispatch(call, Math.max(1, call.begunAt + call.timeoutMs - this.now()));
   }
 
   #onChange(): void {
-    const { leader, wayToLeader } = this.#cluster;
+    const { leader, routeToLeader } = this.#cluster;
     if (leader !== null) for (const request of [...this.#waitingForLeader]) request.succeed(leader);
-    if (wayToLeader !== null && wayToLeader !== this.#leader) this.#onDeposed(this.#leader, wayToLeader);
-    for (const errand of [...this.#waiting]) if (this.#waiting.has(errand)) this.#carryLate(errand);
+    if (routeToLeader !== null && routeToLeader !== this.#leader)
+      this.#onDeposed(this.#leader, routeToLeader);
+    for (const call of [...this.#waiting]) if (this.#waiting.has(call)) this.#dispatchWithRemainingTime(call);
   }
 
   /**
@@ -142,13 +143,13 @@ export class Courier implements Carrier {
    */
   #onDeposed(former: ReplicaLink | null, next: ReplicaLink): void {
     this.#leader = next;
-    const isBack = this.#deposed.get(next);
-    if (isBack !== undefined) this.#clock.clearTimer(isBack);
+    const pendingTimer = this.#deposed.get(next);
+    if (pendingTimer !== undefined) this.#clock.clearTimer(pendingTimer);
     this.#deposed.delete(next);
     if (former === null) return;
-    const timer = this.#clock.setTimer(LAST_ANSWERS_MS, () => {
+    const timer = this.#clock.setTimer(FORMER_LEADER_GRACE_MS, () => {
       this.#deposed.delete(former);
-      former.letGo(`the client switched to ${next.id} before an answer arrived`);
+      former.abandonRequests(`the client switched to ${next.id} before an answer arrived`);
     });
     this.#deposed.set(former, timer);
   }
@@ -157,5 +158,5 @@ export class Courier implements Carrier {
     new ReadFailed(`no leader was found: ${why}; ${this.#cluster.whyNoLeader}`, { cause });
 }
 
-const LAST_ANSWERS_MS = 250;
-const PAUSE_MS_MAX = 100;
+const FORMER_LEADER_GRACE_MS = 250;
+const BACKOFF_MS_MAX = 100;

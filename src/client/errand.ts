@@ -5,29 +5,29 @@ import { Closed, type KontikiError, NotLeader, OutcomeUnknown, Overloaded } from
 import { AwaitingCaller } from '../node/requests/caller.ts';
 import type { Timers } from '../node/requests/common-timer.ts';
 import { Request, type RequestLimits, type RequestOwner } from '../node/requests/request.ts';
-import type { Asker, Outcome } from './replica-link.ts';
+import type { Outcome, ResponseHandler } from './replica-link.ts';
 
 /** Any outcome that a replica can report for a request, except a failure. */
-export type Delivered = Exclude<RequestOutcome, { readonly kind: 'failed' }>;
+export type DeliveredOutcome = Exclude<RequestOutcome, { readonly kind: 'failed' }>;
 
 /** The parts of a client call that the dispatcher uses. */
-export interface Carried extends Asker {
+export interface DispatchedCall extends ResponseHandler {
   readonly request: Pick<Request<unknown>, 'settled' | 'inLog'>;
   readonly timeoutMs: number;
   readonly begunAt: number;
-  what(): ClientRequest;
+  nextRequest(): ClientRequest;
   end(error: KontikiError): void;
 }
 
-export interface Carrier {
+export interface CallDispatcher {
   readonly timers: Timers;
   readonly whyNoLeader: string;
   /** True once the client is closing. Failed attempts are then not retried. */
   readonly isClosing: boolean;
   now(): number;
-  carryAgain(errand: Carried, failures: number): void;
+  retry(call: DispatchedCall, failures: number): void;
   /** Removes a settled call from the calls that are waiting for a replica. */
-  forget(errand: Carried): void;
+  remove(call: DispatchedCall): void;
 }
 
 /**
@@ -35,25 +35,25 @@ export interface Carrier {
  * idempotent operations. All attempts share one promise and one timer, because those are the most expensive
  * parts of a call.
  */
-export abstract class Errand<Value> implements Carried, RequestOwner<Value> {
+export abstract class ClientCall<Value> implements DispatchedCall, RequestOwner<Value> {
   /** The call's timeout and settlement state. Here `request.inLog` means that an attempt is in flight. */
   readonly request: Request<Value>;
   readonly timeoutMs: number;
   readonly begunAt: number;
   /** True if a failed attempt may nevertheless have taken effect. */
-  protected isDoubtful = false;
-  readonly #carrier: Carrier;
+  protected outcomeUnknown = false;
+  readonly #dispatcher: CallDispatcher;
   readonly #caller = new AwaitingCaller<Value>();
   readonly #onEnded: () => void;
   #failures = 0;
   #lastFailure: KontikiError | null = null;
 
-  constructor(carrier: Carrier, limits: RequestLimits, onEnded: () => void) {
-    this.#carrier = carrier;
+  constructor(dispatcher: CallDispatcher, limits: RequestLimits, onEnded: () => void) {
+    this.#dispatcher = dispatcher;
     this.timeoutMs = limits.timeoutMs;
-    this.begunAt = carrier.now();
+    this.begunAt = dispatcher.now();
     this.#onEnded = onEnded;
-    this.request = new Request<Value>(carrier.timers, limits, this);
+    this.request = new Request<Value>(dispatcher.timers, limits, this);
   }
 
   get promise(): Promise<Value> {
@@ -61,7 +61,7 @@ export abstract class Errand<Value> implements Carried, RequestOwner<Value> {
   }
 
   /** Returns the request to send in the next attempt. */
-  abstract what(): ClientRequest;
+  abstract nextRequest(): ClientRequest;
 
   /** Fails the call with this error, without further attempts. */
   abstract end(error: KontikiError): void;
@@ -79,47 +79,47 @@ export abstract class Errand<Value> implements Carried, RequestOwner<Value> {
   }
 
   giveUp(isSent: boolean, why: string, cause: unknown): KontikiError {
-    return this.errorOfGivingUp(isSent, isSent ? why : `${why}; ${this.whatKeeps()}`, cause);
+    return this.timeoutOrAbortError(isSent, isSent ? why : `${why}; ${this.whyWaiting()}`, cause);
   }
 
   onSucceeded(value: Value): void {
-    this.#leave();
+    this.#release();
     this.#caller.resolve(value);
   }
 
   onFailed(error: unknown): void {
-    this.#leave();
+    this.#release();
     this.#caller.reject(error);
   }
 
   /** Handles a replica's answer. If this method throws, the call rejects with that error. */
-  protected abstract onDelivered(outcome: Delivered): void;
+  protected abstract onDelivered(outcome: DeliveredOutcome): void;
 
   /** Creates the error for a call that timed out or was aborted. */
-  protected abstract errorOfGivingUp(isSent: boolean, why: string, cause: unknown): KontikiError;
+  protected abstract timeoutOrAbortError(isSent: boolean, why: string, cause: unknown): KontikiError;
 
   protected onSettled(): void {}
 
   /** Explains why no attempt is in flight, for the timeout or abort error. */
-  protected whatKeeps(): string {
-    const { whyNoLeader } = this.#carrier;
+  protected whyWaiting(): string {
+    const { whyNoLeader } = this.#dispatcher;
     return this.#lastFailure === null
       ? whyNoLeader
       : `${whyNoLeader}; the last attempt failed: ${this.#lastFailure.message}`;
   }
 
-  #leave(): void {
-    this.#carrier.forget(this);
+  #release(): void {
+    this.#dispatcher.remove(this);
     this.onSettled();
     this.#onEnded();
   }
 
   #onAttemptFailed(error: KontikiError): void {
-    this.isDoubtful ||= !error.outcomeKnown;
+    this.outcomeUnknown ||= !error.outcomeKnown;
     this.#lastFailure = error;
     this.#failures += 1;
-    if (this.#carrier.isClosing || !isPassing(error, this.isDoubtful)) this.end(error);
-    else this.#carrier.carryAgain(this, this.#failures);
+    if (this.#dispatcher.isClosing || !isRetryable(error, this.outcomeUnknown)) this.end(error);
+    else this.#dispatcher.retry(this, this.#failures);
   }
 }
 
@@ -128,7 +128,7 @@ export abstract class Errand<Value> implements Carried, RequestOwner<Value> {
  * off. It is retried only if an earlier attempt may have taken effect, because that outcome must be
  * determined.
  */
-function isPassing(error: KontikiError, isDoubtful: boolean): boolean {
-  if (error instanceof Overloaded) return isDoubtful;
+function isRetryable(error: KontikiError, outcomeUnknown: boolean): boolean {
+  if (error instanceof Overloaded) return outcomeUnknown;
   return error instanceof NotLeader || error instanceof Closed || error instanceof OutcomeUnknown;
 }

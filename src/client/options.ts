@@ -2,14 +2,14 @@ import type { Clock } from '../doors/clock.ts';
 import { nodeClock } from '../doors/node-clock.ts';
 import { nodeRandom } from '../doors/node-random.ts';
 import type { Random } from '../doors/random.ts';
-import { foreignMsgpackCodec, userCodec } from '../node/command-codec.ts';
+import { untrustedMsgpackCodec, userCodec } from '../node/command-codec.ts';
 import { InvalidOptions } from '../node/errors.ts';
-import { codecMistakes, isId, memberMistakes, notPositive } from '../node/option-checks.ts';
-import { consistencyMistakes, type ReadConsistency } from '../node/requests/read-options.ts';
+import { isId, validateCodecs, validateMembers, validatePositiveInteger } from '../node/option-checks.ts';
+import { type ReadConsistency, validateConsistencyName } from '../node/requests/read-options.ts';
 import type { CommandCodec } from '../node/state-machine.ts';
 import type { GroupId } from '../raft/identity.ts';
 import type { BootstrapMember } from '../raft/message.ts';
-import { isOptions, shown, unknownOptions } from '../raft/option-mistakes.ts';
+import { formatValue, isOptions, platformKey, unknownOptions } from '../raft/option-mistakes.ts';
 import type { Dial } from '../transport/client-channel.ts';
 import { tcpDial } from '../transport/tcp-dial.ts';
 import { TlsLinks } from '../transport/tls.ts';
@@ -58,13 +58,15 @@ export interface ClientOptions<Command, Result, Query, Answer> {
    * Replaces the clock, the source of randomness or the network, for example in a simulation. Default: the
    * system's clock and randomness, and TCP.
    */
-  readonly doors?:
+  readonly platform?:
     | {
         readonly clock?: Clock | undefined;
         readonly random?: Random | undefined;
         readonly dial?: Dial | undefined;
       }
     | undefined;
+  /** @deprecated Use `platform`, which takes precedence. */
+  readonly doors?: ClientOptions<Command, Result, Query, Answer>['platform'];
 }
 
 /** The validated client options, with defaults filled in. */
@@ -95,15 +97,16 @@ export interface ClientSettings<Command, Result, Query, Answer> {
 export function clientSettings<Command, Result, Query, Answer>(
   options: ClientOptions<Command, Result, Query, Answer>,
 ): ClientSettings<Command, Result, Query, Answer> {
-  const mistakes = mistakesIn(options);
-  const certificates = isOptions(options) ? certificatesOf(options.tls, mistakes) : null;
-  if (mistakes.length > 0) throw new InvalidOptions(mistakes);
-  const clock = options.doors?.clock ?? nodeClock();
+  const problems = validateClientOptions(options);
+  const certificates = isOptions(options) ? certificatesOf(options.tls, problems) : null;
+  if (problems.length > 0) throw new InvalidOptions(problems);
+  const platform = options[platformKey(options)];
+  const clock = platform?.clock ?? nodeClock();
   const timing = { clock, ...dialTiming };
   const codecOf = <Value>(
     name: Parameters<typeof userCodec>[0],
     codec: CommandCodec<Value> | undefined,
-  ): CommandCodec<Value> => (codec === undefined ? foreignMsgpackCodec() : userCodec(name, codec));
+  ): CommandCodec<Value> => (codec === undefined ? untrustedMsgpackCodec() : userCodec(name, codec));
   const tls = certificates === null ? null : new TlsLinks(certificates, timing);
   return {
     members: options.members.map(({ id, address }) => ({ id, address })),
@@ -120,13 +123,13 @@ export function clientSettings<Command, Result, Query, Answer>(
     reconnectFromMs: options.reconnect?.fromMs ?? 50,
     reconnectToMs: options.reconnect?.toMs ?? 2000,
     clock,
-    random: options.doors?.random ?? nodeRandom(),
-    dial: options.doors?.dial ?? tcpDial({ ...timing, tls }),
+    random: platform?.random ?? nodeRandom(),
+    dial: platform?.dial ?? tcpDial({ ...timing, tls }),
   };
 }
 
 /** All option names. The type makes an omission a compile error. */
-const KNOWN: Readonly<Record<keyof ClientOptions<unknown, unknown, unknown, unknown>, true>> = {
+const KNOWN_OPTIONS: Readonly<Record<keyof ClientOptions<unknown, unknown, unknown, unknown>, true>> = {
   members: true,
   group: true,
   codec: true,
@@ -138,6 +141,7 @@ const KNOWN: Readonly<Record<keyof ClientOptions<unknown, unknown, unknown, unkn
   readConsistency: true,
   tls: true,
   reconnect: true,
+  platform: true,
   doors: true,
 };
 
@@ -151,35 +155,39 @@ export const dialTiming = {
   keepAliveMs: 2000,
 };
 
-function mistakesIn<Command, Result, Query, Answer>(
+function validateClientOptions<Command, Result, Query, Answer>(
   options: ClientOptions<Command, Result, Query, Answer>,
 ): string[] {
-  if (!isOptions(options)) return [`expected an object of options, found ${shown(options)}`];
-  const { members, group, readConsistency, reconnect, doors } = options;
-  const mistakes = unknownOptions(options, Object.keys(KNOWN));
+  if (!isOptions(options)) return [`expected an object of options, found ${formatValue(options)}`];
+  const { members, group, readConsistency, reconnect } = options;
+  const key = platformKey(options);
+  const platform = options[key];
+  const problems = unknownOptions(options, Object.keys(KNOWN_OPTIONS));
   if (Array.isArray(members) && members.length > 0) {
-    mistakes.push(...memberMistakes('members', members).mistakes);
-  } else mistakes.push('members: expected a list of at least one { id, address }');
-  if (group !== undefined && !isId(group)) mistakes.push(`group: ${shown(group)} is not a valid id`);
-  mistakes.push(...codecMistakes(options));
+    problems.push(...validateMembers('members', members).problems);
+  } else problems.push('members: expected a list of at least one { id, address }');
+  if (group !== undefined && !isId(group)) problems.push(`group: ${formatValue(group)} is not a valid id`);
+  problems.push(...validateCodecs(options));
   for (const name of ['requestTimeoutMs', 'pendingRequestsMax'] as const) {
-    if (options[name] !== undefined) mistakes.push(...notPositive(name, options[name]));
+    if (options[name] !== undefined) problems.push(...validatePositiveInteger(name, options[name]));
   }
-  if (readConsistency !== undefined) mistakes.push(...consistencyMistakes(readConsistency));
+  if (readConsistency !== undefined) problems.push(...validateConsistencyName(readConsistency));
   if (reconnect !== undefined) {
-    if (!isOptions(reconnect)) mistakes.push(`reconnect: expected an object, found ${shown(reconnect)}`);
+    if (!isOptions(reconnect))
+      problems.push(`reconnect: expected an object, found ${formatValue(reconnect)}`);
     else {
-      mistakes.push(...unknownOptions(reconnect, ['fromMs', 'toMs'], 'reconnect.'));
+      problems.push(...unknownOptions(reconnect, ['fromMs', 'toMs'], 'reconnect.'));
       for (const name of ['fromMs', 'toMs'] as const) {
         if (reconnect[name] !== undefined) {
-          mistakes.push(...notPositive(`reconnect.${name}`, reconnect[name]));
+          problems.push(...validatePositiveInteger(`reconnect.${name}`, reconnect[name]));
         }
       }
     }
   }
-  if (doors !== undefined) {
-    if (isOptions(doors)) mistakes.push(...unknownOptions(doors, ['clock', 'random', 'dial'], 'doors.'));
-    else mistakes.push(`doors: expected { clock, random, dial }, found ${shown(doors)}`);
+  if (platform !== undefined) {
+    if (isOptions(platform))
+      problems.push(...unknownOptions(platform, ['clock', 'random', 'dial'], `${key}.`));
+    else problems.push(`${key}: expected { clock, random, dial }, found ${formatValue(platform)}`);
   }
-  return mistakes;
+  return problems;
 }

@@ -3,14 +3,14 @@ import { Closed } from '../node/errors.ts';
 import { RenewedSet } from '../node/renewed-set.ts';
 import type { RequestLimits } from '../node/requests/request.ts';
 import type { CommandCodec } from '../node/state-machine.ts';
-import type { Courier } from './courier.ts';
-import type { Delivered } from './errand.ts';
-import { type Placing, Proposal } from './proposal.ts';
-import { Question } from './question.ts';
+import type { Dispatcher } from './courier.ts';
+import type { DeliveredOutcome } from './errand.ts';
+import { Proposal, type ProposalContext } from './proposal.ts';
+import { ReadCall } from './question.ts';
 import { SessionWindow } from './session-window.ts';
 
-export interface OwnSessionParts<Result> {
-  readonly courier: Courier;
+export interface ManagedSessionParts<Result> {
+  readonly dispatcher: Dispatcher;
   readonly results: CommandCodec<Result>;
   /** The timeout for opening a session, in milliseconds. */
   readonly timeoutMs: number;
@@ -23,31 +23,31 @@ export interface OwnSessionParts<Result> {
  * is missing. The session is opened for the first command, and a new one is opened if the cluster has dropped
  * it.
  */
-export class OwnSession<Result> {
-  readonly #courier: Courier;
+export class ManagedSession<Result> {
+  readonly #dispatcher: Dispatcher;
   readonly #timeoutMs: number;
-  readonly #placing: Placing<Result>;
+  readonly #proposalContext: ProposalContext<Result>;
   #session: SessionWindow | null = null;
   #isOpening = false;
   /** The proposals that are waiting for a session or for space in its window, in call order. */
   readonly #waiting = new RenewedSet<Proposal<Result>>();
   #admitsSoon = false;
 
-  constructor({ courier, results, timeoutMs, onEnded }: OwnSessionParts<Result>) {
-    this.#courier = courier;
+  constructor({ dispatcher, results, timeoutMs, onEnded }: ManagedSessionParts<Result>) {
+    this.#dispatcher = dispatcher;
     this.#timeoutMs = timeoutMs;
-    this.#placing = {
-      carrier: courier,
+    this.#proposalContext = {
+      dispatcher,
       decode: (result) => results.decode(result),
-      place: (proposal) => this.#place(proposal),
-      whyNoPlace: () =>
+      assignSequence: (proposal) => this.#assignSequence(proposal),
+      whyNoSequence: () =>
         this.#session === null
-          ? `no session is open; ${courier.whyNoLeader}`
+          ? `no session is open; ${dispatcher.whyNoLeader}`
           : `the session window is full (${this.#session.size} unanswered commands)`,
-      onGone: (session) => {
+      onSessionGone: (session) => {
         if (this.#session === session) this.#session = null;
       },
-      onLeft: (proposal) => {
+      onReleased: (proposal) => {
         if (this.#waiting.size === 0) return;
         this.#waiting.delete(proposal);
         this.#admitSoon();
@@ -58,8 +58,8 @@ export class OwnSession<Result> {
 
   /** Proposes an encoded command, and rejects with the same errors as `Client.propose`. */
   propose(command: Uint8Array, limits: RequestLimits): Promise<Result> {
-    const proposal = new Proposal(this.#placing, command, limits);
-    this.#place(proposal);
+    const proposal = new Proposal(this.#proposalContext, command, limits);
+    this.#assignSequence(proposal);
     return proposal.promise;
   }
 
@@ -70,14 +70,14 @@ export class OwnSession<Result> {
   async close(timeoutMs: number): Promise<void> {
     for (const proposal of [...this.#waiting]) proposal.end(new Closed(null, 'client'));
     if (this.#session !== null)
-      await this.#ask({ kind: 'close-session', session: this.#session.id }, timeoutMs);
+      await this.#call({ kind: 'close-session', session: this.#session.id }, timeoutMs);
   }
 
-  #place(proposal: Proposal<Result>): void {
-    if (this.#courier.isClosing) proposal.end(new Closed(null, 'client'));
+  #assignSequence(proposal: Proposal<Result>): void {
+    if (this.#dispatcher.isClosing) proposal.end(new Closed(null, 'client'));
     else if (this.#waiting.size === 0 && this.#session?.hasRoom) {
       proposal.enter(this.#session);
-      this.#courier.carry(proposal);
+      this.#dispatcher.dispatch(proposal);
     } else {
       this.#waiting.add(proposal);
       this.#admitSoon();
@@ -103,7 +103,7 @@ export class OwnSession<Result> {
       if (!session.hasRoom) return;
       this.#waiting.delete(proposal);
       proposal.enter(session);
-      this.#courier.carryAfterWait(proposal);
+      this.#dispatcher.dispatchAfterWait(proposal);
     }
   }
 
@@ -114,19 +114,23 @@ export class OwnSession<Result> {
   async #open(): Promise<void> {
     this.#isOpening = true;
     for (let failures = 1; this.#session === null && this.#waiting.size > 0; failures += 1) {
-      const opened = await this.#ask({ kind: 'open-session' }, this.#timeoutMs);
+      const opened = await this.#call({ kind: 'open-session' }, this.#timeoutMs);
       if (opened?.kind === 'session-opened') this.#session = new SessionWindow(opened.session, opened.window);
-      else await new Promise<void>((resolve) => this.#courier.afterPause(failures, resolve));
+      else await new Promise<void>((resolve) => this.#dispatcher.afterBackoff(failures, resolve));
     }
     this.#isOpening = false;
     if (this.#session !== null) this.#admit(this.#session);
   }
 
   /** Sends a request that opens or closes a session. Resolves with null if the request fails. */
-  #ask(what: ClientRequest, timeoutMs: number): Promise<Delivered | null> {
-    const asking = { carrier: this.#courier, answerOf: (outcome: Delivered) => outcome, onEnded: () => {} };
-    const question = new Question(asking, what, { timeoutMs });
-    this.#courier.carry(question);
-    return question.promise.catch(() => null);
+  #call(request: ClientRequest, timeoutMs: number): Promise<DeliveredOutcome | null> {
+    const context = {
+      dispatcher: this.#dispatcher,
+      answerOf: (outcome: DeliveredOutcome) => outcome,
+      onEnded: () => {},
+    };
+    const call = new ReadCall(context, request, { timeoutMs });
+    this.#dispatcher.dispatch(call);
+    return call.promise.catch(() => null);
   }
 }

@@ -3,20 +3,20 @@ import { type KontikiError, OutcomeUnknown, ProposalDropped, SessionExpired } fr
 import type { RequestLimits } from '../node/requests/request.ts';
 import { decodeRefusal } from '../node/sessions/kept-refusal.ts';
 import { refusalError } from '../node/sessions/refusal-error.ts';
-import { type Carrier, type Delivered, Errand } from './errand.ts';
+import { type CallDispatcher, ClientCall, type DeliveredOutcome } from './errand.ts';
 import type { SessionWindow } from './session-window.ts';
 
 /** The session manager as seen by a proposal. It assigns each command a sequence number in a session. */
-export interface Placing<Result> {
-  readonly carrier: Carrier;
+export interface ProposalContext<Result> {
+  readonly dispatcher: CallDispatcher;
   decode(result: Uint8Array): Result;
   /** Assigns the proposal a sequence number, now or once the window has space, and then dispatches it. */
-  place(proposal: Proposal<Result>): void;
-  whyNoPlace(): string;
+  assignSequence(proposal: Proposal<Result>): void;
+  whyNoSequence(): string;
   /** Called when the cluster reports that it no longer knows the session. */
-  onGone(session: SessionWindow): void;
+  onSessionGone(session: SessionWindow): void;
   /** Called when a proposal has settled, and so neither holds nor awaits a sequence number. */
-  onLeft(proposal: Proposal<Result>): void;
+  onReleased(proposal: Proposal<Result>): void;
   onEnded(): void;
 }
 
@@ -25,15 +25,15 @@ export interface Placing<Result> {
  * the command is applied at most once (dissertation 6.3). It moves to a new session only if every attempt in
  * the old one is known to have had no effect.
  */
-export class Proposal<Result> extends Errand<Result> {
-  readonly #placing: Placing<Result>;
+export class Proposal<Result> extends ClientCall<Result> {
+  readonly #context: ProposalContext<Result>;
   readonly #command: Uint8Array;
   #session: SessionWindow | null = null;
   #sequence = 0;
 
-  constructor(placing: Placing<Result>, command: Uint8Array, limits: RequestLimits) {
-    super(placing.carrier, limits, placing.onEnded);
-    this.#placing = placing;
+  constructor(context: ProposalContext<Result>, command: Uint8Array, limits: RequestLimits) {
+    super(context.dispatcher, limits, context.onEnded);
+    this.#context = context;
     this.#command = command;
   }
 
@@ -42,49 +42,49 @@ export class Proposal<Result> extends Errand<Result> {
     this.#sequence = session.take();
   }
 
-  what(): ClientRequest {
+  nextRequest(): ClientRequest {
     if (this.#session === null) throw new Error('cannot send a command without a session');
     const { id: session, lowestUnanswered } = this.#session;
     return { kind: 'command', session, sequence: this.#sequence, lowestUnanswered, command: this.#command };
   }
 
   end(error: KontikiError): void {
-    this.request.fail(this.isDoubtful && error.outcomeKnown ? unknownAfter(error) : error);
+    this.request.fail(this.outcomeUnknown && error.outcomeKnown ? unknownAfter(error) : error);
   }
 
-  protected onDelivered(outcome: Delivered): void {
+  protected onDelivered(outcome: DeliveredOutcome): void {
     if (outcome.kind === 'refused') this.#onRefused(outcome);
     else if (outcome.kind !== 'applied') throw new Error(`unexpected answer to a command: ${outcome.kind}`);
     else if (outcome.isRefusal) this.request.fail(decodeRefusal(outcome.payload));
     else this.request.succeed(this.#decode(outcome.payload));
   }
 
-  protected errorOfGivingUp(isSent: boolean, why: string, cause: unknown): KontikiError {
-    return isSent || this.isDoubtful
+  protected timeoutOrAbortError(isSent: boolean, why: string, cause: unknown): KontikiError {
+    return isSent || this.outcomeUnknown
       ? new OutcomeUnknown(`the command may or may not be applied: ${why}`, { cause })
       : new ProposalDropped(`the command was not proposed: ${why}`, { cause });
   }
 
   protected override onSettled(): void {
     this.#session?.release(this.#sequence);
-    this.#placing.onLeft(this);
+    this.#context.onReleased(this);
   }
 
-  protected override whatKeeps(): string {
-    return this.#session === null ? this.#placing.whyNoPlace() : super.whatKeeps();
+  protected override whyWaiting(): string {
+    return this.#session === null ? this.#context.whyNoSequence() : super.whyWaiting();
   }
 
-  #onRefused(outcome: Extract<Delivered, { readonly kind: 'refused' }>): void {
+  #onRefused(outcome: Extract<DeliveredOutcome, { readonly kind: 'refused' }>): void {
     const gone = outcome.reason === 'session-gone' ? this.#session : null;
-    if (gone !== null) this.#placing.onGone(gone);
-    if (gone === null || this.isDoubtful) throw refusalError(outcome, !this.isDoubtful);
+    if (gone !== null) this.#context.onSessionGone(gone);
+    if (gone === null || this.outcomeUnknown) throw refusalError(outcome, !this.outcomeUnknown);
     this.#session = null;
-    this.#placing.place(this);
+    this.#context.assignSequence(this);
   }
 
   #decode(result: Uint8Array): Result {
     try {
-      return this.#placing.decode(result);
+      return this.#context.decode(result);
     } catch (error) {
       const why = error instanceof Error ? error.message : String(error);
       throw new SessionExpired('result-dropped', `its stored result cannot be decoded: ${why}`, false);

@@ -1,5 +1,9 @@
 import type { Clock, TimerHandle } from '../doors/clock.ts';
-import { type ClusterNews, decodeClientAnswer, type RequestOutcome } from '../node/clients/client-answer.ts';
+import {
+  decodeClientAnswer,
+  type RequestOutcome,
+  type TopologyUpdate,
+} from '../node/clients/client-answer.ts';
 import { type ClientRequest, encodeClientRequest } from '../node/clients/client-request.ts';
 import { RenewedMap } from '../node/renewed-map.ts';
 import type { ClusterId, GroupId, NodeId } from '../raft/identity.ts';
@@ -15,9 +19,9 @@ export interface LinkSettings extends Backoff {
 /** Callbacks from a link to the cluster view that owns it. */
 export interface LinkOwner {
   /** Returns why the connected replica must not be used, or null if it belongs to this client's cluster. */
-  doubt(clusterId: ClusterId | null): string | null;
+  checkClusterId(clusterId: ClusterId | null): string | null;
   /** Called when the replica sends a topology update, or the connection closes. */
-  onNews(): void;
+  onTopologyUpdate(): void;
 }
 
 /**
@@ -26,7 +30,7 @@ export interface LinkOwner {
  */
 export type Outcome = RequestOutcome | { readonly kind: 'lost'; readonly why: string };
 
-export interface Asker {
+export interface ResponseHandler {
   onOutcome(outcome: Outcome): void;
 }
 
@@ -45,12 +49,12 @@ export class ReplicaLink {
   #failures = 0;
   #channel: DialledChannel | null = null;
   #messageBytesMax = 0;
-  #news: ClusterNews | null = null;
+  #topology: TopologyUpdate | null = null;
   #timer: TimerHandle | null = null;
-  #why = 'no answer yet';
+  #disconnectReason = 'no answer yet';
   #closed = false;
   #lastRequest = 0;
-  readonly #asked = new RenewedMap<number, Asker>();
+  readonly #handlers = new RenewedMap<number, ResponseHandler>();
 
   constructor(id: NodeId, settings: LinkSettings, owner: LinkOwner) {
     this.id = id;
@@ -59,17 +63,17 @@ export class ReplicaLink {
   }
 
   /** The replica's latest topology update, or null while the link is not connected. */
-  get news(): ClusterNews | null {
-    return this.#news;
+  get topology(): TopologyUpdate | null {
+    return this.#topology;
   }
 
   /** Describes why the replica is unreachable, for error messages. */
   get why(): string {
-    return `${this.id} at ${this.#addresses.join(' or ')}: ${this.#why}`;
+    return `${this.id} at ${this.#addresses.join(' or ')}: ${this.#disconnectReason}`;
   }
 
   /** Sets the addresses to dial. An existing connection is kept. */
-  reachAt(addresses: readonly string[]): void {
+  setAddresses(addresses: readonly string[]): void {
     if (addresses.join(' ') === this.#addresses.join(' ')) return;
     this.#addresses = addresses;
     this.#attempts = 0;
@@ -82,14 +86,14 @@ export class ReplicaLink {
    *
    * @returns null on success, or an explanation if the request is too large to send.
    */
-  ask(request: ClientRequest, timeoutMs: number, asker: Asker): string | null {
+  send(request: ClientRequest, timeoutMs: number, handler: ResponseHandler): string | null {
     const id = this.#lastRequest + 1;
     const message = encodeClientRequest({ id, timeoutMs }, request);
     if (message.length > this.#messageBytesMax) {
       return `it has ${message.length} bytes, but ${this.id} accepts at most ${this.#messageBytesMax}`;
     }
     this.#lastRequest = id;
-    this.#asked.set(id, asker);
+    this.#handlers.set(id, handler);
     this.#channel?.send(message);
     return null;
   }
@@ -103,10 +107,10 @@ export class ReplicaLink {
   }
 
   /** Stops waiting for all outstanding requests, and reports each of them as lost. */
-  letGo(why: string): void {
-    const waiting = [...this.#asked.values()];
-    this.#asked.clear();
-    for (const asker of waiting) asker.onOutcome({ kind: 'lost', why });
+  abandonRequests(why: string): void {
+    const waiting = [...this.#handlers.values()];
+    this.#handlers.clear();
+    for (const handler of waiting) handler.onOutcome({ kind: 'lost', why });
   }
 
   /** Closes the link permanently. The owner receives no further callbacks. */
@@ -134,7 +138,7 @@ export class ReplicaLink {
   }
 
   #onOpened({ clusterId, messageBytesMax }: ClientWelcome): void {
-    const problem = this.#owner.doubt(clusterId);
+    const problem = this.#owner.checkClusterId(clusterId);
     if (problem !== null) {
       this.#channel?.close(problem);
       return;
@@ -148,26 +152,26 @@ export class ReplicaLink {
     const answer = decodeClientAnswer(message);
     if (answer.kind === 'news') {
       this.#failures = 0;
-      this.#news = answer;
-      this.#owner.onNews();
+      this.#topology = answer;
+      this.#owner.onTopologyUpdate();
       return;
     }
     // There is no handler if the request was already reported as lost.
-    const asker = this.#asked.get(answer.id);
-    this.#asked.delete(answer.id);
-    asker?.onOutcome(answer);
+    const handler = this.#handlers.get(answer.id);
+    this.#handlers.delete(answer.id);
+    handler?.onOutcome(answer);
   }
 
   #onClosed(reason: string): void {
     this.#channel = null;
-    this.#news = null;
-    this.#why = reason;
-    this.letGo(`the connection to ${this.id} ended: ${reason}`);
+    this.#topology = null;
+    this.#disconnectReason = reason;
+    this.abandonRequests(`the connection to ${this.id} ended: ${reason}`);
     if (this.#closed) return;
     const pauseMs = backoffMs(this.#settings, this.#failures);
     this.#failures += 1;
     this.#timer = this.#settings.clock.setTimer(pauseMs, () => this.#dial());
-    this.#owner.onNews();
+    this.#owner.onTopologyUpdate();
   }
 
   #clearTimer(): void {

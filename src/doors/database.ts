@@ -16,8 +16,8 @@ export type Database = AbstractLevel<string | Buffer | Uint8Array, Uint8Array, U
  * from `open`.
  */
 export function isDamagedDatabase(error: unknown): boolean {
-  const told = [error, (error as { readonly cause?: unknown }).cause];
-  return told.some((one) => {
+  const errors = [error, (error as { readonly cause?: unknown }).cause];
+  return errors.some((one) => {
     const { code, message = '' } = (one ?? {}) as { readonly code?: unknown; readonly message?: string };
     return (
       code === 'LEVEL_CORRUPTION' ||

@@ -43,7 +43,7 @@ function likelyBlockBytes({ type, bsize }: FileSystemCounts): number {
 }
 
 /** Returns whether the error means that the disk is full or a quota is exceeded. */
-export function isForWantOfSpace(error: unknown): boolean {
+export function isOutOfSpaceError(error: unknown): boolean {
   const code = error instanceof Error && 'code' in error ? error.code : undefined;
   return code === 'ENOSPC' || code === 'EDQUOT';
 }

@@ -1,7 +1,7 @@
 import { stat } from 'node:fs/promises';
 import { createServer } from 'node:net';
 
-export interface HeldName {
+export interface SocketLock {
   release(): Promise<void>;
 }
 
@@ -16,14 +16,14 @@ const ADDRESS_BYTES = 108;
  * @returns The lock; `held` if another process or thread has it; or null if abstract sockets are unavailable
  *   or the file does not exist.
  */
-export async function holdName(file: string): Promise<HeldName | 'held' | null> {
+export async function acquireSocketLock(file: string): Promise<SocketLock | 'held' | null> {
   if (process.platform !== 'linux') return null;
-  const name = await nameOf(file);
+  const name = await socketNameOf(file);
   if (name === null) return null;
   // The socket exists only to reserve its name, so close any connection immediately.
   const server = createServer((socket) => socket.destroy());
   server.unref();
-  const holding = new Promise<HeldName | 'held' | null>((resolve) => {
+  const listening = new Promise<SocketLock | 'held' | null>((resolve) => {
     // Keep this listener attached. Later errors come from failed incoming connections and do not affect the
     // lock.
     server.on('error', ({ code }: NodeJS.ErrnoException) => resolve(code === 'EADDRINUSE' ? 'held' : null));
@@ -34,7 +34,7 @@ export async function holdName(file: string): Promise<HeldName | 'held' | null> 
     });
   });
   // Node's permission model may forbid listening. Treat that as abstract sockets being unavailable.
-  return holding.catch(() => null);
+  return listening.catch(() => null);
 }
 
 /**
@@ -42,7 +42,7 @@ export async function holdName(file: string): Promise<HeldName | 'held' | null> 
  * the modification time, which is constant because the file is never written. That distinguishes files with
  * equal device and inode numbers, which can occur in the shared folders of virtual machines.
  */
-async function nameOf(file: string): Promise<string | null> {
+async function socketNameOf(file: string): Promise<string | null> {
   try {
     const { dev, ino, mtimeNs } = await stat(file, { bigint: true });
     // Pad the name to the full length. Node 20 pads a shorter one with zeros, which would make it a different

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 /**
  * Matches one live table in LevelDB's `leveldb.sstables` property: its number, size, first key and last key.
  */
-const LISTED = /^ (\d+):(\d+)\['(.*)' @ \d+ : \d+ \.\. '(.*)' @ \d+ : \d+\]$/gm;
+const SSTABLE_LINE = /^ (\d+):(\d+)\['(.*)' @ \d+ : \d+ \.\. '(.*)' @ \d+ : \d+\]$/gm;
 const TABLE_NAME = /^\d+\.(?:ldb|sst)$/;
-const PIECE_BYTES = 1024 * 1024;
+const READ_CHUNK_BYTES = 1024 * 1024;
 /**
  * How long a table that was just read is assumed to stay in the page cache, where LevelDB can access it
  * safely.
@@ -72,7 +72,7 @@ export class MappedTables {
 
   #list(): void {
     this.#listedAt = performance.now();
-    this.#tables = [...this.#listed().matchAll(LISTED)].map(
+    this.#tables = [...this.#listed().matchAll(SSTABLE_LINE)].map(
       ([, number = '', size, first = '', last = '']) => ({
         path: join(this.#directory, `${number.padStart(6, '0')}.ldb`),
         size: Number(size),
@@ -92,9 +92,9 @@ async function readThrough(path: string): Promise<number | null> {
   const file = await open(path).catch(nullWhenMissing);
   if (file === null) return null;
   try {
-    const piece = Buffer.allocUnsafeSlow(PIECE_BYTES);
+    const chunk = Buffer.allocUnsafeSlow(READ_CHUNK_BYTES);
     for (let length = 0; ; ) {
-      const { bytesRead } = await file.read(piece, 0, PIECE_BYTES, length);
+      const { bytesRead } = await file.read(chunk, 0, READ_CHUNK_BYTES, length);
       if (bytesRead === 0) return length;
       length += bytesRead;
     }

@@ -8,7 +8,7 @@ interface Range {
 }
 
 /** The methods that `level` provides for subclasses but omits from its type declarations. */
-type LevelToExtend = new (
+type ExtensibleLevel = new (
   directory: string,
   options: object,
 ) => Database & {
@@ -23,7 +23,7 @@ type LevelToExtend = new (
  * A LevelDB that reads each table before accessing its memory mapping, so that an unreadable table causes an
  * error instead of a crash.
  */
-class CarefulLevel extends (Level as unknown as LevelToExtend) {
+class PrereadingLevel extends (Level as unknown as ExtensibleLevel) {
   readonly #tables: MappedTables;
 
   constructor(directory: string, options: object) {
@@ -60,7 +60,7 @@ class CarefulLevel extends (Level as unknown as LevelToExtend) {
  */
 export function nodeOpenDatabase(): OpenDatabase {
   return (directory) =>
-    new CarefulLevel(directory, {
+    new PrereadingLevel(directory, {
       keyEncoding: 'view',
       valueEncoding: 'view',
       compression: false,

@@ -16,19 +16,19 @@ const fsync = promisify(fs.fsync);
 const { O_CREAT, O_EXCL, O_RDONLY, O_RDWR } = fs.constants;
 
 /** The maximum size of one read or write call. Node refuses calls of 2 GiB or more. */
-const AT_ONCE_BYTES = 1024 * 1024 * 1024;
+const IO_BYTES_MAX = 1024 * 1024 * 1024;
 
 /**
  * Chooses a random preallocation size. A write that preallocates zeros takes several times longer than
  * others. All replicas write the same bytes, so with a fixed size they would all be slow on the same write,
  * and no quorum could avoid the delay. Sizes above 1 MiB gave no further benefit.
  */
-const drawZerosAheadBytes = (): number => randomInt(640, 1025) * 1024;
+const randomZerosAheadBytes = (): number => randomInt(640, 1025) * 1024;
 
 /** Returns a `Disk` that uses the local file system. */
 export function nodeDisk(): Disk {
   return {
-    zerosAheadBytes: drawZerosAheadBytes(),
+    zerosAheadBytes: randomZerosAheadBytes(),
     async open(path, { create = false, exclusive = false, readOnly = false } = {}) {
       const flags = (readOnly ? O_RDONLY : O_RDWR) | (create ? O_CREAT : 0) | (exclusive ? O_EXCL : 0);
       const fd = await open(path, flags, 0o640);
@@ -87,7 +87,7 @@ class NodeFile implements DiskFile {
     const bytes = Buffer.allocUnsafeSlow(length);
     let filled = 0;
     while (filled < length) {
-      const wanted = Math.min(length - filled, AT_ONCE_BYTES);
+      const wanted = Math.min(length - filled, IO_BYTES_MAX);
       const { bytesRead } = await read(this.#fd, bytes, filled, wanted, offset + filled);
       if (bytesRead === 0) break;
       filled += bytesRead;
@@ -106,7 +106,7 @@ class NodeFile implements DiskFile {
   async write(offset: number, data: Uint8Array): Promise<void> {
     let written = 0;
     while (written < data.length) {
-      const wanted = Math.min(data.length - written, AT_ONCE_BYTES);
+      const wanted = Math.min(data.length - written, IO_BYTES_MAX);
       written += fs.writeSync(this.#fd, data, written, wanted, offset + written);
     }
     this.#size = Math.max(this.#size, offset + data.length);

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path';
 import { Level } from 'level';
 import { isDamagedDatabase } from './database.ts';
 import type { DirectoryLock } from './disk.ts';
-import { holdName } from './held-name.ts';
+import { acquireSocketLock } from './held-name.ts';
 
 /** The real paths of the directories that this thread has locked. */
 const lockedHere = new Set<string>();
@@ -26,9 +26,9 @@ export async function lock(
   if (lockedHere.has(path)) throw locked(directory);
   lockedHere.add(path);
   try {
-    const taken = unchanged ? await lockUnchanged(directory) : await lockByDatabase(directory);
+    const acquired = unchanged ? await lockUnchanged(directory) : await lockByDatabase(directory);
     let released: Promise<void> | null = null;
-    const release = (): Promise<void> => taken.release().finally(() => lockedHere.delete(path));
+    const release = (): Promise<void> => acquired.release().finally(() => lockedHere.delete(path));
     return {
       release: () => {
         released ??= release();
@@ -48,7 +48,7 @@ export async function lock(
 async function lockByDatabase(directory: string): Promise<DirectoryLock> {
   const folder = join(directory, 'lock');
   await makeLockFile(folder);
-  return withName(directory, async () => {
+  return withSocketLock(directory, async () => {
     const database = new Level(folder);
     try {
       await database.open();
@@ -69,36 +69,40 @@ async function lockByDatabase(directory: string): Promise<DirectoryLock> {
  */
 async function lockUnchanged(directory: string): Promise<DirectoryLock> {
   const file = lockFileOf(directory);
-  if (!(await isThere(file))) {
+  if (!(await exists(file))) {
     return {
       async release() {
-        if (await isThere(file)) throw locked(directory);
+        if (await exists(file)) throw locked(directory);
       },
     };
   }
-  return withName(directory, async () => {
-    const aside = await fs.promises.mkdtemp(join(tmpdir(), 'kontiki-lock-'));
-    const removeAside = (): Promise<void> => fs.promises.rm(aside, { recursive: true, force: true });
+  return withSocketLock(directory, async () => {
+    const tempDirectory = await fs.promises.mkdtemp(join(tmpdir(), 'kontiki-lock-'));
+    const removeTempDirectory = (): Promise<void> =>
+      fs.promises.rm(tempDirectory, { recursive: true, force: true });
     try {
-      await fs.promises.symlink(file, join(aside, 'LOCK'));
+      await fs.promises.symlink(file, join(tempDirectory, 'LOCK'));
       // A Level database starts opening as soon as it is constructed, so the link must exist first.
-      const database = new Level(aside);
+      const database = new Level(tempDirectory);
       await database.open();
-      return { release: () => database.close().finally(removeAside) };
+      return { release: () => database.close().finally(removeTempDirectory) };
     } catch (error) {
-      await removeAside();
+      await removeTempDirectory();
       throw error;
     }
   });
 }
 
 /** Acquires the socket lock and then LevelDB's lock. They are released in reverse order. */
-async function withName(directory: string, take: () => Promise<DirectoryLock>): Promise<DirectoryLock> {
-  const name = await holdName(lockFileOf(directory));
+async function withSocketLock(
+  directory: string,
+  acquire: () => Promise<DirectoryLock>,
+): Promise<DirectoryLock> {
+  const name = await acquireSocketLock(lockFileOf(directory));
   if (name === 'held') throw locked(directory);
   try {
-    const taken = await take();
-    return { release: () => taken.release().finally(() => name?.release()) };
+    const acquired = await acquire();
+    return { release: () => acquired.release().finally(() => name?.release()) };
   } catch (error) {
     await name?.release();
     throw lockError(directory, error);
@@ -121,7 +125,7 @@ async function makeLockFile(folder: string): Promise<void> {
   } catch {}
 }
 
-async function isThere(path: string): Promise<boolean> {
+async function exists(path: string): Promise<boolean> {
   try {
     await fs.promises.stat(path);
     return true;
@@ -144,7 +148,9 @@ export function lockError(directory: string, error: unknown): Error {
   const cause = causeOf(error);
   // LevelDB reports LEVEL_LOCKED whenever it fails to get a lock, whatever the cause.
   const isRefused = cause.code === 'LEVEL_LOCKED';
-  const [, code] = (isRefused ? noLocks : wordings).find(([wording]) => wording.test(cause.message)) ?? [];
+  const [, code] =
+    (isRefused ? lockingUnsupportedErrors : systemErrors).find(([pattern]) => pattern.test(cause.message)) ??
+    [];
   if (isRefused && code === undefined) return locked(directory, cause);
   const advice = isRefused
     ? '. The file system does not support locks; on NFS, make sure that the lock service is running'
@@ -154,14 +160,14 @@ export function lockError(directory: string, error: unknown): Error {
 }
 
 /** The messages which mean that locking itself failed, and not that another process holds the lock. */
-const noLocks = [
+const lockingUnsupportedErrors = [
   [/no locks available/i, 'ENOLCK'],
   [/not supported/i, 'ENOTSUP'],
   [/not implemented/i, 'ENOSYS'],
   [/input\/output error/i, 'EIO'],
 ] as const;
 
-const wordings = [
+const systemErrors = [
   [/permission denied/i, 'EACCES'],
   [/read-only file system/i, 'EROFS'],
   [/no space left/i, 'ENOSPC'],

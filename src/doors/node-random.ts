@@ -21,13 +21,13 @@ export function nodeRandom(): Random {
       }
       // Fast path without bigints, which are slow: a follower picks a new election timeout on every
       // heartbeat.
-      if (to - from < NODES_SPAN_LIMIT) return randomInt(from, to);
+      if (to - from < RANDOM_INT_RANGE_LIMIT) return randomInt(from, to);
       const span = BigInt(to) - BigInt(from);
       // Use rejection sampling, because taking the remainder alone would be biased towards small values.
       const limit = WORD_VALUES - (WORD_VALUES % span);
-      let drawn = word();
-      while (drawn >= limit) drawn = word();
-      return Number(BigInt(from) + (drawn % span));
+      let sample = word();
+      while (sample >= limit) sample = word();
+      return Number(BigInt(from) + (sample % span));
     },
     bytes(length) {
       return randomFillSync(new Uint8Array(length));
@@ -35,6 +35,6 @@ export function nodeRandom(): Random {
   };
 }
 
-const NODES_SPAN_LIMIT = 2 ** 48;
+const RANDOM_INT_RANGE_LIMIT = 2 ** 48;
 const POOL_WORDS = 128;
 const WORD_VALUES = 1n << 64n;

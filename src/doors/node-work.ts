@@ -6,7 +6,7 @@ import type { Compressor, Work } from './work.ts';
  * The largest input that is processed on the calling thread, which takes about 0.1 ms. A round trip to the
  * thread pool takes as long, and competes with disk syncs for the same threads.
  */
-const IN_PLACE_BYTES = 32 * 1024;
+const SYNC_BYTES_MAX = 32 * 1024;
 /**
  * The output buffer size for compression. Each full buffer costs a round trip to the calling thread. With
  * zlib's default of 16 KiB, a 256 KiB block takes twice as long to decompress and 10% longer to compress.
@@ -83,19 +83,24 @@ function compressor<Options>(level: Options, format: Format<Options>): Compresso
   return {
     compress: async (data) => (isSmall(data.length) ? packSync(data, level) : pack(data, inChunks)),
     decompress: async (data, length) =>
-      whole(isSmall(length) ? unpackSync(data, upTo(length)) : await unpack(data, upTo(length)), length),
+      checkLength(
+        isSmall(length)
+          ? unpackSync(data, decompressOptions(length))
+          : await unpack(data, decompressOptions(length)),
+        length,
+      ),
   };
 }
 
 function isSmall(bytes: number): boolean {
-  return bytes <= IN_PLACE_BYTES;
+  return bytes <= SYNC_BYTES_MAX;
 }
 
 /**
  * Returns the options for decompressing to `length` bytes. The buffer is one byte larger, because zlib
  * allocates another one if it fills exactly.
  */
-function upTo(length: number): zlib.ZlibOptions {
+function decompressOptions(length: number): zlib.ZlibOptions {
   const chunkSize = Math.max(CHUNK_BYTES_MIN, Math.min(length + 1, UNPACKED_CHUNK_BYTES_MAX));
   return { maxOutputLength: Math.max(1, length), chunkSize };
 }
@@ -104,7 +109,7 @@ function upTo(length: number): zlib.ZlibOptions {
  * Throws unless the decompressed data has the expected length. Node 22 silently returns partial output for
  * truncated zstd input.
  */
-function whole(data: Buffer, length: number): Buffer {
+function checkLength(data: Buffer, length: number): Buffer {
   if (data.length === length) return data;
   throw Object.assign(new Error(`decompression produced ${data.length} bytes, expected ${length}`), {
     code: 'Z_DATA_ERROR',

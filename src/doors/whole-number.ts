@@ -6,7 +6,7 @@
  * object of the same shape, and in the fields it is copied to. Boxed terms and indexes would spread through
  * the entire core.
  */
-export function readWholeLE(bytes: Uint8Array, offset: number): number {
+export function readIntegerLE(bytes: Uint8Array, offset: number): number {
   const value = readDoubleLE.call(bytes, offset);
   const small = value | 0;
   return small === value ? small : value;

@@ -6,7 +6,7 @@ export interface Work {
 }
 
 /** The Node versions that support zstd, for use in error messages. */
-export const nodesWithZstd = 'Node 22.15, 23.8, or 24 and later';
+export const nodeVersionsWithZstd = 'Node 22.15, 23.8, or 24 and later';
 
 export interface Compressor {
   compress(data: Uint8Array): Promise<Uint8Array>;

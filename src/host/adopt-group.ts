@@ -5,13 +5,13 @@ import { openDirectory, SEGMENT_BYTES } from '../storage/disk/file-storage.ts';
 import type { FileStorageInstance } from '../storage/disk/file-storage-instance.ts';
 import { type IdentityRecord, readIdentity } from '../storage/disk/identity-file.ts';
 import { noScrub } from '../storage/disk/scrub.ts';
-import { nodeStorageDoors, type StorageDoors } from '../storage/disk/storage-doors.ts';
+import { nodeStoragePlatform, type StoragePlatform } from '../storage/disk/storage-doors.ts';
 import { RecoveryRefused, StorageRefused } from '../storage/errors.ts';
 import { type LogRecord, REGISTRY } from '../storage/log-records.ts';
 import { namesIn, removeAll, removeFolder } from '../storage/offline/folder-tree.ts';
-import { writeBeginning } from '../storage/offline/new-cluster.ts';
+import { writeInitialState } from '../storage/offline/new-cluster.ts';
 import { withLocks } from '../storage/offline/recover-cluster.ts';
-import { beginningOf } from '../storage/offline/recovered-log.ts';
+import { initialStateOf } from '../storage/offline/recovered-log.ts';
 import { identityIn, type OpenedCopy, withCopy } from '../storage/offline/survivor.ts';
 import { GroupRegistry } from './group-registry.ts';
 
@@ -30,7 +30,7 @@ export interface AdoptOptions {
   readonly replace?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
   /** The platform interfaces to use. The default is the real machine's; a simulation supplies its own. */
-  readonly doors?: StorageDoors | undefined;
+  readonly platform?: StoragePlatform | undefined;
 }
 
 export interface AdoptedGroup {
@@ -55,28 +55,30 @@ export interface AdoptedGroup {
  * @throws The signal's reason, StorageFailed, or a disk error.
  */
 export async function adoptGroup(options: AdoptOptions): Promise<AdoptedGroup> {
-  const { replace = false, signal, doors = nodeStorageDoors() } = options;
+  const { replace = false, signal, platform = nodeStoragePlatform() } = options;
   // Normalize paths such as `dir/` and `.`, so that the scratch directory is created next to the source and
   // not inside it.
   const [made, into] = [resolve(options.made), resolve(options.into)];
-  const before = await adoptedBefore(doors, made, into);
+  const before = await adoptedBefore(platform, made, into);
   if (before !== null) return before;
-  const [member, home] = [await knownIdentity(doors, made), await knownIdentity(doors, into)];
+  const [member, hostIdentity] = [await knownIdentity(platform, made), await knownIdentity(platform, into)];
   refuseUnlessNew(made, member);
-  if (member.id !== home.id) {
+  if (member.id !== hostIdentity.id) {
     throw new RecoveryRefused(
       'wrong-options',
-      `${made} is for member ${member.id}, but ${into} belongs to ${home.id}`,
+      `${made} is for member ${member.id}, but ${into} belongs to ${hostIdentity.id}`,
     );
   }
-  return withLocks(doors, [made], async () => {
+  return withLocks(platform, [made], async () => {
     const scratch = `${made}.partial`;
     // An existing scratch directory can only be left over from a run that was killed.
-    await removeFolder(doors.disk, scratch);
-    const adopted = await withCopy(made, member, { doors, scratch, signal, group: undefined }, (copy) =>
-      withHome(into, home, doors, (storage) => adopt(copy, { storage, into, replace, signal })),
+    await removeFolder(platform.disk, scratch);
+    const adopted = await withCopy(made, member, { platform, scratch, signal, group: undefined }, (copy) =>
+      withHostStorage(into, hostIdentity, platform, (storage) =>
+        adopt(copy, { storage, into, replace, signal }),
+      ),
     );
-    await forget(doors.disk, made);
+    await removeSource(platform.disk, made);
     return adopted;
   });
 }
@@ -86,7 +88,7 @@ export async function adoptGroup(options: AdoptOptions): Promise<AdoptedGroup> {
  * renamed first, so that the directory cannot be opened, and is deleted last, so that a run that is killed
  * here can be repeated.
  */
-async function forget(disk: Disk, made: string): Promise<void> {
+async function removeSource(disk: Disk, made: string): Promise<void> {
   await disk.rename(`${made}/identity`, `${made}/${ADOPTED}`);
   await disk.syncDirectory(made);
   await clear(disk, made);
@@ -102,13 +104,17 @@ async function clear(disk: Disk, made: string): Promise<void> {
  * Finishes an earlier run that was killed while removing the source directory, and returns its result.
  * Returns null if there was no such run.
  */
-async function adoptedBefore(doors: StorageDoors, made: string, into: string): Promise<AdoptedGroup | null> {
-  const names = await namesIn(doors.disk, made).catch(() => null);
+async function adoptedBefore(
+  platform: StoragePlatform,
+  made: string,
+  into: string,
+): Promise<AdoptedGroup | null> {
+  const names = await namesIn(platform.disk, made).catch(() => null);
   if (names?.includes(ADOPTED) !== true) return null;
-  const found = await readIdentity(doors.disk, made, ADOPTED);
+  const found = await readIdentity(platform.disk, made, ADOPTED);
   if (found.kind !== 'found' || found.identity.clusterId === null) return null;
   const { id, incarnation, clusterId } = found.identity;
-  const group = await withHome(into, await knownIdentity(doors, into), doors, async (storage) =>
+  const group = await withHostStorage(into, await knownIdentity(platform, into), platform, async (storage) =>
     (await GroupRegistry.open(storage)).groupOf(incarnation),
   );
   if (group === null) {
@@ -117,7 +123,7 @@ async function adoptedBefore(doors: StorageDoors, made: string, into: string): P
       `${made} was already moved into a directory other than ${into}`,
     );
   }
-  await clear(doors.disk, made);
+  await clear(platform.disk, made);
   return { group, id, clusterId, hasReplaced: false };
 }
 
@@ -145,9 +151,9 @@ async function adopt(
     );
   }
   const registry = await GroupRegistry.open(storage);
-  const isLeftHere = logs.includes(group) && !registry.isTaken(group);
-  const left: LogRecord = { group, log: group, use: 'live', incarnation: null, clusterId: null };
-  const before = registry.find(group) ?? (isLeftHere ? left : null);
+  const hasUnregisteredLog = logs.includes(group) && !registry.isTaken(group);
+  const unregistered: LogRecord = { group, log: group, use: 'live', incarnation: null, clusterId: null };
+  const before = registry.find(group) ?? (hasUnregisteredLog ? unregistered : null);
   // An earlier run adopted the group but was killed before it removed the source directory.
   if (before?.incarnation === incarnation) return { group, id, clusterId, hasReplaced: false };
   if (before !== null && !replace) {
@@ -156,23 +162,23 @@ async function adopt(
       `${into} already holds group ${group}. Set the replace option to delete its data for that group and adopt this one`,
     );
   }
-  const log = registry.isTaken(group) || isLeftHere ? registry.freeName(group) : group;
+  const log = registry.isTaken(group) || hasUnregisteredLog ? registry.freeName(group) : group;
   const record: LogRecord = { group, log, use: 'live', incarnation, clusterId };
-  await registry.note([{ ...record, use: 'gone' }]);
-  const beginning = beginningOf(copy, { term: hardState.term, signal });
-  await writeBeginning(storage, { ...beginning, group: log }, { clusterId, configuration });
-  await registry.note(before === null ? [record] : [{ ...before, use: 'gone' }, record]);
+  await registry.append([{ ...record, use: 'gone' }]);
+  const beginning = initialStateOf(copy, { term: hardState.term, signal });
+  await writeInitialState(storage, { ...beginning, group: log }, { clusterId, configuration });
+  await registry.append(before === null ? [record] : [{ ...before, use: 'gone' }, record]);
   return { group, id, clusterId, hasReplaced: before !== null };
 }
 
-async function withHome<T>(
+async function withHostStorage<T>(
   directory: string,
   { id, backend, shards }: IdentityRecord,
-  doors: StorageDoors,
+  platform: StoragePlatform,
   use: (storage: FileStorageInstance) => Promise<T>,
 ): Promise<T> {
-  const place = { directory, backend, shards, segmentBytes: SEGMENT_BYTES, doors } as const;
-  const settings = { ...place, codec: 'none', scrub: noScrub, reserveBytes: 0 } as const;
+  const layout = { directory, backend, shards, segmentBytes: SEGMENT_BYTES, platform } as const;
+  const settings = { ...layout, codec: 'none', scrub: noScrub, reserveBytes: 0 } as const;
   try {
     const storage = await openDirectory(settings, { id, isShared: true });
     try {
@@ -187,8 +193,8 @@ async function withHome<T>(
   }
 }
 
-async function knownIdentity(doors: StorageDoors, directory: string): Promise<IdentityRecord> {
-  const found = await identityIn(doors, directory);
+async function knownIdentity(platform: StoragePlatform, directory: string): Promise<IdentityRecord> {
+  const found = await identityIn(platform, directory);
   if (found.kind === 'found') return found.identity;
   throw new RecoveryRefused('damaged', `${directory}: its identity file is damaged`);
 }

@@ -36,5 +36,5 @@ export async function clearLog(
     });
   }
   await storage.closeLog?.(name);
-  await registry.note([{ ...record, use: 'cleared' }]);
+  await registry.append([{ ...record, use: 'cleared' }]);
 }

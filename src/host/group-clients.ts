@@ -1,6 +1,6 @@
 import type { AcceptClient, ClientChannel } from '../transport/client-channel.ts';
 
-const WHY = 'this replica of the group is closed';
+const CLOSE_REASON = 'this replica of the group is closed';
 
 /**
  * Tracks one group's client connections, so that they can be closed with the group while the shared endpoint
@@ -13,7 +13,7 @@ export class GroupClients {
   guard(accept: AcceptClient): AcceptClient {
     return (channel) => {
       if (this.#isClosed) {
-        channel.close(WHY);
+        channel.close(CLOSE_REASON);
         return { receive: () => {}, closed: () => {} };
       }
       this.#channels.add(channel);
@@ -30,6 +30,6 @@ export class GroupClients {
 
   close(): void {
     this.#isClosed = true;
-    for (const channel of [...this.#channels]) channel.close(WHY);
+    for (const channel of [...this.#channels]) channel.close(CLOSE_REASON);
   }
 }

@@ -1,4 +1,4 @@
-import { sinceThen } from '../metrics/histogram.ts';
+import { histogramDelta } from '../metrics/histogram.ts';
 import type { ClusterId } from '../raft/identity.ts';
 import type {
   LogStorage,
@@ -14,7 +14,7 @@ import { DEFAULT_GROUP, type SharedInstance } from './shared-instance.ts';
 export interface GroupInstanceActions {
   /** Called when the group `default` has adopted a cluster id. */
   identityChanged(): void;
-  left(): void;
+  closed(): void;
 }
 
 /** One group's view of an open shared storage. */
@@ -43,9 +43,9 @@ export class GroupInstance implements StorageInstance {
   }
 
   get identity(): StorageIdentity {
-    const { id, incarnation: own } = this.#shared.storage.identity;
+    const { id, incarnation: storageIncarnation } = this.#shared.storage.identity;
     const { incarnation, clusterId, putAside } = this.#record;
-    const identity = { id, incarnation: incarnation ?? own, boot: this.#boot, clusterId };
+    const identity = { id, incarnation: incarnation ?? storageIncarnation, boot: this.#boot, clusterId };
     if (putAside === undefined) return identity;
     return {
       ...identity,
@@ -58,7 +58,7 @@ export class GroupInstance implements StorageInstance {
     if (known === clusterId) return;
     if (known !== null) throw new Error(`group ${group} belongs to cluster ${known}, not to ${clusterId}`);
     const record = { ...this.#record, clusterId };
-    await this.#shared.registry.note([record]);
+    await this.#shared.registry.append([record]);
     this.#record = record;
     if (group !== DEFAULT_GROUP) return;
     await this.#shared.followDefaultGroup();
@@ -84,7 +84,7 @@ export class GroupInstance implements StorageInstance {
       bytesWritten: now.bytesWritten - before.bytesWritten,
       rawBytes: now.rawBytes - before.rawBytes,
       pendingWrites: now.pendingWrites,
-      syncLatency: sinceThen(now.syncLatency, before.syncLatency),
+      syncLatency: histogramDelta(now.syncLatency, before.syncLatency),
     };
   }
 
@@ -94,7 +94,7 @@ export class GroupInstance implements StorageInstance {
   }
 
   async #close(): Promise<void> {
-    this.#actions.left();
+    this.#actions.closed();
     if (this.#shared.failure === null) await this.#shared.storage.closeLog?.(this.#record.log);
   }
 }

@@ -28,23 +28,23 @@ export class GroupRegistry {
    * The names of logs that may exist without a record, because they were found at opening or are used by a
    * group that has no cluster yet.
    */
-  readonly #unnoted: Set<GroupId>;
+  readonly #unregistered: Set<GroupId>;
   readonly #snapshots: SnapshotStorage;
   /** The registry's latest snapshot, or null if there is none. */
   #snapshot: SnapshotMeta | null;
   #lastIndex: number;
   #writes = 0;
   /** The number of registry entries that are not durable yet. */
-  #underWay = 0;
+  #pendingWrites = 0;
   /**
    * The running task that writes snapshots until the latest covers every entry, or null if none is running.
    */
-  #keeping: Promise<void> | null = null;
+  #snapshotting: Promise<void> | null = null;
 
   private constructor(instance: StorageInstance, { log, records, snapshots, snapshot }: OpenedRegistry) {
     this.#log = log;
     this.#boot = instance.identity.boot;
-    this.#unnoted = new Set(instance.groups);
+    this.#unregistered = new Set(instance.groups);
     this.#records = records;
     this.#snapshots = snapshots;
     this.#snapshot = snapshot;
@@ -60,7 +60,7 @@ export class GroupRegistry {
     const { damage } = opened.log.recovered;
     if (damage !== null) throw damaged(damage.report);
     const registry = new GroupRegistry(instance, opened);
-    if (registry.#lastIndex >= opened.first) await registry.#keepSnapshot();
+    if (registry.#lastIndex >= opened.first) await registry.#writeSnapshot();
     registry.#watch(instance);
     return registry;
   }
@@ -78,7 +78,7 @@ export class GroupRegistry {
   }
 
   /** Returns the records of logs that are no longer needed and have not been cleared yet. */
-  gone(): LogRecord[] {
+  unusedLogs(): LogRecord[] {
     return this.#records.all.filter(({ use }) => use === 'gone');
   }
 
@@ -89,23 +89,23 @@ export class GroupRegistry {
 
   /** Returns a log name for the group that has never been used. */
   freeName(group: GroupId): GroupId {
-    return this.#records.freeName(group, this.#unnoted);
+    return this.#records.freeName(group, this.#unregistered);
   }
 
   /**
    * Reserves the name of a log that a group is using without a record, so that `freeName` never returns it.
    */
   reserve(name: GroupId): void {
-    this.#unnoted.add(name);
+    this.#unregistered.add(name);
   }
 
   /** Appends the records atomically, and resolves once they are durable. */
-  async note(records: readonly LogRecord[]): Promise<void> {
-    this.#records.take(records);
+  async append(records: readonly LogRecord[]): Promise<void> {
+    this.#records.apply(records);
     this.#lastIndex += 1;
     const payload = Buffer.from(JSON.stringify(records));
     const entry: CommandEntry = { kind: 'command', index: this.#lastIndex, term: 1, payload };
-    this.#underWay += 1;
+    this.#pendingWrites += 1;
     try {
       await this.#log.write({
         writeId: this.#nextWriteId(),
@@ -114,11 +114,11 @@ export class GroupRegistry {
         entries: [entry],
       });
     } finally {
-      this.#underWay -= 1;
+      this.#pendingWrites -= 1;
     }
     // Many groups may be bootstrapped at once, so let one snapshot cover all their records.
-    this.#keeping ??= this.#keepSnapshots().finally(() => {
-      this.#keeping = null;
+    this.#snapshotting ??= this.#writeSnapshots().finally(() => {
+      this.#snapshotting = null;
     });
   }
 
@@ -152,10 +152,10 @@ export class GroupRegistry {
    * Writes snapshots until the latest covers every entry. An interruption is harmless, because the log has
    * all the records.
    */
-  async #keepSnapshots(): Promise<void> {
+  async #writeSnapshots(): Promise<void> {
     try {
-      while (this.#underWay === 0 && (this.#snapshot?.index ?? 0) < this.#lastIndex)
-        await this.#keepSnapshot();
+      while (this.#pendingWrites === 0 && (this.#snapshot?.index ?? 0) < this.#lastIndex)
+        await this.#writeSnapshot();
     } catch {
       // The storage is closed, or has failed and reports that itself. The next opening writes the snapshot.
     }
@@ -165,7 +165,7 @@ export class GroupRegistry {
    * Writes a snapshot of all records. The log is compacted only up to the previous snapshot, so that either
    * snapshot is enough to recover.
    */
-  async #keepSnapshot(): Promise<void> {
+  async #writeSnapshot(): Promise<void> {
     const before = this.#snapshot;
     const at = { index: this.#lastIndex, term: 1, configuration: emptyConfiguration };
     this.#snapshot = await this.#snapshots.write(at, [Buffer.from(JSON.stringify(this.#records.all))]);

@@ -12,7 +12,7 @@ import type { SharedStorage } from './shared-storage.ts';
  * The fields for the record of a replica's new incarnation. `before` is the updated record of its previous
  * log.
  */
-interface NewLife extends Pick<LogRecord, 'clusterId' | 'putAside'> {
+interface NewIncarnation extends Pick<LogRecord, 'clusterId' | 'putAside'> {
   readonly before?: LogRecord;
 }
 
@@ -45,12 +45,12 @@ export class GroupStorage implements Storage {
         instance.fail(new StorageFailed(`the log of group ${this.#group} must be reopened`));
         return await this.open(request);
       }
-      const isForgotten = request.forget === (known.incarnation ?? storage.identity.incarnation);
+      const mustWipe = request.forget === (known.incarnation ?? storage.identity.incarnation);
       const before: LogRecord = { ...known, use: 'gone' };
-      if (isForgotten) {
-        const begun = await this.#begin(instance.registry, { clusterId: null, before });
+      if (mustWipe) {
+        const created = await this.#newIncarnation(instance.registry, { clusterId: null, before });
         this.#shared.clear(instance);
-        return await this.#openLog(instance, begun, { ...request, isNew: true });
+        return await this.#openLog(instance, created, { ...request, isNew: true });
       }
       return await this.#openLog(instance, known, request).catch(async (error: unknown) => {
         if (request.putAside !== true || !(error instanceof StorageRefused)) throw error;
@@ -58,13 +58,13 @@ export class GroupStorage implements Storage {
         if (lostPromises === null) throw error;
         // Keep the cluster id, because the replica may be readmitted only to the cluster that it belonged to.
         const { log, clusterId } = known;
-        const life: NewLife = {
+        const fields: NewIncarnation = {
           clusterId,
           putAside: { log, why: lostPromises.what },
           before: { ...known, use: 'aside' },
         };
-        const begun = await this.#begin(instance.registry, life);
-        return this.#openLog(instance, begun, { ...request, isNew: true });
+        const created = await this.#newIncarnation(instance.registry, fields);
+        return this.#openLog(instance, created, { ...request, isNew: true });
       });
     } catch (error) {
       if (error instanceof StorageFailed) instance.fail(error);
@@ -80,17 +80,17 @@ export class GroupStorage implements Storage {
     const group = this.#group;
     const known = registry.find(group);
     if (known !== null) return known;
-    if (registry.isTaken(group)) return this.#begin(registry, { clusterId: null });
+    if (registry.isTaken(group)) return this.#newIncarnation(registry, { clusterId: null });
     registry.reserve(group);
     return { group, log: group, use: 'live', incarnation: null, clusterId: null };
   }
 
-  async #begin(registry: GroupRegistry, { before, ...life }: NewLife): Promise<LogRecord> {
+  async #newIncarnation(registry: GroupRegistry, { before, ...fields }: NewIncarnation): Promise<LogRecord> {
     const group = this.#group;
     const incarnation = Buffer.from(this.#random.bytes(8)).toString('hex');
     const log = registry.freeName(group);
-    const record: LogRecord = { group, log, use: 'live', incarnation, ...life };
-    await registry.note(before === undefined ? [record] : [before, record]);
+    const record: LogRecord = { group, log, use: 'live', incarnation, ...fields };
+    await registry.append(before === undefined ? [record] : [before, record]);
     return record;
   }
 
@@ -103,15 +103,15 @@ export class GroupStorage implements Storage {
     const snapshot = await storage.snapshots(record.log).latest();
     // A replica without a cluster id has never voted. However, a log left by a standalone node belongs to the
     // storage's cluster.
-    const isOutside = record.clusterId === null && storage.identity.clusterId === null;
+    const hasNoCluster = record.clusterId === null && storage.identity.clusterId === null;
     instance.opened.add(record.log);
-    const log = await storage.openLog(record.log, { snapshot, isNew: isNew ?? isOutside });
-    const isLeftHere = record.clusterId === null && !(isEmpty(log) && snapshot === null);
-    const clusterId = isLeftHere ? storage.identity.clusterId : record.clusterId;
-    this.#shared.hearOfSpace(onSpace);
+    const log = await storage.openLog(record.log, { snapshot, isNew: isNew ?? hasNoCluster });
+    const isStandaloneLog = record.clusterId === null && !(isEmpty(log) && snapshot === null);
+    const clusterId = isStandaloneLog ? storage.identity.clusterId : record.clusterId;
+    this.#shared.addSpaceListener(onSpace);
     return new GroupInstance(instance, { ...record, clusterId }, log, {
       identityChanged: () => this.#shared.identityChanged(instance),
-      left: () => this.#shared.leave(onSpace),
+      closed: () => this.#shared.removeSpaceListener(onSpace),
     });
   }
 }

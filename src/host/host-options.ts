@@ -4,7 +4,7 @@ import type { Random } from '../doors/random.ts';
 import { InvalidOptions } from '../node/errors.ts';
 import type { RaftNodeOptions } from '../node/options.ts';
 import type { GroupId, NodeId } from '../raft/identity.ts';
-import { isOptions, shown, unknownOptions } from '../raft/option-mistakes.ts';
+import { formatValue, isOptions, unknownOptions } from '../raft/option-mistakes.ts';
 import type { Storage } from '../storage/contract.ts';
 import { REGISTRY } from '../storage/log-records.ts';
 import type { Transport } from '../transport/contract.ts';
@@ -18,15 +18,17 @@ export interface RaftHostOptions {
   /** A pino logger. Each group gets a child logger. By default nothing is logged. */
   readonly logger?: Logger | undefined;
   /** The platform's clock and source of randomness. The default is the real machine's. */
+  readonly platform?: { readonly clock: Clock; readonly random: Random } | undefined;
+  /** @deprecated Use `platform`, which takes precedence. */
   readonly doors?: { readonly clock: Clock; readonly random: Random } | undefined;
 }
 
-type Shared = 'id' | 'storage' | 'transport' | 'group' | 'logger' | 'doors';
+type HostOptionName = 'id' | 'storage' | 'transport' | 'group' | 'logger' | 'platform' | 'doors';
 
 /** Options for `host.open`: those of a `RaftNode`, except for the ones that the host supplies. */
 export type GroupOptions<Command, Result, Query, Answer> = Omit<
   RaftNodeOptions<Command, Result, Query, Answer>,
-  Shared
+  HostOptionName
 >;
 
 /** The names of all host options. Omitting one here is a compile error. */
@@ -35,15 +37,17 @@ const KNOWN: Readonly<Record<keyof RaftHostOptions, true>> = {
   storage: true,
   transport: true,
   logger: true,
+  platform: true,
   doors: true,
 };
 
-const OF_THE_HOST: Readonly<Record<Shared, true>> = {
+const HOST_OPTIONS: Readonly<Record<HostOptionName, true>> = {
   id: true,
   storage: true,
   transport: true,
   group: true,
   logger: true,
+  platform: true,
   doors: true,
 };
 
@@ -53,17 +57,17 @@ const OF_THE_HOST: Readonly<Record<Shared, true>> = {
  *
  * @throws InvalidOptions
  */
-export function refuseBadHostOptions(options: RaftHostOptions): void {
+export function assertValidHostOptions(options: RaftHostOptions): void {
   if (!isOptions(options)) {
-    throw new InvalidOptions([`expected an object of options, found ${shown(options)}`]);
+    throw new InvalidOptions([`expected an object of options, found ${formatValue(options)}`]);
   }
-  const mistakes = unknownOptions(options, Object.keys(KNOWN));
+  const problems = unknownOptions(options, Object.keys(KNOWN));
   for (const name of ['storage', 'transport'] as const) {
     if (typeof options[name]?.open !== 'function') {
-      mistakes.push(`${name}: expected an object with open(), found ${shown(options[name])}`);
+      problems.push(`${name}: expected an object with open(), found ${formatValue(options[name])}`);
     }
   }
-  if (mistakes.length > 0) throw new InvalidOptions(mistakes);
+  if (problems.length > 0) throw new InvalidOptions(problems);
 }
 
 /**
@@ -72,10 +76,10 @@ export function refuseBadHostOptions(options: RaftHostOptions): void {
  *
  * @throws InvalidOptions
  */
-export function refuseBadGroup(group: GroupId, options: object = {}): void {
-  const mistakes = Object.keys(options)
-    .filter((name) => Object.hasOwn(OF_THE_HOST, name))
+export function assertValidGroup(group: GroupId, options: object = {}): void {
+  const problems = Object.keys(options)
+    .filter((name) => Object.hasOwn(HOST_OPTIONS, name))
     .map((name) => `${name}: this option is shared by all groups of a host; pass it to RaftHost.open`);
-  if (group === REGISTRY) mistakes.push(`group: ${REGISTRY} is reserved for the host's registry of groups`);
-  if (mistakes.length > 0) throw new InvalidOptions(mistakes);
+  if (group === REGISTRY) problems.push(`group: ${REGISTRY} is reserved for the host's registry of groups`);
+  if (problems.length > 0) throw new InvalidOptions(problems);
 }

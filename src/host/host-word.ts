@@ -1,33 +1,33 @@
 import type { GroupId } from '../raft/identity.ts';
-import type { Stillness } from '../raft/rest.ts';
+import type { IdleState } from '../raft/rest.ts';
 
-export type Resting = ReadonlyMap<GroupId, Stillness>;
+export type QuiescentGroups = ReadonlyMap<GroupId, IdleState>;
 
 /** The content of a heartbeat from one host to another. */
-export interface Word {
+export interface HostHeartbeatBody {
   /** The groups that the sender leads and that are quiescent, or that it offers to quiesce. */
-  readonly led: Resting;
+  readonly led: QuiescentGroups;
   /** The groups in which the sender is a quiescent follower of the receiver. */
-  readonly followed: Resting;
+  readonly followed: QuiescentGroups;
 }
 
-export function encodeWord({ led, followed }: Word): Uint8Array {
-  const listed = (groups: Resting): unknown =>
+export function encodeHostHeartbeat({ led, followed }: HostHeartbeatBody): Uint8Array {
+  const listed = (groups: QuiescentGroups): unknown =>
     [...groups].map(([group, { term, index }]) => [group, term, index]);
   return Buffer.from(JSON.stringify([listed(led), listed(followed)]));
 }
 
 /** Parses the body of a host heartbeat, or returns null if it is malformed. */
-export function parseWord(body: Uint8Array): Word | null {
+export function parseHostHeartbeat(body: Uint8Array): HostHeartbeatBody | null {
   try {
     const [led, followed] = JSON.parse(Buffer.from(body).toString());
-    return { led: restingOf(led), followed: restingOf(followed) };
+    return { led: parseGroups(led), followed: parseGroups(followed) };
   } catch {
     return null;
   }
 }
 
-function restingOf(listed: readonly unknown[]): Resting {
+function parseGroups(listed: readonly unknown[]): QuiescentGroups {
   return new Map(
     listed.map((one) => {
       const [group, term, index] = one as readonly unknown[];

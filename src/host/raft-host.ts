@@ -8,13 +8,14 @@ import { RaftNode } from '../node/raft-node.ts';
 import type { Anything } from '../node/requests/read-options.ts';
 import { unsettledAfter } from '../node/unsettled.ts';
 import type { GroupId, NodeId } from '../raft/identity.ts';
+import { platformKey } from '../raft/option-mistakes.ts';
 import type { TransportEvent } from '../transport/contract.ts';
 import { GroupStorage } from './group-storage.ts';
 import {
+  assertValidGroup,
+  assertValidHostOptions,
   type GroupOptions,
   type RaftHostOptions,
-  refuseBadGroup,
-  refuseBadHostOptions,
 } from './host-options.ts';
 import { SharedEndpoint } from './shared-endpoint.ts';
 import { SharedStorage } from './shared-storage.ts';
@@ -48,7 +49,7 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
   readonly id: NodeId;
   readonly #options: RaftHostOptions;
   /** The clock and source of randomness that all nodes share. */
-  readonly #doors: Required<NonNullable<RaftHostOptions['doors']>>;
+  readonly #platform: Required<NonNullable<RaftHostOptions['platform']>>;
   readonly #endpoint: SharedEndpoint;
   readonly #storage: SharedStorage;
   readonly #nodes = new Map<GroupId, HostedNode>();
@@ -64,11 +65,11 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
    * @throws TransportFailed if the transport cannot listen.
    */
   static async open(options: RaftHostOptions): Promise<RaftHost> {
-    refuseBadHostOptions(options);
+    assertValidHostOptions(options);
     const host = new RaftHost(options);
     const { identity } = await host.#storage.open();
     try {
-      await host.#endpoint.open(identity, (event) => host.#tell(event));
+      await host.#endpoint.open(identity, (event) => host.#emitTransportEvent(event));
     } catch (error) {
       await host.#storage.close();
       throw error;
@@ -80,8 +81,8 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
     super();
     this.id = options.id;
     this.#options = options;
-    const { clock, random } = options.doors ?? { clock: nodeClock(), random: nodeRandom() };
-    this.#doors = { clock: sharedTurns(clock), random };
+    const { clock, random } = options[platformKey(options)] ?? { clock: nodeClock(), random: nodeRandom() };
+    this.#platform = { clock: sharedTurns(clock), random };
     this.#endpoint = new SharedEndpoint(options.transport, clock);
     this.#storage = new SharedStorage(options.storage, options.id, (identity) =>
       this.#endpoint.setIdentity(identity),
@@ -109,8 +110,8 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
     group: GroupId,
     options: GroupOptions<Command, Result, Query, Answer>,
   ): Promise<RaftNode<Command, Result, Query, Answer>> {
-    refuseBadGroup(group, options);
-    return this.#alone(group, async () => {
+    assertValidGroup(group, options);
+    return this.#exclusively(group, async () => {
       const before = this.#nodes.get(group);
       if (before !== undefined && isRunning(before)) {
         throw new InvalidOptions([`group: ${group} is already open; close its node first`]);
@@ -122,10 +123,10 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
         ...(options as RaftNodeOptions<Command, Result, Query, Answer>),
         id,
         group,
-        storage: new GroupStorage(this.#storage, group, this.#doors.random),
+        storage: new GroupStorage(this.#storage, group, this.#platform.random),
         transport: this.#endpoint.forGroup(group),
         logger: logger?.child({ group }) as Logger | undefined,
-        doors: this.#doors,
+        platform: this.#platform,
       });
       if (this.#closing !== null) {
         await node.close();
@@ -142,8 +143,8 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
    * a member that is down. It can rejoin later as a new server.
    */
   async remove(group: GroupId): Promise<void> {
-    refuseBadGroup(group);
-    await this.#alone(group, async () => {
+    assertValidGroup(group);
+    await this.#exclusively(group, async () => {
       await this.#nodes.get(group)?.close();
       this.#nodes.delete(group);
       await this.#storage.remove(group);
@@ -165,24 +166,28 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
   }
 
   async #close(): Promise<void> {
-    let isAnswered = true;
+    let isResponsive = true;
     const closeNode = (node: HostedNode): Promise<void> => {
       node.once('stopped', ({ leftBehind }) => {
-        if (leftBehind.length > 0) isAnswered = false;
+        if (leftBehind.length > 0) isResponsive = false;
       });
       return node.close();
     };
     await Promise.all([...this.#nodes.values()].map(closeNode));
     // A storage or transport that did not respond to the nodes is unlikely to respond now, so wait only
     // briefly.
-    await unsettledAfter(this.#doors.clock, isAnswered ? CLOSE_WITHIN_MS : CLOSE_REST_WITHIN_MS, {
-      transport: this.#endpoint.close(),
-      storage: this.#storage.close(),
-      opening: Promise.allSettled(this.#busy.values()),
-    });
+    await unsettledAfter(
+      this.#platform.clock,
+      isResponsive ? CLOSE_WITHIN_MS : CLOSE_UNRESPONSIVE_WITHIN_MS,
+      {
+        transport: this.#endpoint.close(),
+        storage: this.#storage.close(),
+        opening: Promise.allSettled(this.#busy.values()),
+      },
+    );
   }
 
-  async #alone<T>(group: GroupId, task: () => Promise<T>): Promise<T> {
+  async #exclusively<T>(group: GroupId, task: () => Promise<T>): Promise<T> {
     if (this.#closing !== null) throw new Closed();
     if (this.#busy.has(group)) {
       throw new InvalidOptions([`group: ${group} is being opened or removed; wait until that has finished`]);
@@ -196,13 +201,13 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
     }
   }
 
-  #tell(event: TransportEvent): void {
+  #emitTransportEvent(event: TransportEvent): void {
     this.emit('transport', event);
   }
 }
 
 const CLOSE_WITHIN_MS = 10_000;
-const CLOSE_REST_WITHIN_MS = 1_000;
+const CLOSE_UNRESPONSIVE_WITHIN_MS = 1_000;
 
 function isRunning(node: HostedNode): boolean {
   return node.status().state !== 'stopped';

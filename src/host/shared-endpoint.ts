@@ -12,7 +12,7 @@ import type {
 import { TransportFailed } from '../transport/errors.ts';
 import { GroupClients } from './group-clients.ts';
 import { SharedPeers } from './shared-peers.ts';
-import { Silence } from './silence.ts';
+import { QuiescenceCoordinator } from './silence.ts';
 
 /**
  * One network endpoint for the replicas of several groups. Each incoming message is routed to the group that
@@ -23,18 +23,18 @@ export class SharedEndpoint {
   readonly #transport: Transport;
   readonly #clock: Clock;
   readonly #groups = new Map<GroupId, LocalEndpoint>();
-  readonly #resting = new Map<GroupId, RestingReplica>();
+  readonly #quiescibleReplicas = new Map<GroupId, RestingReplica>();
   readonly #peers = new SharedPeers();
-  readonly #silence: Silence;
+  readonly #quiescence: QuiescenceCoordinator;
   #identity: TransportIdentity | null = null;
   #openedAt = 0;
 
   constructor(transport: Transport, clock: Clock) {
     this.#transport = transport;
     this.#clock = clock;
-    this.#silence = new Silence(clock, {
-      replicas: () => this.#resting,
-      send: (to, word) => this.#speak(to, word),
+    this.#quiescence = new QuiescenceCoordinator(clock, {
+      replicas: () => this.#quiescibleReplicas,
+      send: (to, heartbeat) => this.#sendHeartbeat(to, heartbeat),
     });
   }
 
@@ -51,7 +51,7 @@ export class SharedEndpoint {
   }
 
   close(): Promise<void> {
-    this.#silence.stop();
+    this.#quiescence.stop();
     return this.#transport.close();
   }
 
@@ -92,22 +92,22 @@ export class SharedEndpoint {
           throw new TransportFailed('this transport was already opened; create a new one for every open');
         isUsed = true;
         this.#groups.set(group, local);
-        if (local.resting !== undefined) this.#resting.set(group, local.resting);
-        this.#silence.watch(group);
+        if (local.resting !== undefined) this.#quiescibleReplicas.set(group, local.resting);
+        this.#quiescence.watch(group);
       },
       // The endpoint uses the storage's identity, so a group cannot change it.
       setIdentity: () => {},
       setPeers: (peers) => {
-        if (this.#groups.has(group) && this.#peers.set(group, peers)) this.#tellPeers();
+        if (this.#groups.has(group) && this.#peers.set(group, peers)) this.#updatePeers();
       },
       send: (envelope) => shared.send(envelope),
       stats: () => shared.stats(),
       close: async () => {
         clients.close();
         if (!this.#groups.delete(group)) return;
-        this.#resting.delete(group);
-        this.#silence.watch(group);
-        if (this.#peers.set(group, [])) this.#tellPeers();
+        this.#quiescibleReplicas.delete(group);
+        this.#quiescence.watch(group);
+        if (this.#peers.set(group, [])) this.#updatePeers();
       },
     };
   }
@@ -116,7 +116,7 @@ export class SharedEndpoint {
    * Sends a host heartbeat. It is addressed to the reserved registry group, so a host of an earlier release
    * ignores it.
    */
-  #speak(to: NodeId, message: HostWord): void {
+  #sendHeartbeat(to: NodeId, message: HostWord): void {
     if (this.#identity === null) return;
     const { clusterId, id, incarnation, boot } = this.#identity;
     const from = { id, incarnation, boot };
@@ -125,11 +125,11 @@ export class SharedEndpoint {
 
   #receive(envelope: Envelope): void {
     const { from, message } = envelope;
-    if (message.kind === 'HostWord') this.#silence.hear(from, message);
+    if (message.kind === 'HostWord') this.#quiescence.onHeartbeat(from, message);
     this.#groups.get(envelope.group)?.receive(envelope);
   }
 
-  #tellPeers(): void {
+  #updatePeers(): void {
     this.#transport.setPeers(this.#peers.all());
   }
 }

@@ -17,10 +17,10 @@ export class SharedInstance {
   readonly opened = new Set<GroupId>();
   /** The failure that requires every group to reopen the storage, or null if there has been none. */
   failure: StorageFailed | null = null;
-  #tellFailed: (failure: StorageFailed) => void = () => {};
+  #resolveFailed: (failure: StorageFailed) => void = () => {};
   /** Resolves with the failure when this instance fails. */
   readonly failed = new Promise<StorageFailed>((resolve) => {
-    this.#tellFailed = resolve;
+    this.#resolveFailed = resolve;
   });
 
   constructor(storage: StorageInstance, registry: GroupRegistry) {
@@ -38,10 +38,10 @@ export class SharedInstance {
    */
   get identity(): StorageIdentity {
     const { identity } = this.storage;
-    const hasMovedOn =
+    const defaultGroupChanged =
       this.registry.isTaken(DEFAULT_GROUP) &&
       this.registry.find(DEFAULT_GROUP)?.clusterId !== identity.clusterId;
-    return hasMovedOn ? { ...identity, clusterId: null } : identity;
+    return defaultGroupChanged ? { ...identity, clusterId: null } : identity;
   }
 
   /**
@@ -57,6 +57,6 @@ export class SharedInstance {
   fail(failure: StorageFailed): void {
     if (this.failure !== null) return;
     this.failure = failure;
-    this.#tellFailed(failure);
+    this.#resolveFailed(failure);
   }
 }

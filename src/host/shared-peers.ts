@@ -1,7 +1,7 @@
 import type { GroupId } from '../raft/identity.ts';
 import type { Peer } from '../transport/contract.ts';
 
-interface Place {
+interface AddressUses {
   /**
    * The number of groups that use this address as the peer's primary address. `other` counts those that use
    * it as a fallback.
@@ -10,11 +10,11 @@ interface Place {
   other: number;
 }
 
-interface Shared {
+interface SharedPeer {
   readonly id: Peer['id'];
   readonly incarnation: Peer['incarnation'];
   /** The use counts of each address, in the order in which the addresses were added. */
-  readonly places: Map<string, Place>;
+  readonly uses: Map<string, AddressUses>;
 }
 
 /**
@@ -24,7 +24,7 @@ interface Shared {
  */
 export class SharedPeers {
   readonly #lists = new Map<GroupId, readonly Peer[]>();
-  readonly #pairs = new Map<string, Shared>();
+  readonly #peers = new Map<string, SharedPeer>();
   #hasChanged = false;
 
   /** @returns Whether the merged peers or their addresses changed. */
@@ -44,13 +44,12 @@ export class SharedPeers {
    * groups may have a more recent address for it than others.
    */
   all(): Peer[] {
-    const pairs = [...this.#pairs.values()];
-    const isNamed = ({ incarnation }: Shared): boolean => incarnation !== null;
-    return [...pairs.filter((one) => !isNamed(one)), ...pairs.filter(isNamed)].map(
-      ({ id, incarnation, places }) => {
-        const addresses = [...places.keys()];
-        const first =
-          addresses.find((address) => (places.get(address)?.first ?? 0) > 0) ?? addresses[0] ?? '';
+    const peers = [...this.#peers.values()];
+    const hasIncarnation = ({ incarnation }: SharedPeer): boolean => incarnation !== null;
+    return [...peers.filter((one) => !hasIncarnation(one)), ...peers.filter(hasIncarnation)].map(
+      ({ id, incarnation, uses }) => {
+        const addresses = [...uses.keys()];
+        const first = addresses.find((address) => (uses.get(address)?.first ?? 0) > 0) ?? addresses[0] ?? '';
         const others = addresses.filter((address) => address !== first);
         return {
           id,
@@ -65,20 +64,20 @@ export class SharedPeers {
   #count(peer: Peer, by: 1 | -1): void {
     const { id, incarnation, address, otherAddresses = [] } = peer;
     const key = `${id} ${incarnation}`;
-    const shared = this.#pairs.get(key) ?? { id, incarnation, places: new Map<string, Place>() };
-    this.#pairs.set(key, shared);
-    this.#countPlace(shared, address, 'first', by);
-    for (const other of otherAddresses) this.#countPlace(shared, other, 'other', by);
-    if (shared.places.size === 0) this.#pairs.delete(key);
+    const shared = this.#peers.get(key) ?? { id, incarnation, uses: new Map<string, AddressUses>() };
+    this.#peers.set(key, shared);
+    this.#countAddress(shared, address, 'first', by);
+    for (const other of otherAddresses) this.#countAddress(shared, other, 'other', by);
+    if (shared.uses.size === 0) this.#peers.delete(key);
   }
 
-  #countPlace({ places }: Shared, address: string, as: keyof Place, by: 1 | -1): void {
-    const place = places.get(address) ?? { first: 0, other: 0 };
-    const before = place[as];
-    place[as] += by;
+  #countAddress({ uses }: SharedPeer, address: string, as: keyof AddressUses, by: 1 | -1): void {
+    const counts = uses.get(address) ?? { first: 0, other: 0 };
+    const before = counts[as];
+    counts[as] += by;
     // The order of a peer's addresses depends on whether any group uses this one as primary.
-    if (before > 0 !== place[as] > 0) this.#hasChanged = true;
-    if (place.first + place.other > 0) places.set(address, place);
-    else places.delete(address);
+    if (before > 0 !== counts[as] > 0) this.#hasChanged = true;
+    if (counts.first + counts.other > 0) uses.set(address, counts);
+    else uses.delete(address);
   }
 }

@@ -44,12 +44,12 @@ export class SharedStorage {
    * Subscribes to reports of free disk space. The listener is called at once with the latest report, if there
    * is one.
    */
-  hearOfSpace(listener: (space: StorageSpace) => void): void {
+  addSpaceListener(listener: (space: StorageSpace) => void): void {
     this.#listeners.add(listener);
     if (this.#space !== null) listener(this.#space);
   }
 
-  leave(listener: (space: StorageSpace) => void): void {
+  removeSpaceListener(listener: (space: StorageSpace) => void): void {
     this.#listeners.delete(listener);
   }
 
@@ -64,8 +64,8 @@ export class SharedStorage {
     const known = registry.find(group);
     // A log without a registry record can only have been left by a standalone node.
     if (known === null && (storage.identity.clusterId === null || registry.isTaken(group))) return;
-    const left = { group, log: group, incarnation: null, clusterId: null };
-    await registry.note([{ ...(known ?? left), use: 'gone' }]);
+    const unregistered = { group, log: group, incarnation: null, clusterId: null };
+    await registry.append([{ ...(known ?? unregistered), use: 'gone' }]);
     this.identityChanged(instance);
     await this.clear(instance);
   }
@@ -76,7 +76,7 @@ export class SharedStorage {
    */
   clear(instance: SharedInstance): Promise<void> {
     this.#clearing = this.#clearing.then(async () => {
-      for (const record of instance.registry.gone()) await clearLog(instance, record).catch(() => {});
+      for (const record of instance.registry.unusedLogs()) await clearLog(instance, record).catch(() => {});
     });
     return this.#clearing;
   }

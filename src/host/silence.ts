@@ -1,33 +1,38 @@
 import type { Clock, TimerHandle } from '../doors/clock.ts';
 import type { GroupId, NodeId, ReplicaId } from '../raft/identity.ts';
 import type { HostWord } from '../raft/message.ts';
-import { isSameStillness, type Stillness } from '../raft/rest.ts';
+import { type IdleState, isSameIdleState } from '../raft/rest.ts';
 import type { RestingReplica } from '../transport/contract.ts';
-import { encodeWord, parseWord, type Resting, type Word } from './host-word.ts';
+import {
+  encodeHostHeartbeat,
+  type HostHeartbeatBody,
+  parseHostHeartbeat,
+  type QuiescentGroups,
+} from './host-word.ts';
 
-interface Led {
-  readonly still: Stillness;
+interface LedGroup {
+  readonly still: IdleState;
   readonly members: readonly NodeId[];
   /** The number of ticks for which the group has been idle in this state. */
   ticks: number;
 }
 
-interface Followed {
+interface FollowedGroup {
   readonly leader: NodeId;
-  readonly still: Stillness;
+  readonly still: IdleState;
 }
 
-interface Heard extends Word {
+interface ReceivedHeartbeat extends HostHeartbeatBody {
   readonly from: ReplicaId;
   readonly sequence: number;
   readonly body: Uint8Array;
   readonly atTick: number;
 }
 
-export interface SilenceActions {
+export interface QuiescenceActions {
   /** Returns the replicas that are open on this host. */
   replicas(): ReadonlyMap<GroupId, RestingReplica>;
-  send(to: NodeId, word: HostWord): void;
+  send(to: NodeId, heartbeat: HostWord): void;
 }
 
 /**
@@ -40,52 +45,52 @@ export interface SilenceActions {
  * timeout wakes the groups that depend on it. Heartbeats may therefore be lost, and a failed host need not be
  * announced.
  */
-export class Silence {
+export class QuiescenceCoordinator {
   readonly #clock: Clock;
-  readonly #actions: SilenceActions;
-  readonly #led = new Map<GroupId, Led>();
-  readonly #followed = new Map<GroupId, Followed>();
-  readonly #heard = new Map<NodeId, Heard>();
+  readonly #actions: QuiescenceActions;
+  readonly #led = new Map<GroupId, LedGroup>();
+  readonly #followed = new Map<GroupId, FollowedGroup>();
+  readonly #received = new Map<NodeId, ReceivedHeartbeat>();
   /**
    * The groups that are awake or may have to wake. The others are not checked while every host keeps sending
    * the same heartbeat.
    */
-  readonly #stirring = new Set<GroupId>();
+  readonly #groupsToCheck = new Set<GroupId>();
   /**
    * True if all groups must be checked at the next tick, because a host's heartbeat or the tick interval has
    * changed.
    */
-  #hasNews = false;
+  #needsFullCheck = false;
   /** The cached heartbeat body for each host, or null if the bodies must be rebuilt. */
   #bodies: Map<NodeId, Uint8Array> | null = null;
   #timer: TimerHandle | null = null;
   /** The tick interval, which is the shortest heartbeat interval of any group. */
   #intervalMs = Number.POSITIVE_INFINITY;
   /** The longest time for which any group tolerates missing heartbeats from a host. */
-  #patienceMs = 0;
+  #timeoutMs = 0;
   /**
    * The number of ticks so far. Timeouts are counted in ticks, not clock time: after a pause of this process,
    * other hosts' heartbeats are waiting to be read, and those hosts must not appear to have failed.
    */
   #ticks = 0;
 
-  constructor(clock: Clock, actions: SilenceActions) {
+  constructor(clock: Clock, actions: QuiescenceActions) {
     this.#clock = clock;
     this.#actions = actions;
   }
 
   /** Called when a group is opened or closed. */
   watch(group: GroupId): void {
-    this.#stirring.add(group);
+    this.#groupsToCheck.add(group);
     this.#actions
       .replicas()
       .get(group)
-      ?.onStirred(() => this.#stirring.add(group));
+      ?.onStirred(() => this.#groupsToCheck.add(group));
     const replicas = [...this.#actions.replicas().values()];
     this.#intervalMs = Math.min(...replicas.map(({ heartbeatIntervalMs }) => heartbeatIntervalMs));
-    this.#patienceMs = Math.max(0, ...replicas.map(({ electionTimeoutMinMs }) => electionTimeoutMinMs));
+    this.#timeoutMs = Math.max(0, ...replicas.map(({ electionTimeoutMinMs }) => electionTimeoutMinMs));
     // Timeouts are counted in ticks, and the tick interval may have changed.
-    this.#hasNews = true;
+    this.#needsFullCheck = true;
     if (this.#timer === null) this.#arm();
   }
 
@@ -105,39 +110,39 @@ export class Silence {
     });
   }
 
-  hear(from: ReplicaId, { sequence, body }: HostWord): void {
-    const last = this.#heard.get(from.id);
+  onHeartbeat(from: ReplicaId, { sequence, body }: HostWord): void {
+    const last = this.#received.get(from.id);
     // Compare sequence numbers only within one incarnation. A host that lost its disk starts counting again.
     if (last?.from.incarnation === from.incarnation) {
       const isOld = last.from.boot === from.boot ? sequence <= last.sequence : from.boot < last.from.boot;
       if (isOld) return;
     }
     const isSame = last !== undefined && Buffer.compare(last.body, body) === 0;
-    const word = isSame ? last : parseWord(body);
-    if (word === null) return;
-    this.#hasNews ||= !isSame;
-    const { led, followed } = word;
+    const heartbeat = isSame ? last : parseHostHeartbeat(body);
+    if (heartbeat === null) return;
+    this.#needsFullCheck ||= !isSame;
+    const { led, followed } = heartbeat;
     // Copy the body, because the received bytes are a view into a larger buffer.
     const kept = isSame ? last.body : Uint8Array.from(body);
-    this.#heard.set(from.id, { led, followed, from, sequence, body: kept, atTick: this.#ticks });
+    this.#received.set(from.id, { led, followed, from, sequence, body: kept, atTick: this.#ticks });
   }
 
   #tick(intervalMs: number): void {
     this.#ticks += 1;
     const replicas = this.#actions.replicas();
-    if (this.#hasNews || this.#isAnyHostLate(intervalMs)) {
-      for (const group of replicas.keys()) this.#stirring.add(group);
+    if (this.#needsFullCheck || this.#isAnyHostLate(intervalMs)) {
+      for (const group of replicas.keys()) this.#groupsToCheck.add(group);
     }
     // If this tick was scheduled with an outdated interval, check all groups again at the next one.
-    this.#hasNews = intervalMs !== this.#intervalMs;
-    for (const group of this.#stirring) {
+    this.#needsFullCheck = intervalMs !== this.#intervalMs;
+    for (const group of this.#groupsToCheck) {
       const replica = replicas.get(group);
-      if (replica === undefined) this.#forget(group);
-      else this.#look(group, replica, intervalMs);
-      if (replica === undefined || replica.rests) this.#stirring.delete(group);
+      if (replica === undefined) this.#removeGroup(group);
+      else this.#checkGroup(group, replica, intervalMs);
+      if (replica === undefined || replica.rests) this.#groupsToCheck.delete(group);
     }
-    if (this.#stirring.size > 0) this.#takeOffers(replicas);
-    this.#speak();
+    if (this.#groupsToCheck.size > 0) this.#takeOffers(replicas);
+    this.#sendHeartbeats();
   }
 
   /**
@@ -145,57 +150,61 @@ export class Silence {
    * group depends on that host any more.
    */
   #isAnyHostLate(intervalMs: number): boolean {
-    const last = patienceOf(this.#patienceMs, intervalMs) + 1;
-    for (const host of this.#heard.keys()) {
-      const unheard = this.#unheardTicks(host);
-      if (unheard > PATIENCE_MIN && unheard <= last) return true;
+    const last = timeoutTicksOf(this.#timeoutMs, intervalMs) + 1;
+    for (const host of this.#received.keys()) {
+      const missedTicks = this.#ticksSinceHeartbeat(host);
+      if (missedTicks > TIMEOUT_TICKS_MIN && missedTicks <= last) return true;
     }
     return false;
   }
 
-  #look(group: GroupId, replica: RestingReplica, intervalMs: number): void {
-    const patience = patienceOf(replica.electionTimeoutMinMs, intervalMs);
-    if (this.#followed.has(group)) this.#follow(group, replica, patience, intervalMs);
-    else this.#lead(group, replica, patience, intervalMs);
+  #checkGroup(group: GroupId, replica: RestingReplica, intervalMs: number): void {
+    const timeoutTicks = timeoutTicksOf(replica.electionTimeoutMinMs, intervalMs);
+    if (this.#followed.has(group)) this.#checkFollower(group, replica, timeoutTicks, intervalMs);
+    else this.#checkLeader(group, replica, timeoutTicks, intervalMs);
   }
 
-  #lead(group: GroupId, replica: RestingReplica, patience: number, intervalMs: number): void {
+  #checkLeader(group: GroupId, replica: RestingReplica, timeoutTicks: number, intervalMs: number): void {
     const known = this.#led.get(group);
-    const mayRest = (led: Led): boolean =>
+    const mayQuiesce = (led: LedGroup): boolean =>
       led.members.every((member) =>
-        isSameStillness(this.#said('followed', member, patience)?.get(group), led.still),
+        isSameIdleState(this.#listedBy('followed', member, timeoutTicks)?.get(group), led.still),
       );
     if (replica.rests) {
-      if (known !== undefined && mayRest(known)) return;
-      const unheard = Math.max(0, ...(known?.members ?? []).map((member) => this.#unheardTicks(member)));
-      replica.wake(Math.min(unheard, patience) * intervalMs);
-      this.#forget(group);
+      if (known !== undefined && mayQuiesce(known)) return;
+      const missedTicks = Math.max(
+        0,
+        ...(known?.members ?? []).map((member) => this.#ticksSinceHeartbeat(member)),
+      );
+      replica.wake(Math.min(missedTicks, timeoutTicks) * intervalMs);
+      this.#removeGroup(group);
       return;
     }
     const offer = replica.offer();
     if (offer === null) {
-      if (known !== undefined) this.#forget(group);
+      if (known !== undefined) this.#removeGroup(group);
     } else if (known === undefined || !isSameOffer(known, offer)) {
-      if (known !== undefined) this.#forget(group);
+      if (known !== undefined) this.#removeGroup(group);
       if (offer.members.length > 0) this.#led.set(group, { ticks: 0, ...offer });
     } else {
       known.ticks += 1;
       if (known.ticks === IDLE_TICKS) this.#bodies = null;
-      if (known.ticks > IDLE_TICKS && mayRest(known)) replica.rest();
+      if (known.ticks > IDLE_TICKS && mayQuiesce(known)) replica.rest();
     }
   }
 
-  #follow(group: GroupId, replica: RestingReplica, patience: number, intervalMs: number): void {
+  #checkFollower(group: GroupId, replica: RestingReplica, timeoutTicks: number, intervalMs: number): void {
     const known = this.#followed.get(group);
     if (known === undefined) return;
     const { leader, still } = known;
-    if (replica.rests && isSameStillness(this.#said('led', leader, patience)?.get(group), still)) return;
-    this.#forget(group);
-    replica.wake(Math.min(this.#unheardTicks(leader), patience) * intervalMs);
+    if (replica.rests && isSameIdleState(this.#listedBy('led', leader, timeoutTicks)?.get(group), still))
+      return;
+    this.#removeGroup(group);
+    replica.wake(Math.min(this.#ticksSinceHeartbeat(leader), timeoutTicks) * intervalMs);
   }
 
   #takeOffers(replicas: ReadonlyMap<GroupId, RestingReplica>): void {
-    for (const [leader, { led, atTick }] of this.#heard) {
+    for (const [leader, { led, atTick }] of this.#received) {
       // Accept only offers received since the previous tick, because a failed host's last heartbeat stays on
       // record.
       if (atTick < this.#ticks - 1) continue;
@@ -207,7 +216,7 @@ export class Silence {
     }
   }
 
-  #forget(group: GroupId): void {
+  #removeGroup(group: GroupId): void {
     this.#led.delete(group);
     this.#followed.delete(group);
     this.#bodies = null;
@@ -216,59 +225,68 @@ export class Silence {
   /**
    * Returns the groups that a host listed in its last heartbeat, or undefined if that heartbeat is too old.
    */
-  #said(what: keyof Word, host: NodeId, patience: number): Resting | undefined {
-    return this.#unheardTicks(host) <= patience ? this.#heard.get(host)?.[what] : undefined;
+  #listedBy(field: keyof HostHeartbeatBody, host: NodeId, timeoutTicks: number): QuiescentGroups | undefined {
+    return this.#ticksSinceHeartbeat(host) <= timeoutTicks ? this.#received.get(host)?.[field] : undefined;
   }
 
-  #unheardTicks(host: NodeId): number {
-    return this.#ticks - (this.#heard.get(host)?.atTick ?? -Infinity);
+  #ticksSinceHeartbeat(host: NodeId): number {
+    return this.#ticks - (this.#received.get(host)?.atTick ?? -Infinity);
   }
 
-  #speak(): void {
-    this.#bodies ??= this.#wordsByHost();
+  #sendHeartbeats(): void {
+    this.#bodies ??= this.#bodiesByHost();
     for (const [host, body] of this.#bodies) {
       // Send only rarely to a peer that sends no host heartbeats. It may be a standalone node or run an
       // earlier release.
-      const isThere = this.#unheardTicks(host) <= SILENT_TICKS;
-      if (isThere || this.#ticks % SILENT_TICKS === 0)
+      const isResponsive = this.#ticksSinceHeartbeat(host) <= UNRESPONSIVE_TICKS;
+      if (isResponsive || this.#ticks % UNRESPONSIVE_TICKS === 0)
         this.#actions.send(host, { kind: 'HostWord', sequence: this.#ticks, body });
     }
     // Send an empty heartbeat to a host that still depends on this one, so that it wakes its groups without
     // waiting for a timeout.
-    for (const [host, { led, followed }] of this.#heard) {
-      const counts = led.size + followed.size > 0 && this.#unheardTicks(host) <= SILENT_TICKS;
-      if (counts && !this.#bodies.has(host))
-        this.#actions.send(host, { kind: 'HostWord', sequence: this.#ticks, body: NOTHING });
+    for (const [host, { led, followed }] of this.#received) {
+      const dependsOnThisHost =
+        led.size + followed.size > 0 && this.#ticksSinceHeartbeat(host) <= UNRESPONSIVE_TICKS;
+      if (dependsOnThisHost && !this.#bodies.has(host))
+        this.#actions.send(host, { kind: 'HostWord', sequence: this.#ticks, body: EMPTY_BODY });
     }
   }
 
-  #wordsByHost(): Map<NodeId, Uint8Array> {
-    const words = new Map<NodeId, Record<keyof Word, Map<GroupId, Stillness>>>();
-    const list = (what: keyof Word, host: NodeId, group: GroupId, still: Stillness): void => {
-      const word = words.get(host) ?? { led: new Map(), followed: new Map() };
-      word[what].set(group, still);
-      words.set(host, word);
+  #bodiesByHost(): Map<NodeId, Uint8Array> {
+    const heartbeats = new Map<NodeId, Record<keyof HostHeartbeatBody, Map<GroupId, IdleState>>>();
+    const addGroup = (
+      field: keyof HostHeartbeatBody,
+      host: NodeId,
+      group: GroupId,
+      still: IdleState,
+    ): void => {
+      const heartbeat = heartbeats.get(host) ?? { led: new Map(), followed: new Map() };
+      heartbeat[field].set(group, still);
+      heartbeats.set(host, heartbeat);
     };
     for (const [group, { members, still, ticks }] of this.#led) {
-      if (ticks >= IDLE_TICKS) for (const member of members) list('led', member, group, still);
+      if (ticks >= IDLE_TICKS) for (const member of members) addGroup('led', member, group, still);
     }
-    for (const [group, { leader, still }] of this.#followed) list('followed', leader, group, still);
-    return new Map([...words].map(([host, word]) => [host, encodeWord(word)]));
+    for (const [group, { leader, still }] of this.#followed) addGroup('followed', leader, group, still);
+    return new Map([...heartbeats].map(([host, heartbeat]) => [host, encodeHostHeartbeat(heartbeat)]));
   }
 }
 
-function isSameOffer(one: Pick<Led, 'still' | 'members'>, other: Pick<Led, 'still' | 'members'>): boolean {
-  return isSameStillness(one.still, other.still) && one.members.join(' ') === other.members.join(' ');
+function isSameOffer(
+  one: Pick<LedGroup, 'still' | 'members'>,
+  other: Pick<LedGroup, 'still' | 'members'>,
+): boolean {
+  return isSameIdleState(one.still, other.still) && one.members.join(' ') === other.members.join(' ');
 }
 
 /** Converts an election timeout to the number of ticks for which a host's heartbeat may be missing. */
-function patienceOf(electionTimeoutMinMs: number, intervalMs: number): number {
-  return Math.max(PATIENCE_MIN, Math.floor(electionTimeoutMinMs / intervalMs));
+function timeoutTicksOf(electionTimeoutMinMs: number, intervalMs: number): number {
+  return Math.max(TIMEOUT_TICKS_MIN, Math.floor(electionTimeoutMinMs / intervalMs));
 }
 
-const PATIENCE_MIN = 2;
-const NOTHING = encodeWord({ led: new Map(), followed: new Map() });
+const TIMEOUT_TICKS_MIN = 2;
+const EMPTY_BODY = encodeHostHeartbeat({ led: new Map(), followed: new Map() });
 /** The number of ticks for which a group must be idle before it is quiesced. */
 const IDLE_TICKS = 10;
 /** A host that has sent nothing for this many ticks is sent a heartbeat only once in this many ticks. */
-const SILENT_TICKS = 20;
+const UNRESPONSIVE_TICKS = 20;

@@ -56,7 +56,7 @@ export function sumOf(one: HistogramValue, other: HistogramValue): HistogramValu
 }
 
 /** Returns the observations that a histogram recorded between the snapshots `before` and `now`. */
-export function sinceThen(now: HistogramValue, before: HistogramValue): HistogramValue {
+export function histogramDelta(now: HistogramValue, before: HistogramValue): HistogramValue {
   return {
     count: now.count - before.count,
     sum: now.sum - before.sum,

@@ -3,7 +3,7 @@ import { isPromiseLike } from '../doors/promise-like.ts';
 import type { Entry, Index } from '../raft/log/entry.ts';
 import type { SnapshotMeta } from '../raft/log/snapshot.ts';
 import { StorageRefused } from '../storage/errors.ts';
-import { type Answer, refusalOf, resultOf } from './answer.ts';
+import { type ApplyOutcome, refusalOf, resultOf } from './answer.ts';
 import { StateMachineFailed } from './errors.ts';
 import type { PendingRequests } from './requests/pending-requests.ts';
 import type { AppliedSessions } from './sessions/applied-sessions.ts';
@@ -15,10 +15,13 @@ import type { CommandCodec, StateMachine } from './state-machine.ts';
 /**
  * The outcome of applying an entry. Undefined for an entry that is neither a command nor a session record.
  */
-type Outcome = Answer | SessionOutcome | undefined;
+type Outcome = ApplyOutcome | SessionOutcome | undefined;
 
 /** The methods of a state machine that the applier calls. The query types are irrelevant here. */
-type Applies<Command, Result> = Pick<StateMachine<Command, Result, unknown, unknown>, 'apply' | 'restore'>;
+type ApplyingStateMachine<Command, Result> = Pick<
+  StateMachine<Command, Result, unknown, unknown>,
+  'apply' | 'restore'
+>;
 
 /**
  * Applies committed entries to the state machine, in order and once each, or restores its state from a
@@ -26,7 +29,7 @@ type Applies<Command, Result> = Pick<StateMachine<Command, Result, unknown, unkn
  * applier survives a reopening of the storage.
  */
 export class Applier<Command, Result> {
-  readonly #stateMachine: Applies<Command, Result>;
+  readonly #stateMachine: ApplyingStateMachine<Command, Result>;
   readonly #codec: CommandCodec<Command>;
   readonly #pending: PendingRequests;
   readonly #sessions: AppliedSessions;
@@ -45,7 +48,7 @@ export class Applier<Command, Result> {
   });
 
   constructor(
-    stateMachine: Applies<Command, Result>,
+    stateMachine: ApplyingStateMachine<Command, Result>,
     codec: CommandCodec<Command>,
     pending: PendingRequests,
     sessions: AppliedSessions,
@@ -89,11 +92,11 @@ export class Applier<Command, Result> {
   }
 
   /** Pauses applying until the given promise settles or the node stops. */
-  holdUntil(looked: PromiseLike<unknown>): void {
+  holdUntil(promise: PromiseLike<unknown>): void {
     const release = (): void => {
       if (this.#held === held) this.#held = null;
     };
-    const held = Promise.race([looked, this.#whenStopped]).then(release, release);
+    const held = Promise.race([promise, this.#whenStopped]).then(release, release);
     this.#held = held;
   }
 
@@ -119,7 +122,7 @@ export class Applier<Command, Result> {
 
   /** Like `apply`, but starts at the end of the current event-loop turn, after the work already scheduled. */
   applySoon(entries: readonly Entry[]): Promise<void> {
-    const outcome = this.#goOn(entries, 0);
+    const outcome = this.#applyAtEndOfTurn(entries, 0);
     this.#running = outcome.catch(() => {});
     return outcome;
   }
@@ -156,9 +159,9 @@ export class Applier<Command, Result> {
     } catch (cause) {
       if (content.failure !== null) throw content.failure.error;
       if (cause instanceof StorageRefused) throw cause;
-      const why = cause instanceof Error ? cause.message : String(cause);
+      const detail = cause instanceof Error ? cause.message : String(cause);
       throw new StateMachineFailed(
-        `the state machine failed to restore the snapshot of entry ${index} (term ${term}): ${why}. ` +
+        `the state machine failed to restore the snapshot of entry ${index} (term ${term}): ${detail}. ` +
           'This replica has stopped; restart it with a state machine that can restore this snapshot.',
         { cause },
       );
@@ -201,11 +204,12 @@ export class Applier<Command, Result> {
           `entry ${entry.index} is out of order: the last applied entry is ${this.#appliedIndex}`,
         );
       }
-      const outcome = this.#call(entry);
+      const outcome = this.#applyEntry(entry);
       if (isPromiseLike(outcome)) return this.#afterCommand(outcome, { entries, position, entry, beganAt });
-      this.#finished(entry, outcome);
+      this.#finishEntry(entry, outcome);
       const isLast = position === entries.length - 1;
-      if (!isLast && this.#clock.now() - beganAt >= TURN_MS) return this.#goOn(entries, position + 1);
+      if (!isLast && this.#clock.now() - beganAt >= APPLY_SLICE_MS)
+        return this.#applyAtEndOfTurn(entries, position + 1);
     }
   }
 
@@ -230,9 +234,10 @@ export class Applier<Command, Result> {
     return outcome.then(
       (settled) => {
         this.#midCommand = false;
-        this.#finished(entry, settled);
+        this.#finishEntry(entry, settled);
         const isLast = position === entries.length - 1;
-        if (!isLast && this.#clock.now() - beganAt >= TURN_MS) return this.#goOn(entries, position + 1);
+        if (!isLast && this.#clock.now() - beganAt >= APPLY_SLICE_MS)
+          return this.#applyAtEndOfTurn(entries, position + 1);
         return this.#applyFrom(entries, position + 1, beganAt);
       },
       (error: unknown) => Promise.reject(applyFailed(entry, error)),
@@ -243,7 +248,7 @@ export class Applier<Command, Result> {
    * Continues applying at the end of the event-loop turn, so that heartbeats can be sent first. A leader that
    * sends no heartbeats is replaced.
    */
-  #goOn(entries: readonly Entry[], position: number): Promise<void> {
+  #applyAtEndOfTurn(entries: readonly Entry[], position: number): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#clock.endOfTurn(() => {
         try {
@@ -255,17 +260,20 @@ export class Applier<Command, Result> {
     });
   }
 
-  #call(entry: Entry): Outcome | Promise<Outcome> {
+  #applyEntry(entry: Entry): Outcome | Promise<Outcome> {
     try {
-      if (entry.kind === 'command') return this.#answer(entry.payload, entry);
+      if (entry.kind === 'command') return this.#applyCommand(entry.payload, entry);
       if (entry.kind !== 'session') return undefined;
-      return this.#sessions.apply(entry, this.#answer);
+      return this.#sessions.apply(entry, this.#applyCommand);
     } catch (error) {
       throw applyFailed(entry, error);
     }
   }
 
-  readonly #answer = (command: Uint8Array, { index, term }: Entry): Answer | Promise<Answer> => {
+  readonly #applyCommand = (
+    command: Uint8Array,
+    { index, term }: Entry,
+  ): ApplyOutcome | Promise<ApplyOutcome> => {
     try {
       const result = this.#stateMachine.apply(this.#codec.decode(command), { index, term });
       return isPromiseLike(result) ? Promise.resolve(result).then(resultOf, refusalOf) : resultOf(result);
@@ -274,7 +282,7 @@ export class Applier<Command, Result> {
     }
   };
 
-  #finished(entry: Entry, outcome: Outcome): void {
+  #finishEntry(entry: Entry, outcome: Outcome): void {
     this.#appliedIndex = entry.index;
     const refusal = outcome?.kind === 'refusal' ? outcome.error : null;
     const result = outcome?.kind === 'result' ? outcome.value : (refusal ?? outcome);
@@ -287,12 +295,12 @@ export class Applier<Command, Result> {
  * How long commands are applied before yielding to the event loop. This is a small fraction of the heartbeat
  * interval, and far more than the cost of yielding.
  */
-const TURN_MS = 10;
+const APPLY_SLICE_MS = 10;
 
 function applyFailed(entry: Entry, cause: unknown): StateMachineFailed {
-  const why = cause instanceof Error ? cause.message : String(cause);
+  const detail = cause instanceof Error ? cause.message : String(cause);
   return new StateMachineFailed(
-    `the state machine failed on entry ${entry.index} (term ${entry.term}): ${why}. ` +
+    `the state machine failed on entry ${entry.index} (term ${entry.term}): ${detail}. ` +
       'This replica has stopped, as will every replica that reaches this entry. Fix apply() or the codec and restart ' +
       'the replicas; the entry is then applied again. To refuse a command, throw a CommandRefused from apply().',
     { cause },

@@ -2,17 +2,18 @@ import type { Clock } from '../doors/clock.ts';
 import { nodeClock } from '../doors/node-clock.ts';
 import { nodeRandom } from '../doors/node-random.ts';
 import { isPromiseLike } from '../doors/promise-like.ts';
+import { platformKey } from '../raft/option-mistakes.ts';
 import type { RaftOptions } from '../raft/options.ts';
 import { Applier } from './applier.ts';
 import { OwnAddress } from './cluster/own-address.ts';
-import { logCodec, msgpackCodec, packedLoosely, userCodec } from './command-codec.ts';
+import { logCodec, msgpackCodec, packLossy, userCodec } from './command-codec.ts';
 import { logMemory } from './log-memory.ts';
 import type { RaftNodeEvents } from './observing/events.ts';
 import { Instruments } from './observing/instruments.ts';
 import { observedStateMachine } from './observing/observed-state-machine.ts';
 import { ObservedStorage } from './observing/observed-storage.ts';
 import { COMMAND_BYTES_MAX, type RaftNodeOptions } from './options.ts';
-import { clockInOwnContext } from './own-context.ts';
+import { bindClockToAsyncContext } from './own-context.ts';
 import { Replica } from './replica.ts';
 import { PendingRequests } from './requests/pending-requests.ts';
 import { ProposalQueue } from './requests/proposal-queue.ts';
@@ -45,7 +46,7 @@ export interface NodeParts<Command, Result, Query, Answer> {
 }
 
 /** Callbacks from the components into the `RaftNode` that owns them. */
-export interface NodeFace {
+export interface NodeCallbacks {
   emit<Name extends keyof RaftNodeEvents>(name: Name, ...args: RaftNodeEvents[Name]): void;
   /** @throws Closed if the node is closing or has stopped. */
   refuseProposalsWhenStopped(): void;
@@ -55,11 +56,14 @@ export interface NodeFace {
 export function assemble<Command, Result, Query, Answer>(
   options: RaftNodeOptions<Command, Result, Query, Answer>,
   raft: RaftOptions,
-  face: NodeFace,
+  callbacks: NodeCallbacks,
 ): NodeParts<Command, Result, Query, Answer> {
   const { id, group = 'default', stateMachine, observer = null } = options;
-  const { clock: machineClock, random } = options.doors ?? { clock: nodeClock(), random: nodeRandom() };
-  const clock = clockInOwnContext(machineClock);
+  const { clock: platformClock, random } = options[platformKey(options)] ?? {
+    clock: nodeClock(),
+    random: nodeRandom(),
+  };
+  const clock = bindClockToAsyncContext(platformClock);
   const codec = options.codec === undefined ? logCodec<Command>() : userCodec('codec', options.codec);
   const resultCodec =
     options.resultCodec === undefined
@@ -89,7 +93,7 @@ export function assemble<Command, Result, Query, Answer>(
     bytesMax: options.commandBytesMax ?? COMMAND_BYTES_MAX,
     queue,
     instruments,
-    refuseWhenStopped: () => face.refuseProposalsWhenStopped(),
+    refuseWhenStopped: () => callbacks.refuseProposalsWhenStopped(),
     wake: () => replica.wake(),
   });
   const sessions = new NodeSessions<Command, Result>({
@@ -97,14 +101,14 @@ export function assemble<Command, Result, Query, Answer>(
     random,
     limits: resolveSessionLimits(options),
     resultCodec,
-    loosely: options.resultCodec === undefined ? packedLoosely : null,
+    encodeLossy: options.resultCodec === undefined ? packLossy : null,
     // A custom codec may expose the encoded bytes to user code, which may transfer the underlying
     // ArrayBuffer. So commands share buffers only with the default codec.
     memory: options.codec === undefined ? logMemory() : Buffer.alloc,
-    notKept: (index, error) => face.emit('result-not-kept', { index, error }),
+    notKept: (index, error) => callbacks.emit('result-not-kept', { index, error }),
     encode: (command) => proposer.encode(command),
     propose: (payload, request, caller) => proposer.proposeSession(payload, request, caller),
-    persistsForMs: ({ forward = options.forwardProposals, timeoutMs = limits.timeoutMs }) =>
+    retryTimeoutMs: ({ forward = options.forwardProposals, timeoutMs = limits.timeoutMs }) =>
       forward === true ? timeoutMs : null,
     proposeStamp: (payload) => proposer.proposeStamp(payload),
     firstAttempts: new FirstAttempts(clock, codec, () => replica.boot),
@@ -119,7 +123,7 @@ export function assemble<Command, Result, Query, Answer>(
       instruments.applied(entry.index);
       observer?.({ kind: 'applied', entry, result: result ?? null });
       taker.onApplied(entry);
-      reads.look();
+      reads.answerReady();
     },
   );
   const taker = new SnapshotTaker(
@@ -134,7 +138,7 @@ export function assemble<Command, Result, Query, Answer>(
         },
     options.snapshots ?? snapshotPolicy(),
     () => ({ index: applier.appliedIndex, midCommand: applier.midCommand }),
-    (index, error) => face.emit('snapshot-failed', { index, origin: 'taken', error }),
+    (index, error) => callbacks.emit('snapshot-failed', { index, origin: 'taken', error }),
   );
   const reads = new ReadQueue<Query, Answer>(
     clock,
@@ -144,7 +148,7 @@ export function assemble<Command, Result, Query, Answer>(
       requestRead: (lease) => replica.requestRead(lease),
       cancelRead: (readId) => replica.cancelRead(readId),
       staleness: () => replica.staleness(),
-      wakes: () => {
+      wakeIfQuiescent: () => {
         if (replica.isUnproven) replica.wake();
         return replica.isUnproven;
       },
@@ -182,7 +186,7 @@ export function assemble<Command, Result, Query, Answer>(
       stamps: sessions.stamps,
       reads,
       instruments,
-      emit: (name, ...args) => face.emit(name, ...args),
+      emit: (name, ...args) => callbacks.emit(name, ...args),
     },
   );
   return { clock, instruments, storage, queue, proposer, reads, sessions, applier, taker, replica };

@@ -1,6 +1,6 @@
 import type { Clock, TimerHandle } from '../doors/clock.ts';
 
-const unset: TimerHandle = { timer: null };
+const noTimer: TimerHandle = { timer: null };
 
 /**
  * The clock for all components that live for one boot (one opening of the storage). It ignores new timers
@@ -24,11 +24,11 @@ export class BootClock implements Clock {
   }
 
   setTimer(delayMs: number, callback: () => void): TimerHandle {
-    return this.#ended ? unset : this.#clock.setTimer(delayMs, callback);
+    return this.#ended ? noTimer : this.#clock.setTimer(delayMs, callback);
   }
 
   clearTimer(handle: TimerHandle): void {
-    if (handle !== unset) this.#clock.clearTimer(handle);
+    if (handle !== noTimer) this.#clock.clearTimer(handle);
   }
 
   endOfTurn(callback: () => void): void {

@@ -17,8 +17,8 @@ import type { StallWatch } from './storage/stall-watch.ts';
  * Callbacks from the effect runner into the replica's event loop. Inputs and storage failures are ignored
  * once the boot (the current opening of the storage) has ended.
  */
-export interface BootActions {
-  input(give: (now: number, core: Raft) => void): void;
+export interface EffectRunnerActions {
+  input(feed: (now: number, core: Raft) => void): void;
   storageFailed(error: unknown): void;
   stop(error: unknown): void;
   observe(observation: Observation): void;
@@ -30,7 +30,7 @@ export interface BootActions {
  * The smallest batch worth deferring to the end of the event-loop turn. A smaller batch is applied in about
  * the time that deferring it would cost.
  */
-const WORTH_A_TURN = 16;
+const DEFER_APPLY_ENTRIES_MIN = 16;
 
 type StorageEffect = Exclude<Effect, { readonly kind: 'send' | 'event' | 'read-granted' }>;
 
@@ -39,14 +39,14 @@ type StorageEffect = Exclude<Effect, { readonly kind: 'send' | 'event' | 'read-g
  * boot (one opening of the storage) has its own runner, so completions from an old storage instance never
  * reach the next boot's core.
  */
-export class BootWork {
+export class EffectRunner {
   readonly #boot: Boot;
   readonly #applier: Pick<
     Applier<unknown, unknown>,
     'apply' | 'applySoon' | 'appliedIndex' | 'idle' | 'restore'
   >;
   readonly #taker: SnapshotTaker;
-  readonly #actions: BootActions;
+  readonly #actions: EffectRunnerActions;
   readonly #receiver: SnapshotReceiver;
   readonly #watch: StallWatch;
 
@@ -55,7 +55,7 @@ export class BootWork {
     applier: Pick<Applier<unknown, unknown>, 'apply' | 'applySoon' | 'appliedIndex' | 'idle' | 'restore'>,
     taker: SnapshotTaker,
     watch: StallWatch,
-    actions: BootActions,
+    actions: EffectRunnerActions,
   ) {
     this.#boot = boot;
     this.#applier = applier;
@@ -93,7 +93,7 @@ export class BootWork {
     this.#receiver.stop();
   }
 
-  carryOut(effect: StorageEffect): void {
+  run(effect: StorageEffect): void {
     switch (effect.kind) {
       case 'write':
         this.#write(effect);
@@ -133,11 +133,11 @@ export class BootWork {
   }
 
   #load({ loadId, from, to, bytesMax }: LoadEffect): void {
-    const give = (entries: readonly Entry[] | null): void =>
+    const feed = (entries: readonly Entry[] | null): void =>
       this.#actions.input((now, core) => core.loaded(now, loadId, entries));
-    this.#boot.log.read({ from, to, bytesMax }).then(give, (error: unknown) => {
+    this.#boot.log.read({ from, to, bytesMax }).then(feed, (error: unknown) => {
       // The entries were compacted after the core requested them. The core sends its snapshot instead.
-      if (error instanceof EntriesGone) give(null);
+      if (error instanceof EntriesGone) feed(null);
       else this.#actions.storageFailed(error);
     });
   }
@@ -152,15 +152,15 @@ export class BootWork {
    * - The entire storage has failed. The next write detects this.
    */
   #loadSnapshot({ loadId, snapshot, offset, length }: LoadSnapshotEffect): void {
-    const give = (bytes: Uint8Array | null): void =>
+    const feed = (bytes: Uint8Array | null): void =>
       this.#actions.input((now, core) => core.snapshotLoaded(now, loadId, bytes));
     this.#boot.snapshots.read(snapshot, { offset, length }).then(
       // A short read is not a valid chunk of this snapshot.
-      (bytes) => give(bytes.length === Math.min(length, snapshot.size - offset) ? bytes : null),
+      (bytes) => feed(bytes.length === Math.min(length, snapshot.size - offset) ? bytes : null),
       (error: unknown) => {
         if (this.#actions.isOver()) return;
         if (error instanceof SnapshotDamaged) this.#onDamaged(snapshot, error);
-        give(null);
+        feed(null);
       },
     );
   }
@@ -169,8 +169,8 @@ export class BootWork {
     const { snapshot } = this.#boot.core.state;
     // A newer snapshot exists and is sent from now on, so the damaged one needs no replacement.
     if (snapshot === null || snapshot.index > index) return;
-    const { isNews, isPossible } = this.#taker.replace();
-    if (isNews) this.#actions.emit('snapshot-damaged', { index, term, error, isReplaced: isPossible });
+    const { isNew, isPossible } = this.#taker.replace();
+    if (isNew) this.#actions.emit('snapshot-damaged', { index, term, error, isReplaced: isPossible });
   }
 
   #apply({ from, to }: ApplyEffect): void {
@@ -182,7 +182,7 @@ export class BootWork {
     // A follower learns of a commit together with the next entries, and the leader is waiting for those to be
     // written. Start the disk write before applying.
     const { role, writes } = this.#boot.core.state;
-    const writesFirst = role !== 'leader' && writes.length > 0 && cached.length >= WORTH_A_TURN;
+    const writesFirst = role !== 'leader' && writes.length > 0 && cached.length >= DEFER_APPLY_ENTRIES_MIN;
     const outcome = writesFirst ? this.#applier.applySoon(cached) : this.#applier.apply(cached);
     if (outcome === undefined) {
       this.#applied(to);

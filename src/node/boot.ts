@@ -21,7 +21,7 @@ import type { Applier } from './applier.ts';
 import { Retired, StateMachineFailed } from './errors.ts';
 import { SnapshotContent } from './snapshots/snapshot-content.ts';
 import { refuseHostedLog } from './storage/hosted-log.ts';
-import { type OthersSettings, openStorage } from './storage/lost-storage.ts';
+import { openStorage, type RejoinSettings } from './storage/lost-storage.ts';
 
 /**
  * One opening of the storage, and the Raft core built on it. `self.boot` is the boot number. A failed write
@@ -40,7 +40,7 @@ export interface Boot {
   readonly restoredFrom: SnapshotMeta | null;
 }
 
-export interface BootSettings extends OthersSettings {
+export interface BootSettings extends RejoinSettings {
   readonly group: GroupId;
   readonly raft: RaftOptions;
   readonly clock: Clock;
@@ -85,11 +85,11 @@ export async function openBoot(
     const snapshots = instance.snapshots(settings.group);
     const snapshot = await snapshots.latest();
     const log = await instance.openLog(settings.group, { snapshot });
-    refuseOthersState(instance.identity, log.recovered, snapshot, applier);
+    refuseStateOfQuarantinedStorage(instance.identity, log.recovered, snapshot, applier);
     refuseGap(settings, log.recovered.floor.index, snapshot);
     const self = replicaOf(instance.identity);
     refuseBeyondRepair(log.recovered, snapshot, self, settings);
-    if (applier.isTorn && snapshot === null) throw tornForGood();
+    if (applier.isTorn && snapshot === null) throw unrecoverableRestoreError();
     const isBehind = snapshot !== null && (applier.isTorn || applier.appliedIndex < snapshot.index);
     if (isBehind) {
       await applier.restore(
@@ -121,7 +121,7 @@ export async function openBoot(
  * Throws `Retired` if the storage was just quarantined and the state machine still holds state from the
  * previous incarnation. Applied entries cannot be undone.
  */
-function refuseOthersState(
+function refuseStateOfQuarantinedStorage(
   { id, putAside }: StorageIdentity,
   { lastIndex, floor }: RecoveredLog,
   snapshot: SnapshotMeta | null,
@@ -167,11 +167,11 @@ function refuseBeyondRepair(
   // If the log lost its beginning, use the configuration that the storage recorded for the end of the log.
   const { voters, outgoing } =
     damage.configuration ?? configurations.at(-1)?.configuration ?? floor.configuration ?? emptyConfiguration;
-  const isAlone =
+  const isSoleVoter =
     voters.length > 0
       ? [...voters, ...outgoing].every((member) => sameMember(member, self))
       : join === null && bootstrap !== null && bootstrap.every(({ id }) => id === self.id);
-  if (!isAlone) return;
+  if (!isSoleVoter) return;
   throw new StorageRefused(
     'damaged',
     `${damage.report}. According to the readable part of the log this replica is the only voter, so no other replica has the ` +
@@ -180,7 +180,7 @@ function refuseBeyondRepair(
   );
 }
 
-function tornForGood(): StateMachineFailed {
+function unrecoverableRestoreError(): StateMachineFailed {
   return new StateMachineFailed(
     'the storage failed while a snapshot was partly restored, and no snapshot is left from which ' +
       'to restore the state again. This replica has stopped; restart it so that a fresh state machine replays the log.',

@@ -30,7 +30,7 @@ export class ClockWatch {
    *
    * @param now - The monotonic time, read immediately before this call.
    */
-  parted(now: number): number {
+  divergenceMs(now: number): number {
     const byMs = this.#clock.wall() - now - this.#wallAhead;
     if (byMs >= 0 && byMs <= ROUNDING_MS) return 0;
     this.#wallAhead += byMs;

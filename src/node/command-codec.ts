@@ -1,7 +1,7 @@
 import { Packr, Unpackr } from 'msgpackr';
 import { bufferOf } from '../doors/buffer-of.ts';
-import { shown } from '../raft/option-mistakes.ts';
-import { holdsItself } from './holds-itself.ts';
+import { formatValue } from '../raft/option-mistakes.ts';
+import { hasCircularReference } from './holds-itself.ts';
 import { logMemory } from './log-memory.ts';
 import { checkPacked } from './packed-check.ts';
 import type { CommandCodec } from './state-machine.ts';
@@ -34,14 +34,14 @@ export function logCodec<Command>(): CommandCodec<Command> {
  *
  * @throws if the value is circular, or cannot be encoded or decoded even with loss.
  */
-export function packedLoosely(value: unknown): Uint8Array {
-  if (holdsItself(value)) throw new RangeError('the value contains a circular reference');
-  const bytes = Uint8Array.prototype.slice.call(loose.pack(value));
-  loose.unpack(bytes);
+export function packLossy(value: unknown): Uint8Array {
+  if (hasCircularReference(value)) throw new RangeError('the value contains a circular reference');
+  const bytes = Uint8Array.prototype.slice.call(lossyPackr.pack(value));
+  lossyPackr.unpack(bytes);
   return bytes;
 }
 
-const loose = new Packr({ useRecords: false, moreTypes: true, copyBuffers: true });
+const lossyPackr = new Packr({ useRecords: false, moreTypes: true, copyBuffers: true });
 
 function codecWith<Value>(packer: ValuePacker): CommandCodec<Value> {
   // Copy buffers when decoding. Otherwise a decoded value would alias bytes that remain in the log or in a
@@ -58,18 +58,18 @@ function codecWith<Value>(packer: ValuePacker): CommandCodec<Value> {
  * has not seen before, which takes longer than decoding a small value.
  */
 function unpack(unpackr: Unpackr, bytes: Uint8Array): unknown {
-  if (bytes.length > passage.length) return unpackr.unpack(bufferOf(bytes));
-  passage.set(bytes);
-  return unpackr.unpack(passage, bytes.length);
+  if (bytes.length > scratchBuffer.length) return unpackr.unpack(bufferOf(bytes));
+  scratchBuffer.set(bytes);
+  return unpackr.unpack(scratchBuffer, bytes.length);
 }
 
-const passage = Buffer.alloc(4096);
+const scratchBuffer = Buffer.alloc(4096);
 
 /**
  * Returns the default codec for bytes received from another process. Its `decode` validates the bytes first,
  * and throws a RangeError if they are not a value that this codec could have encoded.
  */
-export function foreignMsgpackCodec<Value>(): CommandCodec<Value> {
+export function untrustedMsgpackCodec<Value>(): CommandCodec<Value> {
   // The encoded bytes are sent and released quickly, so they can use Node's shared buffer pool.
   const codec = codecWith<Value>(new ValuePacker(Buffer.allocUnsafe));
   return {
@@ -102,7 +102,7 @@ export function userCodec<Value>(
     encode(value) {
       const bytes: unknown = codec.encode(value);
       if (bytes instanceof Uint8Array) return new Uint8Array(bytes);
-      const found = typeof bytes === 'string' ? 'a string' : shown(bytes);
+      const found = typeof bytes === 'string' ? 'a string' : formatValue(bytes);
       throw new TypeError(
         `${option}.encode returned ${found}; it must return bytes, such as Buffer.from(text)`,
       );

@@ -256,10 +256,13 @@ export class Closed extends KontikiError {
 export class InvalidOptions extends KontikiError {
   readonly code = 'KONTIKI_INVALID_OPTIONS';
   readonly outcomeKnown = true;
+  readonly problems: readonly string[];
+  /** @deprecated Use `problems`. */
   readonly mistakes: readonly string[];
-  constructor(mistakes: readonly string[]) {
-    super(`invalid options:\n${mistakes.map((m) => `  - ${m}`).join('\n')}`);
-    this.mistakes = mistakes;
+  constructor(problems: readonly string[]) {
+    super(`invalid options:\n${problems.map((problem) => `  - ${problem}`).join('\n')}`);
+    this.problems = problems;
+    this.mistakes = problems;
   }
 }
 
@@ -286,9 +289,9 @@ export class MembershipRefused extends KontikiError {
     options: { readonly leader?: MembershipRefused['leader']; readonly cause?: unknown } = {},
   ) {
     const { leader = null, cause } = options;
-    const whom =
+    const leaderHint =
       reason === 'not-leader' && leader !== null ? `; the leader is ${leader.id} at ${leader.address}` : '';
-    super(`membership change refused: ${why}${whom}`, { cause });
+    super(`membership change refused: ${why}${leaderHint}`, { cause });
     this.reason = reason;
     this.leader = leader;
   }

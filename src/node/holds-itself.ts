@@ -4,8 +4,8 @@ import { types } from 'node:util';
  * Returns whether a value contains a circular reference, visiting each object once. An encoder would detect a
  * cycle only by reaching its depth limit, after encoding everything along the cycle thousands of times.
  */
-export function holdsItself(value: unknown): boolean {
-  const begun = new Set<unknown>();
+export function hasCircularReference(value: unknown): boolean {
+  const visited = new Set<unknown>();
   const done = new Set<unknown>();
   const path = [{ holder: null as unknown, parts: [value] }];
   for (let step = path.at(-1); step !== undefined; step = path.at(-1)) {
@@ -17,21 +17,21 @@ export function holdsItself(value: unknown): boolean {
     const part = step.parts.pop();
     if (typeof part !== 'object' || part === null || done.has(part)) continue;
     // The depth limit catches getters that create new objects endlessly.
-    if (begun.has(part) || path.length > ENDLESS_DEPTH) return true;
-    begun.add(part);
-    path.push({ holder: part, parts: partsOf(part) });
+    if (visited.has(part) || path.length > UNBOUNDED_DEPTH) return true;
+    visited.add(part);
+    path.push({ holder: part, parts: childrenOf(part) });
   }
   return false;
 }
 
 /** Nesting deeper than this is treated as circular, because encoding it would overflow any stack. */
-const ENDLESS_DEPTH = 100_000;
+const UNBOUNDED_DEPTH = 100_000;
 
 /**
  * Returns the child values that an encoder would visit. An object with `toJSON` has none here, because it
  * selects its own data, often to omit a back reference.
  */
-function partsOf(value: object): unknown[] {
+function childrenOf(value: object): unknown[] {
   if (ArrayBuffer.isView(value) || typeof (value as { toJSON?: unknown }).toJSON === 'function') return [];
   if (types.isMap(value)) return [...value.keys(), ...value.values()];
   // `Object.entries` skips the holes of a sparse array, which can number in the billions.

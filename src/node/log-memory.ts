@@ -1,12 +1,12 @@
 import { Buffer } from 'node:buffer';
-import type { TakeMemory } from '../transport/byte-writer.ts';
+import type { Allocate } from '../transport/byte-writer.ts';
 
 /**
  * Returns an allocator for the commands of a log. Commands are released in the order in which they were
  * allocated, so small ones can share a buffer. A separate buffer per command would cost more than the bytes
  * themselves, both at allocation and in every garbage collection.
  */
-export function logMemory(): TakeMemory {
+export function logMemory(): Allocate {
   let shared = new ArrayBuffer(0);
   let used = 0;
   return (length) => {

@@ -1,5 +1,5 @@
 import type { BootstrapMember } from '../raft/message.ts';
-import { isOptions, shown } from '../raft/option-mistakes.ts';
+import { formatValue, isOptions } from '../raft/option-mistakes.ts';
 
 /** Option validators shared by nodes and clients. Each returns one message per problem. */
 
@@ -7,46 +7,46 @@ const ID = /^[A-Za-z0-9._-]{1,64}$/;
 
 const codecs = ['codec', 'resultCodec', 'queryCodec', 'answerCodec'] as const;
 
-export function codecMistakes(options: { readonly [Name in (typeof codecs)[number]]?: unknown }): string[] {
+export function validateCodecs(options: { readonly [Name in (typeof codecs)[number]]?: unknown }): string[] {
   return codecs.flatMap((name) =>
-    options[name] === undefined ? [] : lacking(name, options[name], ['encode', 'decode']),
+    options[name] === undefined ? [] : validateMethods(name, options[name], ['encode', 'decode']),
   );
 }
 
-export function memberMistakes(
+export function validateMembers(
   name: string,
   members: readonly BootstrapMember[],
-): { readonly mistakes: string[]; readonly ids: ReadonlySet<unknown> } {
-  const mistakes: string[] = [];
+): { readonly problems: string[]; readonly ids: ReadonlySet<unknown> } {
+  const problems: string[] = [];
   const ids = new Set<unknown>();
   for (const [position, member] of members.entries()) {
     const at = `${name}[${position}]`;
     if (!isOptions(member)) {
-      mistakes.push(`${at}: expected { id, address }, found ${shown(member)}`);
+      problems.push(`${at}: expected { id, address }, found ${formatValue(member)}`);
       continue;
     }
-    if (!isId(member.id)) mistakes.push(`${at}.id: ${shown(member.id)} is not a valid id`);
-    else if (ids.has(member.id)) mistakes.push(`${at}.id: ${shown(member.id)} is listed twice`);
+    if (!isId(member.id)) problems.push(`${at}.id: ${formatValue(member.id)} is not a valid id`);
+    else if (ids.has(member.id)) problems.push(`${at}.id: ${formatValue(member.id)} is listed twice`);
     ids.add(member.id);
     if (typeof member.address !== 'string' || member.address === '') {
-      mistakes.push(
-        `${at}.address: expected the address of the member's transport, found ${shown(member.address)}`,
+      problems.push(
+        `${at}.address: expected the address of the member's transport, found ${formatValue(member.address)}`,
       );
     }
   }
-  return { mistakes, ids };
+  return { problems, ids };
 }
 
-export function lacking(name: string, value: unknown, methods: readonly string[]): string[] {
-  const held = value as Record<string, unknown> | null | undefined;
-  const missing = methods.filter((method) => typeof held?.[method] !== 'function');
+export function validateMethods(name: string, value: unknown, methods: readonly string[]): string[] {
+  const candidate = value as Record<string, unknown> | null | undefined;
+  const missing = methods.filter((method) => typeof candidate?.[method] !== 'function');
   return missing.length === 0 ? [] : [`${name}: expected an object with ${missing.join('(), ')}()`];
 }
 
-export function notPositive(name: string, value: unknown): string[] {
+export function validatePositiveInteger(name: string, value: unknown): string[] {
   return Number.isSafeInteger(value) && Number(value) > 0
     ? []
-    : [`${name}: ${shown(value)} is not a positive integer`];
+    : [`${name}: ${formatValue(value)} is not a positive integer`];
 }
 
 export function isId(value: unknown): boolean {

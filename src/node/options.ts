@@ -4,15 +4,21 @@ import type { Random } from '../doors/random.ts';
 import type { GroupId, NodeId } from '../raft/identity.ts';
 import type { Metadata } from '../raft/membership/configuration.ts';
 import type { BootstrapMember } from '../raft/message.ts';
-import { isOptions, shown, unknownOptions } from '../raft/option-mistakes.ts';
-import { defaultRaftOptions, type RaftOptions, raftOptionMistakes } from '../raft/options.ts';
+import { formatValue, isOptions, platformKey, unknownOptions } from '../raft/option-mistakes.ts';
+import { defaultRaftOptions, type RaftOptions, validateRaftOptions } from '../raft/options.ts';
 import type { Storage } from '../storage/contract.ts';
 import type { Transport } from '../transport/contract.ts';
 import { InvalidOptions } from './errors.ts';
 import type { Observer } from './observing/observation.ts';
-import { codecMistakes, isId, lacking, memberMistakes, notPositive } from './option-checks.ts';
-import { type ReadConsistency, readMistakes } from './requests/read-options.ts';
-import { type SessionSettings, sessionMistakes } from './sessions/session-limits.ts';
+import {
+  isId,
+  validateCodecs,
+  validateMembers,
+  validateMethods,
+  validatePositiveInteger,
+} from './option-checks.ts';
+import { type ReadConsistency, validateReadConsistency } from './requests/read-options.ts';
+import { type SessionSettings, validateSessionSettings } from './sessions/session-limits.ts';
 import type { SnapshotPolicy } from './snapshots/snapshot-policy.ts';
 import type { CommandCodec, StateMachine } from './state-machine.ts';
 
@@ -130,6 +136,8 @@ export interface RaftNodeOptions<Command, Result, Query, Answer> extends Session
   /** A pino logger. The node logs its events to a child of this logger. Default: no logging. */
   readonly logger?: Logger | undefined;
   /** Replaces the clock and the source of randomness, for example in a simulation. Default: the system's. */
+  readonly platform?: { readonly clock: Clock; readonly random: Random } | undefined;
+  /** @deprecated Use `platform`, which takes precedence. */
   readonly doors?: { readonly clock: Clock; readonly random: Random } | undefined;
   /**
    * Receives every message, write and state change of this replica. Intended for simulations and test
@@ -143,10 +151,13 @@ export type { BootstrapMember } from '../raft/message.ts';
 /** The default maximum size of an encoded command, in bytes. */
 export const COMMAND_BYTES_MAX = 16 * 1024 * 1024;
 
-type OptionsOfAny = Pick<RaftNodeOptions<never, unknown, never, unknown>, 'transport' | 'commandBytesMax'>;
+type MessageSizeOptions = Pick<
+  RaftNodeOptions<never, unknown, never, unknown>,
+  'transport' | 'commandBytesMax'
+>;
 
 /** All option names. The type makes an omission a compile error. */
-const KNOWN: Readonly<Record<keyof RaftNodeOptions<unknown, unknown, unknown, unknown>, true>> = {
+const KNOWN_OPTIONS: Readonly<Record<keyof RaftNodeOptions<unknown, unknown, unknown, unknown>, true>> = {
   id: true,
   storage: true,
   transport: true,
@@ -163,6 +174,7 @@ const KNOWN: Readonly<Record<keyof RaftNodeOptions<unknown, unknown, unknown, un
   pendingRequestsMax: true,
   commandBytesMax: true,
   logger: true,
+  platform: true,
   doors: true,
   observer: true,
   forwardProposals: true,
@@ -189,53 +201,60 @@ export function resolveRaftOptions<Command, Result, Query, Answer>(
   options: RaftNodeOptions<Command, Result, Query, Answer>,
 ): RaftOptions {
   if (!isOptions(options)) {
-    throw new InvalidOptions([`expected an object of options, found ${shown(options)}`]);
+    throw new InvalidOptions([`expected an object of options, found ${formatValue(options)}`]);
   }
-  const mistakes = unknownOptions(options, Object.keys(KNOWN));
+  const problems = unknownOptions(options, Object.keys(KNOWN_OPTIONS));
   if (!isId(options.id)) {
-    mistakes.push(
-      `id: ${shown(options.id)} is not a valid id; expected 1 to 64 characters of A-Z a-z 0-9 . _ -`,
+    problems.push(
+      `id: ${formatValue(options.id)} is not a valid id; expected 1 to 64 characters of A-Z a-z 0-9 . _ -`,
     );
   }
   if (options.group !== undefined && !isId(options.group)) {
-    mistakes.push(
-      `group: ${shown(options.group)} is not a valid id; expected 1 to 64 characters of A-Z a-z 0-9 . _ -`,
+    problems.push(
+      `group: ${formatValue(options.group)} is not a valid id; expected 1 to 64 characters of A-Z a-z 0-9 . _ -`,
     );
   }
-  mistakes.push(
-    ...lacking('storage', options.storage, ['open']),
-    ...lacking('transport', options.transport, ['open', 'send', 'setPeers', 'setIdentity', 'stats', 'close']),
-    ...lacking('stateMachine', options.stateMachine, ['apply', 'query']),
-    ...snapshotMistakes(options.stateMachine),
-    ...codecMistakes(options),
-    ...serveMistakes(options),
-    ...(options.snapshots === undefined ? [] : lacking('snapshots', options.snapshots, ['due'])),
-    ...(options.logger === undefined ? [] : lacking('logger', options.logger, ['child'])),
-    ...doorMistakes(options.doors),
-    ...bootstrapMistakes(options.id, options.bootstrap),
-    ...joinMistakes(options.id, options.join),
-    ...metadataMistakes(options.metadata),
-    ...sessionMistakes(options),
+  problems.push(
+    ...validateMethods('storage', options.storage, ['open']),
+    ...validateMethods('transport', options.transport, [
+      'open',
+      'send',
+      'setPeers',
+      'setIdentity',
+      'stats',
+      'close',
+    ]),
+    ...validateMethods('stateMachine', options.stateMachine, ['apply', 'query']),
+    ...validateSnapshotMethods(options.stateMachine),
+    ...validateCodecs(options),
+    ...validateServeClients(options),
+    ...(options.snapshots === undefined ? [] : validateMethods('snapshots', options.snapshots, ['due'])),
+    ...(options.logger === undefined ? [] : validateMethods('logger', options.logger, ['child'])),
+    ...validatePlatform(platformKey(options), options[platformKey(options)]),
+    ...validateBootstrap(options.id, options.bootstrap),
+    ...validateJoin(options.id, options.join),
+    ...validateMetadata(options.metadata),
+    ...validateSessionSettings(options),
   );
   if (options.bootstrap !== undefined && options.join !== undefined) {
-    mistakes.push(
+    problems.push(
       'bootstrap, join: set only one: bootstrap creates a new cluster, join enters an existing one',
     );
   }
   if (options.address !== undefined && (typeof options.address !== 'string' || options.address === '')) {
-    mistakes.push(
-      `address: expected the address at which this replica can be reached, found ${shown(options.address)}`,
+    problems.push(
+      `address: expected the address at which this replica can be reached, found ${formatValue(options.address)}`,
     );
   }
   if (options.observer !== undefined && typeof options.observer !== 'function') {
-    mistakes.push(`observer: expected a function, found ${shown(options.observer)}`);
+    problems.push(`observer: expected a function, found ${formatValue(options.observer)}`);
   }
   if (options.forwardProposals !== undefined && typeof options.forwardProposals !== 'boolean') {
-    mistakes.push(`forwardProposals: expected true or false, found ${shown(options.forwardProposals)}`);
+    problems.push(`forwardProposals: expected true or false, found ${formatValue(options.forwardProposals)}`);
   }
   const keepEntries = options.snapshots?.keepEntries ?? 0;
   if (!Number.isSafeInteger(keepEntries) || keepEntries < 0) {
-    mistakes.push(`snapshots.keepEntries: ${shown(keepEntries)} is not a non-negative integer`);
+    problems.push(`snapshots.keepEntries: ${formatValue(keepEntries)} is not a non-negative integer`);
   }
   for (const name of [
     'requestTimeoutMs',
@@ -244,28 +263,28 @@ export function resolveRaftOptions<Command, Result, Query, Answer>(
     'storageStallMs',
     'applyStallMs',
   ] as const) {
-    if (options[name] !== undefined) mistakes.push(...notPositive(name, options[name]));
+    if (options[name] !== undefined) problems.push(...validatePositiveInteger(name, options[name]));
   }
-  const { raft, mistakes: raftMistakes } = raftOptionsOf(options.raft);
-  mistakes.push(...raftMistakes, ...readMistakes(options.readConsistency ?? 'linearizable', raft));
+  const { raft, problems: raftProblems } = raftOptionsOf(options.raft);
+  problems.push(...raftProblems, ...validateReadConsistency(options.readConsistency ?? 'linearizable', raft));
   // Checks that compare options are meaningful only once each option is valid on its own.
-  if (mistakes.length === 0) mistakes.push(...tooLargeForTransport(options, raft));
-  if (mistakes.length > 0) throw new InvalidOptions(mistakes);
+  if (problems.length === 0) problems.push(...validateMessageSizes(options, raft));
+  if (problems.length > 0) throw new InvalidOptions(problems);
   return raft;
 }
 
-function raftOptionsOf(given: unknown): { readonly raft: RaftOptions; readonly mistakes: readonly string[] } {
+function raftOptionsOf(given: unknown): { readonly raft: RaftOptions; readonly problems: readonly string[] } {
   if (given !== undefined && !isOptions(given)) {
-    return { raft: defaultRaftOptions, mistakes: [`raft: expected an object, found ${shown(given)}`] };
+    return { raft: defaultRaftOptions, problems: [`raft: expected an object, found ${formatValue(given)}`] };
   }
   // An option set to undefined counts as omitted, as it does everywhere else.
-  const said = Object.entries(given ?? {}).filter(([, value]) => value !== undefined);
-  const raft = { ...defaultRaftOptions, ...Object.fromEntries(said) };
+  const specified = Object.entries(given ?? {}).filter(([, value]) => value !== undefined);
+  const raft = { ...defaultRaftOptions, ...Object.fromEntries(specified) };
   return {
     raft,
-    mistakes: [
+    problems: [
       ...unknownOptions(raft, Object.keys(defaultRaftOptions), 'raft.'),
-      ...raftOptionMistakes(raft).map((mistake) => `raft: ${mistake}`),
+      ...validateRaftOptions(raft).map((problem) => `raft: ${problem}`),
     ],
   };
 }
@@ -277,27 +296,27 @@ const MESSAGE_OVERHEAD_BYTES = 64 * 1024;
  * Checks that commands, batches and snapshot chunks fit into one transport message. A command that is too
  * large to send would never be replicated, and would block every later entry in the leader's log.
  */
-function tooLargeForTransport(
-  { transport, commandBytesMax = COMMAND_BYTES_MAX }: OptionsOfAny,
+function validateMessageSizes(
+  { transport, commandBytesMax = COMMAND_BYTES_MAX }: MessageSizeOptions,
   { messageBytesMax, snapshotChunkBytes }: RaftOptions,
 ): string[] {
-  const carried = transport.messageBytesMax;
-  if (carried === undefined) return [];
-  const most = carried - MESSAGE_OVERHEAD_BYTES;
+  const transportBytesMax = transport.messageBytesMax;
+  if (transportBytesMax === undefined) return [];
+  const payloadBytesMax = transportBytesMax - MESSAGE_OVERHEAD_BYTES;
   return Object.entries({
     commandBytesMax,
     'raft.messageBytesMax': messageBytesMax,
     'raft.snapshotChunkBytes': snapshotChunkBytes,
   })
-    .filter(([, bytes]) => bytes > most)
+    .filter(([, bytes]) => bytes > payloadBytesMax)
     .map(
       ([name, bytes]) =>
-        `${name}: ${bytes} exceeds the transport's message size limit (${carried}, minus ` +
+        `${name}: ${bytes} exceeds the transport's message size limit (${transportBytesMax}, minus ` +
         `${MESSAGE_OVERHEAD_BYTES} for headers); lower it, or raise the transport's limit`,
     );
 }
 
-function serveMistakes({
+function validateServeClients({
   serveClients,
   transport,
 }: {
@@ -305,50 +324,57 @@ function serveMistakes({
   readonly transport: Transport;
 }): string[] {
   if (serveClients === undefined || serveClients === false) return [];
-  if (serveClients !== true) return [`serveClients: expected true or false, found ${shown(serveClients)}`];
+  if (serveClients !== true)
+    return [`serveClients: expected true or false, found ${formatValue(serveClients)}`];
   return typeof transport?.serveClients === 'function'
     ? []
     : ['serveClients: this transport does not accept clients; use tcpTransport'];
 }
 
-function doorMistakes(doors: unknown): string[] {
-  if (doors === undefined) return [];
-  if (!isOptions(doors)) return [`doors: expected { clock, random }, found ${shown(doors)}`];
+function validatePlatform(key: string, platform: unknown): string[] {
+  if (platform === undefined) return [];
+  if (!isOptions(platform)) return [`${key}: expected { clock, random }, found ${formatValue(platform)}`];
   return [
-    ...lacking('doors.clock', doors.clock, ['now', 'wall', 'setTimer', 'clearTimer', 'endOfTurn']),
-    ...lacking('doors.random', doors.random, ['integer', 'bytes']),
+    ...validateMethods(`${key}.clock`, platform.clock, [
+      'now',
+      'wall',
+      'setTimer',
+      'clearTimer',
+      'endOfTurn',
+    ]),
+    ...validateMethods(`${key}.random`, platform.random, ['integer', 'bytes']),
   ];
 }
 
-function bootstrapMistakes(
+function validateBootstrap(
   id: unknown,
   bootstrap: { readonly members: readonly BootstrapMember[] } | undefined,
 ): string[] {
   if (bootstrap === undefined) return [];
-  if (!isOptions(bootstrap)) return [`bootstrap: expected { members }, found ${shown(bootstrap)}`];
+  if (!isOptions(bootstrap)) return [`bootstrap: expected { members }, found ${formatValue(bootstrap)}`];
   if (!Array.isArray(bootstrap.members) || bootstrap.members.length === 0) {
     return ['bootstrap.members: expected a list of at least one { id, address }'];
   }
-  const { mistakes, ids } = memberMistakes('bootstrap.members', bootstrap.members);
-  if (!ids.has(id)) mistakes.push(`bootstrap.members: does not list this replica, ${shown(id)}`);
-  return mistakes;
+  const { problems, ids } = validateMembers('bootstrap.members', bootstrap.members);
+  if (!ids.has(id)) problems.push(`bootstrap.members: does not list this replica, ${formatValue(id)}`);
+  return problems;
 }
 
-function joinMistakes(
+function validateJoin(
   id: unknown,
   join: { readonly seeds: readonly BootstrapMember[] } | undefined,
 ): string[] {
   if (join === undefined) return [];
-  if (!isOptions(join)) return [`join: expected { seeds }, found ${shown(join)}`];
+  if (!isOptions(join)) return [`join: expected { seeds }, found ${formatValue(join)}`];
   if (!Array.isArray(join.seeds)) return ['join.seeds: expected a list of { id, address }'];
-  const { mistakes, ids } = memberMistakes('join.seeds', join.seeds);
-  if (mistakes.length === 0 && [...ids].every((seed) => seed === id)) {
-    mistakes.push('join.seeds: expected at least one member besides this replica');
+  const { problems, ids } = validateMembers('join.seeds', join.seeds);
+  if (problems.length === 0 && [...ids].every((seed) => seed === id)) {
+    problems.push('join.seeds: expected at least one member besides this replica');
   }
-  return mistakes;
+  return problems;
 }
 
-function metadataMistakes(metadata: Metadata | undefined): string[] {
+function validateMetadata(metadata: Metadata | undefined): string[] {
   if (metadata === undefined) return [];
   const isRecord = typeof metadata === 'object' && metadata !== null && !Array.isArray(metadata);
   return isRecord && Object.values(metadata).every((value) => typeof value === 'string')
@@ -360,9 +386,11 @@ function metadataMistakes(metadata: Metadata | undefined): string[] {
  * Checks that `snapshot` and `restore` are functions if present. Otherwise the problem would surface only
  * when the log has grown long, or when a replica needs a snapshot.
  */
-function snapshotMistakes(stateMachine: unknown): string[] {
-  const held = stateMachine as Record<'snapshot' | 'restore', unknown> | null | undefined;
+function validateSnapshotMethods(stateMachine: unknown): string[] {
+  const candidate = stateMachine as Record<'snapshot' | 'restore', unknown> | null | undefined;
   return (['snapshot', 'restore'] as const)
-    .filter((method) => held?.[method] !== undefined && typeof held[method] !== 'function')
-    .map((method) => `stateMachine.${method}: expected a function, found ${shown(held?.[method])}`);
+    .filter((method) => candidate?.[method] !== undefined && typeof candidate[method] !== 'function')
+    .map(
+      (method) => `stateMachine.${method}: expected a function, found ${formatValue(candidate?.[method])}`,
+    );
 }

@@ -9,14 +9,14 @@ import type { Clock } from '../doors/clock.ts';
  * context of the first caller in an event-loop turn, apply other callers' commands in that context, and keep
  * the context alive for as long as one timer sets the next.
  */
-export function clockInOwnContext(clock: Clock): Clock {
-  const own = new AsyncResource('KontikiNode');
-  const within = (callback: () => void) => (): void => own.runInAsyncScope(callback);
+export function bindClockToAsyncContext(clock: Clock): Clock {
+  const resource = new AsyncResource('KontikiNode');
+  const bind = (callback: () => void) => (): void => resource.runInAsyncScope(callback);
   return {
     now: () => clock.now(),
     wall: () => clock.wall(),
-    setTimer: (delayMs, callback) => clock.setTimer(delayMs, within(callback)),
+    setTimer: (delayMs, callback) => clock.setTimer(delayMs, bind(callback)),
     clearTimer: (handle) => clock.clearTimer(handle),
-    endOfTurn: (callback) => clock.endOfTurn(within(callback)),
+    endOfTurn: (callback) => clock.endOfTurn(bind(callback)),
   };
 }

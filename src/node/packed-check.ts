@@ -8,7 +8,8 @@
 export function checkPacked(bytes: Uint8Array): void {
   const reader = new PackedReader(bytes);
   reader.value(0);
-  if (reader.left !== 0) throw new RangeError(`the encoded value is followed by ${reader.left} extra bytes`);
+  if (reader.remaining !== 0)
+    throw new RangeError(`the encoded value is followed by ${reader.remaining} extra bytes`);
 }
 
 class PackedReader {
@@ -19,7 +20,7 @@ class PackedReader {
     this.#bytes = bytes;
   }
 
-  get left(): number {
+  get remaining(): number {
     return this.#bytes.length - this.#at;
   }
 
@@ -47,8 +48,8 @@ class PackedReader {
   #extension(length: number, depth: number): void {
     const type = this.#uint(1);
     this.#skip(length);
-    if (OF_THE_NEXT_VALUE.includes(type)) this.value(depth + 1);
-    else if (!OF_ITS_OWN_BYTES.includes(type))
+    if (PREFIX_EXTENSIONS.includes(type)) this.value(depth + 1);
+    else if (!SELF_CONTAINED_EXTENSIONS.includes(type))
       throw new RangeError(`the encoded value contains an unsupported extension of type ${type}`);
   }
 
@@ -57,7 +58,7 @@ class PackedReader {
    * whatever count the input claims.
    */
   #values(count: number, depth: number): void {
-    if (count > this.left) throw new RangeError('the encoded value is truncated');
+    if (count > this.remaining) throw new RangeError('the encoded value is truncated');
     for (let value = 0; value < count; value += 1) this.value(depth + 1);
   }
 
@@ -69,13 +70,13 @@ class PackedReader {
   }
 
   #skip(length: number): void {
-    if (length > this.left) throw new RangeError('the encoded value is truncated');
+    if (length > this.remaining) throw new RangeError('the encoded value is truncated');
     this.#at += length;
   }
 }
 
 const DEPTH_MAX = 1000;
 /** Extension types that mark the value that follows them: Set, RegExp and Error. */
-const OF_THE_NEXT_VALUE: readonly number[] = [0x73, 0x78, 0x65];
+const PREFIX_EXTENSIONS: readonly number[] = [0x73, 0x78, 0x65];
 /** Extension types that contain their own data: undefined, big integer, typed array and Date. */
-const OF_ITS_OWN_BYTES: readonly number[] = [0x00, 0x42, 0x74, 0xff];
+const SELF_CONTAINED_EXTENSIONS: readonly number[] = [0x00, 0x42, 0x74, 0xff];

@@ -4,7 +4,7 @@ import type { Metrics } from '../metrics/catalogue.ts';
 import type { GroupId, NodeId } from '../raft/identity.ts';
 import type { SnapshotMeta } from '../raft/log/snapshot.ts';
 import type { Configuration } from '../raft/membership/configuration.ts';
-import { shown } from '../raft/option-mistakes.ts';
+import { formatValue, platformKey } from '../raft/option-mistakes.ts';
 import type { RaftOptions } from '../raft/options.ts';
 import { assemble, type NodeParts, REQUEST_TIMEOUT_MS } from './assembly.ts';
 import { ClientService } from './clients/client-service.ts';
@@ -16,12 +16,12 @@ import type { RequestKind } from './observing/instruments.ts';
 import { logEvents } from './observing/logging.ts';
 import { countEvent, metricsOf, newCounters } from './observing/metrics.ts';
 import { leaderOf, type NodeStatus, statusOf } from './observing/status.ts';
-import { onUnheard } from './observing/unheard.ts';
+import { onUnhandledEvent } from './observing/unheard.ts';
 import { type RaftNodeOptions, resolveRaftOptions } from './options.ts';
-import { changeMistakes } from './requests/change-mistakes.ts';
+import { validateChange } from './requests/change-mistakes.ts';
 import { LeaderWait } from './requests/leader-wait.ts';
 import type { MembershipOptions } from './requests/membership-requests.ts';
-import { type Anything, type ReadOptions, readMistakes } from './requests/read-options.ts';
+import { type Anything, type ReadOptions, validateReadConsistency } from './requests/read-options.ts';
 import { waitUntilReady } from './requests/ready-wait.ts';
 import type { ProposeOptions, RequestOptions } from './requests/request.ts';
 import type { RequestedChange } from './requests/requested-change.ts';
@@ -84,7 +84,7 @@ export class RaftNode<Command, Result, Query, Answer>
     this.#raft = raft;
     this.#parts = assemble(options, raft, {
       emit: (name, ...args) => {
-        this.#clients?.look(this.#parts.replica.boot?.core.state ?? null);
+        this.#clients?.updateTopology(this.#parts.replica.boot?.core.state ?? null);
         this.#emitGuarded(name, ...args);
       },
       refuseProposalsWhenStopped: () => this.#refuseWhenStopped('proposal'),
@@ -93,7 +93,7 @@ export class RaftNode<Command, Result, Query, Answer>
     const source = {
       leader: () => this.#leader(),
       stopped: () => replica.stopped,
-      whyNone: () => replica.whyNoLeader(),
+      whyNoLeader: () => replica.whyNoLeader(),
     };
     this.#leaderWait = new LeaderWait(this, source, this.#parts.clock);
     if (options.serveClients === true) this.#serveClients();
@@ -152,8 +152,8 @@ export class RaftNode<Command, Result, Query, Answer>
     try {
       this.#refuseWhenStopped('read');
       const consistency = options.consistency ?? this.#options.readConsistency ?? 'linearizable';
-      const mistakes = readMistakes(consistency, this.#raft);
-      if (mistakes.length > 0) throw new InvalidOptions(mistakes);
+      const problems = validateReadConsistency(consistency, this.#raft);
+      if (problems.length > 0) throw new InvalidOptions(problems);
       const answer = this.#parts.reads.read(query, consistency, options);
       this.#parts.replica.wake();
       return answer;
@@ -178,7 +178,7 @@ export class RaftNode<Command, Result, Query, Answer>
   async transferLeadership(to: NodeId | null = null, options: RequestOptions = {}): Promise<LeaderAddress> {
     this.#refuseWhenStopped();
     if (to !== null && typeof to !== 'string')
-      throw new InvalidOptions([`to: expected the id of a voter, such as 'n1', found ${shown(to)}`]);
+      throw new InvalidOptions([`to: expected the id of a voter, such as 'n1', found ${formatValue(to)}`]);
     const timeoutMs = options.timeoutMs ?? this.#options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS;
     return this.#parts.replica.leadership.transfer(to, { ...options, timeoutMs });
   }
@@ -246,8 +246,8 @@ export class RaftNode<Command, Result, Query, Answer>
   async changeMembership(change: RequestedChange, options: MembershipOptions = {}): Promise<Configuration> {
     this.#refuseWhenStopped();
     const { transport } = this.#options;
-    const mistakes = changeMistakes(change, (address) => transport.addressMistake?.(address) ?? null);
-    if (mistakes.length > 0) throw new InvalidOptions(mistakes);
+    const problems = validateChange(change, (address) => transport.addressMistake?.(address) ?? null);
+    if (problems.length > 0) throw new InvalidOptions(problems);
     return this.#parts.replica.membership.change(change, options);
   }
 
@@ -364,7 +364,7 @@ export class RaftNode<Command, Result, Query, Answer>
    * the `stopped` event lists it in `leftBehind` (see docs/errors.md).
    */
   close(): Promise<void> {
-    this.#closing ??= this.#handOverAndClose();
+    this.#closing ??= this.#transferLeadershipAndClose();
     return this.#closing;
   }
 
@@ -372,11 +372,11 @@ export class RaftNode<Command, Result, Query, Answer>
     return this.close();
   }
 
-  async #handOverAndClose(): Promise<void> {
+  async #transferLeadershipAndClose(): Promise<void> {
     const state = this.#parts.replica.boot?.core.state;
     // A leader that has no contact with a quorum cannot transfer leadership.
     if (state?.role === 'leader' && state.quorumConfirmedAt !== null) {
-      await this.#parts.replica.leadership.leaveTheLead(2 * this.#raft.electionTimeoutMaxMs);
+      await this.#parts.replica.leadership.relinquishLeadership(2 * this.#raft.electionTimeoutMaxMs);
     }
     await this.#parts.replica.close();
   }
@@ -387,9 +387,9 @@ export class RaftNode<Command, Result, Query, Answer>
       session: (options) => this.session(options),
       read: (query, options) => this.read(query, options),
       encode: (command) => proposer.encode(command),
-      fitting: (payload) => proposer.fitting(payload),
+      checkSize: (payload) => proposer.checkSize(payload),
       attempt: (record, options, caller) => sessions.attempt(record, options, caller),
-      checked: (record, outcome) => sessions.checked(record, outcome),
+      checked: (record, outcome) => sessions.checkRetry(record, outcome),
     });
     const clients = new ClientService(served);
     this.#clients = clients;
@@ -424,11 +424,12 @@ export class RaftNode<Command, Result, Query, Answer>
       channels.event.publish({ ...this.#parts.instruments.node, name, event: args[0] });
     }
     const listeners = this.rawListeners(name) as ((...args: RaftNodeEvents[Name]) => void)[];
-    const { logger, doors } = this.#options;
+    const { logger } = this.#options;
+    const platform = this.#options[platformKey(this.#options)];
     // Report an event that has no user listener through process warnings and the exit code. Skip this with a
     // custom platform, because a simulated replica does not own the process.
-    if (doors === undefined && listeners.length === (logger === undefined ? 0 : 1)) {
-      onUnheard(
+    if (platform === undefined && listeners.length === (logger === undefined ? 0 : 1)) {
+      onUnhandledEvent(
         { ...this.#parts.instruments.node, name, event: args[0] } as EventMessage,
         logger !== undefined,
       );

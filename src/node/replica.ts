@@ -5,7 +5,7 @@ import type { RaftEvent } from '../raft/event.ts';
 import type { Incarnation, RequestId } from '../raft/identity.ts';
 import type { Envelope } from '../raft/message.ts';
 import type { Raft } from '../raft/raft.ts';
-import { isUnproven } from '../raft/rest.ts';
+import { isFreshnessSuspended } from '../raft/rest.ts';
 import type { RaftState } from '../raft/state.ts';
 import type { Storage, StorageSpace } from '../storage/contract.ts';
 import type { Transport } from '../transport/contract.ts';
@@ -13,13 +13,13 @@ import type { Applier } from './applier.ts';
 import { type Boot, type BootSettings, openBoot } from './boot.ts';
 import { ClockWatch } from './clock-watch.ts';
 import { AddressBook } from './cluster/address-book.ts';
-import type { EnteringSettings } from './cluster/entering.ts';
+import type { ClusterStartupSettings } from './cluster/entering.ts';
 import type { BootstrapWaiting } from './cluster/founding.ts';
 import { Closed, InvalidOptions, NotLeader, Removed } from './errors.ts';
 import type { RaftNodeEvents } from './observing/events.ts';
 import type { Instruments } from './observing/instruments.ts';
 import type { Observation, Observer } from './observing/observation.ts';
-import { tellRaftEvent } from './observing/raft-events.ts';
+import { emitRaftEvent } from './observing/raft-events.ts';
 import { leaderOf } from './observing/status.ts';
 import { LeadershipRequests } from './requests/leadership-requests.ts';
 import { MembershipRequests } from './requests/membership-requests.ts';
@@ -27,20 +27,20 @@ import type { PendingRequests } from './requests/pending-requests.ts';
 import type { ProposalQueue } from './requests/proposal-queue.ts';
 import { mayBeProposed, proposalRefusal } from './requests/proposal-refusal.ts';
 import type { ReadQueue } from './requests/read-queue.ts';
-import { type EnteringStatus, whyNoLeader } from './requests/why-no-leader.ts';
+import { type StartupStatus, whyNoLeader } from './requests/why-no-leader.ts';
 import { whyNotAnswered, whyProposalsWait, whyReadsWait } from './requests/why-reads-wait.ts';
-import { restingReplica } from './resting-replica.ts';
+import { quiescentReplica } from './resting-replica.ts';
 import { RunningBoot, type RunningBootActions } from './running-boot.ts';
 import type { SessionStamps } from './sessions/session-stamps.ts';
 import type { SnapshotTaker } from './snapshots/snapshot-taker.ts';
 import { DiskSpace } from './storage/disk-space.ts';
 import type { DamageStatus } from './storage/log-repair.ts';
-import { refusalToEmpty } from './storage/other-logs.ts';
+import { refusalToWipe } from './storage/other-logs.ts';
 import { StorageReopening } from './storage/storage-reopening.ts';
 import { unsettledAfter } from './unsettled.ts';
 import { WakeTimer } from './wake-timer.ts';
 
-export interface ReplicaSettings extends BootSettings, Omit<EnteringSettings, 'transport'> {
+export interface ReplicaSettings extends BootSettings, Omit<ClusterStartupSettings, 'transport'> {
   readonly storage: Storage;
   readonly transport: Transport;
   readonly clock: Clock;
@@ -93,7 +93,7 @@ export class Replica {
   #lastState: RaftState | null = null;
   #drainScheduled = false;
   #isDraining = false;
-  #tellStirred = (): void => {};
+  #notifyActivity = (): void => {};
   /** If set, the replica stops with this error after it has finished running the core's current effects. */
   #stopAfterDrain: Error | null = null;
   /** Undefined while running. After stopping, the error that caused the stop, or null for a normal close. */
@@ -103,7 +103,7 @@ export class Replica {
 
   constructor(settings: ReplicaSettings, parts: ReplicaParts) {
     const { clock, random, transport } = settings;
-    this.#settings = { ...settings, onSpace: (space) => this.#disk.note(space) };
+    this.#settings = { ...settings, onSpace: (space) => this.#disk.update(space) };
     this.#parts = parts;
     this.#timer = new WakeTimer(clock, () => this.#tick());
     this.#clocks = new ClockWatch(clock);
@@ -116,13 +116,13 @@ export class Replica {
       parts.emit('storage-reopen-failed', { error, retryInMs }),
     );
     this.#disk = new DiskSpace({
-      input: (give) => this.#input(give),
+      input: (feed) => this.#input(feed),
       nearlyFull: (event) => {
         parts.emit('disk-nearly-full', event);
-        parts.taker.makeRoom(event.freeBytes);
+        parts.taker.freeSpace(event.freeBytes);
       },
       hasSpace: (space) => parts.emit('disk-has-space', space),
-      isHeard: () => this.#lastState !== null && this.#stopped === undefined,
+      canEmit: () => this.#lastState !== null && this.#stopped === undefined,
     });
     this.membership = new MembershipRequests(clock, (act) => this.#withCore(act));
     this.leadership = new LeadershipRequests(
@@ -156,7 +156,7 @@ export class Replica {
    * The reason that bootstrapping a cluster is blocked, or null if the replica is not waiting to bootstrap.
    */
   get bootstrapWaiting(): BootstrapWaiting | null {
-    return this.#running?.entering.waiting ?? null;
+    return this.#running?.startup.waiting ?? null;
   }
 
   /** The damage found in the log. Null if the log is intact or the storage is not open. */
@@ -168,17 +168,17 @@ export class Replica {
     const { transport, storage } = this.#settings;
     const boot = await openBoot(storage, this.#settings, this.#parts.applier, null);
     try {
-      this.#refuseUnlessFound(boot);
+      this.#requireAddressToJoin(boot);
       await transport.open({
         identity: { ...boot.self, clusterId: boot.instance.identity.clusterId },
         receive: (envelope) => this.#receive(envelope),
         observe: (event) => this.#parts.emit('transport', event),
-        resting: restingReplica(
+        resting: quiescentReplica(
           this.#settings.raft,
           () => this.boot?.core ?? null,
-          (give) => this.#input(give),
+          (feed) => this.#input(feed),
           (callback) => {
-            this.#tellStirred = callback;
+            this.#notifyActivity = callback;
           },
         ),
       });
@@ -212,21 +212,21 @@ export class Replica {
     if (core === undefined || this.#stopped !== undefined) return null;
     const { clockAnomalies } = core.state;
     const answer: { value: number | null } = { value: null };
-    const isGiven = this.#give((now) => {
+    const wasFed = this.#feedCore((now) => {
       answer.value = core.staleness(now);
     });
-    if (isGiven && core.state.clockAnomalies !== clockAnomalies) this.#scheduleDrain();
+    if (wasFed && core.state.clockAnomalies !== clockAnomalies) this.#scheduleDrain();
     return answer.value;
   }
 
   /** True if the group is quiescent, or has only just woken, so that no staleness bound can be proven yet. */
   get isUnproven(): boolean {
-    return this.boot !== null && isUnproven(this.boot.core.state);
+    return this.boot !== null && isFreshnessSuspended(this.boot.core.state);
   }
 
   /** Explains why reads are not being granted, for the error of a read that timed out or was aborted. */
   whyNotGranted(): string {
-    return whyReadsWait(this.boot?.core.state ?? null, this.#entering);
+    return whyReadsWait(this.boot?.core.state ?? null, this.#startupStatus);
   }
 
   /**
@@ -234,21 +234,21 @@ export class Replica {
    * aborted. Returns null if no cause is known.
    */
   whyNotCommitted(): string | null {
-    return whyProposalsWait(this.boot?.core.state ?? null, this.#entering);
+    return whyProposalsWait(this.boot?.core.state ?? null, this.#startupStatus);
   }
 
   /** Explains why no leader is known, for the error of a caller that waited for one. */
   whyNoLeader(): string {
-    return whyNoLeader(this.boot?.core.state ?? null, this.#entering);
+    return whyNoLeader(this.boot?.core.state ?? null, this.#startupStatus);
   }
 
-  get #entering(): EnteringStatus {
+  get #startupStatus(): StartupStatus {
     return {
       waiting: this.bootstrapWaiting,
-      answer: this.#running?.entering.answer ?? null,
-      otherGroup: this.#running?.entering.otherGroup ?? null,
-      founder: this.#settings.bootstrap?.[0] ?? null,
-      invitedForMs: this.#running?.entering.invitedForMs ?? 0,
+      answer: this.#running?.startup.answer ?? null,
+      otherGroup: this.#running?.startup.otherGroup ?? null,
+      bootstrapNode: this.#settings.bootstrap?.[0] ?? null,
+      invitedForMs: this.#running?.startup.invitedForMs ?? 0,
     };
   }
 
@@ -267,7 +267,7 @@ export class Replica {
   }
 
   /** Throws if this replica is to join a cluster but has no address to put in its join request. */
-  #refuseUnlessFound({ core }: Boot): void {
+  #requireAddressToJoin({ core }: Boot): void {
     const { join, ownAddress, transport } = this.#settings;
     if (join === null || ownAddress.in(core.state) !== null) return;
     throw new InvalidOptions([
@@ -288,15 +288,15 @@ export class Replica {
     });
     this.#addresses.begin(boot.log.recovered.damage?.configuration ?? null);
     running.begin();
-    this.#disk.tellCore();
+    this.#disk.notifyCore();
     this.#parts.reads.onBootBegun();
     this.#scheduleDrain();
   }
 
   // ---- inputs
 
-  #input(give: (now: number, core: Raft) => void): void {
-    if (this.#give(give)) this.#scheduleDrain();
+  #input(feed: (now: number, core: Raft) => void): void {
+    if (this.#feedCore(feed)) this.#scheduleDrain();
   }
 
   /**
@@ -304,11 +304,11 @@ export class Replica {
    *
    * @returns false if no core is running, or if the core threw, which stops the replica.
    */
-  #give(give: (now: number, core: Raft) => void): boolean {
+  #feedCore(feed: (now: number, core: Raft) => void): boolean {
     if (this.#stopped !== undefined || this.#running === null) return false;
     const { core } = this.#running.boot;
     try {
-      give(this.#now(core), core);
+      feed(this.#now(core), core);
     } catch (error) {
       this.#stopWith(error);
       return false;
@@ -321,7 +321,7 @@ export class Replica {
    * another turn.
    */
   #tick(): void {
-    if (this.#give((now, core) => core.tick(now)) && !this.#drainScheduled) this.#drain();
+    if (this.#feedCore((now, core) => core.tick(now)) && !this.#drainScheduled) this.#drain();
   }
 
   /**
@@ -330,8 +330,8 @@ export class Replica {
    */
   #now(core: Raft): number {
     const now = this.#settings.clock.now();
-    const partedMs = this.#clocks.parted(now);
-    if (partedMs !== 0) core.clocksParted(now, partedMs);
+    const divergenceMs = this.#clocks.divergenceMs(now);
+    if (divergenceMs !== 0) core.clocksDiverged(now, divergenceMs);
     return now;
   }
 
@@ -373,17 +373,17 @@ export class Replica {
       this.#parts.reads.flush();
       return;
     }
-    this.#tellStirred();
+    this.#notifyActivity();
     this.#isDraining = true;
     try {
-      this.#drainOf(running);
+      this.#drainBoot(running);
     } finally {
       this.#isDraining = false;
       if (this.#drainScheduled) this.#settings.clock.endOfTurn(this.#drain);
     }
   };
 
-  #drainOf(running: RunningBoot): void {
+  #drainBoot(running: RunningBoot): void {
     const { core } = running.boot;
     try {
       this.#takeEffects(running);
@@ -394,12 +394,12 @@ export class Replica {
         this.#takeEffects(running);
       }
       if (running !== this.#running) return;
-      this.#parts.taker.look();
-      running.look();
-      this.#disk.announce();
+      this.#parts.taker.afterDrain();
+      running.afterDrain();
+      this.#disk.emitIfChanged();
       // An event listener may have closed the node. A timer set after that would never be cleared.
       if (running !== this.#running) return;
-      this.#parts.stamps.look(core.state);
+      this.#parts.stamps.afterDrain(core.state);
       this.#timer.arm(core.deadline);
       // Queued proposals were waiting for a leader or for a leadership transfer to end. They can now be
       // proposed, forwarded or refused.
@@ -417,11 +417,11 @@ export class Replica {
     this.#flushProposals(core);
     this.#parts.reads.flush();
     const effects = core.takeEffects();
-    this.#parts.instruments.look(core.state);
+    this.#parts.instruments.observe(core.state);
     // Update peer addresses before sending messages, so that a server that just asked to join can be answered
     // in this drain.
     this.#followConfiguration(running);
-    for (const effect of effects) this.#carryOut(running, effect);
+    for (const effect of effects) this.#runEffect(running, effect);
   }
 
   #flushProposals(core: Raft): void {
@@ -432,11 +432,11 @@ export class Replica {
     );
   }
 
-  #carryOut(running: RunningBoot, effect: Effect): void {
+  #runEffect(running: RunningBoot, effect: Effect): void {
     if (effect.kind === 'send') this.#send(effect.envelope);
     else if (effect.kind === 'event') this.#onRaftEvent(effect.event);
     else if (effect.kind === 'read-granted') this.#onReadGranted(running.boot, effect);
-    else running.work.carryOut(effect);
+    else running.effects.run(effect);
   }
 
   #onReadGranted({ core }: Boot, { readId, index }: ReadGrantedEffect): void {
@@ -450,11 +450,11 @@ export class Replica {
     if (event.kind === 'removed') this.#stopAfterDrain ??= new Removed();
     this.membership.onEvent(event);
     this.leadership.onEvent(event);
-    tellRaftEvent(event, this.#parts.emit);
+    emitRaftEvent(event, this.#parts.emit);
   }
 
-  #followConfiguration({ boot, entering }: RunningBoot): void {
-    const configuration = this.#addresses.follow(boot.core.state, entering.hints);
+  #followConfiguration({ boot, startup }: RunningBoot): void {
+    const configuration = this.#addresses.follow(boot.core.state, startup.hints);
     if (configuration !== null) this.#parts.emit('configuration-changed', { configuration });
   }
 
@@ -464,14 +464,14 @@ export class Replica {
     const isOver = (): boolean => boot !== this.boot;
     return {
       isOver,
-      input: (give) => {
-        if (!isOver()) this.#input(give);
+      input: (feed) => {
+        if (!isOver()) this.#input(feed);
       },
       send: (envelope) => this.#send(envelope),
       observe: (observation) => this.#observe(observation),
       wake: () => this.#scheduleDrain(),
       storageFailed: (error) => this.#onStorageFailed(boot, error),
-      forget: () => this.#forget(boot),
+      wipeAndReopen: () => this.#wipeAndReopen(boot),
       stop: (error) => this.#stopWith(error),
       stopAfterDrain: (cause) => {
         this.#stopAfterDrain ??= cause;
@@ -494,9 +494,9 @@ export class Replica {
    * when a peer has seen a higher boot number for this member identity. That means that the disk was copied
    * or rolled back, so its votes and entries cannot be trusted.
    */
-  #forget(boot: Boot): void {
+  #wipeAndReopen(boot: Boot): void {
     if (boot !== this.boot || this.#stopped !== undefined) return;
-    const refusal = refusalToEmpty(boot);
+    const refusal = refusalToWipe(boot);
     if (refusal !== null) {
       this.#stopWith(refusal);
       return;
@@ -510,16 +510,16 @@ export class Replica {
     for (const effect of core.takeEffects()) {
       if (effect.kind === 'event') this.#onRaftEvent(effect.event);
     }
-    this.#leaveBoot();
+    this.#detachBoot();
   }
 
-  #leaveBoot(): void {
+  #detachBoot(): void {
     const running = this.#running;
     this.#running = null;
-    this.#tellStirred();
+    this.#notifyActivity();
     this.#timer.disarm();
     running?.end();
-    this.#parts.stamps.look(null);
+    this.#parts.stamps.afterDrain(null);
   }
 
   #reopen(ended: Boot, forget: Incarnation | null): void {
@@ -566,7 +566,7 @@ export class Replica {
     this.#stopped = cause;
     const { boot } = this;
     const { queue, pending, applier, taker } = this.#parts;
-    this.#leaveBoot();
+    this.#detachBoot();
     queue.failQueued(new Closed(cause));
     pending.failAll(cause === null ? 'the node was closed' : 'the node was stopped', cause);
     this.#parts.reads.failAll(new Closed(cause));

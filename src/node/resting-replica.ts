@@ -1,6 +1,6 @@
 import type { RaftOptions } from '../raft/options.ts';
 import type { Raft } from '../raft/raft.ts';
-import { presentMembers, stillness } from '../raft/rest.ts';
+import { idleStateOf, peersInContact } from '../raft/rest.ts';
 import type { RestingReplica } from '../transport/contract.ts';
 
 /**
@@ -8,10 +8,10 @@ import type { RestingReplica } from '../transport/contract.ts';
  *
  * @param core - Returns the Raft core, or null while the storage is not open.
  */
-export function restingReplica(
+export function quiescentReplica(
   { heartbeatIntervalMs, electionTimeoutMinMs }: RaftOptions,
   core: () => Raft | null,
-  input: (give: (now: number, core: Raft) => void) => void,
+  input: (feed: (now: number, core: Raft) => void) => void,
   onStirred: RestingReplica['onStirred'],
 ): RestingReplica {
   return {
@@ -24,14 +24,14 @@ export function restingReplica(
     offer: () => {
       const state = core()?.state;
       if (state?.role !== 'leader' || state.rests) return null;
-      const still = stillness(state);
-      return still === null ? null : { still, members: presentMembers(state).map(({ member }) => member.id) };
+      const still = idleStateOf(state);
+      return still === null ? null : { still, members: peersInContact(state).map(({ member }) => member.id) };
     },
-    rest: () => input((now, raft) => raft.rest(now)),
+    rest: () => input((now, raft) => raft.quiesce(now)),
     restUnder: (leader, still) => {
       let rests = false;
       input((now, raft) => {
-        rests = raft.restUnder(now, leader, still);
+        rests = raft.quiesceUnder(now, leader, still);
       });
       return rests;
     },

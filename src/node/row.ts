@@ -1,42 +1,42 @@
 /** A node of a `LinkedList`. */
-export interface Place<Value> {
+export interface ListNode<Value> {
   readonly value: Value;
-  before: Place<Value> | null;
-  after: Place<Value> | null;
+  previous: ListNode<Value> | null;
+  next: ListNode<Value> | null;
 }
 
 /**
  * A doubly linked list in insertion order, from which any node can be removed in constant time. Unlike a
  * `Set`, it needs no hashing and never resizes a table.
  */
-export class Row<Value> {
-  #first: Place<Value> | null = null;
-  #last: Place<Value> | null = null;
+export class LinkedList<Value> {
+  #first: ListNode<Value> | null = null;
+  #last: ListNode<Value> | null = null;
 
   /** The oldest node, or null if the list is empty. */
-  get first(): Place<Value> | null {
+  get first(): ListNode<Value> | null {
     return this.#first;
   }
 
-  join(value: Value): Place<Value> {
-    const place: Place<Value> = { value, before: this.#last, after: null };
-    if (this.#last === null) this.#first = place;
-    else this.#last.after = place;
-    this.#last = place;
-    return place;
+  append(value: Value): ListNode<Value> {
+    const node: ListNode<Value> = { value, previous: this.#last, next: null };
+    if (this.#last === null) this.#first = node;
+    else this.#last.next = node;
+    this.#last = node;
+    return node;
   }
 
   /**
    * Removes a node; removing it again is a no-op. The node's links are cleared, because a dead node in the
    * old generation would otherwise keep all later nodes alive until the next major GC.
    */
-  leave(place: Place<Value>): void {
-    const { before, after } = place;
-    if (before !== null) before.after = after;
-    else if (this.#first === place) this.#first = after;
-    if (after !== null) after.before = before;
-    else if (this.#last === place) this.#last = before;
-    place.before = null;
-    place.after = null;
+  remove(node: ListNode<Value>): void {
+    const { previous, next } = node;
+    if (previous !== null) previous.next = next;
+    else if (this.#first === node) this.#first = next;
+    if (next !== null) next.previous = previous;
+    else if (this.#last === node) this.#last = previous;
+    node.previous = null;
+    node.next = null;
   }
 }

@@ -3,8 +3,8 @@ import type { Raft } from '../raft/raft.ts';
 import type { Applier } from './applier.ts';
 import type { Boot } from './boot.ts';
 import { BootClock } from './boot-clock.ts';
-import { BootWork } from './boot-work.ts';
-import { Entering, type EnteringSettings } from './cluster/entering.ts';
+import { EffectRunner } from './boot-work.ts';
+import { ClusterStartup, type ClusterStartupSettings } from './cluster/entering.ts';
 import { Removed, Retired } from './errors.ts';
 import { Forwarding } from './forwarding/forwarding.ts';
 import type { RaftNodeEvents } from './observing/events.ts';
@@ -16,7 +16,7 @@ import type { SnapshotTaker } from './snapshots/snapshot-taker.ts';
 import { LogRepair } from './storage/log-repair.ts';
 import { StallWatch } from './storage/stall-watch.ts';
 
-export interface RunningBootSettings extends EnteringSettings {
+export interface RunningBootSettings extends ClusterStartupSettings {
   readonly storageStallMs: number;
   readonly applyStallMs: number;
 }
@@ -35,7 +35,7 @@ export interface RunningBootActions {
   /** Returns true once this boot has ended. The results of its pending work must then be ignored. */
   isOver(): boolean;
   /** Feeds an input to the Raft core. Does nothing once this boot has ended. */
-  input(give: (now: number, core: Raft) => void): void;
+  input(feed: (now: number, core: Raft) => void): void;
   send(envelope: Envelope): void;
   observe(observation: Observation): void;
   /** Schedules a drain of the core's effects at the end of this event-loop turn. */
@@ -45,7 +45,7 @@ export interface RunningBootActions {
    * Wipes the storage and restarts as a new incarnation. Called when a peer has seen a higher boot number for
    * this member identity.
    */
-  forget(): void;
+  wipeAndReopen(): void;
   stop(error: unknown): void;
   /** Stops the replica after the messages of the current drain have been sent. */
   stopAfterDrain(cause: Error): void;
@@ -57,10 +57,10 @@ export interface RunningBootActions {
  */
 export class RunningBoot {
   readonly boot: Boot;
-  readonly entering: Entering;
+  readonly startup: ClusterStartup;
   readonly repair: LogRepair;
   readonly forwarding: Forwarding;
-  readonly work: BootWork;
+  readonly effects: EffectRunner;
   readonly #parts: RunningBootParts;
   readonly #actions: RunningBootActions;
   readonly #clock: BootClock;
@@ -71,19 +71,19 @@ export class RunningBoot {
     this.#actions = actions;
     this.#clock = new BootClock(given.clock);
     const settings = { ...given, clock: this.#clock };
-    this.entering = this.#makeEntering(settings);
+    this.startup = this.#makeStartup(settings);
     this.repair = this.#makeRepair(settings);
     const { queue, instruments } = parts;
     this.forwarding = new Forwarding(boot, this.#clock, queue.outgoing, instruments, actions);
-    this.work = new BootWork(boot, parts.applier, parts.taker, this.#makeWatch(settings), {
+    this.effects = new EffectRunner(boot, parts.applier, parts.taker, this.#makeStallWatch(settings), {
       ...actions,
       emit: parts.emit,
     });
   }
 
   begin(): void {
-    this.work.begin();
-    this.entering.start();
+    this.effects.begin();
+    this.startup.start();
   }
 
   /**
@@ -95,44 +95,44 @@ export class RunningBoot {
     return (
       // A host heartbeat is meant for a `RaftHost`. A node that receives one directly ignores it.
       envelope.message.kind === 'HostWord' ||
-      this.entering.receive(envelope) ||
+      this.startup.receive(envelope) ||
       this.forwarding.receive(envelope) ||
       this.repair.receive(envelope)
     );
   }
 
   /** Lets each component react to the core's new state. Called after every drain of the core's effects. */
-  look(): void {
-    this.entering.look();
-    this.repair.look();
-    this.forwarding.look();
+  afterDrain(): void {
+    this.startup.afterDrain();
+    this.repair.afterDrain();
+    this.forwarding.afterDrain();
   }
 
   end(): void {
     this.forwarding.stop();
     this.#clock.end();
-    this.entering.stop();
+    this.startup.stop();
     this.repair.stop();
-    this.work.end();
+    this.effects.end();
   }
 
-  #makeEntering(settings: RunningBootSettings): Entering {
+  #makeStartup(settings: RunningBootSettings): ClusterStartup {
     const { boot } = this;
     const { emit } = this.#parts;
-    const { input, send, wake, forget, stop, stopAfterDrain, storageFailed } = this.#actions;
-    return new Entering(boot, settings, {
+    const { input, send, wake, wipeAndReopen, stop, stopAfterDrain, storageFailed } = this.#actions;
+    return new ClusterStartup(boot, settings, {
       input,
       send,
       waiting: (waiting) => emit('bootstrap-waiting', waiting),
       joining: (from, { answer, leader }) => emit('joining', { from, answer, leader }),
       retired: () => stop(Retired.replaced(boot.self)),
-      bootWentBack: forget,
+      bootRolledBack: wipeAndReopen,
       removed: () => {
         stopAfterDrain(new Removed());
         emit('removed', { configuration: latestConfiguration(boot.core.state) });
         wake();
       },
-      putAside: (aside) => emit('storage-put-aside', aside),
+      putAside: (quarantine) => emit('storage-put-aside', quarantine),
       wake,
       storageFailed,
     });
@@ -144,16 +144,16 @@ export class RunningBoot {
     return new LogRepair(this.boot, settings, {
       input,
       send,
-      others: () => this.entering.hints,
+      others: () => this.startup.hints,
       found: (damage) => emit('damage-found', damage),
       covered: (covered) => emit('damage-covered', covered),
-      gained: (count) => instruments.entriesRepaired(count),
+      entriesRepaired: (count) => instruments.entriesRepaired(count),
       repaired: (how) => emit('damage-repaired', how),
       storageFailed,
     });
   }
 
-  #makeWatch({ clock, storageStallMs, applyStallMs }: RunningBootSettings): StallWatch {
+  #makeStallWatch({ clock, storageStallMs, applyStallMs }: RunningBootSettings): StallWatch {
     const { applier, emit } = this.#parts;
     const { isOver, input } = this.#actions;
     return new StallWatch(clock, { storageStallMs, applyStallMs }, () => applier.appliedIndex, {
@@ -162,10 +162,10 @@ export class RunningBoot {
         emit('stalled', { what, forMs });
         input((now, core) => core.stalled(now, what));
       },
-      answered: (what) => {
+      resumed: (what) => {
         if (isOver()) return;
         emit('stall-ended', { what });
-        input((now, core) => core.answered(now, what));
+        input((now, core) => core.unstalled(now, what));
       },
     });
   }

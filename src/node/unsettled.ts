@@ -9,13 +9,13 @@ export function unsettledAfter<Name extends string>(
   ms: number,
   parts: Readonly<Record<Name, Promise<unknown>>>,
 ): Promise<Name[]> {
-  const left = new Set(Object.keys(parts) as Name[]);
+  const pending = new Set(Object.keys(parts) as Name[]);
   return new Promise((resolve) => {
-    const timer = clock.setTimer(ms, () => resolve([...left]));
-    for (const name of left) {
+    const timer = clock.setTimer(ms, () => resolve([...pending]));
+    for (const name of pending) {
       const settled = (): void => {
-        left.delete(name);
-        if (left.size > 0) return;
+        pending.delete(name);
+        if (pending.size > 0) return;
         clock.clearTimer(timer);
         resolve([]);
       };

@@ -1,9 +1,9 @@
 import { Buffer } from 'node:buffer';
 import { types } from 'node:util';
-import { shown } from '../raft/option-mistakes.ts';
-import { ByteWriter, type SizeTags, type TakeMemory } from '../transport/byte-writer.ts';
+import { formatValue } from '../raft/option-mistakes.ts';
+import { type Allocate, ByteWriter, type SizeTags } from '../transport/byte-writer.ts';
 import { ValueRefused } from './errors.ts';
-import { holdsItself } from './holds-itself.ts';
+import { hasCircularReference } from './holds-itself.ts';
 
 /**
  * Encodes a value as MessagePack with msgpackr's extensions, or refuses it. It accepts only values that every
@@ -21,8 +21,8 @@ export class ValuePacker {
   #isPacking = false;
 
   /** @param allocate - Allocates the output buffers. By default each value gets a separate buffer. */
-  constructor(take?: TakeMemory) {
-    this.#writer = new ByteWriter(take);
+  constructor(allocate?: Allocate) {
+    this.#writer = new ByteWriter(allocate);
   }
 
   /**
@@ -55,7 +55,7 @@ export class ValuePacker {
         this.#writer.uint8(value ? 0xc3 : 0xc2);
         break;
       case 'undefined':
-        this.#mark(0);
+        this.#typePrefix(0);
         break;
       case 'bigint':
         this.#bigint(value);
@@ -97,7 +97,7 @@ export class ValuePacker {
   }
 
   #object(value: object, depth: number): void {
-    if (depth === DEPTH_UNUSUAL && holdsItself(value))
+    if (depth === CYCLE_CHECK_DEPTH && hasCircularReference(value))
       this.#refuse(depth, 'contains a circular reference', 'Remove the cycle');
     if (depth === DEPTH_MAX) {
       // The thread that decodes the value may have a smaller stack than this one.
@@ -166,9 +166,9 @@ export class ValuePacker {
     else if (type === 'Date' && types.isDate(value)) this.#date(value);
     else if (type === 'Set' && types.isSet(value)) this.#set([...value], depth);
     else if (type === 'RegExp' && types.isRegExp(value) && value.lastIndex === 0) {
-      this.#pattern(value, depth);
+      this.#regExp(value, depth);
     } else if (ERROR_TYPES.includes(type) && types.isNativeError(value)) {
-      this.#mark(0x65);
+      this.#typePrefix(0x65);
       this.#array([type, value.message, value.cause], depth);
     } else this.#refuseInstance(value, depth, type);
   }
@@ -181,11 +181,11 @@ export class ValuePacker {
         'Split strings at character boundaries',
       );
     }
-    this.#mark(0x73);
+    this.#typePrefix(0x73);
     this.#array(members, depth);
   }
 
-  #pattern({ source, flags }: RegExp, depth: number): void {
+  #regExp({ source, flags }: RegExp, depth: number): void {
     if (NEWER_SYNTAX.test(source)) {
       this.#refuse(
         depth,
@@ -198,7 +198,7 @@ export class ValuePacker {
       // and stop every replica that decodes it.
       this.#refuse(depth, 'is a regular expression with a lone surrogate', 'Escape it, as in /\\uD800/');
     }
-    this.#mark(0x78);
+    this.#typePrefix(0x78);
     this.#array([source, flags], depth);
   }
 
@@ -230,7 +230,7 @@ export class ValuePacker {
   }
 
   /** Writes an extension that marks the type of the value that follows it. */
-  #mark(type: number): void {
+  #typePrefix(type: number): void {
     this.#writer.tagged16(0xd4, type << 8);
   }
 
@@ -245,12 +245,12 @@ export class ValuePacker {
   #refuseInstance(value: object, depth: number, type: string): never {
     if (types.isPromise(value)) this.#refuse(depth, 'is a promise', 'Await it first');
     if (types.isMap(value)) this.#refuse(depth, 'is a Map', 'Pass an object or an array of its entries');
-    const what = type === '' ? 'is not a plain object' : `is an instance of ${type}`;
-    this.#refuse(depth, what, 'Pass its data as a plain object');
+    const problem = type === '' ? 'is not a plain object' : `is an instance of ${type}`;
+    this.#refuse(depth, problem, 'Pass its data as a plain object');
   }
 
-  #refuse(depth: number, what: string, instead: string): never {
-    throw new ValueRefused(partAt(this.#keys.slice(0, depth)), what, instead);
+  #refuse(depth: number, problem: string, advice: string): never {
+    throw new ValueRefused(formatPath(this.#keys.slice(0, depth)), problem, advice);
   }
 }
 
@@ -259,12 +259,12 @@ export class ValuePacker {
  * value. msgpackr returns the same result, but copies the bytes twice.
  */
 export function unpackedBytes(packed: Uint8Array): Uint8Array | null {
-  const head = HEADS_OF_BYTES.get(packed[0] ?? 0);
-  const length = head === undefined ? null : lengthOfBytes(packed, head);
-  if (head === undefined || length === null) return null;
+  const headerLength = EXTENSION_HEADER_LENGTHS.get(packed[0] ?? 0);
+  const length = headerLength === undefined ? null : lengthOfBytes(packed, headerLength);
+  if (headerLength === undefined || length === null) return null;
   // Allocating and then copying is about 25% faster than the copying constructor.
   const bytes = new Uint8Array(length);
-  bytes.set(new Uint8Array(packed.buffer, packed.byteOffset + head + 2, length));
+  bytes.set(new Uint8Array(packed.buffer, packed.byteOffset + headerLength + 2, length));
   return bytes;
 }
 
@@ -272,19 +272,19 @@ export function unpackedBytes(packed: Uint8Array): Uint8Array | null {
  * Returns the length of the `Uint8Array` encoded after the extension header, or null if the input is not
  * exactly one plain `Uint8Array`.
  */
-function lengthOfBytes(packed: Uint8Array, head: number): number | null {
-  if (packed[head] !== 0x74 || packed[head + 1] !== 1) return null;
+function lengthOfBytes(packed: Uint8Array, headerLength: number): number | null {
+  if (packed[headerLength] !== 0x74 || packed[headerLength + 1] !== 1) return null;
   let length = 0;
-  for (let at = 1; at < head; at += 1) length = length * 256 + (packed[at] ?? 0);
-  return packed.length === head + 1 + length ? length - 1 : null;
+  for (let at = 1; at < headerLength; at += 1) length = length * 256 + (packed[at] ?? 0);
+  return packed.length === headerLength + 1 + length ? length - 1 : null;
 }
 
 /** Returns whether these bytes are exactly what `ValuePacker` writes for a plain `Uint8Array`. */
 export function isPackedBytes(packed: Uint8Array): boolean {
-  const head = HEADS_OF_BYTES.get(packed[0] ?? 0);
-  const length = head === undefined ? null : lengthOfBytes(packed, head);
+  const headerLength = EXTENSION_HEADER_LENGTHS.get(packed[0] ?? 0);
+  const length = headerLength === undefined ? null : lengthOfBytes(packed, headerLength);
   // Require the shortest header that fits. The encoded length includes one extra byte for the array type.
-  return length !== null && head === (length < 0xff ? 2 : length < 0xffff ? 3 : 5);
+  return length !== null && headerLength === (length < 0xff ? 2 : length < 0xffff ? 3 : 5);
 }
 
 /**
@@ -308,21 +308,21 @@ function twosComplement(value: bigint, words: number): Buffer {
 }
 
 /** Formats a key path in JavaScript syntax, such as `.items[3].at`. */
-function partAt(keys: readonly (string | number)[]): string {
+function formatPath(keys: readonly (string | number)[]): string {
   const steps = keys.slice(0, KEYS_SHOWN).map((key) => {
     if (typeof key === 'number') return `[${key}]`;
-    return /^[\p{ID_Start}$_][\p{ID_Continue}$]*$/u.test(key) ? `.${key}` : `[${shown(key)}]`;
+    return /^[\p{ID_Start}$_][\p{ID_Continue}$]*$/u.test(key) ? `.${key}` : `[${formatValue(key)}]`;
   });
   return `${steps.join('')}${keys.length > KEYS_SHOWN ? '...' : ''}`;
 }
 
 /** The nesting limit. Encoding and decoding both use at least one stack frame per level. */
 const DEPTH_MAX = 1000;
-const DEPTH_UNUSUAL = 16;
+const CYCLE_CHECK_DEPTH = 16;
 const BYTES: SizeTags = { in8: 0xc4, in16: 0xc5, in32: 0xc6 };
 const EXTENSION: SizeTags = { in8: 0xc7, in16: 0xc8, in32: 0xc9 };
 /** Maps the tag of an extension to the number of header bytes before its type byte. */
-const HEADS_OF_BYTES: ReadonlyMap<number, number> = new Map([
+const EXTENSION_HEADER_LENGTHS: ReadonlyMap<number, number> = new Map([
   [EXTENSION.in8, 2],
   [EXTENSION.in16, 3],
   [EXTENSION.in32, 5],

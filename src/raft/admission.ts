@@ -17,13 +17,13 @@ import type { RaftState } from './state.ts';
  * Returns the reason to drop an envelope regardless of the current role and term, or null if it passes these
  * checks.
  */
-export function refusal(state: RaftState, envelope: Envelope): DropReason | null {
+export function dropReason(state: RaftState, envelope: Envelope): DropReason | null {
   const { from, to, message } = envelope;
   if (!isRaftMessage(message)) return 'unexpected-in-role';
   if (state.clusterId === null || envelope.clusterId !== state.clusterId) return 'wrong-cluster';
   if (envelope.group !== state.group) return 'wrong-group';
   if (to.id !== state.self.id || to.incarnation !== state.self.incarnation) return 'not-for-this-incarnation';
-  if (sameMember(from, state.self) || !isCount(from.boot) || !isSound(message, state.clusterId))
+  if (sameMember(from, state.self) || !isCount(from.boot) || !isWellFormed(message, state.clusterId))
     return 'malformed';
   if (from.boot < (bootOf(state, from) ?? 0)) return 'stale-boot';
   return null;
@@ -54,24 +54,28 @@ export function isRaftMessage(message: Message): message is RaftMessage {
  * Like `dropReason`, but for a JoinRequest. Its sender may belong to no cluster yet, and may not know the
  * receiver's incarnation.
  */
-export function joinRefusal(state: RaftState, envelope: Envelope, request: JoinRequest): DropReason | null {
+export function joinDropReason(
+  state: RaftState,
+  envelope: Envelope,
+  request: JoinRequest,
+): DropReason | null {
   const { from, to } = envelope;
   if (state.clusterId === null) return 'wrong-cluster';
   if (envelope.group !== state.group) return 'wrong-group';
-  const isForThis = to.incarnation === null || to.incarnation === state.self.incarnation;
-  if (to.id !== state.self.id || !isForThis) return 'not-for-this-incarnation';
+  const isForThisIncarnation = to.incarnation === null || to.incarnation === state.self.incarnation;
+  if (to.id !== state.self.id || !isForThisIncarnation) return 'not-for-this-incarnation';
   return !sameMember(from, state.self) && isCount(from.boot) && isCount(request.lastLogIndex)
     ? null
     : 'malformed';
 }
 
 /** Returns whether a correct replica could have sent the terms, indexes and offsets in this message. */
-function isSound(message: RaftMessage, clusterId: ClusterId): boolean {
+function isWellFormed(message: RaftMessage, clusterId: ClusterId): boolean {
   if (!isCount(message.term)) return false;
   switch (message.kind) {
     case 'RequestPreVote':
     case 'RequestVote':
-      return message.term > 0 && isPosition(message.lastLogIndex, message.lastLogTerm);
+      return message.term > 0 && isLogPosition(message.lastLogIndex, message.lastLogTerm);
     case 'TimeoutNow':
       return message.term > 0;
     case 'ReadIndexRequest':
@@ -82,34 +86,34 @@ function isSound(message: RaftMessage, clusterId: ClusterId): boolean {
     case 'VoteResponse':
       return true;
     case 'AppendEntries':
-      return message.term > 0 && isCount(message.leaderCommit) && isSoundAppend(message, clusterId);
+      return message.term > 0 && isCount(message.leaderCommit) && isWellFormedAppend(message, clusterId);
     case 'AppendEntriesResponse':
       return message.accepted
         ? isCount(message.matchIndex) && isCount(message.verifiedIndex - message.matchIndex)
-        : isCount(message.rejectedIndex) && isPosition(message.hintIndex, message.hintTerm);
+        : isCount(message.rejectedIndex) && isLogPosition(message.hintIndex, message.hintTerm);
     case 'Heartbeat':
       return (
         message.term > 0 &&
         message.round > 0 &&
         isCount(message.round) &&
         isCount(message.leaderCommit) &&
-        (message.freshness === null || isSoundFreshness(message.freshness))
+        (message.freshness === null || isWellFormedFreshness(message.freshness))
       );
     case 'HeartbeatResponse':
       return (
         isCount(message.round) &&
         isCount(message.matchIndex) &&
         isCount(message.verifiedIndex - message.matchIndex) &&
-        isMoment(message.promiseMs) &&
-        isMoment(message.stamp)
+        isValidMs(message.promiseMs) &&
+        isValidMs(message.stamp)
       );
     case 'InstallSnapshot':
-      return message.term > 0 && isSoundChunk(message);
+      return message.term > 0 && isWellFormedChunk(message);
     case 'InstallSnapshotResponse':
       return (
         message.snapshotIndex > 0 &&
         message.snapshotTerm > 0 &&
-        isPosition(message.snapshotIndex, message.snapshotTerm) &&
+        isLogPosition(message.snapshotIndex, message.snapshotTerm) &&
         isCount(message.offset)
       );
     default:
@@ -121,10 +125,10 @@ function isSound(message: RaftMessage, clusterId: ClusterId): boolean {
  * Checks a snapshot chunk. A snapshot covers only committed entries, so its term cannot exceed the leader's
  * term, and the chunk must lie within the snapshot.
  */
-function isSoundChunk({ term, snapshot, offset, data }: InstallSnapshot): boolean {
+function isWellFormedChunk({ term, snapshot, offset, data }: InstallSnapshot): boolean {
   return (
     snapshot.index > 0 &&
-    isPosition(snapshot.index, snapshot.term) &&
+    isLogPosition(snapshot.index, snapshot.term) &&
     snapshot.term <= term &&
     isCount(snapshot.size) &&
     isCount(offset) &&
@@ -138,9 +142,9 @@ function isSoundChunk({ term, snapshot, offset, data }: InstallSnapshot): boolea
  * Checks that the entries have consecutive indexes, and that their terms never decrease or exceed the
  * leader's term.
  */
-function isSoundAppend(message: AppendEntries, clusterId: ClusterId): boolean {
+function isWellFormedAppend(message: AppendEntries, clusterId: ClusterId): boolean {
   const { prevLogIndex, prevLogTerm, entries, term } = message;
-  if (!isPosition(prevLogIndex, prevLogTerm)) return false;
+  if (!isLogPosition(prevLogIndex, prevLogTerm)) return false;
   let index = prevLogIndex;
   let entryTerm = prevLogTerm;
   for (const entry of entries) {
@@ -152,8 +156,8 @@ function isSoundAppend(message: AppendEntries, clusterId: ClusterId): boolean {
   return entryTerm <= term && Number.isSafeInteger(entryTerm);
 }
 
-function isSoundFreshness({ boot, stamp, index }: ProvenFreshness): boolean {
-  return boot > 0 && isCount(boot) && isMoment(stamp) && isCount(index);
+function isWellFormedFreshness({ boot, stamp, index }: ProvenFreshness): boolean {
+  return boot > 0 && isCount(boot) && isValidMs(stamp) && isCount(index);
 }
 
 function isRequestId({ boot, sequence }: RequestId): boolean {
@@ -164,7 +168,7 @@ function isRequestId({ boot, sequence }: RequestId): boolean {
  * Returns whether the index and term form a valid log position. They are 0 only together, before the first
  * entry.
  */
-function isPosition(index: number, term: number): boolean {
+function isLogPosition(index: number, term: number): boolean {
   return isCount(index) && isCount(term) && (index === 0) === (term === 0);
 }
 
@@ -172,7 +176,7 @@ function isPosition(index: number, term: number): boolean {
  * Returns whether the value is a finite, non-negative number of milliseconds; fractions are allowed. An
  * infinite value would give the leader a lease that never expires.
  */
-function isMoment(value: number): boolean {
+function isValidMs(value: number): boolean {
   return Number.isFinite(value) && value >= 0;
 }
 

@@ -1,5 +1,5 @@
 import type { Effect, HardState } from './effect.ts';
-import { describeHandicap } from './election/stall.ts';
+import { describeImpairment } from './election/stall.ts';
 import type { MembershipProgress, RaftEvent } from './event.ts';
 import type { MemberId, RequestId } from './identity.ts';
 import type { Entry } from './log/entry.ts';
@@ -190,7 +190,7 @@ export function describeEvent(event: RaftEvent): string {
     case 'leadership-transfer-ended':
       return `leadership transfer to ${event.to} ended: ${event.outcome}`;
     case 'no-transfer-target':
-      return `${describeHandicap(event.stalled)}, and no voter can take over`;
+      return `${describeImpairment(event.stalled)}, and no voter can take over`;
     case 'log-repaired':
       return `entries ${event.from} to ${event.to} repaired`;
     case 'repair-abandoned':
@@ -242,8 +242,8 @@ function describeFlow({ probeRound, inflight, transfer, mode }: Progress): strin
 function describeReceiving(receiving: ReceivingSnapshot | null): string[] {
   if (receiving === null) return [];
   const { snapshot, writtenOffset, stored } = receiving;
-  const far = stored ? 'stored' : `offset=${writtenOffset} of ${snapshot.size}`;
-  return [`receiving ${snapshot.index}/${snapshot.term} ${far}`];
+  const progress = stored ? 'stored' : `offset=${writtenOffset} of ${snapshot.size}`;
+  return [`receiving ${snapshot.index}/${snapshot.term} ${progress}`];
 }
 
 /** Formats the last index and the run-length encoded terms of the log: `4(1x3 2x1)` means terms 1 1 1 2. */

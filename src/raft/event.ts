@@ -83,7 +83,7 @@ export type RaftEvent =
    * The leader tried to transfer leadership for the reason in `stalled`, but found no healthy target. It
    * remains leader.
    */
-  | { readonly kind: 'no-transfer-target'; readonly stalled: Handicap }
+  | { readonly kind: 'no-transfer-target'; readonly stalled: Impairment }
   /** Peers supplied the entries that the disk had lost, and the log is complete up to `to` again. */
   | { readonly kind: 'log-repaired'; readonly from: Index; readonly to: Index }
   /**
@@ -150,6 +150,6 @@ export type DropReason =
 export type Stalled = 'storage' | 'state-machine';
 
 /** The reason why a leader should transfer leadership. `disk-space` means that its disk is nearly full. */
-export type Handicap = Stalled | 'disk-space';
+export type Impairment = Stalled | 'disk-space';
 
 export type ClockAnomaly = 'backward' | 'gap' | 'wall-divergence';

@@ -1,8 +1,8 @@
-import { firstOwed, isStalled } from './election/stall.ts';
+import { firstPendingWriteIndex, isStalled } from './election/stall.ts';
 import { sameMember } from './identity.ts';
 import { backlogBytes } from './log/backlog.ts';
-import { entryBytes, heldBytes } from './log/entry-size.ts';
-import { firstCachedIndex, heldAfter, lastTerm, termAt } from './log/log.ts';
+import { entryBytes, entryMemoryBytes } from './log/entry-size.ts';
+import { firstCachedIndex, lastTerm, memoryBytesAfter, termAt } from './log/log.ts';
 import { uncommittedBytes } from './log/proposals.ts';
 import { isJoint, isVoter } from './membership/configuration.ts';
 import type { SnapshotTransfer } from './replication/progress.ts';
@@ -17,19 +17,19 @@ import type { RaftState } from './state.ts';
 export function checkInvariants(state: RaftState): string[] {
   const findings: string[] = [];
   // A rest parameter would allocate an array for each of about a hundred checks, nearly all of which pass.
-  const holds: Holds = (fact, name, one, two, three) => {
-    if (fact) return;
+  const check: Check = (condition, name, one, two, three) => {
+    if (condition) return;
     const values = [one, two, three].filter((value) => value !== undefined);
     findings.push(`${state.self.id}: ${name} (${values.map(String).join(', ')})`);
   };
-  checkCursors(state, holds);
-  checkSnapshots(state, holds);
-  checkDurable(state, holds);
-  checkLogEnds(state, holds);
-  checkRole(state, holds);
-  checkProgress(state, holds);
-  checkReads(state, holds);
-  checkClockFacts(state, holds);
+  checkCursors(state, check);
+  checkSnapshots(state, check);
+  checkDurable(state, check);
+  checkLogEnds(state, check);
+  checkRole(state, check);
+  checkProgress(state, check);
+  checkReads(state, check);
+  checkTimeState(state, check);
   return findings;
 }
 
@@ -37,7 +37,7 @@ export function checkInvariants(state: RaftState): string[] {
  * Like `checkInvariants`, but checks every cached entry and term run. The cost is linear, so it is meant for
  * tests.
  */
-export function checkWholeLog(state: RaftState): string[] {
+export function checkEntireLog(state: RaftState): string[] {
   const findings: string[] = [];
   const { log } = state;
   let bytes = log.bytesBefore;
@@ -70,7 +70,7 @@ export function checkWholeLog(state: RaftState): string[] {
   let uncommitted = 0;
   for (const entry of log.cache) {
     if (state.role !== 'leader' || entry.index <= state.commitIndex) continue;
-    if (entry.index >= state.termStartIndex) uncommitted += heldBytes(entry);
+    if (entry.index >= state.termStartIndex) uncommitted += entryMemoryBytes(entry);
   }
   if (uncommitted !== uncommittedBytes(state)) {
     findings.push(
@@ -80,67 +80,67 @@ export function checkWholeLog(state: RaftState): string[] {
   return findings.map((finding) => `${state.self.id}: ${finding}`);
 }
 
-type Holds = (fact: boolean, name: string, one?: unknown, two?: unknown, three?: unknown) => void;
+type Check = (condition: boolean, name: string, one?: unknown, two?: unknown, three?: unknown) => void;
 
-function checkCursors(state: RaftState, holds: Holds): void {
+function checkCursors(state: RaftState, check: Check): void {
   const { appliedIndex, applyingIndex, commitIndex, settledIndex, verifiedIndex, log } = state;
-  holds(appliedIndex <= applyingIndex, 'appliedIndex <= applyingIndex', appliedIndex, applyingIndex);
-  holds(applyingIndex <= commitIndex, 'applyingIndex <= commitIndex', applyingIndex, commitIndex);
-  holds(
+  check(appliedIndex <= applyingIndex, 'appliedIndex <= applyingIndex', appliedIndex, applyingIndex);
+  check(applyingIndex <= commitIndex, 'applyingIndex <= commitIndex', applyingIndex, commitIndex);
+  check(
     commitIndex <= log.lastIndex || commitIndex === appliedIndex,
     'commitIndex <= lastIndex, unless it was applied before the storage was reopened',
     commitIndex,
     log.lastIndex,
     appliedIndex,
   );
-  holds(settledIndex <= commitIndex, 'settledIndex <= commitIndex', settledIndex, commitIndex);
-  holds(settledIndex <= log.lastIndex, 'settledIndex <= lastIndex', settledIndex, log.lastIndex);
-  holds(log.floorIndex <= settledIndex, 'floorIndex <= settledIndex', log.floorIndex, settledIndex);
-  holds(verifiedIndex <= log.lastIndex, 'verifiedIndex <= lastIndex', verifiedIndex, log.lastIndex);
+  check(settledIndex <= commitIndex, 'settledIndex <= commitIndex', settledIndex, commitIndex);
+  check(settledIndex <= log.lastIndex, 'settledIndex <= lastIndex', settledIndex, log.lastIndex);
+  check(log.floorIndex <= settledIndex, 'floorIndex <= settledIndex', log.floorIndex, settledIndex);
+  check(verifiedIndex <= log.lastIndex, 'verifiedIndex <= lastIndex', verifiedIndex, log.lastIndex);
 }
 
-function checkSnapshots(state: RaftState, holds: Holds): void {
+function checkSnapshots(state: RaftState, check: Check): void {
   const { log, snapshot, receiving, restoring, appliedIndex, applyingIndex } = state;
   const snapshotIndex = snapshot?.index ?? 0;
-  holds(log.floorIndex <= snapshotIndex, 'floorIndex <= snapshot.index', log.floorIndex, snapshotIndex);
-  holds(
+  check(log.floorIndex <= snapshotIndex, 'floorIndex <= snapshot.index', log.floorIndex, snapshotIndex);
+  check(
     log.floorIndex <= (restoring?.index ?? appliedIndex),
     'unapplied entries are in the log or in the snapshot being restored',
     log.floorIndex,
     appliedIndex,
   );
-  holds(
+  check(
     restoring === null || (restoring.index === applyingIndex && appliedIndex < applyingIndex),
     'during a restore, appliedIndex < applyingIndex = the snapshot index',
     restoring?.index,
     applyingIndex,
   );
   if (receiving !== null) {
-    const { writtenOffset, handedOffset, complete, stored, waiting, snapshot: coming } = receiving;
-    holds(writtenOffset <= handedOffset, 'writtenOffset <= submittedOffset', writtenOffset, handedOffset);
-    holds(handedOffset <= coming.size, 'submittedOffset <= size', handedOffset, coming.size);
-    holds(
-      !complete || handedOffset === coming.size,
+    const { writtenOffset, handedOffset, complete, stored, waiting, snapshot: incoming } = receiving;
+    check(writtenOffset <= handedOffset, 'writtenOffset <= submittedOffset', writtenOffset, handedOffset);
+    check(handedOffset <= incoming.size, 'submittedOffset <= size', handedOffset, incoming.size);
+    check(
+      !complete || handedOffset === incoming.size,
       'a complete snapshot has had all its bytes submitted',
       handedOffset,
-      coming.size,
+      incoming.size,
     );
-    holds(!stored || complete, 'a stored snapshot is complete', stored, complete);
-    holds(!complete || waiting.length === 0, 'a complete snapshot has no queued chunks', waiting.length);
+    check(!stored || complete, 'a stored snapshot is complete', stored, complete);
+    check(!complete || waiting.length === 0, 'a complete snapshot has no queued chunks', waiting.length);
   }
 }
 
-function checkDurable(state: RaftState, holds: Holds): void {
+function checkDurable(state: RaftState, check: Check): void {
   const { durable, hardState, log, writes } = state;
-  holds(durable.index <= log.lastIndex, 'durable.index <= lastIndex', durable.index, log.lastIndex);
-  holds(
+  check(durable.index <= log.lastIndex, 'durable.index <= lastIndex', durable.index, log.lastIndex);
+  check(
     durable.hardState.term <= hardState.term,
     'durable term <= term',
     durable.hardState.term,
     hardState.term,
   );
   const vote = durable.hardState.votedFor;
-  holds(
+  check(
     durable.hardState.term < hardState.term ||
       vote === null ||
       (hardState.votedFor !== null && sameMember(vote, hardState.votedFor)),
@@ -151,13 +151,13 @@ function checkDurable(state: RaftState, holds: Holds): void {
   let sequence = 0;
   let end = durable.index;
   for (const write of writes) {
-    holds(write.writeId.sequence > sequence, 'writes are in order', sequence, write.writeId.sequence);
-    holds(write.endIndex >= end, 'a later write does not end earlier', end, write.endIndex);
+    check(write.writeId.sequence > sequence, 'writes are in order', sequence, write.writeId.sequence);
+    check(write.endIndex >= end, 'a later write does not end earlier', end, write.endIndex);
     ({ endIndex: end } = write);
     ({ sequence } = write.writeId);
   }
-  holds(end <= log.lastIndex, 'writes end within the log', end, log.lastIndex);
-  holds(
+  check(end <= log.lastIndex, 'writes end within the log', end, log.lastIndex);
+  check(
     state.persistedBytes <= state.issuedBytes &&
       state.issuedBytes === (writes.at(-1)?.issuedBytes ?? state.persistedBytes),
     'all issued bytes are in a pending write or durable',
@@ -165,20 +165,20 @@ function checkDurable(state: RaftState, holds: Holds): void {
     state.issuedBytes,
   );
   const first = firstCachedIndex(log);
-  holds(
+  check(
     log.bytesThrough.length === log.cache.length,
     'the size of every cached entry is known',
     log.bytesThrough.length,
     log.cache.length,
   );
-  const undurable = durable.index + 1 < first ? 0 : heldAfter(log, durable.index);
-  holds(
+  const undurable = durable.index + 1 < first ? 0 : memoryBytesAfter(log, durable.index);
+  check(
     undurable <= backlogBytes(state),
     'entries that are not durable count towards the write backlog',
     undurable,
     backlogBytes(state),
   );
-  holds(
+  check(
     state.unissued?.appendFrom != null || end === log.lastIndex,
     'every entry is durable, being written or queued for the next write',
     end,
@@ -186,21 +186,21 @@ function checkDurable(state: RaftState, holds: Holds): void {
   );
 }
 
-function checkLogEnds(state: RaftState, holds: Holds): void {
+function checkLogEnds(state: RaftState, check: Check): void {
   const { log, durable, hardState, configurations } = state;
   const first = firstCachedIndex(log);
-  holds(log.floorIndex <= log.lastIndex, 'floorIndex <= lastIndex', log.floorIndex, log.lastIndex);
-  holds(first <= durable.index + 1, 'entries that are not durable are cached', first, durable.index);
-  holds(lastTerm(log) <= hardState.term, 'last log term <= term', lastTerm(log), hardState.term);
+  check(log.floorIndex <= log.lastIndex, 'floorIndex <= lastIndex', log.floorIndex, log.lastIndex);
+  check(first <= durable.index + 1, 'entries that are not durable are cached', first, durable.index);
+  check(lastTerm(log) <= hardState.term, 'last log term <= term', lastTerm(log), hardState.term);
   const lastCached = log.cache[log.cache.length - 1];
-  holds(
+  check(
     lastCached === undefined || lastCached.index === log.lastIndex,
     'the cache ends at the last log entry',
     lastCached?.index,
     log.lastIndex,
   );
   const latest = configurations[configurations.length - 1]?.index ?? -1;
-  holds(
+  check(
     latest >= 0 && latest <= log.lastIndex,
     'the current configuration is in the log',
     latest,
@@ -208,40 +208,40 @@ function checkLogEnds(state: RaftState, holds: Holds): void {
   );
 }
 
-function checkRole(state: RaftState, holds: Holds): void {
+function checkRole(state: RaftState, check: Check): void {
   const { role, self, hardState, durable, leader, timers, votes } = state;
   const leads = role === 'leader';
-  holds(leads || state.progress.length === 0, 'only a leader tracks peer progress', state.progress.length);
-  holds(leads || timers.heartbeat === null, 'only a leader sends heartbeats', timers.heartbeat);
-  holds(leads || timers.quorum === null, 'only a leader checks its quorum', timers.quorum);
-  holds(!leads || timers.election === null, 'a leader has no election timer', timers.election);
-  holds(
+  check(leads || state.progress.length === 0, 'only a leader tracks peer progress', state.progress.length);
+  check(leads || timers.heartbeat === null, 'only a leader sends heartbeats', timers.heartbeat);
+  check(leads || timers.quorum === null, 'only a leader checks its quorum', timers.quorum);
+  check(!leads || timers.election === null, 'a leader has no election timer', timers.election);
+  check(
     !leads || (leader !== null && sameMember(leader, self)),
     'a leader records itself as the leader',
     leader?.id,
   );
-  holds(
+  check(
     !(leads || role === 'candidate') || (hardState.votedFor !== null && sameMember(hardState.votedFor, self)),
     'a candidate or leader has voted for itself',
     hardState.votedFor?.id,
   );
-  holds(
+  check(
     hardState.missing === undefined || role === 'follower',
     'a replica that lost possibly acknowledged entries is a follower',
     role,
   );
-  holds(
+  check(
     !state.repairing || hardState.missing !== undefined,
     'a log under repair has missing entries recorded',
     state.repairing,
   );
-  holds(
+  check(
     !leads || durable.hardState.term === hardState.term,
     "a leader's term is durable",
     durable.hardState.term,
     hardState.term,
   );
-  holds(
+  check(
     !leads ||
       state.termStartIndex <= state.log.floorIndex ||
       termAt(state.log, state.termStartIndex) === hardState.term,
@@ -251,86 +251,86 @@ function checkRole(state: RaftState, holds: Holds): void {
   const latest = state.configurations.at(-1);
   const isSettled =
     latest !== undefined && latest.index <= state.commitIndex && !isJoint(latest.configuration);
-  holds(
+  check(
     !leads || !isSettled || state.commitIndex < state.termStartIndex || isVoter(latest.configuration, self),
     'a leader is a voter in the configuration that it committed',
     latest?.configuration.id,
   );
-  holds(
+  check(
     leads || (state.leadershipTransfer === null && timers.leadershipTransfer === null),
     'only a leader transfers leadership',
     role,
   );
-  holds(
+  check(
     (state.leadershipTransfer === null) === (timers.leadershipTransfer === null),
     'a leadership transfer has a timeout',
     timers.leadershipTransfer,
   );
-  holds(
+  check(
     !state.leadershipTransfer?.sent || state.leaseForfeited,
     'sending TimeoutNow forfeits the lease',
     state.leaseForfeited,
   );
-  holds(leads || timers.stall === null, 'only a leader has a stall timer', timers.stall);
-  const owed = firstOwed(state);
-  holds(
+  check(leads || timers.stall === null, 'only a leader has a stall timer', timers.stall);
+  const owed = firstPendingWriteIndex(state);
+  check(
     !leads || owed === null || owed >= state.termStartIndex,
     "a leader's pending writes contain only entries of its term",
     owed,
   );
-  holds(!leads || state.asked === null, 'a leader has no ReadIndex request in flight', state.asked?.askedAt);
-  holds(leads || !state.leaseForfeited, 'only a leader has a forfeited lease', role);
-  holds(
+  check(!leads || state.asked === null, 'a leader has no ReadIndex request in flight', state.asked?.askedAt);
+  check(leads || !state.leaseForfeited, 'only a leader has a forfeited lease', role);
+  check(
     role === 'candidate' || !state.campaignsByTransfer,
     'only a candidate campaigns by leadership transfer',
     role,
   );
-  holds(
+  check(
     leads === (state.leadingSince !== null),
     'leadingSince is set on leaders and only on leaders',
     state.leadingSince,
   );
-  holds(
+  check(
     state.leadershipTransfer === null || !sameMember(state.leadershipTransfer.to, self),
     'a leader does not transfer leadership to itself',
     state.leadershipTransfer?.to.id,
   );
-  holds(
+  check(
     role === 'candidate' || role === 'pre-candidate' || votes.length === 0,
     'votes are recorded only during a campaign',
     votes.length,
   );
 }
 
-function checkReads(state: RaftState, holds: Holds): void {
+function checkReads(state: RaftState, check: Check): void {
   const { role, self, lastRound, lastSequence, asked } = state;
   const leads = role === 'leader';
   let sequence = 0;
-  const askers: string[] = [];
+  const requesters: string[] = [];
   for (const { asker, round, readId } of state.reads) {
-    holds(leads || asker === null, 'only a leader holds read requests from other replicas', asker?.id);
-    holds(
+    check(leads || asker === null, 'only a leader holds read requests from other replicas', asker?.id);
+    check(
       leads === (round !== null),
       'a pending read has a heartbeat round on leaders and only on leaders',
       round,
     );
-    holds((round ?? 0) <= lastRound + 1, "a pending read's round <= lastRound + 1", round, lastRound);
+    check((round ?? 0) <= lastRound + 1, "a pending read's round <= lastRound + 1", round, lastRound);
     if (asker === null) {
-      holds(readId.boot === self.boot, 'local reads belong to the current boot', readId.boot, self.boot);
-      holds(readId.sequence > sequence, 'local reads are in order', sequence, readId.sequence);
+      check(readId.boot === self.boot, 'local reads belong to the current boot', readId.boot, self.boot);
+      check(readId.sequence > sequence, 'local reads are in order', sequence, readId.sequence);
       ({ sequence } = readId);
     } else {
       const name = `${asker.id} ${asker.incarnation}`;
-      holds(
-        !sameMember(asker, self) && !askers.includes(name),
+      check(
+        !sameMember(asker, self) && !requesters.includes(name),
         'each peer has at most one pending ReadIndex request',
         asker.id,
       );
-      askers.push(name);
+      requesters.push(name);
     }
   }
-  holds(sequence <= lastSequence, 'pending reads have ids that were already issued', sequence, lastSequence);
-  holds(
+  check(sequence <= lastSequence, 'pending reads have ids that were already issued', sequence, lastSequence);
+  check(
     (asked?.readId.sequence ?? 0) <= lastSequence,
     'the ReadIndex request in flight has an id that was already issued',
     asked?.readId.sequence,
@@ -338,14 +338,14 @@ function checkReads(state: RaftState, holds: Holds): void {
 }
 
 /** Checks the state that depends on clock readings, such as leases, heartbeat rounds and freshness proofs. */
-function checkClockFacts(state: RaftState, holds: Holds): void {
+function checkTimeState(state: RaftState, check: Check): void {
   const { now, freshness, rounds, lastRound, options, stall } = state;
   const { proven, applying, anomalyAt } = freshness;
-  holds((anomalyAt ?? now) <= now, 'the last clock anomaly is not in the future', anomalyAt, now);
+  check((anomalyAt ?? now) <= now, 'the last clock anomaly is not in the future', anomalyAt, now);
   for (const fresh of [proven, applying]) {
     if (fresh === null) continue;
-    holds(fresh.at <= now, 'a freshness proof is not dated in the future', fresh.at, now);
-    holds(
+    check(fresh.at <= now, 'a freshness proof is not dated in the future', fresh.at, now);
+    check(
       anomalyAt === null || fresh.at > anomalyAt,
       'a freshness proof is newer than the last clock anomaly',
       fresh.at,
@@ -353,116 +353,116 @@ function checkClockFacts(state: RaftState, holds: Holds): void {
     );
   }
   const { appliedIndex } = state;
-  holds(
+  check(
     (proven?.index ?? 0) <= appliedIndex,
     'the index of the usable freshness proof is applied',
     proven?.index,
     appliedIndex,
   );
-  holds(
+  check(
     applying === null || applying.index > appliedIndex,
     'the index of the pending freshness proof is not applied yet',
     applying?.index,
   );
 
   const first = rounds[0]?.round ?? lastRound + 1;
-  holds(
+  check(
     first + rounds.length - 1 === lastRound,
     'heartbeat rounds are consecutive up to lastRound',
     first,
     lastRound,
   );
   const sentAt = rounds.at(-1)?.sentAt ?? now;
-  holds(sentAt <= now, 'no heartbeat round was sent in the future', sentAt, now);
-  holds(
+  check(sentAt <= now, 'no heartbeat round was sent in the future', sentAt, now);
+  check(
     (state.quorumConfirmedAt ?? now) <= now,
     'quorumConfirmedAt is not in the future',
     state.quorumConfirmedAt,
   );
   for (const { member, answeredRound, stamped, provenFreshness, promisedUntil, boot } of state.progress) {
     const name = member.id;
-    holds(
+    check(
       answeredRound <= lastRound,
       'a peer has acknowledged only rounds that were sent',
       name,
       answeredRound,
       lastRound,
     );
-    holds(
+    check(
       (stamped?.round ?? 0) <= lastRound + 1,
       "a peer's stamp waits for a round <= lastRound + 1",
       name,
       lastRound,
     );
-    holds(
+    check(
       stamped === null || stamped.boot === boot,
       "a peer's stamp belongs to its current boot",
       name,
       stamped?.boot,
       boot,
     );
-    holds(
+    check(
       provenFreshness === null || provenFreshness.boot === boot,
       "a peer's freshness proof belongs to its current boot",
       name,
       provenFreshness?.boot,
       boot,
     );
-    holds(
+    check(
       promisedUntil === null || options.clockDriftMaxRatio !== null,
       'vote hold-offs are tracked only if clockDriftMaxRatio is set',
       name,
       promisedUntil,
     );
   }
-  holds(
+  check(
     state.headStartMs >= 0 && state.headStartMs <= options.electionTimeoutMaxMs,
     '0 <= headStartMs <= electionTimeoutMaxMs',
     state.headStartMs,
   );
-  holds(
+  check(
     isStalled(state) || (!stall.told && state.timers.stall === null),
     'a replica that is not stalled has no stall timer or stall report',
     stall.told,
   );
 }
 
-function checkProgress(state: RaftState, holds: Holds): void {
+function checkProgress(state: RaftState, check: Check): void {
   const { log } = state;
   for (const progress of state.progress) {
     const { matchIndex, nextIndex, inflight, transfer, mode } = progress;
     const name = progress.member.id;
-    holds(matchIndex < nextIndex, 'matchIndex < nextIndex', name, matchIndex, nextIndex);
-    holds(nextIndex <= log.lastIndex + 1, 'nextIndex <= lastIndex + 1', name, nextIndex, log.lastIndex);
-    holds(
+    check(matchIndex < nextIndex, 'matchIndex < nextIndex', name, matchIndex, nextIndex);
+    check(nextIndex <= log.lastIndex + 1, 'nextIndex <= lastIndex + 1', name, nextIndex, log.lastIndex);
+    check(
       mode === 'replicate' || inflight.length === 0,
       'only replicate mode has appends in flight',
       name,
       inflight.length,
     );
-    holds(
+    check(
       (mode === 'snapshot') === (transfer !== null),
       'a snapshot transfer exists in snapshot mode and only there',
       name,
       mode,
     );
-    if (transfer !== null) checkTransfer(name, transfer, holds);
+    if (transfer !== null) checkTransfer(name, transfer, check);
     let bytes = 0;
     let lastIndex = matchIndex;
     for (const sent of inflight) {
-      holds(sent.lastIndex > lastIndex, 'in-flight appends are in order', name, lastIndex, sent.lastIndex);
+      check(sent.lastIndex > lastIndex, 'in-flight appends are in order', name, lastIndex, sent.lastIndex);
       ({ lastIndex } = sent);
       bytes += sent.bytes;
     }
-    holds(lastIndex < nextIndex, 'in-flight appends end before nextIndex', name, lastIndex, nextIndex);
-    holds(
+    check(lastIndex < nextIndex, 'in-flight appends end before nextIndex', name, lastIndex, nextIndex);
+    check(
       mode !== 'replicate' || lastIndex === nextIndex - 1,
       'in-flight appends cover every entry that was sent and is not durable',
       name,
       lastIndex,
       nextIndex,
     );
-    holds(
+    check(
       bytes === progress.inflightBytes,
       'inflightBytes is the total of the in-flight appends',
       name,
@@ -472,18 +472,18 @@ function checkProgress(state: RaftState, holds: Holds): void {
   }
 }
 
-function checkTransfer(name: string, transfer: SnapshotTransfer, holds: Holds): void {
+function checkTransfer(name: string, transfer: SnapshotTransfer, check: Check): void {
   const { acknowledgedOffset, nextOffset, snapshot, inflight, loading } = transfer;
   const acknowledged = acknowledgedOffset ?? 0;
-  holds(acknowledged <= nextOffset, 'acknowledgedOffset <= nextOffset', name, acknowledged, nextOffset);
-  holds(nextOffset <= snapshot.size, 'nextOffset <= size', name, nextOffset, snapshot.size);
+  check(acknowledged <= nextOffset, 'acknowledgedOffset <= nextOffset', name, acknowledged, nextOffset);
+  check(nextOffset <= snapshot.size, 'nextOffset <= size', name, nextOffset, snapshot.size);
   let end = acknowledged;
   for (const { endOffset } of inflight) {
-    holds(endOffset > end, 'in-flight chunks are in order', name, end, endOffset);
+    check(endOffset > end, 'in-flight chunks are in order', name, end, endOffset);
     end = endOffset;
   }
-  holds(end <= nextOffset, 'in-flight chunks end at or before nextOffset', name, end, nextOffset);
-  holds(
+  check(end <= nextOffset, 'in-flight chunks end at or before nextOffset', name, end, nextOffset);
+  check(
     loading === null || loading.offset === nextOffset,
     'the chunk being loaded starts at nextOffset',
     name,

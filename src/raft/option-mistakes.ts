@@ -1,5 +1,5 @@
 /** Formats any option value briefly for use in an error message. */
-export function shown(value: unknown): string {
+export function formatValue(value: unknown): string {
   if (typeof value === 'string')
     return JSON.stringify(value.length > 80 ? `${value.slice(0, 80)}...` : value);
   if (typeof value === 'symbol' || typeof value === 'function') return `a ${typeof value}`;
@@ -16,7 +16,13 @@ export function isOptions(value: unknown): value is Readonly<Record<string, unkn
  * Returns one error message for each unknown property, so that a misspelled option is not silently ignored.
  */
 export function unknownOptions(given: object, known: readonly string[], prefix = ''): string[] {
+  const documented = known.filter((name) => name !== 'doors').join(', ');
   return Object.keys(given)
     .filter((name) => !known.includes(name))
-    .map((name) => `${prefix}${name}: no such option; valid options are ${known.join(', ')}`);
+    .map((name) => `${prefix}${name}: no such option; valid options are ${documented}`);
+}
+
+/** Returns the name under which the platform interfaces were given: `platform`, or its deprecated alias. */
+export function platformKey(options: { readonly platform?: unknown }): 'platform' | 'doors' {
+  return options.platform === undefined ? 'doors' : 'platform';
 }

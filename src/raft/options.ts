@@ -1,4 +1,4 @@
-import { shown } from './option-mistakes.ts';
+import { formatValue } from './option-mistakes.ts';
 
 /** The timeouts and limits of one replica's Raft core. */
 export interface RaftOptions {
@@ -134,28 +134,28 @@ export interface RandomSource {
 const MESSAGE_BYTES_LIMIT = 16 * 1024 * 1024;
 
 /** Validates the options. Returns one message per problem, or an empty list if they are valid. */
-export function raftOptionMistakes(options: RaftOptions): string[] {
-  const mistakes: string[] = [];
-  const unsound = new Set<keyof RaftOptions>();
-  const atLeast = (name: keyof RaftOptions, least: number): void => {
+export function validateRaftOptions(options: RaftOptions): string[] {
+  const problems: string[] = [];
+  const invalid = new Set<keyof RaftOptions>();
+  const atLeast = (name: keyof RaftOptions, min: number): void => {
     const value = options[name];
-    if (Number.isSafeInteger(value) && (value as number) >= least) return;
-    unsound.add(name);
-    mistakes.push(`${name} must be an integer of at least ${least}; it is ${shown(value)}`);
+    if (Number.isSafeInteger(value) && (value as number) >= min) return;
+    invalid.add(name);
+    problems.push(`${name} must be an integer of at least ${min}; it is ${formatValue(value)}`);
   };
   /**
    * Checks a constraint between options. The check is skipped if one of them is already invalid by itself.
    */
-  const together = (
+  const checkCombination = (
     names: readonly (keyof RaftOptions)[],
     holds: () => boolean,
-    otherwise: () => string,
+    message: () => string,
   ): void => {
-    if (!names.some((name) => unsound.has(name)) && !holds()) mistakes.push(otherwise());
+    if (!names.some((name) => invalid.has(name)) && !holds()) problems.push(message());
   };
   for (const name of ['preVote', 'checkQuorum'] as const) {
     if (typeof options[name] !== 'boolean')
-      mistakes.push(`${name} must be true or false; it is ${shown(options[name])}`);
+      problems.push(`${name} must be true or false; it is ${formatValue(options[name])}`);
   }
   atLeast('electionTimeoutMinMs', 2);
   atLeast('electionTimeoutMaxMs', 3);
@@ -175,59 +175,59 @@ export function raftOptionMistakes(options: RaftOptions): string[] {
   atLeast('snapshotPinnedEntriesMax', 0);
   atLeast('catchUpTimeoutMs', 1);
   if (options.replacement !== 'automatic' && options.replacement !== 'approved') {
-    mistakes.push(`replacement must be "automatic" or "approved"; it is ${shown(options.replacement)}`);
+    problems.push(`replacement must be "automatic" or "approved"; it is ${formatValue(options.replacement)}`);
   }
   atLeast('electionPriority', 0);
-  together(
+  checkCombination(
     ['electionPriority'],
     () => options.electionPriority <= 100,
     () => `electionPriority must be at most 100; it is ${options.electionPriority}`,
   );
-  mistakes.push(...leaseMistakes(options));
+  problems.push(...validateLeaseOptions(options));
   const { electionTimeoutMinMs, electionTimeoutMaxMs, heartbeatIntervalMs } = options;
   const { messageBytesMax, inflightBytesMax, diskBacklogBytesMax } = options;
   for (const name of ['messageBytesMax', 'snapshotChunkBytes'] as const) {
-    together(
+    checkCombination(
       [name],
       () => options[name] <= MESSAGE_BYTES_LIMIT,
       () => `${name} (${options[name]}) must be at most ${MESSAGE_BYTES_LIMIT}`,
     );
   }
-  together(
+  checkCombination(
     ['inflightBytesMax', 'messageBytesMax'],
     () => inflightBytesMax >= messageBytesMax,
     () =>
       `inflightBytesMax (${inflightBytesMax}) must be at least messageBytesMax (${messageBytesMax}), ` +
       'or a full message would not fit in the flow-control window',
   );
-  together(
+  checkCombination(
     ['diskBacklogBytesMax', 'inflightBytesMax', 'messageBytesMax'],
     () => diskBacklogBytesMax >= inflightBytesMax + messageBytesMax,
     () =>
       `diskBacklogBytesMax (${diskBacklogBytesMax}) must be at least inflightBytesMax + messageBytesMax ` +
       `(${inflightBytesMax + messageBytesMax}), or followers would drop entries that the leader's flow control allows`,
   );
-  together(
+  checkCombination(
     ['electionTimeoutMaxMs', 'electionTimeoutMinMs'],
     () => electionTimeoutMaxMs > electionTimeoutMinMs,
     () =>
       `electionTimeoutMaxMs (${electionTimeoutMaxMs}) must be greater than electionTimeoutMinMs ` +
       `(${electionTimeoutMinMs}), or elections would repeatedly end in split votes`,
   );
-  together(
+  checkCombination(
     ['heartbeatIntervalMs', 'electionTimeoutMinMs'],
     () => heartbeatIntervalMs * 2 <= electionTimeoutMinMs,
     () =>
       `heartbeatIntervalMs (${heartbeatIntervalMs}) must be at most half of electionTimeoutMinMs ` +
       `(${electionTimeoutMinMs}), or followers would campaign against a healthy leader`,
   );
-  return mistakes;
+  return problems;
 }
 
-function leaseMistakes({ clockDriftMaxRatio: ratio, checkQuorum }: RaftOptions): string[] {
+function validateLeaseOptions({ clockDriftMaxRatio: ratio, checkQuorum }: RaftOptions): string[] {
   if (ratio === null) return [];
   if (typeof ratio !== 'number' || !(ratio >= 0 && ratio < 1)) {
-    return [`clockDriftMaxRatio must be null, or at least 0 and less than 1; it is ${shown(ratio)}`];
+    return [`clockDriftMaxRatio must be null, or at least 0 and less than 1; it is ${formatValue(ratio)}`];
   }
   return checkQuorum
     ? []

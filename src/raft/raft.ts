@@ -11,7 +11,7 @@ import {
 } from './election/leadership-transfer.ts';
 import { endLeadershipTransfer } from './election/ongoing-leadership-transfer.ts';
 import { becomeFollower } from './election/roles.ts';
-import { onAnswered, onDiskHasSpace, onDiskNearlyFull, onStalled } from './election/stall.ts';
+import { onDiskHasSpace, onDiskNearlyFull, onStalled, onUnstalled } from './election/stall.ts';
 import { onStallTimeout } from './election/stalled-leader.ts';
 import type { Stalled } from './event.ts';
 import type { ClusterId, MemberId, NodeId, RequestId } from './identity.ts';
@@ -26,9 +26,9 @@ import { propose } from './log/proposals.ts';
 import type { SnapshotMeta } from './log/snapshot.ts';
 import type { MembershipResult } from './membership/active-change.ts';
 import { abortMembership, advanceMembership, proposeMembership } from './membership/active-change.ts';
-import { foundCluster, joinCluster } from './membership/bootstrap.ts';
+import { bootstrapCluster, joinCluster } from './membership/bootstrap.ts';
 import type { Configuration, ConfigurationId } from './membership/configuration.ts';
-import { configurationAt, decidesAlone } from './membership/membership.ts';
+import { canLeadAlone, configurationAt } from './membership/membership.ts';
 import type { MembershipChange } from './membership/membership-change.ts';
 import { onNewcomersTimeout } from './membership/newcomer-list.ts';
 import { resumeReplacement } from './membership/newcomers.ts';
@@ -38,10 +38,10 @@ import { stalenessMs } from './reads/freshness.ts';
 import { advanceReads } from './reads/read-index.ts';
 import { cancelRead, requestRead } from './reads/waiting-reads.ts';
 import { receive } from './receive.ts';
-import { sayWhatMayBeSaid } from './replication/answers.ts';
+import { sendDurableResponses } from './replication/answers.ts';
 import { abandonRepair, advanceRecovery, onRepaired } from './replication/damage.ts';
 import { sendHeartbeats } from './replication/heartbeats.ts';
-import { noteAwaited, progressOf } from './replication/progress.ts';
+import { progressOf, recordForwarded } from './replication/progress.ts';
 import { advanceCommit, onLoaded, replicate } from './replication/replication.ts';
 import {
   finishReceiving,
@@ -50,11 +50,11 @@ import {
   onSnapshotWritten,
 } from './replication/snapshot-receive.ts';
 import { onSnapshotLoaded } from './replication/snapshot-transfer.ts';
-import { endRestWhenBusy, rest, restUnder, type Stillness, wake } from './rest.ts';
+import { type IdleState, quiesce, quiesceUnder, wake, wakeIfBusy } from './rest.ts';
 import type { RaftStart } from './start.ts';
 import { initialState } from './start.ts';
 import type { RaftState } from './state.ts';
-import { advanceTime, onClocksParted } from './time.ts';
+import { advanceTime, onClocksDiverged } from './time.ts';
 import { earliest, noTimers } from './timers.ts';
 
 export type { StepDownResult, TransferRefusal, TransferResult } from './election/leadership-transfer.ts';
@@ -107,11 +107,11 @@ export class Raft {
   takeEffects(): Effect[] {
     const { state } = this.#context;
     if (!state.failed) {
-      endRestWhenBusy(this.#context);
+      wakeIfBusy(this.#context);
       finishReceiving(this.#context);
       compact(this.#context);
       advanceRecovery(this.#context);
-      sayWhatMayBeSaid(this.#context);
+      sendDurableResponses(this.#context);
       if (state.role === 'leader') advanceMembership(this.#context);
       if (state.role === 'leader') advanceLeadershipTransfer(this.#context);
       if (state.role === 'leader') replicate(this.#context);
@@ -154,13 +154,13 @@ export class Raft {
     expected: ConfigurationId | null,
     automatic = false,
   ): MembershipResult {
-    if (!this.#beginAwake(now)) return notLeading;
+    if (!this.#beginAwake(now)) return stoppedResult;
     return proposeMembership(this.#context, change, expected, automatic);
   }
 
   /** Aborts the membership change in progress, which then ends with the outcome `aborted`. */
   abortMembership(now: number): MembershipResult {
-    if (!this.#begin(now)) return notLeading;
+    if (!this.#begin(now)) return stoppedResult;
     return abortMembership(this.#context);
   }
 
@@ -185,11 +185,11 @@ export class Raft {
    *
    * @param forwardedBy - The member that forwarded the proposals, or null if they were made locally.
    */
-  propose(now: number, proposals: readonly Proposal[], handedBy: MemberId | null = null): ProposeResult {
+  propose(now: number, proposals: readonly Proposal[], forwardedBy: MemberId | null = null): ProposeResult {
     if (!this.#begin(now)) return { accepted: false, reason: 'not-leader' };
     const result = propose(this.#context, proposals);
-    const progress = handedBy === null ? undefined : progressOf(this.state, handedBy);
-    if (result.accepted && progress !== undefined) noteAwaited(progress, this.state.log.lastIndex);
+    const progress = forwardedBy === null ? undefined : progressOf(this.state, forwardedBy);
+    if (result.accepted && progress !== undefined) recordForwarded(progress, this.state.log.lastIndex);
     return result;
   }
 
@@ -236,13 +236,13 @@ export class Raft {
    * Reports that a storage write or a state machine command is taking too long. A leader transfers leadership
    * if it can.
    */
-  stalled(now: number, what: Stalled): void {
-    if (this.#begin(now)) onStalled(this.#context, what);
+  stalled(now: number, component: Stalled): void {
+    if (this.#begin(now)) onStalled(this.#context, component);
   }
 
   /** Reports that the stalled storage or state machine is making progress again. */
-  answered(now: number, what: Stalled): void {
-    if (this.#begin(now)) onAnswered(this.#context, what);
+  unstalled(now: number, component: Stalled): void {
+    if (this.#begin(now)) onUnstalled(this.#context, component);
   }
 
   /**
@@ -351,16 +351,16 @@ export class Raft {
    * compared; a negative value means less. Compare the clocks before every request to the core, because that
    * is the only way to detect that the machine was suspended.
    */
-  clocksParted(now: number, byMs: number): void {
-    if (this.#begin(now)) onClocksParted(this.#context, byMs);
+  clocksDiverged(now: number, byMs: number): void {
+    if (this.#begin(now)) onClocksDiverged(this.#context, byMs);
   }
 
   /**
    * Makes the leader of an idle group stop sending heartbeats. Call it once its followers are quiescent
    * (rest.ts).
    */
-  rest(now: number): void {
-    if (this.#begin(now)) rest(this.state);
+  quiesce(now: number): void {
+    if (this.#begin(now)) quiesce(this.state);
   }
 
   /**
@@ -368,8 +368,8 @@ export class Raft {
    *
    * @returns Whether the follower is now quiescent.
    */
-  restUnder(now: number, leader: NodeId, still: Stillness): boolean {
-    return this.#begin(now) && restUnder(this.state, leader, still);
+  quiesceUnder(now: number, leader: NodeId, idleState: IdleState): boolean {
+    return this.#begin(now) && quiesceUnder(this.state, leader, idleState);
   }
 
   /**
@@ -377,8 +377,8 @@ export class Raft {
    *
    * @param noContactMs - The time since the last such confirmation.
    */
-  wake(now: number, unheardMs: number): void {
-    if (this.#begin(now)) wake(this.#context, unheardMs);
+  wake(now: number, noContactMs: number): void {
+    if (this.#begin(now)) wake(this.#context, noContactMs);
   }
 
   /** Runs the timers that are due. Before `deadline` it is a no-op. */
@@ -410,7 +410,7 @@ export class Raft {
    */
   bootstrap(now: number, clusterId: ClusterId, configuration: Configuration): void {
     if (!this.#begin(now)) return;
-    foundCluster(this.#context, clusterId, configuration);
+    bootstrapCluster(this.#context, clusterId, configuration);
     this.#campaignIfAlone();
   }
 
@@ -441,11 +441,11 @@ export class Raft {
   }
 
   #campaignIfAlone(): void {
-    if (decidesAlone(this.state)) onElectionTimeout(this.#context);
+    if (canLeadAlone(this.state)) onElectionTimeout(this.#context);
   }
 }
 
-const notLeading: MembershipResult = {
+const stoppedResult: MembershipResult = {
   accepted: false,
   reason: 'not-leader',
   why: 'this replica has stopped',

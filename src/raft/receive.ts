@@ -1,4 +1,4 @@
-import { isRaftMessage, joinRefusal, refusal } from './admission.ts';
+import { dropReason, isRaftMessage, joinDropReason } from './admission.ts';
 import type { Context } from './context.ts';
 import { drop, send } from './context.ts';
 import {
@@ -19,30 +19,30 @@ import {
   refuseStaleAppend,
   refuseStaleHeartbeat,
 } from './replication/append-entries.ts';
-import { noteBoot } from './replication/boots.ts';
+import { recordBoot } from './replication/boots.ts';
 import { handleHeartbeatResponse } from './replication/heartbeats.ts';
 import { handleAppendEntriesResponse } from './replication/replication.ts';
 import { handleInstallSnapshot, refuseStaleSnapshot } from './replication/snapshot-receive.ts';
 import { handleInstallSnapshotResponse } from './replication/snapshot-transfer.ts';
-import { bootWentBack, tellBootWentBack } from './replication/went-back.ts';
+import { isBootRolledBack, sendRollbackNotice } from './replication/went-back.ts';
 
 /** Validates a message from a peer, and either drops it with a reason or passes it to its handler. */
 export function receive(context: Context, envelope: Envelope): void {
   const { state } = context;
   const { from, message } = envelope;
   if (message.kind === 'JoinRequest') {
-    const reason = joinRefusal(state, envelope, message);
+    const reason = joinDropReason(state, envelope, message);
     if (reason === null) handleJoinRequest(context, envelope, message);
     else drop(context, from.id, reason);
     return;
   }
-  const reason = refusal(state, envelope);
+  const reason = dropReason(state, envelope);
   if (reason !== null) {
     drop(context, from.id, reason);
     const isStale = reason === 'stale-boot' && isRaftMessage(message);
-    if (isStale && bootWentBack(state, from, message)) tellBootWentBack(context, from);
+    if (isStale && isBootRolledBack(state, from, message)) sendRollbackNotice(context, from);
   } else if (isRaftMessage(message)) {
-    noteBoot(state, from, message);
+    recordBoot(state, from, message);
     dispatch(context, from, message);
   }
 }
@@ -64,34 +64,34 @@ function dispatch(context: Context, from: ReplicaId, message: RaftMessage): void
       if (!isStale(context, from, message)) handleRequestVote(context, from, message);
       break;
     case 'VoteResponse':
-      if (termRule(context, from, message)) handleVoteResponse(context, from, message);
+      if (applyTermRule(context, from, message)) handleVoteResponse(context, from, message);
       break;
     case 'AppendEntries':
-      if (termRule(context, from, message)) handleAppendEntries(context, from, message);
+      if (applyTermRule(context, from, message)) handleAppendEntries(context, from, message);
       break;
     case 'AppendEntriesResponse':
-      if (termRule(context, from, message)) handleAppendEntriesResponse(context, from, message);
+      if (applyTermRule(context, from, message)) handleAppendEntriesResponse(context, from, message);
       break;
     case 'Heartbeat':
-      if (termRule(context, from, message)) handleHeartbeat(context, from, message);
+      if (applyTermRule(context, from, message)) handleHeartbeat(context, from, message);
       break;
     case 'HeartbeatResponse':
-      if (termRule(context, from, message)) handleHeartbeatResponse(context, from, message);
+      if (applyTermRule(context, from, message)) handleHeartbeatResponse(context, from, message);
       break;
     case 'InstallSnapshot':
-      if (termRule(context, from, message)) handleInstallSnapshot(context, from, message);
+      if (applyTermRule(context, from, message)) handleInstallSnapshot(context, from, message);
       break;
     case 'InstallSnapshotResponse':
-      if (termRule(context, from, message)) handleInstallSnapshotResponse(context, from, message);
+      if (applyTermRule(context, from, message)) handleInstallSnapshotResponse(context, from, message);
       break;
     case 'TimeoutNow':
-      if (termRule(context, from, message)) handleTimeoutNow(context, from);
+      if (applyTermRule(context, from, message)) handleTimeoutNow(context, from);
       break;
     case 'ReadIndexRequest':
-      if (termRule(context, from, message)) handleReadIndexRequest(context, from, message);
+      if (applyTermRule(context, from, message)) handleReadIndexRequest(context, from, message);
       break;
     case 'ReadIndexResponse':
-      if (termRule(context, from, message)) handleReadIndexResponse(context, from, message);
+      if (applyTermRule(context, from, message)) handleReadIndexResponse(context, from, message);
       break;
   }
 }
@@ -100,7 +100,7 @@ function dispatch(context: Context, from: ReplicaId, message: RaftMessage): void
  * Applies the term rule (paper 5.1): a replica that sees a higher term becomes a follower in it. Returns
  * false if the message's term is stale.
  */
-function termRule(context: Context, from: ReplicaId, message: RaftMessage): boolean {
+function applyTermRule(context: Context, from: ReplicaId, message: RaftMessage): boolean {
   if (isStale(context, from, message)) return false;
   if (message.term > context.state.hardState.term) {
     becomeFollower(context, message.term, `${from.id} is in a later term`);

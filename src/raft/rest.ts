@@ -3,7 +3,7 @@ import { armElectionTimer } from './election/election-timer.ts';
 import { isStalled } from './election/stall.ts';
 import { type NodeId, sameMember } from './identity.ts';
 import type { Index, Term } from './log/entry.ts';
-import { isJoint, isMember, membersNamed } from './membership/configuration.ts';
+import { isJoint, isMember, membersWithId } from './membership/configuration.ts';
 import { currentConfiguration } from './membership/membership.ts';
 import { isQuorum } from './membership/quorum.ts';
 import type { Progress } from './replication/progress.ts';
@@ -28,14 +28,14 @@ import type { RaftState } from './state.ts';
  * This type is the log position at which a replica is idle. Replicas quiesce together only at the same
  * position.
  */
-export interface Stillness {
+export interface IdleState {
   readonly term: Term;
   /** The index of the last log entry, which is committed, durable and applied. */
   readonly index: Index;
 }
 
 /** Returns the position at which the replica is idle, or null if it has work to do or knows no leader. */
-export function stillness(state: RaftState): Stillness | null {
+export function idleStateOf(state: RaftState): IdleState | null {
   const { log, commitIndex, appliedIndex, durable, hardState, role } = state;
   const { lastIndex: index } = log;
   if (commitIndex !== index || appliedIndex !== index || durable.index !== index) return null;
@@ -48,11 +48,12 @@ export function stillness(state: RaftState): Stillness | null {
     hardState.missing !== undefined ||
     isStalled(state);
   if (isBusy) return null;
-  const isLed = role === 'leader' ? leadsInPeace(state) : role === 'follower' && state.leader !== null;
-  return isLed ? { term: hardState.term, index } : null;
+  const hasIdleLeader =
+    role === 'leader' ? isLeaderIdle(state) : role === 'follower' && state.leader !== null;
+  return hasIdleLeader ? { term: hardState.term, index } : null;
 }
 
-export function isSameStillness(one: Stillness | null | undefined, other: Stillness): boolean {
+export function isSameIdleState(one: IdleState | null | undefined, other: IdleState): boolean {
   return one?.term === other.term && one.index === other.index;
 }
 
@@ -61,13 +62,13 @@ export function isSameStillness(one: Stillness | null | undefined, other: Stilln
  * quiescent, or for a few heartbeats after it wakes, although the host confirmed until recently that the
  * group was idle.
  */
-export function isUnproven({ rests, wokeAt, now, freshness, options }: RaftState): boolean {
+export function isFreshnessSuspended({ rests, wokeAt, now, freshness, options }: RaftState): boolean {
   if (rests || wokeAt === null) return rests;
   const provenAt = freshness.proven?.at ?? Number.NEGATIVE_INFINITY;
   return provenAt < wokeAt && now - wokeAt < options.electionTimeoutMinMs;
 }
 
-function leadsInPeace(state: RaftState): boolean {
+function isLeaderIdle(state: RaftState): boolean {
   const { self, change, leadershipTransfer, newcomers } = state;
   const configuration = currentConfiguration(state);
   const isBusy =
@@ -78,10 +79,10 @@ function leadsInPeace(state: RaftState): boolean {
     isJoint(configuration) ||
     // A member whose disk was wiped is waiting to replace its old incarnation, once that has been silent long
     // enough (newcomers.ts).
-    configuration.learners.some(({ id }) => membersNamed(configuration, id).length > 1) ||
+    configuration.learners.some(({ id }) => membersWithId(configuration, id).length > 1) ||
     newcomers.some(({ isSilent, member }) => !isSilent && !isMember(configuration, member));
   if (isBusy) return false;
-  const present = presentMembers(state);
+  const present = peersInContact(state);
   return (
     present.every((one) => one.matchIndex === state.log.lastIndex && !one.nearlyFull) &&
     isQuorum(
@@ -95,7 +96,7 @@ function leadsInPeace(state: RaftState): boolean {
  * Returns the peers that are in recent contact with the leader. A peer that is unreachable when the group
  * quiesces campaigns when it returns, which wakes the leader.
  */
-export function presentMembers(state: RaftState): Progress[] {
+export function peersInContact(state: RaftState): Progress[] {
   const since = state.now - state.options.electionTimeoutMinMs;
   return state.progress.filter(({ contactAt }) => contactAt !== null && contactAt > since);
 }
@@ -104,8 +105,8 @@ export function presentMembers(state: RaftState): Progress[] {
  * Stops the heartbeat, quorum and election timers if the replica is idle. A leader calls this once all
  * reachable peers are quiescent.
  */
-export function rest(state: RaftState): void {
-  if (state.rests || stillness(state) === null) return;
+export function quiesce(state: RaftState): void {
+  if (state.rests || idleStateOf(state) === null) return;
   state.rests = true;
   state.timers.heartbeat = null;
   state.timers.quorum = null;
@@ -117,16 +118,16 @@ export function rest(state: RaftState): void {
  *
  * @returns Whether the follower is now quiescent.
  */
-export function restUnder(state: RaftState, leader: NodeId, still: Stillness): boolean {
-  const isSame = state.role === 'follower' && state.leader?.id === leader;
-  if (!isSame || !isSameStillness(stillness(state), still)) return false;
-  rest(state);
+export function quiesceUnder(state: RaftState, leader: NodeId, leaderState: IdleState): boolean {
+  const followsLeader = state.role === 'follower' && state.leader?.id === leader;
+  if (!followsLeader || !isSameIdleState(idleStateOf(state), leaderState)) return false;
+  quiesce(state);
   return true;
 }
 
 /** Wakes a quiescent replica that has work to do. Runs in every `takeEffects()` call. */
-export function endRestWhenBusy(context: Context): void {
-  if (context.state.rests && stillness(context.state) === null) wake(context, 0);
+export function wakeIfBusy(context: Context): void {
+  if (context.state.rests && idleStateOf(context.state) === null) wake(context, 0);
 }
 
 /**
@@ -135,7 +136,7 @@ export function endRestWhenBusy(context: Context): void {
  *
  * @param noContactMs - The time since the last confirmation, which does count as lost contact.
  */
-export function wake(context: Context, unheardMs: number): void {
+export function wake(context: Context, noContactMs: number): void {
   const { state } = context;
   if (!state.rests) return;
   const { timers, now, options } = state;
@@ -150,7 +151,7 @@ export function wake(context: Context, unheardMs: number): void {
   if (state.leader === null) return;
   // Never move this time backwards: the follower may have given a vote hold-off in response to a later
   // heartbeat.
-  state.leaderHeardAt = Math.max(state.leaderHeardAt ?? Number.NEGATIVE_INFINITY, now - unheardMs);
+  state.leaderHeardAt = Math.max(state.leaderHeardAt ?? Number.NEGATIVE_INFINITY, now - noContactMs);
   // Wait at least one heartbeat interval. The other followers wake within that time, and refuse to vote until
   // they have.
   const soonest = now + options.heartbeatIntervalMs;

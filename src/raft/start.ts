@@ -7,9 +7,9 @@ import type { ConfigurationEntry, Index, Term, TermRun } from './log/entry.ts';
 import type { SnapshotMeta } from './log/snapshot.ts';
 import type { Configuration } from './membership/configuration.ts';
 import { emptyConfiguration } from './membership/configuration.ts';
-import { decidesAlone, hasPlaceIn } from './membership/membership.ts';
+import { canLeadAlone, isEstablishedMember } from './membership/membership.ts';
 import type { RaftOptions, RandomSource } from './options.ts';
-import { raftOptionMistakes } from './options.ts';
+import { validateRaftOptions } from './options.ts';
 import { noFreshness } from './reads/state.ts';
 import { type FoundDamage, missingAtStart } from './replication/damage.ts';
 import { noPacing } from './replication/state.ts';
@@ -58,8 +58,8 @@ export interface RaftStart {
  */
 export function initialState(start: RaftStart, random: RandomSource): RaftState {
   const { self, group, clusterId, options, now, snapshot, appliedIndex } = start;
-  const mistakes = raftOptionMistakes(options);
-  if (mistakes.length > 0) throw new RangeError(`invalid Raft options: ${mistakes.join('; ')}`);
+  const problems = validateRaftOptions(options);
+  if (problems.length > 0) throw new RangeError(`invalid Raft options: ${problems.join('; ')}`);
   checkRecovered(start.recovered);
   checkSnapshot(start);
 
@@ -145,9 +145,9 @@ export function initialState(start: RaftStart, random: RandomSource): RaftState 
   // that. The bootstrap configuration also counts as committed.
   state.wasMember = state.configurations.some(({ index, configuration }, position, { length }) => {
     const isCommitted = index <= appliedIndex || index <= 1 || position < length - 1;
-    return isCommitted && hasPlaceIn(configuration, self);
+    return isCommitted && isEstablishedMember(configuration, self);
   });
-  if (mayHavePromised(state)) state.silentUntil = now + options.electionTimeoutMinMs;
+  if (mayOweVoteHoldOff(state)) state.silentUntil = now + options.electionTimeoutMinMs;
   armElectionTimer({ state, random, effects: [] });
   return state;
 }
@@ -170,8 +170,8 @@ function hardStateAtStart(found: RaftStart['recovered'], hardState: HardState): 
  * There are two exceptions. A replica in term 0 has never responded to a leader, because a response requires
  * a durable term. A replica that can lead alone has no other leader relying on it.
  */
-function mayHavePromised(state: RaftState): boolean {
-  return state.hardState.term > 0 && !decidesAlone(state);
+function mayOweVoteHoldOff(state: RaftState): boolean {
+  return state.hardState.term > 0 && !canLeadAlone(state);
 }
 
 /**
@@ -231,8 +231,8 @@ function checkSnapshot({ recovered: { floor }, snapshot, appliedIndex }: RaftSta
  * starting from a log that violates them would be unsafe.
  */
 function checkRecovered({ hardState, floor, lastIndex, runs, configurations }: RaftStart['recovered']): void {
-  const refuse = (what: string): never => {
-    throw new InvariantViolation(`the recovered log is inconsistent: ${what}`);
+  const refuse = (problem: string): never => {
+    throw new InvariantViolation(`the recovered log is inconsistent: ${problem}`);
   };
   if (lastIndex < floor.index) refuse(`it ends at ${lastIndex}, below its compaction point ${floor.index}`);
   let term = floor.term;

@@ -7,7 +7,7 @@ import type { LogState } from './log/log.ts';
 import type { SnapshotMeta } from './log/snapshot.ts';
 import type { ActiveChange, ConfigurationAt, Newcomer } from './membership/state.ts';
 import type { RaftOptions } from './options.ts';
-import type { AskedReadIndex, Freshness, PendingRead } from './reads/state.ts';
+import type { Freshness, InflightReadIndex, PendingRead } from './reads/state.ts';
 import type { Progress } from './replication/progress.ts';
 import type { KnownBoot, ReceivingSnapshot, SnapshotPacing } from './replication/state.ts';
 import type { Timers } from './timers.ts';
@@ -132,7 +132,7 @@ export interface RaftState {
    * The responses that this replica has yet to send to a candidate or leader. They are sent once the state
    * they report is durable.
    */
-  owed: Owed;
+  owed: PendingResponses;
   /** The leader's replication progress for each peer. Empty on other replicas. */
   progress: Progress[];
   /** The recent heartbeat rounds since the last clock anomaly, with consecutive numbers. */
@@ -151,7 +151,7 @@ export interface RaftState {
   /** The pending reads: local ones in id order and, on a leader, those requested by other replicas. */
   reads: PendingRead[];
   /** The ReadIndexRequest that a follower or learner has in flight for its local reads, or null. */
-  asked: AskedReadIndex | null;
+  asked: InflightReadIndex | null;
   /** The proofs that bound the staleness of the state machine. */
   freshness: Freshness;
   /** The leader's leadership transfer in progress, or null. */
@@ -225,7 +225,7 @@ export interface UnissuedWrite {
   appendFrom: Index | null;
 }
 
-export interface Owed {
+export interface PendingResponses {
   /**
    * The candidate that this replica voted for in the current term and has yet to respond to. The response
    * waits until the vote is durable.

@@ -4,9 +4,9 @@ import { armElectionTimer } from './election/election-timer.ts';
 import { becomeFollower } from './election/roles.ts';
 import type { ClockAnomaly } from './event.ts';
 import { InvariantViolation } from './invariant-violation.ts';
-import { prolongCatchUp } from './membership/catch-up.ts';
-import { decidesAlone } from './membership/membership.ts';
-import { ageFreshness, forgetFreshness } from './reads/freshness.ts';
+import { extendCatchUpDeadlines } from './membership/catch-up.ts';
+import { canLeadAlone } from './membership/membership.ts';
+import { ageFreshness, invalidateFreshness } from './reads/freshness.ts';
 import { dropLease } from './reads/lease.ts';
 import type { RaftState } from './state.ts';
 import { earliest } from './timers.ts';
@@ -27,14 +27,14 @@ export function advanceTime(context: Context, now: number): void {
     return;
   }
   if (state.rests) {
-    letWait(state, time - state.now);
+    skipQuiescentTime(state, time - state.now);
     state.now = time;
     return;
   }
   const due = earliest(state.timers);
-  const stoodStillMs = due === null ? 0 : time - Math.max(due, state.now);
+  const pausedMs = due === null ? 0 : time - Math.max(due, state.now);
   state.now = time;
-  if (stoodStillMs > state.options.clockGapMs) onClockAnomaly(context, 'gap', stoodStillMs);
+  if (pausedMs > state.options.clockGapMs) onClockAnomaly(context, 'gap', pausedMs);
 }
 
 /**
@@ -45,10 +45,10 @@ export function advanceTime(context: Context, now: number): void {
  * A difference above `clockGapMs`, in either direction, is far more than normal drift. It is treated as an
  * anomaly, which invalidates all time-based proofs.
  */
-export function onClocksParted(context: Context, byMs: number): void {
+export function onClocksDiverged(context: Context, byMs: number): void {
   const { state } = context;
   if (Math.abs(byMs) > state.options.clockGapMs) onClockAnomaly(context, 'wall-divergence', byMs);
-  else if (byMs > 0) ageRights(state, byMs);
+  else if (byMs > 0) ageTimeProofs(state, byMs);
 }
 
 /**
@@ -67,11 +67,11 @@ function onClockAnomaly(context: Context, anomaly: ClockAnomaly, byMs: number): 
   state.clockAnomalies += 1;
   emit(context, { kind: 'clock-anomaly', anomaly, byMs });
 
-  if (anomaly === 'gap') prolongWaits(state, byMs);
-  else forgetAges(state);
+  if (anomaly === 'gap') extendTimeouts(state, byMs);
+  else invalidateTimeProofs(state);
   if (timers.heartbeat !== null) timers.heartbeat = now;
 
-  if (decidesAlone(state)) return;
+  if (canLeadAlone(state)) return;
   state.silentUntil = now + electionTimeoutMinMs;
   if (state.role === 'pre-candidate' || state.role === 'candidate') {
     becomeFollower(context, state.hardState.term, 'a clock anomaly was detected');
@@ -83,24 +83,24 @@ function onClockAnomaly(context: Context, anomaly: ClockAnomaly, byMs: number): 
  * Discards every proof that depends on elapsed time: the lease, peer contact times, freshness, and the send
  * times of rounds whose responses may still arrive.
  */
-function forgetAges(state: RaftState): void {
+function invalidateTimeProofs(state: RaftState): void {
   state.rounds = [];
   state.quorumConfirmedAt = null;
   for (const progress of state.progress) progress.contactAt = null;
   dropLease(state);
-  forgetFreshness(state);
+  invalidateFreshness(state);
 }
 
 /**
  * Excludes time spent quiescent from timeouts and peer contact times, since no heartbeats were expected. The
  * lease still expires on time.
  */
-function letWait(state: RaftState, restedMs: number): void {
-  prolongWaits(state, restedMs);
-  for (const progress of state.progress) if (progress.contactAt !== null) progress.contactAt += restedMs;
+function skipQuiescentTime(state: RaftState, quiescentMs: number): void {
+  extendTimeouts(state, quiescentMs);
+  for (const progress of state.progress) if (progress.contactAt !== null) progress.contactAt += quiescentMs;
 }
 
-function ageRights(state: RaftState, byMs: number): void {
+function ageTimeProofs(state: RaftState, byMs: number): void {
   state.rounds = state.rounds.map(({ round, sentAt }) => ({ round, sentAt: sentAt - byMs }));
   if (state.quorumConfirmedAt !== null) state.quorumConfirmedAt -= byMs;
   for (const progress of state.progress) {
@@ -115,7 +115,7 @@ function ageRights(state: RaftState, byMs: number): void {
  * meanwhile. The timeouts are extended and not restarted: otherwise a process that runs only intermittently
  * would never time out, and could remain leader forever without a quorum.
  */
-function prolongWaits(state: RaftState, byMs: number): void {
+function extendTimeouts(state: RaftState, byMs: number): void {
   const { timers, change } = state;
   for (const known of state.boots) known.heardAt += byMs;
   if (state.leadingSince !== null) state.leadingSince += byMs;
@@ -127,6 +127,6 @@ function prolongWaits(state: RaftState, byMs: number): void {
     if (progress.recoveringAt !== null) progress.recoveringAt += byMs;
   }
   if (change === null) return;
-  prolongCatchUp(change.catchUp, byMs);
+  extendCatchUpDeadlines(change.catchUp, byMs);
   if (change.quorumBy !== null) change.quorumBy += byMs;
 }

@@ -112,17 +112,17 @@ function headChecksum(prefix: Buffer, text: Buffer): number {
 function parseHeader(value: unknown): BackupHeader {
   const fields = value as Record<keyof BackupHeader, unknown>;
   return {
-    clusterId: stringOf(fields, 'clusterId', /^[0-9a-f]{16}$/),
-    group: stringOf(fields, 'group', /^[A-Za-z0-9._-]{1,64}$/),
-    index: countOf(fields, 'index', 1),
-    term: countOf(fields, 'term', 1),
+    clusterId: stringField(fields, 'clusterId', /^[0-9a-f]{16}$/),
+    group: stringField(fields, 'group', /^[A-Za-z0-9._-]{1,64}$/),
+    index: integerField(fields, 'index', 1),
+    term: integerField(fields, 'term', 1),
     configuration: parseConfigurationValue(fields.configuration, 'configuration'),
-    size: countOf(fields, 'size', 0),
-    digest: stringOf(fields, 'digest', /^[0-9a-f]{64}$/),
+    size: integerField(fields, 'size', 0),
+    digest: stringField(fields, 'digest', /^[0-9a-f]{64}$/),
   };
 }
 
-function stringOf(
+function stringField(
   fields: Record<keyof BackupHeader, unknown>,
   name: keyof BackupHeader,
   pattern: RegExp,
@@ -132,13 +132,12 @@ function stringOf(
   return value;
 }
 
-function countOf(
+function integerField(
   fields: Record<keyof BackupHeader, unknown>,
   name: keyof BackupHeader,
-  least: number,
+  min: number,
 ): number {
   const value = fields[name];
-  if (!Number.isSafeInteger(value) || (value as number) < least)
-    throw new Error(`${name} is ${String(value)}`);
+  if (!Number.isSafeInteger(value) || (value as number) < min) throw new Error(`${name} is ${String(value)}`);
   return value as number;
 }

@@ -5,14 +5,14 @@
  * @module kontiki/storage/conformance
  */
 
-import { compactionFacts } from './conformance/compaction-facts.ts';
-import { forgettingFacts } from './conformance/forgetting-facts.ts';
-import { logFacts } from './conformance/log-facts.ts';
-import { modelFacts } from './conformance/model-facts.ts';
-import { openingFacts } from './conformance/opening-facts.ts';
+import { compactionCases } from './conformance/compaction-facts.ts';
+import { wipeCases } from './conformance/forgetting-facts.ts';
+import { logCases } from './conformance/log-facts.ts';
+import { modelCases } from './conformance/model-facts.ts';
+import { openingCases } from './conformance/opening-facts.ts';
 import { type InPlace, Place, type StorageFixture } from './conformance/place.ts';
-import { snapshotFacts } from './conformance/snapshot-facts.ts';
-import { transferFacts } from './conformance/transfer-facts.ts';
+import { snapshotCases } from './conformance/snapshot-facts.ts';
+import { transferCases } from './conformance/transfer-facts.ts';
 
 export { type InPlace, Place, type StorageFixture } from './conformance/place.ts';
 
@@ -34,22 +34,22 @@ export function storageConformance(
   makeFixture: () => Promise<StorageFixture>,
 ): void {
   const { describe, it } = hooks;
-  const inPlace: InPlace = (fact, body) =>
-    it(fact, async () => {
-      const place = new Place(await makeFixture());
+  const defineCase: InPlace = (caseName, body) =>
+    it(caseName, async () => {
+      const context = new Place(await makeFixture());
       try {
-        await body(place);
+        await body(context);
       } finally {
-        await place.dispose();
+        await context.dispose();
       }
     });
   describe(`the ${name} storage`, () => {
-    openingFacts(inPlace);
-    forgettingFacts(inPlace);
-    logFacts(inPlace);
-    compactionFacts(inPlace);
-    modelFacts(inPlace);
-    snapshotFacts(inPlace);
-    transferFacts(inPlace);
+    openingCases(defineCase);
+    wipeCases(defineCase);
+    logCases(defineCase);
+    compactionCases(defineCase);
+    modelCases(defineCase);
+    snapshotCases(defineCase);
+    transferCases(defineCase);
   });
 }

@@ -31,7 +31,7 @@ export type {
 } from './contract.ts';
 export { type FileSnapshots, type FileSnapshotsOptions, fileSnapshots } from './disk/file-snapshots.ts';
 export { type FileStorageOptions, fileStorage } from './disk/file-storage.ts';
-export type { StorageDoors } from './disk/storage-doors.ts';
+export type { StorageDoors, StoragePlatform } from './disk/storage-doors.ts';
 export {
   EntriesGone,
   type LostPromises,

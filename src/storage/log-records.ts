@@ -38,7 +38,7 @@ export class LogRecords {
     return [...this.#records.values()];
   }
 
-  take(records: readonly LogRecord[]): void {
+  apply(records: readonly LogRecord[]): void {
     for (const record of records) {
       const { log, group, use } = record;
       this.#records.set(log, record);
@@ -61,11 +61,11 @@ export class LogRecords {
    *
    * @param unregistered - The names of logs that may exist without a record.
    */
-  freeName(group: GroupId, unnoted: ReadonlySet<GroupId>): GroupId {
-    for (let life = 2; ; life += 1) {
-      const ending = `.${life}`;
-      const name = `${group.slice(0, NAME_MAX - ending.length)}${ending}`;
-      if (!this.#records.has(name) && !unnoted.has(name)) return name;
+  freeName(group: GroupId, unregistered: ReadonlySet<GroupId>): GroupId {
+    for (let generation = 2; ; generation += 1) {
+      const suffix = `.${generation}`;
+      const name = `${group.slice(0, NAME_MAX - suffix.length)}${suffix}`;
+      if (!this.#records.has(name) && !unregistered.has(name)) return name;
     }
   }
 }
@@ -93,11 +93,11 @@ export async function openRegistry(storage: StorageInstance): Promise<OpenedRegi
   const { floor, lastIndex } = log.recovered;
   const first = Math.max(snapshot?.index ?? 0, floor.index) + 1;
   if (snapshot !== null) {
-    records.take(parseRecords(await snapshots.read(snapshot, { offset: 0, length: snapshot.size })));
+    records.apply(parseRecords(await snapshots.read(snapshot, { offset: 0, length: snapshot.size })));
   }
   for (let from = first; from <= lastIndex; ) {
     const entries = await log.read({ from, to: lastIndex, bytesMax: READ_BYTES });
-    for (const entry of entries) if (entry.kind === 'command') records.take(parseRecords(entry.payload));
+    for (const entry of entries) if (entry.kind === 'command') records.apply(parseRecords(entry.payload));
     from += entries.length;
   }
   return { records, log, snapshots, snapshot, first };

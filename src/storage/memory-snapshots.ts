@@ -22,25 +22,25 @@ export class MemorySnapshots {
 
   dropBelow(floorIndex: Index): void {
     this.#floor = floorIndex;
-    this.#thin();
+    this.#prune();
   }
 
   /**
    * Returns the `SnapshotStorage` for one storage instance. `failure` returns an error once that instance has
    * failed or is closed.
    */
-  door(failure: () => StorageFailed | null): SnapshotStorage {
-    const refuseAfterFailure = (): void => {
+  view(failure: () => StorageFailed | null): SnapshotStorage {
+    const throwIfFailed = (): void => {
       const failed = failure();
       if (failed !== null) throw failed;
     };
     return {
       latest: async () => {
-        refuseAfterFailure();
+        throwIfFailed();
         return this.#kept.at(-1)?.meta ?? null;
       },
       read: async (meta, range) => {
-        refuseAfterFailure();
+        throwIfFailed();
         const { offset, length } = rangeWithin(range, meta.size);
         if (!this.#isHeld(meta)) this.#lastRead = meta;
         const kept = this.#kept.find((one) => sameSnapshot(one.meta, meta));
@@ -49,29 +49,29 @@ export class MemorySnapshots {
         return kept.content.slice(offset, offset + length);
       },
       hold: async (meta) => {
-        refuseAfterFailure();
+        throwIfFailed();
         if (!this.#kept.some((one) => sameSnapshot(one.meta, meta))) {
           throw new SnapshotMismatch(`the snapshot with digest ${meta.digest} is no longer retained`);
         }
         const hold = { meta };
         this.#held.add(hold);
         return () => {
-          if (this.#held.delete(hold)) this.#thin();
+          if (this.#held.delete(hold)) this.#prune();
         };
       },
       write: async ({ index, term, configuration }, chunks, expected) => {
-        refuseAfterFailure();
+        throwIfFailed();
         const digest = sha256();
         const parts: Uint8Array[] = [];
         let size = 0;
         for await (const chunk of chunks) {
-          refuseAfterFailure();
+          throwIfFailed();
           size += chunk.length;
           refuseLongerContent(size, expected);
           digest.update(chunk);
           parts.push(chunk.slice());
         }
-        refuseAfterFailure();
+        throwIfFailed();
         const meta: SnapshotMeta = { index, term, configuration, size, digest: digest.finish() };
         refuseOtherContent(meta, expected);
         this.#add({ meta, content: Buffer.concat(parts) });
@@ -90,14 +90,14 @@ export class MemorySnapshots {
     const others = this.#kept.filter((one) => order(one) !== 0);
     const position = others.filter((one) => order(one) < 0).length;
     this.#kept = others.toSpliced(position, 0, added);
-    this.#thin();
+    this.#prune();
   }
 
   /**
    * Applies the same retention as the file storage: keeps the newest snapshot, the oldest at or above the
    * compaction point, the one read most recently, and any that are held.
    */
-  #thin(): void {
+  #prune(): void {
     const newest = this.#kept.at(-1);
     if (newest === undefined || newest.meta.index < this.#floor) return;
     const lastRead = this.#lastRead;

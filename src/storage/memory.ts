@@ -24,7 +24,7 @@ import { refuseBadName } from './names.ts';
 import { mistakeIn } from './write-mistake.ts';
 
 /** The data of a memory storage, which outlives each instance. */
-interface Kept {
+interface MemoryState {
   identity: StorageIdentity | null;
   readonly groups: Map<GroupId, Group>;
   open: boolean;
@@ -43,22 +43,22 @@ interface Group {
  * process, but not the process itself. Otherwise it follows the storage contract: one open instance at a
  * time, increasing boot numbers, and ordered atomic writes.
  */
-export function memoryStorage(doors: { readonly random?: Random } = {}): Storage {
-  const random = doors.random ?? nodeRandom();
-  const kept: Kept = { identity: null, groups: new Map(), open: false };
+export function memoryStorage(platform: { readonly random?: Random } = {}): Storage {
+  const random = platform.random ?? nodeRandom();
+  const state: MemoryState = { identity: null, groups: new Map(), open: false };
   return {
     async open(request: StorageOpenRequest): Promise<StorageInstance> {
       refuseBadName('id', request.id);
-      if (kept.open)
+      if (state.open)
         throw new StorageRefused(
           'in-use',
           'this memory storage is already open; close the open instance first',
         );
-      kept.identity = identityFor(request, kept.identity, random);
+      state.identity = identityFor(request, state.identity, random);
       // Boot number 1 means that the storage was just created or wiped.
-      if (kept.identity.boot === 1) kept.groups.clear();
-      kept.open = true;
-      return new MemoryInstance(kept, kept.identity);
+      if (state.identity.boot === 1) state.groups.clear();
+      state.open = true;
+      return new MemoryInstance(state, state.identity);
     },
   };
 }
@@ -91,7 +91,7 @@ function identityFor(
 class MemoryInstance implements StorageInstance {
   /** Never resolves, because a memory storage does no background work. */
   readonly failed = new Promise<never>(() => {});
-  readonly #kept: Kept;
+  readonly #state: MemoryState;
   #identity: StorageIdentity;
   readonly #counts = { writes: 0, blocks: 0, syncs: 0, bytesWritten: 0, rawBytes: 0, pendingWrites: 0 };
   readonly #syncLatency = new Histogram();
@@ -100,8 +100,8 @@ class MemoryInstance implements StorageInstance {
   #failure: StorageFailed | null = null;
   #closing: Promise<void> | null = null;
 
-  constructor(kept: Kept, identity: StorageIdentity) {
-    this.#kept = kept;
+  constructor(state: MemoryState, identity: StorageIdentity) {
+    this.#state = state;
     this.#identity = identity;
   }
 
@@ -110,7 +110,7 @@ class MemoryInstance implements StorageInstance {
   }
 
   get groups(): GroupId[] {
-    return [...this.#kept.groups].filter(([, { hardState }]) => hardState.term > 0).map(([name]) => name);
+    return [...this.#state.groups].filter(([, { hardState }]) => hardState.term > 0).map(([name]) => name);
   }
 
   get failure(): StorageFailed | null {
@@ -123,7 +123,7 @@ class MemoryInstance implements StorageInstance {
     if (known !== null && known !== clusterId)
       throw this.fail(`it belongs to cluster ${known}, not to ${clusterId}`);
     this.#identity = { ...this.#identity, clusterId };
-    this.#kept.identity = this.#identity;
+    this.#state.identity = this.#identity;
   }
 
   async openLog(name: GroupId): Promise<LogStorage> {
@@ -133,7 +133,7 @@ class MemoryInstance implements StorageInstance {
     this.#opened.add(name);
     if (this.#closed.delete(name)) {
       this.#identity = { ...this.#identity, boot: this.#identity.boot + 1 };
-      this.#kept.identity = this.#identity;
+      this.#state.identity = this.#identity;
     }
     return new MemoryLog(this, this.group(name));
   }
@@ -146,7 +146,7 @@ class MemoryInstance implements StorageInstance {
 
   snapshots(name: GroupId): SnapshotStorage {
     refuseBadName('group', name);
-    return this.group(name).snapshots.door(() => this.#failure);
+    return this.group(name).snapshots.view(() => this.#failure);
   }
 
   stats(): StorageStats {
@@ -163,11 +163,11 @@ class MemoryInstance implements StorageInstance {
     // Let the pending writes resolve first. Each takes one microtask.
     while (this.#counts.pendingWrites > 0) await Promise.resolve();
     this.fail('it is closed');
-    this.#kept.open = false;
+    this.#state.open = false;
   }
 
   group(name: GroupId): Group {
-    let group = this.#kept.groups.get(name);
+    let group = this.#state.groups.get(name);
     if (group === undefined) {
       group = {
         hardState: { term: 0, votedFor: null },
@@ -175,7 +175,7 @@ class MemoryInstance implements StorageInstance {
         entries: [],
         snapshots: new MemorySnapshots(),
       };
-      this.#kept.groups.set(name, group);
+      this.#state.groups.set(name, group);
     }
     return group;
   }
@@ -186,7 +186,7 @@ class MemoryInstance implements StorageInstance {
   }
 
   /** Applies one write in a microtask, in call order. */
-  async later(bytes: number, apply: () => void): Promise<void> {
+  async scheduleWrite(bytes: number, apply: () => void): Promise<void> {
     if (this.#failure !== null) throw this.#failure;
     this.#counts.pendingWrites += 1;
     await Promise.resolve();
@@ -224,7 +224,7 @@ class MemoryLog implements LogStorage {
 
   write(request: WriteRequest): Promise<void> {
     const bytes = request.entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
-    return this.#instance.later(bytes, () => this.#apply(request));
+    return this.#instance.scheduleWrite(bytes, () => this.#apply(request));
   }
 
   async read({ from, to, bytesMax }: { from: Index; to: Index; bytesMax: number }): Promise<Entry[]> {
@@ -252,13 +252,13 @@ class MemoryLog implements LogStorage {
 
   #apply(request: WriteRequest): void {
     const group = this.#group;
-    const mistake = mistakeIn(request, {
+    const problem = mistakeIn(request, {
       ownTerm: group.hardState.term,
       floorIndex: group.floor.index,
       lastIndex: group.floor.index + group.entries.length,
       termAt: (index) => termAt(group, index),
     });
-    if (mistake !== null) throw this.#instance.fail(mistake);
+    if (problem !== null) throw this.#instance.fail(problem);
     const { hardState, cutFrom, entries, floor } = request;
     if (hardState !== undefined) group.hardState = hardState;
     if (cutFrom !== undefined) group.entries.length = cutFrom - 1 - group.floor.index;

@@ -1,6 +1,6 @@
 import type { Entry, Term } from '../raft/log/entry.ts';
 import type { LogHole } from './contract.ts';
-import { mistakeInOrder } from './write-mistake.ts';
+import { validateEntryOrder } from './write-mistake.ts';
 
 /**
  * Validates entries that are meant to fill the end of a hole. Returns a description of the problem, or null
@@ -8,7 +8,7 @@ import { mistakeInOrder } from './write-mistake.ts';
  *
  * @param termBefore - The term of the entry before the hole.
  */
-export function mistakeInRepair(
+export function validateRepair(
   entries: readonly Entry[],
   hole: LogHole,
   termBefore: Term | null,
@@ -18,8 +18,8 @@ export function mistakeInRepair(
   if (first === undefined || last === undefined) return null;
   if (last.index !== to) return `a repair ends at entry ${last.index}; the hole is from ${from} to ${to}`;
   if (first.index < from) return `a repair begins at entry ${first.index}; the hole is from ${from} to ${to}`;
-  const mistake = mistakeInOrder(entries, { index: first.index - 1, term: termBefore ?? 0 });
-  if (mistake !== null) return mistake;
+  const problem = validateEntryOrder(entries, { index: first.index - 1, term: termBefore ?? 0 });
+  if (problem !== null) return problem;
   const { index, term } = last;
   const fits = anchor.index === index ? term === anchor.term : term <= anchor.term;
   if (fits) return null;

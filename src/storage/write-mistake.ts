@@ -33,23 +33,23 @@ export function mistakeIn(request: WriteRequest, log: LogOutline): string | null
   }
   const before = cutFrom === undefined ? lastIndex : cutFrom - 1;
   const after = { index: before, term: log.termAt(before) ?? 0 };
-  const mistake = mistakeInOrder(entries, after);
-  if (mistake !== null) return mistake;
+  const problem = validateEntryOrder(entries, after);
+  if (problem !== null) return problem;
   const { index, term } = entries.at(-1) ?? after;
   const ownTerm = hardState?.term ?? log.ownTerm;
   if (term > ownTerm)
     return `entry ${index} has term ${term}, which is higher than the hard state's term ${ownTerm}`;
-  return floor === undefined ? null : mistakeInFloor(floor, ownTerm, log);
+  return floor === undefined ? null : validateFloor(floor, ownTerm, log);
 }
 
 /**
  * Checks that entries follow `after` with consecutive indexes and non-decreasing terms (paper 5.3). Returns a
  * description of the problem, or null.
  */
-export function mistakeInOrder(entries: readonly Entry[], after: LogPosition): string | null {
+export function validateEntryOrder(entries: readonly Entry[], after: LogPosition): string | null {
   let { index, term } = after;
   for (const entry of entries) {
-    if (entry.index !== index + 1 || entry.term < term) return outOfOrder(entry, { index, term });
+    if (entry.index !== index + 1 || entry.term < term) return describeOutOfOrder(entry, { index, term });
     ({ index, term } = entry);
   }
   return null;
@@ -59,13 +59,13 @@ export function mistakeInOrder(entries: readonly Entry[], after: LogPosition): s
  * Builds the error message outside the validation loop, where V8 would otherwise convert every index to a
  * string in advance.
  */
-function outOfOrder(entry: Entry, { index, term }: LogPosition): string {
+function describeOutOfOrder(entry: Entry, { index, term }: LogPosition): string {
   return entry.index === index + 1
     ? `entry ${entry.index} of term ${entry.term} follows an entry of term ${term}`
     : `entry ${entry.index} was submitted where entry ${index + 1} was expected`;
 }
 
-function mistakeInFloor(
+function validateFloor(
   floor: { readonly index: Index; readonly term: Term },
   ownTerm: Term,
   log: LogOutline,

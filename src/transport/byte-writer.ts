@@ -1,7 +1,7 @@
 import { Buffer } from 'node:buffer';
 
 /** Allocates a buffer of `length` bytes. Its contents may be uninitialized. */
-export type TakeMemory = (length: number) => Buffer;
+export type Allocate = (length: number) => Buffer;
 
 /** The MessagePack type tags for a value whose length or count takes 8, 16 or 32 bits. */
 export interface SizeTags {
@@ -15,7 +15,7 @@ export interface SizeTags {
  * array headers are encoded exactly as msgpackr encodes them.
  */
 export class ByteWriter {
-  readonly #take: TakeMemory;
+  readonly #allocate: Allocate;
   #buffer: Buffer = Buffer.allocUnsafeSlow(BUFFER_BYTES);
   #length = 0;
 
@@ -23,8 +23,8 @@ export class ByteWriter {
    * @param allocate - Allocates the buffers that `copy()` returns. The default bypasses Node's buffer pool,
    *   because a long-lived copy must not keep a larger buffer alive.
    */
-  constructor(take: TakeMemory = Buffer.allocUnsafeSlow) {
-    this.#take = take;
+  constructor(allocate: Allocate = Buffer.allocUnsafeSlow) {
+    this.#allocate = allocate;
   }
 
   /** Discards the bytes written so far. */
@@ -35,7 +35,7 @@ export class ByteWriter {
 
   /** Returns a copy of the bytes written so far. */
   copy(): Buffer {
-    const copy = this.#take(this.#length);
+    const copy = this.#allocate(this.#length);
     this.#copyTo(copy, 0);
     return copy;
   }
@@ -75,7 +75,7 @@ export class ByteWriter {
     const length = Buffer.byteLength(text);
     if (length < 0x20) this.uint8(0xa0 | length);
     else this.sized(TEXT, length);
-    const at = this.#claim(length);
+    const at = this.#reserve(length);
     this.#buffer.write(text, at, 'utf8');
   }
 
@@ -87,25 +87,25 @@ export class ByteWriter {
   }
 
   uint8(value: number): void {
-    const at = this.#claim(1);
+    const at = this.#reserve(1);
     this.#buffer[at] = value;
   }
 
   tagged8(tag: number, value: number): void {
-    const at = this.#claim(2);
+    const at = this.#reserve(2);
     this.#buffer[at] = tag;
     this.#buffer[at + 1] = value;
   }
 
   tagged16(tag: number, value: number): void {
-    const at = this.#claim(3);
+    const at = this.#reserve(3);
     this.#buffer[at] = tag;
     this.#buffer[at + 1] = value >> 8;
     this.#buffer[at + 2] = value;
   }
 
   tagged32(tag: number, value: number): void {
-    const at = this.#claim(5);
+    const at = this.#reserve(5);
     this.#buffer[at] = tag;
     this.#buffer[at + 1] = value >> 24;
     this.#buffer[at + 2] = value >> 16;
@@ -114,7 +114,7 @@ export class ByteWriter {
   }
 
   taggedFloat64(tag: number, value: number): void {
-    const at = this.#claim(9);
+    const at = this.#reserve(9);
     this.#buffer[at] = tag;
     this.#buffer.writeDoubleBE(value, at + 1);
   }
@@ -127,14 +127,14 @@ export class ByteWriter {
   }
 
   bytes(bytes: Uint8Array): void {
-    const at = this.#claim(bytes.length);
+    const at = this.#reserve(bytes.length);
     this.#buffer.set(bytes, at);
   }
 
   #copyTo(target: Uint8Array, offset: number): void {
     const buffer = this.#buffer;
     const length = this.#length;
-    if (length > FEW_BYTES) target.set(new Uint8Array(buffer.buffer, 0, length), offset);
+    if (length > BYTEWISE_COPY_BYTES_MAX) target.set(new Uint8Array(buffer.buffer, 0, length), offset);
     else for (let at = 0; at < length; at += 1) target[offset + at] = buffer[at] ?? 0;
   }
 
@@ -144,7 +144,7 @@ export class ByteWriter {
    */
   #taggedAscii(tag: number, text: string): boolean {
     const { length } = text;
-    const at = this.#claim(1 + length);
+    const at = this.#reserve(1 + length);
     const buffer = this.#buffer;
     buffer[at] = tag;
     for (let i = 0; i < length; i += 1) {
@@ -159,7 +159,7 @@ export class ByteWriter {
   }
 
   /** Reserves `count` bytes, growing the buffer if needed, and returns their offset. */
-  #claim(count: number): number {
+  #reserve(count: number): number {
     const at = this.#length;
     this.#length = at + count;
     if (this.#length > this.#buffer.length) {
@@ -174,7 +174,7 @@ export class ByteWriter {
 const TEXT: SizeTags = { in8: 0xd9, in16: 0xda, in32: 0xdb };
 const UNSIGNED: SizeTags = { in8: 0xcc, in16: 0xcd, in32: 0xce };
 /** Up to this size, copying byte by byte is faster than creating a typed-array view. */
-const FEW_BYTES = 64;
+const BYTEWISE_COPY_BYTES_MAX = 64;
 const BUFFER_BYTES = 8 * 1024;
 /** `clear()` releases a buffer that has grown beyond this size. */
 const BUFFER_BYTES_KEPT = 1024 * 1024;

@@ -11,13 +11,13 @@ import { MalformedFrame } from './errors.ts';
  * Schedules a delivery to the other end of a channel. `deliver` runs later and in order, or never. `message`
  * is set if the delivery is a message and not a connect or close.
  */
-export type Carry = (deliver: () => void, message?: Uint8Array) => void;
+export type ScheduleDelivery = (deliver: () => void, message?: Uint8Array) => void;
 
 /**
  * The result of a client's connection attempt: the replica's welcome and accept callback, or an error
  * message.
  */
-export type Reached = { readonly welcome: ClientWelcome; readonly accept: AcceptClient } | string;
+export type ConnectResult = { readonly welcome: ClientWelcome; readonly accept: AcceptClient } | string;
 
 /**
  * Creates a connection between a client and a replica without a socket, for use within one process or in a
@@ -27,21 +27,21 @@ export type Reached = { readonly welcome: ClientWelcome; readonly accept: Accept
  */
 export function connectPair(
   owner: DialOwner,
-  carry: { readonly toReplica: Carry; readonly toClient: Carry },
-  reach: () => Reached,
+  schedule: { readonly toReplica: ScheduleDelivery; readonly toClient: ScheduleDelivery },
+  reach: () => ConnectResult,
 ): ClientChannel {
-  const client = new ChannelEnd(carry.toReplica, owner);
-  const replica = new ChannelEnd(carry.toClient, null);
+  const client = new ChannelEnd(schedule.toReplica, owner);
+  const replica = new ChannelEnd(schedule.toClient, null);
   client.other = replica;
   replica.other = client;
-  carry.toReplica(() => {
+  schedule.toReplica(() => {
     const reached = reach();
     if (typeof reached === 'string') {
-      carry.toClient(() => client.end(reached));
+      schedule.toClient(() => client.end(reached));
       return;
     }
-    carry.toClient(() => {
-      if (!client.isOver) owner.opened(reached.welcome);
+    schedule.toClient(() => {
+      if (!client.isClosed) owner.opened(reached.welcome);
     });
     replica.owner = reached.accept(replica);
   });
@@ -51,19 +51,19 @@ export function connectPair(
 class ChannelEnd implements ClientChannel {
   other: ChannelEnd | null = null;
   owner: ChannelOwner | null;
-  isOver = false;
+  isClosed = false;
   queuedBytes = 0;
-  readonly #carry: Carry;
+  readonly #schedule: ScheduleDelivery;
 
-  constructor(carry: Carry, owner: ChannelOwner | null) {
-    this.#carry = carry;
+  constructor(schedule: ScheduleDelivery, owner: ChannelOwner | null) {
+    this.#schedule = schedule;
     this.owner = owner;
   }
 
   send(message: Uint8Array): void {
-    if (this.isOver) return;
+    if (this.isClosed) return;
     this.queuedBytes += message.length;
-    this.#carry(() => {
+    this.#schedule(() => {
       this.queuedBytes -= message.length;
       this.other?.receive(message);
     }, message);
@@ -71,11 +71,11 @@ class ChannelEnd implements ClientChannel {
 
   close(reason: string): void {
     this.end(reason);
-    this.#carry(() => this.other?.end('closed by the other side'));
+    this.#schedule(() => this.other?.end('closed by the other side'));
   }
 
   receive(message: Uint8Array): void {
-    if (this.isOver) return;
+    if (this.isClosed) return;
     try {
       this.owner?.receive(message);
     } catch (error) {
@@ -85,8 +85,8 @@ class ChannelEnd implements ClientChannel {
   }
 
   end(reason: string): void {
-    if (this.isOver) return;
-    this.isOver = true;
+    if (this.isClosed) return;
+    this.isClosed = true;
     this.owner?.closed(reason);
   }
 }

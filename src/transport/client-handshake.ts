@@ -14,10 +14,10 @@ import { HeaderWriter } from './header-writer.ts';
 export const clientProtocolVersion = 1001;
 
 const MAGIC = 'kontiki';
-const FIRST_OF_CLIENTS = 1001;
+const FIRST_CLIENT_VERSION = 1001;
 
 export function encodeClientHello({ group }: ClientHello): Uint8Array {
-  return beginning().name('group', group).pack();
+  return writePreamble().name('group', group).pack();
 }
 
 /**
@@ -28,8 +28,8 @@ export function encodeClientHello({ group }: ClientHello): Uint8Array {
 export function decodeClientHello(body: Uint8Array): ClientHello | { readonly otherVersion: number } | null {
   const reader = new HeaderReader(body);
   const count = reader.arrayLength('handshake');
-  const version = readBeginning(reader);
-  if (version < FIRST_OF_CLIENTS) return null;
+  const version = readPreamble(reader);
+  if (version < FIRST_CLIENT_VERSION) return null;
   if (version !== clientProtocolVersion) return { otherVersion: version };
   const group = reader.name('group');
   checkEnd({ reader, body, count, expected: 3 });
@@ -37,7 +37,7 @@ export function decodeClientHello(body: Uint8Array): ClientHello | { readonly ot
 }
 
 export function encodeClientWelcome({ id, clusterId, messageBytesMax }: ClientWelcome): Uint8Array {
-  return beginning()
+  return writePreamble()
     .text('welcome')
     .name('id', id)
     .hexIdOrNull('clusterId', clusterId)
@@ -46,7 +46,7 @@ export function encodeClientWelcome({ id, clusterId, messageBytesMax }: ClientWe
 }
 
 export function encodeClientRefusal({ reason, message }: Refusal): Uint8Array {
-  return beginning().text('refused').text(reason).text(message).pack();
+  return writePreamble().text('refused').text(reason).text(message).pack();
 }
 
 /**
@@ -57,13 +57,13 @@ export function encodeClientRefusal({ reason, message }: Refusal): Uint8Array {
 export function decodeClientAnswer(body: Uint8Array): ClientWelcome | { readonly refused: string } {
   const reader = new HeaderReader(body);
   const count = reader.arrayLength('handshake');
-  const version = readBeginning(reader);
+  const version = readPreamble(reader);
   const answer = reader.text('answer');
   if (answer === 'refused') {
     const reason = reader.text('refusal reason');
     const message = reader.text('refusal message');
     checkEnd({ reader, body, count, expected: 5 });
-    return { refused: explain(version, reason, message) };
+    return { refused: explainRefusal(version, reason, message) };
   }
   if (answer !== 'welcome' || version !== clientProtocolVersion) {
     throw new MalformedFrame(
@@ -92,17 +92,17 @@ const OTHER_VERSION: HandshakeRefusal = 'other-version';
  * Returns the message to report for a refusal. A version refusal in the replica-to-replica protocol means
  * that the replica's release has no client support.
  */
-function explain(version: number, reason: string, message: string): string {
-  return version < FIRST_OF_CLIENTS && reason === OTHER_VERSION
+function explainRefusal(version: number, reason: string, message: string): string {
+  return version < FIRST_CLIENT_VERSION && reason === OTHER_VERSION
     ? 'the replica runs a release of kontiki without client support: upgrade it'
     : message;
 }
 
-function beginning(): HeaderWriter {
+function writePreamble(): HeaderWriter {
   return new HeaderWriter().text(MAGIC).integer('protocol version', clientProtocolVersion);
 }
 
-function readBeginning(reader: HeaderReader): number {
+function readPreamble(reader: HeaderReader): number {
   if (reader.text('magic string') !== MAGIC) throw new MalformedFrame(`does not begin with "${MAGIC}"`);
   return reader.integer('protocol version', 1);
 }

@@ -1,7 +1,7 @@
-import { addressingFacts } from './conformance/addressing-facts.ts';
-import { deliveryFacts } from './conformance/delivery-facts.ts';
-import { lifecycleFacts } from './conformance/lifecycle-facts.ts';
-import { type ConformanceFixture, type InWorld, World } from './conformance/world.ts';
+import { addressingCases } from './conformance/addressing-facts.ts';
+import { deliveryCases } from './conformance/delivery-facts.ts';
+import { lifecycleCases } from './conformance/lifecycle-facts.ts';
+import { type ConformanceFixture, type TestCase, World } from './conformance/world.ts';
 
 export type { ConformanceFixture } from './conformance/world.ts';
 
@@ -20,11 +20,11 @@ export function transportConformance(
   name: string,
   makeFixture: () => ConformanceFixture,
 ): void {
-  const inWorld = worlds(hooks, makeFixture);
+  const testCase = caseRunner(hooks, makeFixture);
   hooks.describe(`the ${name} transport`, () => {
-    deliveryFacts(inWorld);
-    addressingFacts(inWorld);
-    lifecycleFacts(inWorld);
+    deliveryCases(testCase);
+    addressingCases(testCase);
+    lifecycleCases(testCase);
   });
 }
 
@@ -37,13 +37,13 @@ export function addressingConformance(
   name: string,
   makeFixture: () => ConformanceFixture,
 ): void {
-  const inWorld = worlds(hooks, makeFixture);
-  hooks.describe(`the addressing of the ${name} transport`, () => addressingFacts(inWorld));
+  const testCase = caseRunner(hooks, makeFixture);
+  hooks.describe(`the addressing of the ${name} transport`, () => addressingCases(testCase));
 }
 
-function worlds(hooks: ConformanceHooks, makeFixture: () => ConformanceFixture): InWorld {
-  return (fact, body) =>
-    hooks.it(fact, async () => {
+function caseRunner(hooks: ConformanceHooks, makeFixture: () => ConformanceFixture): TestCase {
+  return (title, body) =>
+    hooks.it(title, async () => {
       const world = new World(makeFixture());
       try {
         await body(world);

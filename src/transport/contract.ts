@@ -1,6 +1,6 @@
 import type { ClusterId, GroupId, Incarnation, NodeId, ReplicaId } from '../raft/identity.ts';
 import type { Envelope } from '../raft/message.ts';
-import type { Stillness } from '../raft/rest.ts';
+import type { IdleState } from '../raft/rest.ts';
 import type { AcceptClient } from './client-channel.ts';
 
 /**
@@ -111,13 +111,13 @@ export interface RestingReplica {
    * If this replica leads an idle group and is not yet quiescent, returns the group's idle state and the
    * other members, which must quiesce first. Otherwise returns null.
    */
-  offer(): { readonly still: Stillness; readonly members: readonly NodeId[] } | null;
+  offer(): { readonly still: IdleState; readonly members: readonly NodeId[] } | null;
   rest(): void;
   /**
    * Asks a follower to quiesce under `leader`, given the leader's idle state. Returns whether the follower is
    * now quiescent.
    */
-  restUnder(leader: NodeId, still: Stillness): boolean;
+  restUnder(leader: NodeId, still: IdleState): boolean;
   /**
    * Ends quiescence because host heartbeats no longer cover this replica. `unheardMs` is the time since they
    * last did.

@@ -45,12 +45,12 @@ export function sealFrame(frame: Uint8Array, rest: readonly Uint8Array[] = []): 
 export class FrameReader {
   /** The size limit for a frame body. May be changed between frames. */
   bodyBytesMax: number;
-  #chunk: Uint8Array = nothing;
+  #chunk: Uint8Array = EMPTY;
   /** The start of a frame that was incomplete at the end of the previous chunk. */
-  #partial: Uint8Array = nothing;
+  #partial: Uint8Array = EMPTY;
   #partialBytes = 0;
   /** The unused part of the shared buffer that small chunks are copied into. */
-  #room: Uint8Array = nothing;
+  #slab: Uint8Array = EMPTY;
 
   constructor(bodyBytesMax: number) {
     this.bodyBytesMax = bodyBytesMax;
@@ -66,18 +66,18 @@ export class FrameReader {
     this.#chunk =
       chunk.length > SMALL_BYTES_MAX
         ? new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length)
-        : this.#together(chunk);
+        : this.#copyToSlab(chunk);
   }
 
   /**
    * Copies a small chunk into a shared buffer. The log may keep such chunks alive for a long time, and a
    * separate buffer for each would double their memory use.
    */
-  #together(chunk: Uint8Array): Uint8Array {
-    if (this.#room.length < chunk.length) this.#room = new Uint8Array(ROOM_BYTES);
-    const copy = this.#room.subarray(0, chunk.length);
+  #copyToSlab(chunk: Uint8Array): Uint8Array {
+    if (this.#slab.length < chunk.length) this.#slab = new Uint8Array(SLAB_BYTES);
+    const copy = this.#slab.subarray(0, chunk.length);
     copy.set(chunk);
-    this.#room = this.#room.subarray(chunk.length);
+    this.#slab = this.#slab.subarray(chunk.length);
     return copy;
   }
 
@@ -88,11 +88,11 @@ export class FrameReader {
    */
   next(): Uint8Array | null {
     if (this.#partialBytes > 0) return this.#completePartial();
-    if (this.#chunk.length < frameHeadBytes) return this.#keep();
+    if (this.#chunk.length < frameHeadBytes) return this.#savePartial();
     const length = this.#frameLength(this.#chunk);
-    if (this.#chunk.length < length) return this.#keep();
+    if (this.#chunk.length < length) return this.#savePartial();
     const chunk = this.#chunk;
-    this.#chunk = chunk.length === length ? nothing : chunk.subarray(length);
+    this.#chunk = chunk.length === length ? EMPTY : chunk.subarray(length);
     return bodyOf(chunk, length);
   }
 
@@ -102,7 +102,7 @@ export class FrameReader {
     if (!this.#fill(length)) return null;
     const frame = this.#partial;
     // The caller keeps views of this buffer, so it must not be reused.
-    this.#partial = nothing;
+    this.#partial = EMPTY;
     this.#partialBytes = 0;
     return bodyOf(frame, length);
   }
@@ -118,7 +118,7 @@ export class FrameReader {
     this.#chunk = this.#chunk.subarray(taken.length);
     const filled = this.#partialBytes + taken.length;
     if (filled > this.#partial.length) {
-      const grown = new Uint8Array(roomFor(filled, length));
+      const grown = new Uint8Array(capacityFor(filled, length));
       grown.set(this.#partial.subarray(0, this.#partialBytes));
       this.#partial = grown;
     }
@@ -127,14 +127,14 @@ export class FrameReader {
     return taken.length === wanted;
   }
 
-  #keep(): null {
+  #savePartial(): null {
     if (this.#chunk.length === 0) return null;
     // Reject an oversized frame as soon as its length is known, without waiting for its body.
     const length = this.#chunk.length >= frameHeadBytes ? this.#frameLength(this.#chunk) : frameHeadBytes;
-    this.#partial = new Uint8Array(roomFor(this.#chunk.length, length));
+    this.#partial = new Uint8Array(capacityFor(this.#chunk.length, length));
     this.#partial.set(this.#chunk);
     this.#partialBytes = this.#chunk.length;
-    this.#chunk = nothing;
+    this.#chunk = EMPTY;
     return null;
   }
 
@@ -147,16 +147,16 @@ export class FrameReader {
   }
 }
 
-const nothing = new Uint8Array(0);
+const EMPTY = new Uint8Array(0);
 const SMALL_BYTES_MAX = 512;
-const ROOM_BYTES = 4096;
+const SLAB_BYTES = 4096;
 
 /**
  * Returns the buffer size for a partly received frame: twice the bytes received so far, or, from 8 KiB on,
  * eight times (up to 128 KiB) if that is more. TLS delivers 16 KiB at a time, and every outgrown buffer
  * brings the next major GC closer.
  */
-function roomFor(arrivedBytes: number, frameBytes: number): number {
+function capacityFor(arrivedBytes: number, frameBytes: number): number {
   const ample = arrivedBytes < 8 * 1024 ? 0 : Math.min(8 * arrivedBytes, 128 * 1024);
   return Math.min(frameBytes, Math.max(2 * arrivedBytes, ample));
 }

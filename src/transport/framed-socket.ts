@@ -4,7 +4,7 @@ import { errorReason } from './error-reason.ts';
 import { MalformedFrame } from './errors.ts';
 import { FrameReader } from './frame.ts';
 import { handshakeBytesMax } from './handshake.ts';
-import { matchWithGarbage } from './young-garbage.ts';
+import { paceMinorGc } from './young-garbage.ts';
 
 /** The callbacks for events on a `FramedSocket`. None is called after `onClosed`. */
 export interface SocketOwner {
@@ -51,7 +51,7 @@ export class FramedSocket {
   }
 
   /** Total bytes passed to the operating system. */
-  get takenBytes(): number {
+  get flushedBytes(): number {
     return this.#writtenBytes - this.queuedBytes;
   }
 
@@ -71,8 +71,8 @@ export class FramedSocket {
     this.#queueBytes += frame.length;
     this.#writtenBytes += frame.length;
     this.#counters.bytesSent += frame.length;
-    matchWithGarbage(frame.length);
-    if (frame.length >= AT_ONCE_BYTES) {
+    paceMinorGc(frame.length);
+    if (frame.length >= IMMEDIATE_FLUSH_BYTES) {
       this.#flush();
       return;
     }
@@ -103,10 +103,10 @@ export class FramedSocket {
    */
   destroySoon(reason: string): void {
     this.#flush();
-    const isTaken = this.#queueBytes === 0 && !this.#socket.writableNeedDrain;
+    const isFlushed = this.#queueBytes === 0 && !this.#socket.writableNeedDrain;
     this.#closeReason = reason;
     this.#finish();
-    if (isTaken) this.#socket.destroySoon();
+    if (isFlushed) this.#socket.destroySoon();
     else this.#socket.destroy();
   }
 
@@ -125,26 +125,26 @@ export class FramedSocket {
     if (this.#closed || this.#head === this.#queue.length) return;
     // Do not cork for a single buffer (typically a lone command), so that it bypasses the stream's internal
     // queue.
-    const areSeveral = this.#queue.length - this.#head > 1;
-    if (areSeveral) this.#socket.cork();
-    while (this.#head < this.#queue.length && !this.#batchUnderWay()) {
-      const bytes = this.#queue[this.#head] ?? nothing;
+    const shouldCork = this.#queue.length - this.#head > 1;
+    if (shouldCork) this.#socket.cork();
+    while (this.#head < this.#queue.length && !this.#batchInFlight()) {
+      const bytes = this.#queue[this.#head] ?? EMPTY;
       this.#head += 1;
       this.#queueBytes -= bytes.length;
       this.#socket.write(bytes);
     }
-    if (this.#head === this.#queue.length || this.#head >= SPENT_MAX) {
+    if (this.#head === this.#queue.length || this.#head >= WRITTEN_SLOTS_MAX) {
       this.#queue = this.#queue.slice(this.#head);
       this.#head = 0;
     }
-    if (areSeveral) this.#socket.uncork();
+    if (shouldCork) this.#socket.uncork();
   }
 
   /**
    * Whether the socket is still writing a full batch. This requires `writableNeedDrain`, since otherwise no
    * `drain` event would resume the flush.
    */
-  #batchUnderWay(): boolean {
+  #batchInFlight(): boolean {
     return this.#socket.writableNeedDrain && this.#socket.writableLength >= BATCH_BYTES;
   }
 
@@ -160,7 +160,7 @@ export class FramedSocket {
   #read(chunk: Uint8Array): void {
     if (this.#closed) return;
     this.#counters.bytesReceived += chunk.length;
-    matchWithGarbage(COPIES_OF_RECEIVED * chunk.length);
+    paceMinorGc(COPIES_OF_RECEIVED * chunk.length);
     try {
       this.#reader.push(chunk);
       for (let body = this.#reader.next(); body !== null; body = this.#reader.next()) {
@@ -175,12 +175,12 @@ export class FramedSocket {
 }
 
 const settled = Promise.resolve();
-const nothing = new Uint8Array(0);
+const EMPTY = new Uint8Array(0);
 /**
  * Frames of this size or more are flushed immediately, because producing that much data takes longer than a
  * separate write.
  */
-const AT_ONCE_BYTES = 8 * 1024;
+const IMMEDIATE_FLUSH_BYTES = 8 * 1024;
 /**
  * Received data is allocated three times: when it is read, when a split frame is reassembled, and when it is
  * passed to the state machine.
@@ -188,4 +188,4 @@ const AT_ONCE_BYTES = 8 * 1024;
 const COPIES_OF_RECEIVED = 3;
 const BATCH_BYTES = 256 * 1024;
 /** The number of already-written slots at the front of the queue at which the queue is compacted. */
-const SPENT_MAX = 1024;
+const WRITTEN_SLOTS_MAX = 1024;

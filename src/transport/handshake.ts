@@ -33,7 +33,7 @@ export interface OtherVersion {
 export const handshakeBytesMax = 1024;
 
 export function encodeHello(hello: Hello): Uint8Array {
-  const writer = beginning();
+  const writer = writePreamble();
   writeIdentity(writer, hello.sender);
   writer.name('receiver', hello.receiver);
   // Only peers that support lanes are sent this extra field. For older releases the hello is unchanged.
@@ -45,7 +45,7 @@ export function encodeHello(hello: Hello): Uint8Array {
 export function decodeHello(body: Uint8Array): Hello | OtherVersion {
   const reader = new HeaderReader(body);
   const count = reader.arrayLength('handshake');
-  const version = readBeginning(reader);
+  const version = readPreamble(reader);
   if (version !== protocolVersion) return { otherVersion: version };
   const isUrgent = count === 8;
   if (!isUrgent) checkCount('hello', count, 7);
@@ -58,7 +58,7 @@ export function decodeHello(body: Uint8Array): Hello | OtherVersion {
 }
 
 /** Checks a hello on the accepting side. Returns the refusal to send, or null to accept the connection. */
-export function judgeHello(hello: Hello | OtherVersion, local: TransportIdentity): Refusal | null {
+export function checkHello(hello: Hello | OtherVersion, local: TransportIdentity): Refusal | null {
   if ('otherVersion' in hello) return otherVersion(hello.otherVersion);
   const { sender, receiver } = hello;
   if (receiver !== local.id) {
@@ -75,17 +75,17 @@ export function judgeHello(hello: Hello | OtherVersion, local: TransportIdentity
       message: `the dialler calls itself ${local.id}, incarnation ${local.incarnation}, as this replica does: check the address of ${local.id}, and give every replica a data directory of its own`,
     };
   }
-  return judgeCluster(sender, local);
+  return checkCluster(sender, local);
 }
 
 export function encodeWelcome(local: TransportIdentity): Uint8Array {
-  const writer = beginning().text('welcome');
+  const writer = writePreamble().text('welcome');
   writeIdentity(writer, local);
   return writer.pack();
 }
 
 export function encodeRefusal(refusal: Refusal): Uint8Array {
-  return beginning().text('refused').text(refusal.reason).text(refusal.message).pack();
+  return writePreamble().text('refused').text(refusal.reason).text(refusal.message).pack();
 }
 
 /**
@@ -97,7 +97,7 @@ export function encodeRefusal(refusal: Refusal): Uint8Array {
 export function judgeAnswer(body: Uint8Array, receiver: NodeId, local: TransportIdentity): Refusal | null {
   const reader = new HeaderReader(body);
   const count = reader.arrayLength('handshake');
-  const version = readBeginning(reader);
+  const version = readPreamble(reader);
   if (version !== protocolVersion) return otherVersion(version);
   const answer = reader.text('answer');
   if (answer === 'refused') {
@@ -113,14 +113,14 @@ export function judgeAnswer(body: Uint8Array, receiver: NodeId, local: Transport
       message: `expected ${receiver} there, but ${other.id} answered: check the address of ${receiver}`,
     };
   }
-  return judgeCluster(other, local);
+  return checkCluster(other, local);
 }
 
 /** @throws MalformedFrame if `body` is not a valid welcome. */
 export function decodeWelcome(body: Uint8Array): TransportIdentity {
   const reader = new HeaderReader(body);
   const count = reader.arrayLength('handshake');
-  readBeginning(reader);
+  readPreamble(reader);
   const answer = reader.text('answer');
   if (answer !== 'welcome')
     throw new MalformedFrame(`unexpected response ${JSON.stringify(answer)} to a hello`);
@@ -134,7 +134,7 @@ export function decodeWelcome(body: Uint8Array): TransportIdentity {
  * Refuses a peer from a different cluster. A replica has no cluster id before bootstrap, so null matches any
  * cluster.
  */
-function judgeCluster(other: TransportIdentity, local: TransportIdentity): Refusal | null {
+function checkCluster(other: TransportIdentity, local: TransportIdentity): Refusal | null {
   if (other.clusterId === null || local.clusterId === null || other.clusterId === local.clusterId) {
     return null;
   }
@@ -164,11 +164,11 @@ const reasons: readonly HandshakeRefusal[] = [
   'not-trusted',
 ];
 
-function beginning(): HeaderWriter {
+function writePreamble(): HeaderWriter {
   return new HeaderWriter().text(MAGIC).integer('protocol version', protocolVersion);
 }
 
-function readBeginning(reader: HeaderReader): number {
+function readPreamble(reader: HeaderReader): number {
   if (reader.text('magic string') !== MAGIC) throw new MalformedFrame(`does not begin with "${MAGIC}"`);
   return reader.integer('protocol version', 1);
 }
@@ -203,8 +203,8 @@ function readReason(reader: HeaderReader): HandshakeRefusal {
   return reason;
 }
 
-function checkCount(what: string, count: number, expected: number): void {
-  if (count !== expected) throw new MalformedFrame(`${what} has ${count} values, expected ${expected}`);
+function checkCount(label: string, count: number, expected: number): void {
+  if (count !== expected) throw new MalformedFrame(`${label} has ${count} values, expected ${expected}`);
 }
 
 function checkEnd(reader: HeaderReader, body: Uint8Array): void {

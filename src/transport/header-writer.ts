@@ -5,7 +5,7 @@ import { MalformedFrame } from './errors.ts';
 type HeaderValue = string | number | boolean | null | readonly number[] | readonly string[];
 
 /** Header values that were validated and encoded once, for reuse as the prefix of many headers. */
-export interface WrittenValues {
+export interface EncodedValues {
   readonly count: number;
   readonly bytes: Uint8Array;
 }
@@ -23,24 +23,24 @@ export const digestPattern = /^[0-9a-f]{64}$/;
  * reject.
  */
 export class HeaderWriter {
-  readonly #beginning: WrittenValues | null;
+  readonly #prefix: EncodedValues | null;
   readonly #values: HeaderValue[] = [];
 
   /** @param prefix - The first values of the header, already encoded by another writer. */
-  constructor(beginning: WrittenValues | null = null) {
-    this.#beginning = beginning;
+  constructor(prefix: EncodedValues | null = null) {
+    this.#prefix = prefix;
   }
 
-  integer(what: string, value: number, min = 0): this {
-    if (!Number.isSafeInteger(value)) throw new MalformedFrame(`${what} is ${value}, not a safe integer`);
-    if (value < min) throw new MalformedFrame(`${what} is ${value}, less than ${min}`);
+  integer(label: string, value: number, min = 0): this {
+    if (!Number.isSafeInteger(value)) throw new MalformedFrame(`${label} is ${value}, not a safe integer`);
+    if (value < min) throw new MalformedFrame(`${label} is ${value}, less than ${min}`);
     return this.#push(value);
   }
 
   /** Writes a finite, non-negative number, which need not be an integer. */
-  duration(what: string, value: number): this {
+  duration(label: string, value: number): this {
     if (!(value >= 0 && value < Number.POSITIVE_INFINITY)) {
-      throw new MalformedFrame(`${what} is ${value}, not a finite non-negative number`);
+      throw new MalformedFrame(`${label} is ${value}, not a finite non-negative number`);
     }
     return this.#push(value);
   }
@@ -57,35 +57,35 @@ export class HeaderWriter {
     return this.#push(value.slice(0, TEXT_BYTES_MAX).replaceAll(/[^ -~]/g, '?'));
   }
 
-  name(what: string, value: string): this {
+  name(label: string, value: string): this {
     if (!namePattern.test(value))
-      throw new MalformedFrame(`${what} ${JSON.stringify(value)} is not a valid name`);
+      throw new MalformedFrame(`${label} ${JSON.stringify(value)} is not a valid name`);
     return this.#push(value);
   }
 
-  hexId(what: string, value: string): this {
+  hexId(label: string, value: string): this {
     if (!hexIdPattern.test(value)) {
-      throw new MalformedFrame(`${what} ${JSON.stringify(value)} is not 16 lower-case hex digits`);
+      throw new MalformedFrame(`${label} ${JSON.stringify(value)} is not 16 lower-case hex digits`);
     }
     return this.#push(value);
   }
 
-  hexIdOrNull(what: string, value: string | null): this {
-    return value === null ? this.#push(null) : this.hexId(what, value);
+  hexIdOrNull(label: string, value: string | null): this {
+    return value === null ? this.#push(null) : this.hexId(label, value);
   }
 
   requestId({ boot, sequence }: RequestId): this {
     return this.integer('boot', boot).integer('sequence', sequence);
   }
 
-  digest(what: string, value: string): this {
+  digest(label: string, value: string): this {
     if (!digestPattern.test(value)) {
-      throw new MalformedFrame(`${what} ${JSON.stringify(value)} is not 64 lower-case hex digits`);
+      throw new MalformedFrame(`${label} ${JSON.stringify(value)} is not 64 lower-case hex digits`);
     }
     return this.#push(value);
   }
 
-  nothing(): this {
+  nullValue(): this {
     return this.#push(null);
   }
 
@@ -111,20 +111,20 @@ export class HeaderWriter {
    */
   pack(payloads: readonly Uint8Array[] = [], headroomBytes = 0): Uint8Array {
     bytes.clear();
-    bytes.array((this.#beginning?.count ?? 0) + this.#values.length);
+    bytes.array((this.#prefix?.count ?? 0) + this.#values.length);
     this.#writeValues();
     return bytes.framed(headroomBytes, payloads);
   }
 
   /** Encodes the values written so far, for reuse as the prefix of other headers. */
-  written(): WrittenValues {
+  encodeAsPrefix(): EncodedValues {
     bytes.clear();
     this.#writeValues();
-    return { count: (this.#beginning?.count ?? 0) + this.#values.length, bytes: bytes.copy() };
+    return { count: (this.#prefix?.count ?? 0) + this.#values.length, bytes: bytes.copy() };
   }
 
   #writeValues(): void {
-    if (this.#beginning !== null) bytes.bytes(this.#beginning.bytes);
+    if (this.#prefix !== null) bytes.bytes(this.#prefix.bytes);
     writeAll(this.#values);
   }
 

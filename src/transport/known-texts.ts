@@ -2,7 +2,7 @@ import { bufferOf } from '../doors/buffer-of.ts';
 import { hexIdPattern, namePattern } from './header-writer.ts';
 
 /** A printable ASCII string, with cached results of the name and hex-id checks. */
-export interface KnownText {
+export interface CachedString {
   readonly text: string;
   readonly isName: boolean;
   readonly isHexId: boolean;
@@ -16,13 +16,13 @@ export interface KnownText {
  * decoding a header. Recent strings are therefore cached in a fixed-size table. A lookup compares every byte,
  * so a deliberate hash collision causes only a cache miss.
  */
-export function textAt(bytes: Uint8Array, from: number, to: number): KnownText | null {
+export function stringAt(bytes: Uint8Array, from: number, to: number): CachedString | null {
   let slot = to - from;
   for (let at = Math.max(from, to - HASHED_BYTES); at < to; at += 1)
     slot = (slot * 31 + (bytes[at] ?? 0)) & (SLOTS - 1);
-  const known = slots[slot];
-  if (known !== undefined && known.text.length === to - from && standsAt(known.text, bytes, from))
-    return known;
+  const cached = slots[slot];
+  if (cached !== undefined && cached.text.length === to - from && matchesAt(cached.text, bytes, from))
+    return cached;
   const text = bufferOf(bytes).toString('latin1', from, to);
   if (!printable.test(text)) return null;
   const found = { text, isName: namePattern.test(text), isHexId: hexIdPattern.test(text) };
@@ -30,7 +30,7 @@ export function textAt(bytes: Uint8Array, from: number, to: number): KnownText |
   return found;
 }
 
-function standsAt(text: string, bytes: Uint8Array, from: number): boolean {
+function matchesAt(text: string, bytes: Uint8Array, from: number): boolean {
   for (let at = 0; at < text.length; at += 1) if (text.charCodeAt(at) !== bytes[from + at]) return false;
   return true;
 }
@@ -38,5 +38,5 @@ function standsAt(text: string, bytes: Uint8Array, from: number): boolean {
 const SLOTS = 4096;
 /** The number of trailing bytes to hash. Related names tend to share a prefix and differ at the end. */
 const HASHED_BYTES = 4;
-const slots = new Array<KnownText | undefined>(SLOTS).fill(undefined);
+const slots = new Array<CachedString | undefined>(SLOTS).fill(undefined);
 const printable = /^[ -~]*$/;

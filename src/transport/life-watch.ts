@@ -1,12 +1,12 @@
 import type { Clock, TimerHandle } from '../doors/clock.ts';
 import type { FramedSocket } from './framed-socket.ts';
-import { lifeFrame } from './tcp-context.ts';
+import { keepAliveFrame } from './tcp-context.ts';
 
 /** The part of a `FramedSocket` that the keep-alive check uses. */
-export type WatchedSocket = Pick<FramedSocket, 'queuedBytes' | 'takenBytes' | 'write' | 'destroy'>;
+export type WatchedSocket = Pick<FramedSocket, 'queuedBytes' | 'flushedBytes' | 'write' | 'destroy'>;
 
 /** A count of sends, shared by connections that one owner uses together. */
-export interface Use {
+export interface Activity {
   sends: number;
 }
 
@@ -15,22 +15,22 @@ export interface Use {
  * machine that disappears does not close its sockets, and the local kernel would keep accepting data for it
  * for minutes.
  */
-export class LifeWatch {
+export class KeepAlive {
   readonly #socket: WatchedSocket;
   readonly #settings: { readonly clock: Clock; readonly keepAliveMs: number };
-  readonly #use: Use;
+  readonly #activity: Activity;
   /**
    * The value of `sends` at the last tick. No ping is sent while it is unchanged, so an idle connection
    * causes no traffic.
    */
   #sends: number;
   #timer: TimerHandle | null = null;
-  #asked = 0;
-  #heard = 0;
+  #pings = 0;
+  #pongs = 0;
   /** The number of pings sent since the last reply. */
   #unanswered = 0;
   /** The socket's `flushedBytes` at the last tick. */
-  #takenBytes = 0;
+  #flushedBytes = 0;
 
   /**
    * @param activity - Shared by connections that can replace each other, so that all of them are pinged while
@@ -39,64 +39,64 @@ export class LifeWatch {
   constructor(
     socket: WatchedSocket,
     settings: { readonly clock: Clock; readonly keepAliveMs: number },
-    use: Use = { sends: 0 },
+    activity: Activity = { sends: 0 },
   ) {
     this.#socket = socket;
     this.#settings = settings;
-    this.#use = use;
-    this.#sends = use.sends;
+    this.#activity = activity;
+    this.#sends = activity.sends;
   }
 
-  get everAsked(): boolean {
-    return this.#asked > 0;
+  get hasPinged(): boolean {
+    return this.#pings > 0;
   }
 
   /**
    * A lower bound on the number of keep-alive frames that the peer sent without being pinged. Each ping gets
    * one reply, which may still be in flight.
    */
-  get unasked(): number {
-    return this.#heard - this.#asked;
+  get unsolicited(): number {
+    return this.#pongs - this.#pings;
   }
 
-  begin(): void {
+  start(): void {
     const { clock, keepAliveMs } = this.#settings;
-    this.#timer = clock.setTimer(keepAliveMs, () => this.#ask());
+    this.#timer = clock.setTimer(keepAliveMs, () => this.#tick());
   }
 
   noteSent(): void {
-    this.#use.sends += 1;
+    this.#activity.sends += 1;
   }
 
-  noteHeard(): void {
+  noteReceived(): void {
     this.#unanswered = 0;
-    this.#heard += 1;
+    this.#pongs += 1;
   }
 
-  end(): void {
+  stop(): void {
     if (this.#timer !== null) this.#settings.clock.clearTimer(this.#timer);
     this.#timer = null;
   }
 
-  #ask(): void {
+  #tick(): void {
     const socket = this.#socket;
     // Count ticks and not elapsed time, so that after a pause of this process the waiting replies are read
     // before the connection times out. A send queue that is draining also shows that the peer is alive, even
     // if the ping is still far back in it.
-    const moved = socket.queuedBytes > 0 && socket.takenBytes > this.#takenBytes;
+    const moved = socket.queuedBytes > 0 && socket.flushedBytes > this.#flushedBytes;
     if (moved) this.#unanswered = 0;
     if (this.#unanswered >= SILENT_TICKS_MAX) {
       socket.destroy(`no keep-alive reply for ${SILENT_TICKS_MAX * this.#settings.keepAliveMs} ms`);
       return;
     }
-    if (this.#use.sends !== this.#sends || this.#unanswered > 0) {
-      this.#asked += 1;
+    if (this.#activity.sends !== this.#sends || this.#unanswered > 0) {
+      this.#pings += 1;
       this.#unanswered += 1;
-      socket.write(lifeFrame);
+      socket.write(keepAliveFrame);
     }
-    this.#sends = this.#use.sends;
-    this.#takenBytes = socket.takenBytes;
-    this.begin();
+    this.#sends = this.#activity.sends;
+    this.#flushedBytes = socket.flushedBytes;
+    this.start();
   }
 }
 

@@ -1,8 +1,8 @@
 import type { Clock } from '../doors/clock.ts';
 import type { GroupId } from '../raft/identity.ts';
 import type { Envelope } from '../raft/message.ts';
-import { shown, unknownOptions } from '../raft/option-mistakes.ts';
-import { connectPair, type Reached } from './channel-pair.ts';
+import { formatValue, unknownOptions } from '../raft/option-mistakes.ts';
+import { type ConnectResult, connectPair } from './channel-pair.ts';
 import type { AcceptClient, Dial } from './client-channel.ts';
 import type {
   FoundBy,
@@ -14,7 +14,7 @@ import type {
 } from './contract.ts';
 import { newCounters } from './counters.ts';
 import { MalformedFrame, TransportFailed } from './errors.ts';
-import { PeerTable, whereToFind } from './peer-table.ts';
+import { chooseAddress, PeerTable } from './peer-table.ts';
 import { ServedClients } from './served-clients.ts';
 import { decodeEnvelope, encodeEnvelope } from './wire.ts';
 
@@ -55,12 +55,12 @@ export function memoryNetwork(options: MemoryNetworkOptions = {}): MemoryNetwork
   const endpoints = new Map<string, MemoryTransport>();
   const cuts = new Set<string>();
   const { clock, latencyMs = 0 } = options;
-  const mistakes = unknownOptions(options, ['clock', 'latencyMs']);
+  const problems = unknownOptions(options, ['clock', 'latencyMs']);
   if (!(Number.isFinite(latencyMs) && latencyMs >= 0)) {
-    mistakes.push(`latencyMs: expected milliseconds from 0, got ${shown(latencyMs)}`);
+    problems.push(`latencyMs: expected milliseconds from 0, got ${formatValue(latencyMs)}`);
   }
-  if (mistakes.length > 0)
-    throw new TransportFailed(`invalid options for memoryNetwork: ${mistakes.join('; ')}`);
+  if (problems.length > 0)
+    throw new TransportFailed(`invalid options for memoryNetwork: ${problems.join('; ')}`);
   const fabric: Fabric = {
     endpoints,
     isCut: (link) => cuts.has(linkKey(link)),
@@ -73,7 +73,9 @@ export function memoryNetwork(options: MemoryNetworkOptions = {}): MemoryNetwork
     dial: ({ address }, { group }, owner) =>
       connectPair(owner, { toReplica: fabric.later, toClient: fabric.later }, () => {
         const endpoint = endpoints.get(address);
-        return endpoint === undefined ? `no endpoint is listening at ${address}` : endpoint.reachedBy(group);
+        return endpoint === undefined
+          ? `no endpoint is listening at ${address}`
+          : endpoint.connectClient(group);
       }),
     cut: (link) => void cuts.add(linkKey(link)),
     heal: (link) => void cuts.delete(linkKey(link)),
@@ -123,8 +125,8 @@ class MemoryTransport implements Transport {
   }
 
   /** Handles a connection attempt by a client of `group`. */
-  reachedBy(group: GroupId): Reached {
-    return this.#clients.reach(group, { address: this.address, identity: this.#identity });
+  connectClient(group: GroupId): ConnectResult {
+    return this.#clients.connect(group, { address: this.address, identity: this.#identity });
   }
 
   setIdentity(identity: TransportIdentity): void {
@@ -141,7 +143,7 @@ class MemoryTransport implements Transport {
       this.#counters.droppedUnknownPeer += 1;
       return;
     }
-    const address = whereToFind(peer, (at) => this.#answersAt(at));
+    const address = chooseAddress(peer, (at) => this.#identityAt(at));
     const receiver = this.#fabric.endpoints.get(address);
     const open = this.#local !== null && !this.#closed;
     if (!open || !receiver || this.#fabric.isCut({ from: this.address, to: address })) {
@@ -157,7 +159,7 @@ class MemoryTransport implements Transport {
     const id = this.#identity?.id ?? '';
     return [...this.#fabric.endpoints.values()].flatMap((one) => {
       const isCaller =
-        one !== this && one.#peers.looksFor(id, this.address) && one.#answersAt(this.address) !== null;
+        one !== this && one.#peers.listsAddress(id, this.address) && one.#identityAt(this.address) !== null;
       return isCaller && one.#identity !== null ? [one.#identity] : [];
     });
   }
@@ -176,7 +178,7 @@ class MemoryTransport implements Transport {
     this.#clients.close();
   }
 
-  #answersAt(address: string): TransportIdentity | null {
+  #identityAt(address: string): TransportIdentity | null {
     if (this.#fabric.isCut({ from: this.address, to: address })) return null;
     const endpoint = this.#fabric.endpoints.get(address);
     return endpoint === undefined ? null : endpoint.#identity;

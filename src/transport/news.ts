@@ -3,42 +3,42 @@ import type { NodeId } from '../raft/identity.ts';
 import type { TransportEvent } from './contract.ts';
 
 /** An event that keeps occurring is emitted again after this interval. */
-const TOLD_AGAIN_AFTER_MS = 60 * 60_000;
+const REPEAT_AFTER_MS = 60 * 60_000;
 /** The number of distinct events to track. Beyond it, the oldest is evicted and can be emitted again. */
-const REMEMBERED_MAX = 256;
+const TRACKED_EVENTS_MAX = 256;
 
 /**
  * Suppresses repeated transport events. A refused or failed connection is retried forever, several times a
  * second in the case of a stray member of another cluster. Each such event is emitted once and then only
  * occasionally. The transport's counters still count every occurrence.
  */
-export class News {
+export class EventThrottle {
   readonly #clock: Clock;
   /** The time at which each event was last emitted, oldest first. */
-  readonly #told = new Map<string, number>();
+  readonly #emittedAt = new Map<string, number>();
 
   constructor(clock: Clock) {
     this.#clock = clock;
   }
 
-  isNews(event: TransportEvent): boolean {
+  shouldEmit(event: TransportEvent): boolean {
     if (event.kind === 'connected') return true;
     const key = keyOf(event);
     const now = this.#clock.now();
-    const toldAt = this.#told.get(key);
-    if (toldAt !== undefined && now - toldAt < TOLD_AGAIN_AFTER_MS) return false;
-    this.#told.delete(key);
-    this.#told.set(key, now);
-    for (const oldest of this.#told.keys()) {
-      if (this.#told.size <= REMEMBERED_MAX) break;
-      this.#told.delete(oldest);
+    const emittedAt = this.#emittedAt.get(key);
+    if (emittedAt !== undefined && now - emittedAt < REPEAT_AFTER_MS) return false;
+    this.#emittedAt.delete(key);
+    this.#emittedAt.set(key, now);
+    for (const oldest of this.#emittedAt.keys()) {
+      if (this.#emittedAt.size <= TRACKED_EVENTS_MAX) break;
+      this.#emittedAt.delete(oldest);
     }
     return true;
   }
 
   /** Called when a connection with `peer` succeeds, so that its next failure is emitted. */
-  forget(peer: NodeId): void {
-    for (const key of this.#told.keys()) if (key.startsWith(`${peer} `)) this.#told.delete(key);
+  reset(peer: NodeId): void {
+    for (const key of this.#emittedAt.keys()) if (key.startsWith(`${peer} `)) this.#emittedAt.delete(key);
   }
 }
 

@@ -8,11 +8,11 @@ import type { Peer } from './contract.ts';
  *
  * @param identityAt - Returns the replica currently reachable at an address, or null if there is none.
  */
-export function whereToFind(peer: Peer, answersAt: (address: string) => MemberId | null): string {
+export function chooseAddress(peer: Peer, identityAt: (address: string) => MemberId | null): string {
   const { id, incarnation, address, otherAddresses = [] } = peer;
-  if (otherAddresses.length === 0 || answersAt(address)?.id === id) return address;
+  if (otherAddresses.length === 0 || identityAt(address)?.id === id) return address;
   const isThere = (one: string): boolean => {
-    const there = answersAt(one);
+    const there = identityAt(one);
     return there?.id === id && (incarnation === null || there.incarnation === incarnation);
   };
   return otherAddresses.find(isThere) ?? address;
@@ -22,7 +22,7 @@ export function whereToFind(peer: Peer, answersAt: (address: string) => MemberId
 export class PeerTable {
   #peers: readonly Peer[] = [];
   /** The peers grouped by id, in the order given. */
-  readonly #named = new Map<NodeId, Peer[]>();
+  readonly #byId = new Map<NodeId, Peer[]>();
 
   get peers(): readonly Peer[] {
     return this.#peers;
@@ -39,27 +39,27 @@ export class PeerTable {
       address,
       ...(otherAddresses.length === 0 ? {} : { otherAddresses: [...otherAddresses] }),
     }));
-    this.#named.clear();
+    this.#byId.clear();
     for (const peer of this.#peers) {
-      const others = this.#named.get(peer.id);
+      const others = this.#byId.get(peer.id);
       if (others) others.push(peer);
-      else this.#named.set(peer.id, [peer]);
+      else this.#byId.set(peer.id, [peer]);
     }
     return true;
   }
 
   /** Whether a peer with this id has `address` as its primary or a fallback address. */
-  looksFor(id: NodeId, address: string): boolean {
-    return (this.#named.get(id) ?? []).some(
+  listsAddress(id: NodeId, address: string): boolean {
+    return (this.#byId.get(id) ?? []).some(
       (peer) => peer.address === address || peer.otherAddresses?.includes(address),
     );
   }
 
   find(to: Envelope['to']): Peer | undefined {
-    const named = this.#named.get(to.id);
-    if (named === undefined || to.incarnation === null) return named?.[0];
+    const candidates = this.#byId.get(to.id);
+    if (candidates === undefined || to.incarnation === null) return candidates?.[0];
     let anyIncarnation: Peer | undefined;
-    for (const peer of named) {
+    for (const peer of candidates) {
       if (peer.incarnation === to.incarnation) return peer;
       if (peer.incarnation === null) anyIncarnation ??= peer;
     }

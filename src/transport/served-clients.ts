@@ -1,5 +1,5 @@
 import type { GroupId } from '../raft/identity.ts';
-import type { Reached } from './channel-pair.ts';
+import type { ConnectResult } from './channel-pair.ts';
 import type { AcceptClient, ChannelOwner, ClientChannel } from './client-channel.ts';
 import type { TransportIdentity } from './contract.ts';
 import { defaultFrameBytesMax } from './frame.ts';
@@ -14,17 +14,17 @@ export class ServedClients {
   }
 
   /** Handles a connection attempt by a client of `group`. */
-  reach(
+  connect(
     group: GroupId,
     endpoint: { readonly address: string; readonly identity: TransportIdentity | null },
-  ): Reached {
+  ): ConnectResult {
     const accept = this.#groups.get(group);
     if (accept === undefined || endpoint.identity === null) {
       return `${endpoint.address} serves no clients of group ${group}`;
     }
     const { id, clusterId } = endpoint.identity;
     const welcome = { id, clusterId, messageBytesMax: defaultFrameBytesMax };
-    return { welcome, accept: (channel) => this.#keep(channel, accept(channel)) };
+    return { welcome, accept: (channel) => this.#track(channel, accept(channel)) };
   }
 
   close(): void {
@@ -32,7 +32,7 @@ export class ServedClients {
     for (const channel of [...this.#channels]) channel.close('endpoint closed');
   }
 
-  #keep(channel: ClientChannel, owner: ChannelOwner): ChannelOwner {
+  #track(channel: ClientChannel, owner: ChannelOwner): ChannelOwner {
     this.#channels.add(channel);
     return {
       receive: (message) => owner.receive(message),

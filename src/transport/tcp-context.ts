@@ -4,7 +4,7 @@ import type { AcceptClient } from './client-channel.ts';
 import type { LocalEndpoint, TransportEvent, TransportIdentity } from './contract.ts';
 import type { Counters } from './counters.ts';
 import { encodeFrame } from './frame.ts';
-import { News } from './news.ts';
+import { EventThrottle } from './news.ts';
 import type { TcpSettings } from './tcp-settings.ts';
 
 /** The state shared by all connections of one TCP endpoint. */
@@ -16,7 +16,7 @@ export class TcpContext {
   /** The current local identity, which is sent in handshakes. */
   identity: TransportIdentity;
   readonly #local: LocalEndpoint;
-  readonly #news: News;
+  readonly #throttle: EventThrottle;
 
   constructor(
     settings: TcpSettings,
@@ -29,7 +29,7 @@ export class TcpContext {
     this.servedGroups = servedGroups;
     this.identity = local.identity;
     this.#local = local;
-    this.#news = new News(settings.clock);
+    this.#throttle = new EventThrottle(settings.clock);
   }
 
   receive(envelope: Envelope): void {
@@ -37,15 +37,15 @@ export class TcpContext {
   }
 
   /** Emits an event, unless the same event was emitted recently. */
-  tell(event: TransportEvent): void {
-    if (this.#news.isNews(event)) this.#local.observe(event);
+  emit(event: TransportEvent): void {
+    if (this.#throttle.shouldEmit(event)) this.#local.observe(event);
   }
 
   /** Records a successful handshake with `peer`, in either direction. */
-  welcomed(peer: NodeId): void {
-    this.#news.forget(peer);
+  noteHandshake(peer: NodeId): void {
+    this.#throttle.reset(peer);
   }
 }
 
 /** An empty frame, used as both the keep-alive ping and its reply. */
-export const lifeFrame: Uint8Array = encodeFrame(new Uint8Array(0));
+export const keepAliveFrame: Uint8Array = encodeFrame(new Uint8Array(0));

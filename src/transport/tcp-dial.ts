@@ -8,7 +8,7 @@ import { decodeClientAnswer, encodeClientHello } from './client-handshake.ts';
 import { newCounters } from './counters.ts';
 import { defaultFrameBytesMax, encodeFrame } from './frame.ts';
 import { FramedSocket } from './framed-socket.ts';
-import { LifeWatch, type Use } from './life-watch.ts';
+import { type Activity, KeepAlive } from './life-watch.ts';
 import { eachMessage, MessageBatch } from './message-batch.ts';
 import type { TlsLinks } from './tls.ts';
 
@@ -26,38 +26,38 @@ export interface TcpDialSettings {
  * detects all the failures at once, and not one by one as it fails over.
  */
 export function tcpDial(settings: TcpDialSettings): Dial {
-  const use = { sends: 0 };
+  const activity = { sends: 0 };
   return (to, hello, owner) => {
     const address = parseAddress(to.address);
     if (typeof address !== 'string')
-      return new TcpDialled(settings, use, { address, id: to.id, hello, owner });
+      return new TcpClientChannel(settings, activity, { address, id: to.id, hello, owner });
     queueMicrotask(() => owner.closed(address));
     return { send: () => {}, queuedBytes: 0, close: () => {} };
   };
 }
 
-interface Call {
+interface DialRequest {
   readonly id: NodeId;
   readonly address: Address;
   readonly hello: ClientHello;
   readonly owner: DialOwner;
 }
 
-class TcpDialled implements DialledChannel {
-  readonly #call: Call;
+class TcpClientChannel implements DialledChannel {
+  readonly #request: DialRequest;
   readonly #clock: Clock;
   readonly #socket: FramedSocket;
   readonly #batch: MessageBatch;
-  readonly #life: LifeWatch;
+  readonly #keepAlive: KeepAlive;
   readonly #timer: TimerHandle;
   #isOpen = false;
-  #isOver = false;
+  #isClosed = false;
 
-  constructor(settings: TcpDialSettings, use: Use, call: Call) {
+  constructor(settings: TcpDialSettings, activity: Activity, request: DialRequest) {
     const { clock, tls, handshakeTimeoutMs } = settings;
-    this.#call = call;
+    this.#request = request;
     this.#clock = clock;
-    const { address, id } = call;
+    const { address, id } = request;
     const socket = tls?.dial(address, id) ?? connect({ ...address, noDelay: true });
     socket.setKeepAlive(true, KEEP_ALIVE_AFTER_MS);
     this.#socket = new FramedSocket(socket, newCounters(), {
@@ -66,9 +66,9 @@ class TcpDialled implements DialledChannel {
       onClosed: (reason) => this.#onClosed(reason),
     });
     this.#batch = new MessageBatch(this.#socket);
-    this.#life = new LifeWatch(this.#socket, settings, use);
+    this.#keepAlive = new KeepAlive(this.#socket, settings, activity);
     socket.once(socket instanceof TLSSocket ? 'secureConnect' : 'connect', () => {
-      this.#socket.write(encodeFrame(encodeClientHello(call.hello)));
+      this.#socket.write(encodeFrame(encodeClientHello(request.hello)));
     });
     this.#timer = clock.setTimer(handshakeTimeoutMs, () => {
       this.#socket.destroy(`no response within ${handshakeTimeoutMs} ms`);
@@ -80,12 +80,12 @@ class TcpDialled implements DialledChannel {
   }
 
   send(message: Uint8Array): void {
-    this.#life.noteSent();
+    this.#keepAlive.noteSent();
     this.#batch.add(message);
   }
 
   expectNews(): void {
-    this.#life.noteSent();
+    this.#keepAlive.noteSent();
   }
 
   close(reason: string): void {
@@ -98,17 +98,17 @@ class TcpDialled implements DialledChannel {
       this.#onAnswer(body);
       return;
     }
-    this.#life.noteHeard();
+    this.#keepAlive.noteReceived();
     if (body.length > 0) eachMessage(body, this.#receive);
   }
 
   readonly #receive = (message: Uint8Array): void => {
-    if (!this.#isOver) this.#call.owner.receive(message);
+    if (!this.#isClosed) this.#request.owner.receive(message);
   };
 
   #onAnswer(body: Uint8Array): void {
     const answer = decodeClientAnswer(body);
-    const { id } = this.#call;
+    const { id } = this.#request;
     if ('refused' in answer) this.#socket.destroy(answer.refused);
     else if (answer.id !== id)
       this.#socket.destroy(`expected ${id} at this address, but ${answer.id} answered`);
@@ -116,16 +116,16 @@ class TcpDialled implements DialledChannel {
       this.#isOpen = true;
       this.#clock.clearTimer(this.#timer);
       this.#socket.acceptBodiesUpTo(defaultFrameBytesMax);
-      this.#life.begin();
-      this.#call.owner.opened(answer);
+      this.#keepAlive.start();
+      this.#request.owner.opened(answer);
     }
   }
 
   #onClosed(reason: string): void {
-    this.#isOver = true;
+    this.#isClosed = true;
     this.#clock.clearTimer(this.#timer);
-    this.#life.end();
-    this.#call.owner.closed(reason);
+    this.#keepAlive.stop();
+    this.#request.owner.closed(reason);
   }
 }
 

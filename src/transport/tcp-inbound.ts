@@ -14,10 +14,10 @@ import { countRefusal } from './counters.ts';
 import { MalformedFrame } from './errors.ts';
 import { encodeFrame } from './frame.ts';
 import { FramedSocket } from './framed-socket.ts';
-import { decodeHello, encodeRefusal, encodeWelcome, judgeHello, type Refusal } from './handshake.ts';
+import { checkHello, decodeHello, encodeRefusal, encodeWelcome, type Refusal } from './handshake.ts';
 import type { Lane } from './lane.ts';
 import { messageHeadBytes } from './message-batch.ts';
-import { lifeFrame, type TcpContext } from './tcp-context.ts';
+import { keepAliveFrame, type TcpContext } from './tcp-context.ts';
 import { TcpServedClient } from './tcp-served-client.ts';
 import { decodeEnvelope } from './wire.ts';
 
@@ -76,7 +76,7 @@ export class TcpInbound {
 
   /** Emits a `refused` event and closes the connection without sending a response. */
   refuse(reason: HandshakeRefusal, message: string): void {
-    if (!this.#refused) this.#tellRefusal(null, reason, message);
+    if (!this.#refused) this.#reportRefusal(null, reason, message);
     this.destroy(message);
   }
 
@@ -88,7 +88,7 @@ export class TcpInbound {
     if (this.#refused) return;
     if (this.client !== null) this.client.onFrame(body);
     else if (this.sender === null) this.#onHello(body);
-    else if (body.length === 0) this.#answerLife();
+    else if (body.length === 0) this.#answerPing();
     else this.#onEnvelope(body, this.sender.id);
   }
 
@@ -102,31 +102,31 @@ export class TcpInbound {
     const hello = decodeHello(body);
     const sender = 'sender' in hello ? hello.sender : null;
     if ('lane' in hello) this.lane = hello.lane;
-    const refusal = judgeHello(hello, identity) ?? this.#doubt(sender);
+    const refusal = checkHello(hello, identity) ?? this.#checkCertificate(sender);
     if (refusal) {
-      this.#turnAway(sender?.id ?? null, refusal, encodeRefusal(refusal));
+      this.#sendRefusal(sender?.id ?? null, refusal, encodeRefusal(refusal));
       return;
     }
     this.#clearTimer();
     this.sender = sender;
     this.#from = sender;
     this.#clusterId = sender?.clusterId ?? null;
-    if (sender !== null) this.#context.welcomed(sender.id);
+    if (sender !== null) this.#context.noteHandshake(sender.id);
     this.#socket.acceptBodiesUpTo(settings.frameBytesMax);
     this.#socket.write(encodeFrame(encodeWelcome(identity)));
     // Unsolicited keep-alive frames advertise optional features, because older releases reject a welcome with
     // extra fields. The first frame advertises lanes. An older peer treats it as one more keep-alive reply.
-    this.#socket.write(lifeFrame);
+    this.#socket.write(keepAliveFrame);
     // The second frame advertises support for forwarded proposals, and the third for host heartbeats.
-    this.#socket.write(lifeFrame);
-    this.#socket.write(lifeFrame);
+    this.#socket.write(keepAliveFrame);
+    this.#socket.write(keepAliveFrame);
     this.#owner.onWelcomed(this);
   }
 
   #onClient(hello: ClientHello | { readonly otherVersion: number }): void {
     const served = 'group' in hello ? this.#serve(hello) : otherClientVersion(hello.otherVersion);
     if ('reason' in served) {
-      this.#turnAway(null, served, encodeClientRefusal(served));
+      this.#sendRefusal(null, served, encodeClientRefusal(served));
       return;
     }
     this.#clearTimer();
@@ -137,8 +137,8 @@ export class TcpInbound {
 
   #serve({ group }: ClientHello): TcpServedClient | Refusal {
     const { identity, settings, servedGroups } = this.#context;
-    const doubt = settings.tls?.doubtOfClient(this.#connection) ?? null;
-    if (doubt !== null) return { reason: 'not-trusted', message: doubt };
+    const problem = settings.tls?.verifyClient(this.#connection) ?? null;
+    if (problem !== null) return { reason: 'not-trusted', message: problem };
     const accept = servedGroups.get(group);
     if (accept === undefined) {
       const message = `${identity.id} serves no clients of group ${group}: its node has to be opened with \`serveClients: true\``;
@@ -155,21 +155,23 @@ export class TcpInbound {
    * Sends a refusal to the other side. The handshake timer keeps running, and closes the connection if the
    * other side does not.
    */
-  #turnAway(peer: NodeId | null, { reason, message }: Refusal, told: Uint8Array): void {
-    this.#tellRefusal(peer, reason, message);
-    this.#socket.end(encodeFrame(told));
+  #sendRefusal(peer: NodeId | null, { reason, message }: Refusal, encoded: Uint8Array): void {
+    this.#reportRefusal(peer, reason, message);
+    this.#socket.end(encodeFrame(encoded));
   }
 
-  #doubt(sender: ReplicaId | null): Refusal | null {
+  #checkCertificate(sender: ReplicaId | null): Refusal | null {
     const message =
-      sender === null ? null : (this.#context.settings.tls?.doubt(this.#connection, sender.id) ?? null);
+      sender === null
+        ? null
+        : (this.#context.settings.tls?.verifyMember(this.#connection, sender.id) ?? null);
     return message === null ? null : { reason: 'not-trusted', message };
   }
 
-  #answerLife(): void {
+  #answerPing(): void {
     // Keep replies from piling up for a peer that pings but never reads.
     if (this.#socket.queuedBytes > UNREAD_BYTES_MAX) this.destroy('the other side is not reading');
-    else this.#socket.write(lifeFrame);
+    else this.#socket.write(keepAliveFrame);
   }
 
   #onEnvelope(body: Uint8Array, sender: NodeId): void {
@@ -201,14 +203,14 @@ export class TcpInbound {
     }
     this.#context.counters.badFrames += 1;
     const peer = this.sender?.id ?? null;
-    this.#context.tell({ kind: 'bad-frame', peer, address: this.#address, reason });
+    this.#context.emit({ kind: 'bad-frame', peer, address: this.#address, reason });
     this.destroy(`bad frame: ${reason}`);
   }
 
-  #tellRefusal(peer: NodeId | null, reason: HandshakeRefusal, message: string): void {
+  #reportRefusal(peer: NodeId | null, reason: HandshakeRefusal, message: string): void {
     this.#refused = true;
     countRefusal(this.#context.counters, reason);
-    this.#context.tell({ kind: 'refused', peer, address: this.#address, reason, message });
+    this.#context.emit({ kind: 'refused', peer, address: this.#address, reason, message });
   }
 
   #onClosed(reason: string): void {

@@ -5,7 +5,7 @@ import { parseAddress } from './address.ts';
 import { backoffMs } from './backoff.ts';
 import type { Lane } from './lane.ts';
 import type { TcpContext } from './tcp-context.ts';
-import { type Ending, TcpOutbound } from './tcp-outbound.ts';
+import { type CloseInfo, TcpOutbound } from './tcp-outbound.ts';
 
 /**
  * The destination of a link: a replica id at an address. The incarnation is ignored. Two peers that differ
@@ -68,11 +68,11 @@ export class TcpLink {
    * Whether the connected peer supports this kind of message. An older release closes the connection when it
    * receives an unknown kind.
    */
-  understands({ kind }: Message, lane: Lane): boolean {
+  peerSupports({ kind }: Message, lane: Lane): boolean {
     const connection = this.#connectionFor(lane);
-    if (kind === 'HostWord') return connection?.takesHostWords === true;
-    const isLater = kind === 'ProposeRequest' || kind === 'ProposeAnswer';
-    return !isLater || connection?.takesProposals === true;
+    if (kind === 'HostWord') return connection?.supportsHostHeartbeats === true;
+    const isForwarding = kind === 'ProposeRequest' || kind === 'ProposeAnswer';
+    return !isForwarding || connection?.supportsForwarding === true;
   }
 
   get queuedBytes(): number {
@@ -124,7 +124,7 @@ export class TcpLink {
       { receiver: id, address: parsed, lane: 'data' },
       {
         onReady: () => this.#onReady(),
-        onSecondLane: () => this.#dialUrgent(),
+        onUrgentLaneSupported: () => this.#dialUrgent(),
         onEnded: (ending) => this.#onEnded(ending),
       },
     );
@@ -132,9 +132,9 @@ export class TcpLink {
 
   #onReady(): void {
     this.#failures = 0;
-    this.#context.welcomed(this.peer.id);
+    this.#context.noteHandshake(this.peer.id);
     this.#owner.onWelcomed();
-    this.#context.tell({ kind: 'connected', peer: this.peer.id });
+    this.#context.emit({ kind: 'connected', peer: this.peer.id });
   }
 
   /**
@@ -150,35 +150,35 @@ export class TcpLink {
       { receiver: id, address: parsed, lane: 'urgent' },
       {
         onReady: () => {},
-        onSecondLane: () => {},
+        onUrgentLaneSupported: () => {},
         onEnded: () => {
           this.#urgent = null;
           if (!this.#closed && this.ready)
-            this.#later(this.#context.settings.reconnectToMs, () => this.#dialUrgent());
+            this.#schedule(this.#context.settings.reconnectToMs, () => this.#dialUrgent());
         },
       },
     );
   }
 
-  #onEnded({ reason, wasReady, refusal, malformed }: Ending): void {
+  #onEnded({ reason, wasReady, refusal, malformed }: CloseInfo): void {
     this.#data = null;
     this.#urgent?.close('the data connection closed');
     if (this.#closed) return;
     // Schedule the retry before any callback runs, because a callback may close this link.
     const pauseMs = backoffMs(this.#context.settings, this.#failures);
     this.#failures += 1;
-    this.#later(Math.max(0, pauseMs - this.#waitedMs(wasReady)), () => this.#dial());
+    this.#schedule(Math.max(0, pauseMs - this.#waitedMs(wasReady)), () => this.#dial());
     if (!wasReady) this.#owner.onFailed();
     const { id, address } = this.peer;
     if (refusal !== null) {
-      this.#context.tell({ kind: 'refused', peer: id, address, reason: refusal, message: reason });
+      this.#context.emit({ kind: 'refused', peer: id, address, reason: refusal, message: reason });
       return;
     }
     if (malformed !== null) {
-      this.#context.tell({ kind: 'bad-frame', peer: id, address, reason: malformed });
+      this.#context.emit({ kind: 'bad-frame', peer: id, address, reason: malformed });
     }
-    const told = wasReady ? reason : `cannot connect to ${address}: ${reason}`;
-    this.#context.tell({ kind: 'disconnected', peer: id, reason: told });
+    const message = wasReady ? reason : `cannot connect to ${address}: ${reason}`;
+    this.#context.emit({ kind: 'disconnected', peer: id, reason: message });
   }
 
   /**
@@ -190,7 +190,7 @@ export class TcpLink {
     return !wasReady && clock.now() - this.#dialledAt >= handshakeTimeoutMs ? handshakeTimeoutMs : 0;
   }
 
-  #later(delayMs: number, callback: () => void): void {
+  #schedule(delayMs: number, callback: () => void): void {
     this.#clearTimer();
     this.#timer = this.#context.settings.clock.setTimer(delayMs, callback);
   }

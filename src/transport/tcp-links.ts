@@ -28,11 +28,11 @@ export class TcpLinks {
   }
 
   /** Replaces the peer list, and keeps the connections to peers that remain in it. */
-  follow(peers: readonly Peer[]): void {
+  setPeers(peers: readonly Peer[]): void {
     this.#peers = peers;
     const keys = new Set(peers.flatMap(targetsOf).map(linkKey));
     this.#failed = new Set([...this.#failed].filter((key) => keys.has(key)));
-    this.#choose();
+    this.#reconcile();
   }
 
   /** Returns the link to `peer`, or undefined if `peer` was not passed to `setPeers`. */
@@ -52,10 +52,10 @@ export class TcpLinks {
   }
 
   /** Opens and closes links to match the targets needed now, and assigns a link to each peer. */
-  #choose(): void {
+  #reconcile(): void {
     const needed = new Map<string, LinkTarget>();
     for (const peer of this.#peers) {
-      for (const target of this.#needed(peer)) needed.set(linkKey(target), target);
+      for (const target of this.#targetsToDial(peer)) needed.set(linkKey(target), target);
     }
     for (const [key, link] of this.#links) {
       if (needed.has(key)) continue;
@@ -66,30 +66,30 @@ export class TcpLinks {
     for (const [key, target] of needed) {
       if (this.#links.has(key)) continue;
       const link = new TcpLink(this.#context, target, {
-        onWelcomed: () => this.#onTried(key, true),
-        onFailed: () => this.#onTried(key, false),
+        onWelcomed: () => this.#onAttempt(key, true),
+        onFailed: () => this.#onAttempt(key, false),
       });
       this.#links.set(key, link);
       added.push(link);
     }
     this.#linkOf.clear();
     for (const peer of this.#peers) {
-      const link = this.#links.get(linkKey(this.#found(peer) ?? peer));
+      const link = this.#links.get(linkKey(this.#connectedTarget(peer) ?? peer));
       if (link !== undefined) this.#linkOf.set(peer, link);
     }
     // Connect last, because a failure callback may call `setPeers` again.
     for (const link of added) link.wake();
   }
 
-  #onTried(key: string, isWelcome: boolean): void {
-    if (isWelcome) this.#failed.delete(key);
+  #onAttempt(key: string, succeeded: boolean): void {
+    if (succeeded) this.#failed.delete(key);
     else this.#failed.add(key);
-    this.#choose();
+    this.#reconcile();
   }
 
-  #needed(peer: Peer): LinkTarget[] {
-    const found = this.#found(peer);
-    if (found !== undefined) return [found];
+  #targetsToDial(peer: Peer): LinkTarget[] {
+    const connected = this.#connectedTarget(peer);
+    if (connected !== undefined) return [connected];
     const targets = targetsOf(peer);
     const untried = targets.findIndex((target) => !this.#failed.has(linkKey(target)));
     return untried < 0 ? targets : targets.slice(0, untried + 1);
@@ -100,7 +100,7 @@ export class TcpLinks {
    * accepted, since it is the same process before and after a wipe. At a fallback address the incarnation
    * must match. Otherwise a stray copy at an old address could be mistaken for a member that is briefly down.
    */
-  #found(peer: Peer): LinkTarget | undefined {
+  #connectedTarget(peer: Peer): LinkTarget | undefined {
     return targetsOf(peer).find((target, position) => {
       const answeredBy = this.#links.get(linkKey(target))?.answeredBy ?? null;
       if (answeredBy === null) return false;

@@ -10,10 +10,10 @@ import { encodeFrame } from './frame.ts';
 import { FramedSocket } from './framed-socket.ts';
 import { decodeWelcome, encodeHello, judgeAnswer } from './handshake.ts';
 import type { Lane } from './lane.ts';
-import { LifeWatch } from './life-watch.ts';
+import { KeepAlive } from './life-watch.ts';
 import type { TcpContext } from './tcp-context.ts';
 
-export interface Call {
+export interface OutboundRequest {
   readonly receiver: NodeId;
   readonly address: Address;
   readonly lane: Lane;
@@ -22,7 +22,7 @@ export interface Call {
 }
 
 /** Describes why a connection closed or could not be established. */
-export interface Ending {
+export interface CloseInfo {
   readonly reason: string;
   readonly wasReady: boolean;
   /** Set if the handshake was refused. `reason` then holds the message. */
@@ -34,9 +34,9 @@ export interface Ending {
 export interface OutboundOwner {
   onReady(): void;
   /** Called after `onReady` if the peer supports a separate connection for urgent messages. */
-  onSecondLane(): void;
+  onUrgentLaneSupported(): void;
   /** The final callback. It also runs when this side closes the connection. */
-  onEnded(ending: Ending): void;
+  onEnded(ending: CloseInfo): void;
 }
 
 /**
@@ -45,32 +45,33 @@ export interface OutboundOwner {
  */
 export class TcpOutbound {
   readonly #context: TcpContext;
-  readonly #call: Call;
+  readonly #request: OutboundRequest;
   readonly #owner: OutboundOwner;
   readonly #socket: FramedSocket;
-  #isGreeting = false;
-  #unaskedSigns = 0;
+  #sentHello = false;
+  #unsolicitedFrames = 0;
   #answeredBy: TransportIdentity | null = null;
   /** The timer for the handshake timeout. */
   readonly #timer: TimerHandle;
-  readonly #life: LifeWatch;
+  readonly #keepAlive: KeepAlive;
   #refusal: HandshakeRefusal | null = null;
   #malformed: string | null = null;
 
-  constructor(context: TcpContext, call: Call, owner: OutboundOwner) {
+  constructor(context: TcpContext, request: OutboundRequest, owner: OutboundOwner) {
     this.#context = context;
-    this.#call = call;
+    this.#request = request;
     this.#owner = owner;
     const { tls } = context.settings;
     const socket =
-      tls?.dial(call.address, call.receiver) ?? connect({ ...call.address, noDelay: true, keepAlive: true });
+      tls?.dial(request.address, request.receiver) ??
+      connect({ ...request.address, noDelay: true, keepAlive: true });
     this.#socket = new FramedSocket(socket, context.counters, {
       onFrame: (body) => this.#onFrame(body),
       onMalformed: (reason) => this.#onMalformed(reason),
       onClosed: (reason) => this.#onClosed(reason),
     });
-    socket.once(socket instanceof TLSSocket ? 'secureConnect' : 'connect', () => this.#greet());
-    this.#life = new LifeWatch(this.#socket, context.settings);
+    socket.once(socket instanceof TLSSocket ? 'secureConnect' : 'connect', () => this.#sendHello());
+    this.#keepAlive = new KeepAlive(this.#socket, context.settings);
     const { clock, handshakeTimeoutMs } = context.settings;
     this.#timer = clock.setTimer(handshakeTimeoutMs, () => this.#onTimeout());
   }
@@ -88,13 +89,13 @@ export class TcpOutbound {
    * Whether the peer advertised support for forwarded proposals. A connection ends with the peer's process,
    * so the result always describes the release that is running.
    */
-  get takesProposals(): boolean {
-    return this.#unaskedSigns >= 2;
+  get supportsForwarding(): boolean {
+    return this.#unsolicitedFrames >= 2;
   }
 
   /** Whether the peer advertised support for host heartbeats. */
-  get takesHostWords(): boolean {
-    return this.#unaskedSigns >= 3;
+  get supportsHostHeartbeats(): boolean {
+    return this.#unsolicitedFrames >= 3;
   }
 
   get queuedBytes(): number {
@@ -103,7 +104,7 @@ export class TcpOutbound {
 
   /** Sends a frame. Call it only when `ready` is true. */
   send(frame: Uint8Array): void {
-    this.#life.noteSent();
+    this.#keepAlive.noteSent();
     this.#socket.write(frame);
   }
 
@@ -111,9 +112,9 @@ export class TcpOutbound {
     this.#socket.destroy(reason);
   }
 
-  #greet(): void {
-    this.#isGreeting = true;
-    const { receiver, lane, sender = this.#context.identity } = this.#call;
+  #sendHello(): void {
+    this.#sentHello = true;
+    const { receiver, lane, sender = this.#context.identity } = this.#request;
     this.#socket.write(encodeFrame(encodeHello({ sender, receiver, lane })));
   }
 
@@ -121,13 +122,13 @@ export class TcpOutbound {
     if (this.ready) {
       if (body.length > 0)
         throw new MalformedFrame(`expected a keep-alive frame, but received ${body.length} bytes`);
-      this.#life.noteHeard();
+      this.#keepAlive.noteReceived();
       // A keep-alive frame that arrives before any ping advertises support for lanes (see `TcpInbound`).
-      if (!this.#life.everAsked) this.#owner.onSecondLane();
-      this.#unaskedSigns = Math.max(this.#unaskedSigns, this.#life.unasked);
+      if (!this.#keepAlive.hasPinged) this.#owner.onUrgentLaneSupported();
+      this.#unsolicitedFrames = Math.max(this.#unsolicitedFrames, this.#keepAlive.unsolicited);
       return;
     }
-    const refusal = judgeAnswer(body, this.#call.receiver, this.#context.identity);
+    const refusal = judgeAnswer(body, this.#request.receiver, this.#context.identity);
     if (refusal) this.#refused(refusal.reason, refusal.message);
     else this.#onWelcome(decodeWelcome(body));
   }
@@ -135,13 +136,13 @@ export class TcpOutbound {
   #onWelcome(identity: TransportIdentity): void {
     this.#answeredBy = identity;
     this.#context.settings.clock.clearTimer(this.#timer);
-    this.#life.begin();
+    this.#keepAlive.start();
     this.#owner.onReady();
   }
 
   #onTimeout(): void {
     const { handshakeTimeoutMs } = this.#context.settings;
-    if (this.#isGreeting) {
+    if (this.#sentHello) {
       this.#refused('timeout', `no response to the handshake within ${handshakeTimeoutMs} ms`);
     } else {
       this.#socket.destroy(`no connection within ${handshakeTimeoutMs} ms`);
@@ -166,7 +167,7 @@ export class TcpOutbound {
 
   #onClosed(reason: string): void {
     this.#context.settings.clock.clearTimer(this.#timer);
-    this.#life.end();
+    this.#keepAlive.stop();
     this.#owner.onEnded({
       reason,
       wasReady: this.ready,

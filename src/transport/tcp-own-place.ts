@@ -8,9 +8,9 @@ import { TcpOutbound } from './tcp-outbound.ts';
  * Checks whether an address leads to this endpoint, by dialling the address and comparing the identity in the
  * welcome with the local one.
  */
-export class TcpOwnPlace {
+export class TcpSelfProbe {
   readonly #context: TcpContext;
-  readonly #calls = new Set<TcpOutbound>();
+  readonly #probes = new Set<TcpOutbound>();
 
   constructor(context: TcpContext) {
     this.#context = context;
@@ -22,30 +22,30 @@ export class TcpOwnPlace {
     if (typeof address === 'string' || isWildcard(address)) return Promise.resolve('nobody');
     const { identity } = this.#context;
     return new Promise((resolve) => {
-      const call = new TcpOutbound(
+      const probe = new TcpOutbound(
         this.#context,
-        { receiver: identity.id, address, lane: 'data', sender: strangerNamed(identity.id) },
+        { receiver: identity.id, address, lane: 'data', sender: probeIdentity(identity.id) },
         {
           onReady: () => {
-            const { answeredBy } = call;
+            const { answeredBy } = probe;
             const isSelf = answeredBy !== null && sameMember(answeredBy, identity);
             if (isSelf && answeredBy.boot === identity.boot)
               resolve(isLoopback(address) ? 'this-machine' : 'others');
-            call.close('self-probe finished');
+            probe.close('self-probe finished');
           },
-          onSecondLane: () => {},
+          onUrgentLaneSupported: () => {},
           onEnded: () => {
-            this.#calls.delete(call);
+            this.#probes.delete(probe);
             resolve('nobody');
           },
         },
       );
-      this.#calls.add(call);
+      this.#probes.add(probe);
     });
   }
 
   close(): void {
-    for (const call of [...this.#calls]) call.close('endpoint closed');
+    for (const probe of [...this.#probes]) probe.close('endpoint closed');
   }
 }
 
@@ -53,7 +53,7 @@ export class TcpOwnPlace {
  * Returns a placeholder identity for the probe. An endpoint refuses a hello with its own identity, because
  * that normally comes from a copy of its data directory.
  */
-const strangerNamed = (id: string): TransportIdentity => ({
+const probeIdentity = (id: string): TransportIdentity => ({
   id,
   incarnation: '0000000000000000',
   boot: 1,

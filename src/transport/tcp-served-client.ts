@@ -1,14 +1,14 @@
 import type { AcceptClient, ChannelOwner, ClientChannel } from './client-channel.ts';
 import type { FramedSocket } from './framed-socket.ts';
 import { eachMessage, MessageBatch } from './message-batch.ts';
-import { lifeFrame } from './tcp-context.ts';
+import { keepAliveFrame } from './tcp-context.ts';
 
 /** The replica's end of the connection to an accepted client. */
 export class TcpServedClient implements ClientChannel {
   readonly #socket: FramedSocket;
   readonly #batch: MessageBatch;
   readonly #owner: ChannelOwner;
-  #isOver = false;
+  #isClosed = false;
 
   constructor(socket: FramedSocket, accept: AcceptClient) {
     this.#socket = socket;
@@ -34,15 +34,15 @@ export class TcpServedClient implements ClientChannel {
     if (body.length > 0) eachMessage(body, this.#receive);
     // Reply to a ping only when nothing is queued, so that replies cannot pile up for a client that never
     // reads.
-    else if (this.#socket.queuedBytes === 0) this.#socket.write(lifeFrame);
+    else if (this.#socket.queuedBytes === 0) this.#socket.write(keepAliveFrame);
   }
 
   onClosed(reason: string): void {
-    this.#isOver = true;
+    this.#isClosed = true;
     this.#owner.closed(reason);
   }
 
   readonly #receive = (message: Uint8Array): void => {
-    if (!this.#isOver) this.#owner.receive(message);
+    if (!this.#isClosed) this.#owner.receive(message);
   };
 }

@@ -2,7 +2,7 @@ import type { Clock } from '../doors/clock.ts';
 import { nodeClock } from '../doors/node-clock.ts';
 import { nodeRandom } from '../doors/node-random.ts';
 import type { Random } from '../doors/random.ts';
-import { isOptions, shown, unknownOptions } from '../raft/option-mistakes.ts';
+import { formatValue, isOptions, platformKey, unknownOptions } from '../raft/option-mistakes.ts';
 import { type Address, parseAddress } from './address.ts';
 import { TransportFailed } from './errors.ts';
 import { defaultFrameBytesMax } from './frame.ts';
@@ -43,6 +43,10 @@ export interface TcpTransportOptions {
    */
   readonly tls?: TlsOptions | (() => TlsOptions) | undefined;
   /** Replaces the clock and the random number generator. Defaults to those of the system. */
+  readonly platform?:
+    | { readonly clock?: Clock | undefined; readonly random?: Random | undefined }
+    | undefined;
+  /** @deprecated Use `platform`, which takes precedence. */
   readonly doors?: { readonly clock?: Clock | undefined; readonly random?: Random | undefined } | undefined;
 }
 
@@ -64,27 +68,27 @@ export interface TcpSettings {
 
 /** @throws TransportFailed if the options are invalid. The message lists every problem. */
 export function tcpSettings(options: TcpTransportOptions): TcpSettings {
-  if (!isOptions(options)) throw invalid([`expected an object of options, found ${shown(options)}`]);
-  const mistakes = unknownOptions(options, Object.keys(KNOWN));
+  if (!isOptions(options)) throw invalid([`expected an object of options, found ${formatValue(options)}`]);
+  const problems = unknownOptions(options, Object.keys(KNOWN_OPTIONS));
   for (const [name, known] of [
     ['reconnect', ['fromMs', 'toMs']],
-    ['doors', ['clock', 'random']],
+    [platformKey(options), ['clock', 'random']],
   ] as const) {
     const given: unknown = options[name];
     if (given === undefined) continue;
-    if (isOptions(given)) mistakes.push(...unknownOptions(given, known, `${name}.`));
-    else mistakes.push(`${name}: expected an object, got ${shown(given)}`);
+    if (isOptions(given)) problems.push(...unknownOptions(given, known, `${name}.`));
+    else problems.push(`${name}: expected an object, got ${formatValue(given)}`);
   }
   const address = (name: string, text: unknown): Address => {
-    const parsed = typeof text === 'string' ? parseAddress(text) : `${shown(text)} is not a string`;
+    const parsed = typeof text === 'string' ? parseAddress(text) : `${formatValue(text)} is not a string`;
     if (typeof parsed !== 'string') return parsed;
-    mistakes.push(`${name}: ${parsed}`);
+    problems.push(`${name}: ${parsed}`);
     return { host: '', port: 0 };
   };
   const positive = (name: string, value: number | undefined, fallback: number, max: number): number => {
     if (value === undefined) return fallback;
     if (Number.isSafeInteger(value) && value >= 1 && value <= max) return value;
-    mistakes.push(`${name}: expected an integer from 1 to ${max}, got ${shown(value)}`);
+    problems.push(`${name}: expected an integer from 1 to ${max}, got ${formatValue(value)}`);
     return fallback;
   };
   const settings: Omit<TcpSettings, 'tls'> = {
@@ -101,21 +105,21 @@ export function tcpSettings(options: TcpTransportOptions): TcpSettings {
     keepAliveMs: positive('keepAliveMs', options.keepAliveMs, 2000, DAY_MS),
     reconnectFromMs: positive('reconnect.fromMs', options.reconnect?.fromMs, 50, DAY_MS),
     reconnectToMs: positive('reconnect.toMs', options.reconnect?.toMs, 2000, DAY_MS),
-    clock: options.doors?.clock ?? nodeClock(),
-    random: options.doors?.random ?? nodeRandom(),
+    clock: options[platformKey(options)]?.clock ?? nodeClock(),
+    random: options[platformKey(options)]?.random ?? nodeRandom(),
   };
   if (settings.reconnectToMs < settings.reconnectFromMs) {
-    mistakes.push(
+    problems.push(
       `reconnect: toMs (${settings.reconnectToMs}) is less than fromMs (${settings.reconnectFromMs})`,
     );
   }
-  const certificates = certificatesOf(options.tls, mistakes);
-  if (mistakes.length > 0) throw invalid(mistakes);
+  const certificates = certificatesOf(options.tls, problems);
+  if (problems.length > 0) throw invalid(problems);
   return { ...settings, tls: certificates === null ? null : new TlsLinks(certificates, settings) };
 }
 
 /** The names of all options. The type makes a missing name a compile error. */
-const KNOWN: Readonly<Record<keyof TcpTransportOptions, true>> = {
+const KNOWN_OPTIONS: Readonly<Record<keyof TcpTransportOptions, true>> = {
   listen: true,
   advertise: true,
   queueBytesMax: true,
@@ -124,12 +128,13 @@ const KNOWN: Readonly<Record<keyof TcpTransportOptions, true>> = {
   keepAliveMs: true,
   reconnect: true,
   tls: true,
+  platform: true,
   doors: true,
 };
 
-function invalid(mistakes: readonly string[]): TransportFailed {
+function invalid(problems: readonly string[]): TransportFailed {
   return new TransportFailed(
-    `invalid options for tcpTransport:\n${mistakes.map((m) => `  - ${m}`).join('\n')}`,
+    `invalid options for tcpTransport:\n${problems.map((m) => `  - ${m}`).join('\n')}`,
   );
 }
 

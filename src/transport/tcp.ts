@@ -22,7 +22,7 @@ import { TcpContext } from './tcp-context.ts';
 import { TcpInbound } from './tcp-inbound.ts';
 import type { LinkTarget, TcpLink } from './tcp-link.ts';
 import { TcpLinks } from './tcp-links.ts';
-import { TcpOwnPlace } from './tcp-own-place.ts';
+import { TcpSelfProbe } from './tcp-own-place.ts';
 import { type TcpSettings, type TcpTransportOptions, tcpSettings } from './tcp-settings.ts';
 import type { TlsLinks } from './tls.ts';
 import { encodeInPieces } from './wire.ts';
@@ -57,9 +57,9 @@ class TcpEndpoint implements TcpTransport {
   #listenPort: number;
   readonly #peers = new PeerTable();
   #links: TcpLinks | null = null;
-  #ownPlace: TcpOwnPlace | null = null;
+  #selfProbe: TcpSelfProbe | null = null;
   /** Accepted connections that have not finished their handshake, oldest first. */
-  readonly #strangers = new Set<TcpInbound>();
+  readonly #handshaking = new Set<TcpInbound>();
   /**
    * Inbound peer connections, keyed by id, incarnation, boot number and lane. With this key, a member's
    * connection cannot be displaced by a stray process with the same id, or by a copy of its data directory
@@ -98,20 +98,22 @@ class TcpEndpoint implements TcpTransport {
     this.#state = 'opening';
     const context = new TcpContext(this.#settings, this.#counters, local, this.#servedGroups);
     this.#context = context;
-    if (this.#settings.tls !== null) this.#tellOfCertificates(this.#settings.tls, context);
+    if (this.#settings.tls !== null) this.#reportUnusableCertificates(this.#settings.tls, context);
     const server = createServer(
       { noDelay: true, keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_AFTER_MS },
-      (socket) => this.#take(socket, context),
+      (socket) => this.#onConnection(socket, context),
     );
     server.maxConnections = CONNECTIONS_MAX;
     server.on('drop', () =>
-      this.#noRoom(context, `the limit of ${CONNECTIONS_MAX} open connections has been reached`),
+      this.#reportOverloaded(context, `the limit of ${CONNECTIONS_MAX} open connections has been reached`),
     );
     this.#server = server;
     await listen(server, this.#settings);
     // Once listening, a server emits errors only when an accept fails (no file descriptors left, for
     // example), and it keeps running.
-    server.on('error', (error) => this.#noRoom(context, `cannot accept a connection: ${errorReason(error)}`));
+    server.on('error', (error) =>
+      this.#reportOverloaded(context, `cannot accept a connection: ${errorReason(error)}`),
+    );
     if (this.#state !== 'opening') {
       server.close();
       throw new TransportFailed('this transport was closed while it was opening');
@@ -119,7 +121,7 @@ class TcpEndpoint implements TcpTransport {
     this.#listenPort = portOf(server);
     this.#state = 'open';
     this.#links = new TcpLinks(context);
-    this.#ownPlace = new TcpOwnPlace(context);
+    this.#selfProbe = new TcpSelfProbe(context);
     this.#connect(context);
   }
 
@@ -141,7 +143,7 @@ class TcpEndpoint implements TcpTransport {
     const lane = laneOf(envelope.message);
     if (!link) {
       this.#counters.droppedUnknownPeer += 1;
-    } else if (!link.ready || !link.understands(envelope.message, lane)) {
+    } else if (!link.ready || !link.peerSupports(envelope.message, lane)) {
       this.#counters.droppedDisconnected += 1;
     } else {
       const frame = this.#encode(envelope, link.peer);
@@ -150,7 +152,7 @@ class TcpEndpoint implements TcpTransport {
   }
 
   get callsAgainWithinMs(): number {
-    return this.#settings.reconnectToMs + CALL_MS;
+    return this.#settings.reconnectToMs + CONNECT_ALLOWANCE_MS;
   }
 
   callers(): TransportIdentity[] {
@@ -163,7 +165,7 @@ class TcpEndpoint implements TcpTransport {
   }
 
   async foundBy(address: string): Promise<FoundBy> {
-    return this.#state === 'open' && this.#ownPlace !== null ? this.#ownPlace.foundBy(address) : 'nobody';
+    return this.#state === 'open' && this.#selfProbe !== null ? this.#selfProbe.foundBy(address) : 'nobody';
   }
 
   stats(): TransportStats {
@@ -183,20 +185,21 @@ class TcpEndpoint implements TcpTransport {
       else resolve();
     });
     this.#links?.close();
-    this.#ownPlace?.close();
+    this.#selfProbe?.close();
     this.#settings.tls?.close();
-    for (const inbound of [...this.#strangers, ...this.#inbound.values()]) inbound.destroy('endpoint closed');
+    for (const inbound of [...this.#handshaking, ...this.#inbound.values()])
+      inbound.destroy('endpoint closed');
     for (const { client } of [...this.#clients]) client?.close('endpoint closed');
     await stopped;
   }
 
-  #tellOfCertificates({ certificates }: TlsLinks, context: TcpContext): void {
+  #reportUnusableCertificates({ certificates }: TlsLinks, context: TcpContext): void {
     certificates.onUnusable = (message) =>
-      context.tell({ kind: 'refused', peer: null, address: this.address, reason: 'not-trusted', message });
+      context.emit({ kind: 'refused', peer: null, address: this.address, reason: 'not-trusted', message });
   }
 
   #connect(context: TcpContext): void {
-    this.#links?.follow(this.#peers.peers.filter((peer) => !this.#isSelf(peer, context.identity)));
+    this.#links?.setPeers(this.#peers.peers.filter((peer) => !this.#isSelf(peer, context.identity)));
   }
 
   /**
@@ -226,7 +229,7 @@ class TcpEndpoint implements TcpTransport {
       if (!(error instanceof MalformedFrame)) throw error;
       this.#counters.badFrames += 1;
       const reason = `not sent: ${error.reason}`;
-      this.#context?.tell({ kind: 'bad-frame', peer: peer.id, address: peer.address, reason });
+      this.#context?.emit({ kind: 'bad-frame', peer: peer.id, address: peer.address, reason });
       return null;
     }
   }
@@ -244,7 +247,7 @@ class TcpEndpoint implements TcpTransport {
     for (const piece of frame) link.send(piece, lane);
   }
 
-  #take(socket: Socket, context: TcpContext): void {
+  #onConnection(socket: Socket, context: TcpContext): void {
     const { tls } = context.settings;
     if (tls === null) {
       this.#accept(socket, context);
@@ -256,7 +259,7 @@ class TcpEndpoint implements TcpTransport {
       onRefused: (message, plain) => {
         countRefusal(context.counters, 'not-trusted');
         const address = formatAddress({ host, port });
-        context.tell({ kind: 'refused', peer: null, address, reason: 'not-trusted', message });
+        context.emit({ kind: 'refused', peer: null, address, reason: 'not-trusted', message });
         plain?.end(encodeFrame(encodeRefusal({ reason: 'not-trusted', message })));
       },
     });
@@ -267,24 +270,24 @@ class TcpEndpoint implements TcpTransport {
       onWelcomed: (welcomed) => this.#onWelcomed(welcomed),
       clientsFull: () => (this.#clients.size < CLIENTS_MAX ? null : `${CLIENTS_MAX} clients are connected`),
       onClosed: (closed) => {
-        this.#strangers.delete(closed);
+        this.#handshaking.delete(closed);
         this.#clients.delete(closed);
         const key = inboundKey(closed);
         if (key !== null && this.#inbound.get(key) === closed) this.#inbound.delete(key);
       },
     });
-    this.#strangers.add(inbound);
-    if (this.#strangers.size <= STRANGERS_MAX) return;
+    this.#handshaking.add(inbound);
+    if (this.#handshaking.size <= PENDING_HANDSHAKES_MAX) return;
     // Evict the oldest connection. A real peer finishes its handshake in one round trip, so the oldest has
     // already had enough time.
-    for (const oldest of this.#strangers) {
-      oldest.refuse('overloaded', `${STRANGERS_MAX} handshakes are already in progress`);
+    for (const oldest of this.#handshaking) {
+      oldest.refuse('overloaded', `${PENDING_HANDSHAKES_MAX} handshakes are already in progress`);
       break;
     }
   }
 
   #onWelcomed(inbound: TcpInbound): void {
-    this.#strangers.delete(inbound);
+    this.#handshaking.delete(inbound);
     if (inbound.client !== null) this.#clients.add(inbound);
     const key = inboundKey(inbound);
     if (inbound.sender === null || key === null) return;
@@ -295,9 +298,9 @@ class TcpEndpoint implements TcpTransport {
     this.#links?.wake(inbound.sender.id);
   }
 
-  #noRoom(context: TcpContext, message: string): void {
+  #reportOverloaded(context: TcpContext, message: string): void {
     countRefusal(this.#counters, 'overloaded');
-    context.tell({
+    context.emit({
       kind: 'refused',
       peer: null,
       address: this.address,
@@ -317,7 +320,7 @@ const inboundKey = ({ sender, lane }: TcpInbound): string | null =>
  * The time allowed for one connection attempt after its backoff: enough for two round trips around the world,
  * or for a busy machine.
  */
-const CALL_MS = 500;
+const CONNECT_ALLOWANCE_MS = 500;
 /** The limit on all accepted connections. */
 const CONNECTIONS_MAX = 1024;
 /** The limit on client connections. It is below the total, so that members can always connect. */
@@ -328,7 +331,7 @@ const CLIENTS_MAX = CONNECTIONS_MAX - 128;
  */
 const KEEP_ALIVE_AFTER_MS = 60_000;
 /** The limit on accepted connections that have not finished their handshake. */
-const STRANGERS_MAX = 64;
+const PENDING_HANDSHAKES_MAX = 64;
 
 function listen(server: Server, settings: TcpSettings): Promise<void> {
   return new Promise((resolve, reject) => {

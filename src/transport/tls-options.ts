@@ -1,7 +1,7 @@
 import { createSecureContext, type PeerCertificate, type SecureContextOptions } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
 import type { NodeId } from '../raft/identity.ts';
-import { isOptions, shown, unknownOptions } from '../raft/option-mistakes.ts';
+import { formatValue, isOptions, unknownOptions } from '../raft/option-mistakes.ts';
 import { errorReason } from './error-reason.ts';
 
 /**
@@ -63,28 +63,28 @@ export class Certificates {
  * Validates the `tls` option and appends any error to `problems`. Returns null if the option is absent or
  * invalid.
  */
-export function certificatesOf(given: unknown, mistakes: string[]): Certificates | null {
+export function certificatesOf(given: unknown, problems: string[]): Certificates | null {
   if (given === undefined) return null;
   const read = typeof given === 'function' ? (given as () => TlsOptions) : () => given as TlsOptions;
   const first = readUsable(read, null);
   if (typeof first !== 'string') return new Certificates(read, first);
-  mistakes.push(first);
+  problems.push(first);
   return null;
 }
 
 /** Calls `read` and returns the options if they are valid, or else an error message. */
-function readUsable(read: () => TlsOptions, before: TlsOptions | null): TlsOptions | string {
+function readUsable(read: () => TlsOptions, previous: TlsOptions | null): TlsOptions | string {
   try {
     const options = read();
-    if (before !== null && isDeepStrictEqual(contextOf(options), contextOf(before))) return options;
-    const mistakes = tlsMistakes(options);
-    return mistakes.length === 0 ? options : mistakes.map((mistake) => `tls${mistake}`).join('; ');
+    if (previous !== null && isDeepStrictEqual(contextOf(options), contextOf(previous))) return options;
+    const problems = validateTlsOptions(options);
+    return problems.length === 0 ? options : problems.map((problem) => `tls${problem}`).join('; ');
   } catch (error) {
     return `tls: ${error instanceof Error ? errorReason(error) : String(error)}`;
   }
 }
 
-const KNOWN: Readonly<Record<keyof TlsOptions, true>> = {
+const KNOWN_OPTIONS: Readonly<Record<keyof TlsOptions, true>> = {
   key: true,
   cert: true,
   pfx: true,
@@ -101,31 +101,31 @@ const KNOWN: Readonly<Record<keyof TlsOptions, true>> = {
  *
  * @throws Error if a certificate or key cannot be parsed.
  */
-function tlsMistakes(options: TlsOptions): string[] {
-  if (!isOptions(options)) return [`: expected an object of options, found ${shown(options)}`];
+function validateTlsOptions(options: TlsOptions): string[] {
+  if (!isOptions(options)) return [`: expected an object of options, found ${formatValue(options)}`];
   const { ca, plain, pfx } = options;
-  const mistakes = unknownOptions(options, Object.keys(KNOWN), '.');
+  const problems = unknownOptions(options, Object.keys(KNOWN_OPTIONS), '.');
   if (ca === undefined)
-    mistakes.push(".ca: expected the certificate of the authority that signs the members' certificates");
+    problems.push(".ca: expected the certificate of the authority that signs the members' certificates");
   for (const one of [ca ?? []].flat()) {
-    if (!isCertificate(one)) mistakes.push(`.ca: expected the text of a PEM file, found ${shown(one)}`);
+    if (!isCertificate(one)) problems.push(`.ca: expected the text of a PEM file, found ${formatValue(one)}`);
   }
   for (const name of ['key', 'cert'] as const) {
     if (pfx === undefined && options[name] === undefined)
-      mistakes.push(
+      problems.push(
         `.${name}: expected the text of a PEM file, found nothing: both sides must present a certificate`,
       );
   }
   for (const name of ['isOf', 'isClient'] as const) {
-    const judge: unknown = options[name];
-    if (judge !== undefined && typeof judge !== 'function')
-      mistakes.push(`.${name}: expected a function, found ${shown(judge)}`);
+    const callback: unknown = options[name];
+    if (callback !== undefined && typeof callback !== 'function')
+      problems.push(`.${name}: expected a function, found ${formatValue(callback)}`);
   }
   if (plain !== undefined && !['refused', 'accepted', 'dialled'].includes(plain)) {
-    mistakes.push(`.plain: expected refused, accepted or dialled, found ${shown(plain)}`);
+    problems.push(`.plain: expected refused, accepted or dialled, found ${formatValue(plain)}`);
   }
   createSecureContext(contextOf(options));
-  return mistakes;
+  return problems;
 }
 
 /**

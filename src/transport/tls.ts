@@ -22,7 +22,7 @@ export interface Acceptor {
  * The first byte of a TLS connection. A plaintext connection starts with the high byte of the handshake's
  * length, which is smaller.
  */
-const TLS_BEGINS = 0x16;
+const TLS_FIRST_BYTE = 0x16;
 /** The limit on accepted connections that have not finished the TLS handshake. */
 const SECURING_MAX = 64;
 
@@ -54,7 +54,7 @@ export class TlsLinks {
       // A member is identified by its id, not by its host name.
       servername: '',
       checkServerIdentity: (_host, certificate) => {
-        const problem = doubtOf(options, receiver, certificate);
+        const problem = verifyMemberCertificate(options, receiver, certificate);
         return problem === null ? undefined : new Error(problem);
       },
     });
@@ -78,13 +78,13 @@ export class TlsLinks {
         const first = socket.read(1) as Buffer | null;
         if (first === null) return;
         socket.unshift(first);
-        const isPlain = first[0] !== TLS_BEGINS;
-        if (isPlain && !this.#takesPlain) {
+        const isPlain = first[0] !== TLS_FIRST_BYTE;
+        if (isPlain && !this.#acceptsPlain) {
           this.#refusePlain(socket, acceptor);
           return;
         }
         this.#clock.clearTimer(timer);
-        if (isPlain) this.#letIn(socket, socket, acceptor);
+        if (isPlain) this.#admit(socket, socket, acceptor);
         else this.#secure(socket, acceptor);
       });
   }
@@ -93,9 +93,9 @@ export class TlsLinks {
    * Checks that the certificate on `socket` belongs to the member `id`, and returns a refusal message if not.
    * Returns null on success, or for a plaintext connection that the options allow.
    */
-  doubt(socket: Socket, id: NodeId): string | null {
+  verifyMember(socket: Socket, id: NodeId): string | null {
     return socket instanceof TLSSocket
-      ? doubtOf(this.certificates.current(), id, socket.getPeerCertificate())
+      ? verifyMemberCertificate(this.certificates.current(), id, socket.getPeerCertificate())
       : null;
   }
 
@@ -103,11 +103,11 @@ export class TlsLinks {
    * Checks that the certificate on `socket` belongs to a client, and returns a refusal message if not.
    * Returns null on success, or for a plaintext connection that the options allow.
    */
-  doubtOfClient(socket: Socket): string | null {
+  verifyClient(socket: Socket): string | null {
     if (!(socket instanceof TLSSocket)) return null;
-    const { isClient = namesNobody } = this.certificates.current();
+    const { isClient = hasNoDnsName } = this.certificates.current();
     const certificate = socket.getPeerCertificate();
-    const answer = judged('isClient', () => isClient(certificate));
+    const answer = runCertificateCallback('isClient', () => isClient(certificate));
     if (answer === true) return null;
     return `the certificate there is not that of a client: ${answer || namesOf(certificate)}`;
   }
@@ -130,8 +130,8 @@ export class TlsLinks {
       handshakeTimeout: this.#handshakeTimeoutMs,
     })
       .once('secureConnection', (secured) => {
-        if (secured.authorized) this.#letIn(socket, secured, acceptor);
-        else this.#turnAway(socket, secured, acceptor);
+        if (secured.authorized) this.#admit(socket, secured, acceptor);
+        else this.#refuseUntrusted(socket, secured, acceptor);
       })
       .once('tlsClientError', (error) => acceptor.onRefused(errorReason(error), null))
       .emit('connection', socket);
@@ -141,25 +141,25 @@ export class TlsLinks {
    * Refuses an untrusted certificate. The reason is sent over the encrypted connection, and all incoming data
    * is discarded.
    */
-  #turnAway(taken: Socket, secured: TLSSocket, acceptor: Acceptor): void {
-    const timer = this.#clock.setTimer(this.#handshakeTimeoutMs, () => taken.destroy());
-    taken.once('close', () => this.#clock.clearTimer(timer));
+  #refuseUntrusted(raw: Socket, secured: TLSSocket, acceptor: Acceptor): void {
+    const timer = this.#clock.setTimer(this.#handshakeTimeoutMs, () => raw.destroy());
+    raw.once('close', () => this.#clock.clearTimer(timer));
     const code = String(secured.authorizationError);
-    const why = UNTRUSTED[code] ?? 'no authority that this side trusts has signed it';
-    const isShown = Object.keys(secured.getPeerCertificate()).length > 0;
+    const why = UNTRUSTED_REASONS[code] ?? 'no authority that this side trusts has signed it';
+    const hasCertificate = Object.keys(secured.getPeerCertificate()).length > 0;
     secured.on('error', () => {}).resume();
     acceptor.onRefused(
-      isShown ? `the certificate there is not trusted: ${why} (${code})` : 'no certificate was shown',
+      hasCertificate ? `the certificate there is not trusted: ${why} (${code})` : 'no certificate was shown',
       secured,
     );
   }
 
-  #letIn(taken: Socket, ready: Socket, acceptor: Acceptor): void {
-    this.#securing.delete(taken);
+  #admit(raw: Socket, ready: Socket, acceptor: Acceptor): void {
+    this.#securing.delete(raw);
     acceptor.onReady(ready);
   }
 
-  get #takesPlain(): boolean {
+  get #acceptsPlain(): boolean {
     return (this.certificates.current().plain ?? 'refused') !== 'refused';
   }
 
@@ -170,14 +170,15 @@ export class TlsLinks {
   }
 }
 
-function doubtOf(
-  { isOf = isNamed, isClient }: TlsOptions,
+function verifyMemberCertificate(
+  { isOf = hasDnsName, isClient }: TlsOptions,
   id: NodeId,
   certificate: PeerCertificate,
 ): string | null {
-  const ofClient = isClient === undefined ? false : judged('isClient', () => isClient(certificate));
-  if (ofClient === true) return `the certificate there is that of a client, and not of ${id}`;
-  const answer = ofClient || judged('isOf', () => isOf(id, certificate));
+  const clientResult =
+    isClient === undefined ? false : runCertificateCallback('isClient', () => isClient(certificate));
+  if (clientResult === true) return `the certificate there is that of a client, and not of ${id}`;
+  const answer = clientResult || runCertificateCallback('isOf', () => isOf(id, certificate));
   if (answer === true) return null;
   return `the certificate there is not that of ${id}: ${answer || namesOf(certificate)}`;
 }
@@ -186,9 +187,9 @@ function doubtOf(
  * Runs the user's `isOf` or `isClient` callback and returns its result as a boolean. If the callback throws,
  * or returns an Error or a promise, returns a message instead, and the certificate must be refused.
  */
-function judged(name: 'isOf' | 'isClient', judge: () => unknown): boolean | string {
+function runCertificateCallback(name: 'isOf' | 'isClient', callback: () => unknown): boolean | string {
   try {
-    const answer = judge();
+    const answer = callback();
     // Node's `checkServerIdentity` takes the same arguments and returns an Error to reject, so an Error must
     // not count as true.
     if (answer instanceof Error || types.isNativeError(answer)) return `tls.${name} gave ${String(answer)}`;
@@ -205,15 +206,15 @@ const namesOf = ({ subjectaltname = 'no alternative name' }: PeerCertificate): s
   `it has ${subjectaltname}`;
 
 /** Explanations by OpenSSL error code. The many codes for an unknown signer share a default message. */
-const UNTRUSTED: Readonly<Record<string, string>> = {
+const UNTRUSTED_REASONS: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: 'it has expired',
   CERT_NOT_YET_VALID: 'it is not valid yet',
 };
 
-function isNamed(id: NodeId, { subjectaltname = '' }: PeerCertificate): boolean {
+function hasDnsName(id: NodeId, { subjectaltname = '' }: PeerCertificate): boolean {
   return subjectaltname.split(', ').includes(`DNS:${id}`);
 }
 
-function namesNobody({ subjectaltname = '' }: PeerCertificate): boolean {
+function hasNoDnsName({ subjectaltname = '' }: PeerCertificate): boolean {
   return !subjectaltname.split(', ').some((name) => name.startsWith('DNS:'));
 }

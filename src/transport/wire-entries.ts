@@ -77,10 +77,10 @@ export function readEntries(at: EntriesBounds, reader: HeaderReader, bytes: Uint
     payloadBytes += size;
   }
   const runs = readRuns(count, at, reader);
-  const held = bytes.length - reader.position;
-  if (payloadBytes !== held)
+  const availableBytes = bytes.length - reader.position;
+  if (payloadBytes !== availableBytes)
     throw new MalformedFrame(
-      `payload sizes add up to ${payloadBytes} bytes, but ${held} bytes follow the header`,
+      `payload sizes add up to ${payloadBytes} bytes, but ${availableBytes} bytes follow the header`,
     );
 
   const entries: Entry[] = [];
@@ -138,9 +138,9 @@ function readRuns(
 }
 
 function readKind(reader: HeaderReader): Entry['kind'] {
-  const place = reader.integer('entry kind');
-  const kind = kinds[place];
-  if (kind === undefined) throw new MalformedFrame(`unknown entry kind ${place}`);
+  const kindCode = reader.integer('entry kind');
+  const kind = kinds[kindCode];
+  if (kind === undefined) throw new MalformedFrame(`unknown entry kind ${kindCode}`);
   return kind;
 }
 

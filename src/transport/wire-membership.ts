@@ -63,11 +63,11 @@ export function readJoinRequest(reader: HeaderReader): JoinRequest {
 }
 
 export function readJoinAnswer(reader: HeaderReader): JoinAnswer {
-  const place = reader.integer('answer');
-  const answer = outcomes[place];
-  if (answer === undefined) throw new MalformedFrame(`unknown outcome ${place} in a JoinAnswer`);
+  const code = reader.integer('answer');
+  const answer = outcomes[code];
+  if (answer === undefined) throw new MalformedFrame(`unknown outcome ${code} in a JoinAnswer`);
   const boot = reader.integer('boot', 1);
-  const leaders = reader.nothing() ? null : readMembers(reader);
+  const leaders = reader.skipNull() ? null : readMembers(reader);
   if (leaders !== null && leaders.length !== 1)
     throw new MalformedFrame(`a JoinAnswer names ${leaders.length} leaders, expected 1`);
   return { kind: 'JoinAnswer', answer, boot, leader: leaders?.[0] ?? null };
@@ -79,7 +79,7 @@ export function readBootstrapQuery(reader: HeaderReader): BootstrapQuery {
 
 export function readBootstrapAnswer(reader: HeaderReader): BootstrapAnswer {
   const empty = reader.flag('empty');
-  return { kind: 'BootstrapAnswer', empty, otherMembers: reader.nothing() ? null : readMembers(reader) };
+  return { kind: 'BootstrapAnswer', empty, otherMembers: reader.skipNull() ? null : readMembers(reader) };
 }
 
 /** An outcome is encoded as its index in this array. An index must never be reassigned. */
@@ -97,7 +97,7 @@ const outcomes: readonly JoinOutcome[] = [
 
 export function writeMembers(members: readonly BootstrapMember[] | null, writer: HeaderWriter): void {
   if (members === null) {
-    writer.nothing();
+    writer.nullValue();
     return;
   }
   checkCount(2 * members.length, 2 * bootstrapMembersMax, 'members');
@@ -110,10 +110,10 @@ export function writeMembers(members: readonly BootstrapMember[] | null, writer:
 }
 
 export function readMembers(reader: HeaderReader): BootstrapMember[] {
-  const texts = reader.arrayLength('members');
-  checkCount(texts, 2 * bootstrapMembersMax, 'members');
+  const stringCount = reader.arrayLength('members');
+  checkCount(stringCount, 2 * bootstrapMembersMax, 'members');
   const members: BootstrapMember[] = [];
-  for (let i = 0; i < texts; i += 2) {
+  for (let i = 0; i < stringCount; i += 2) {
     members.push({ id: reader.name('member id'), address: readAddress(reader) });
   }
   return members;
@@ -141,11 +141,11 @@ function writeMetadata(metadata: Metadata, writer: HeaderWriter): void {
 }
 
 function readMetadata(reader: HeaderReader): Metadata {
-  const texts = reader.arrayLength('metadata');
-  checkCount(texts, 2 * metadataKeysMax, 'metadata');
+  const stringCount = reader.arrayLength('metadata');
+  checkCount(stringCount, 2 * metadataKeysMax, 'metadata');
   const pairs: [string, string][] = [];
   let last: string | null = null;
-  for (let i = 0; i < texts; i += 2) {
+  for (let i = 0; i < stringCount; i += 2) {
     const key = reader.unicode('metadata key');
     const value = reader.unicode('metadata value');
     checkMetadataText(key);
@@ -167,11 +167,11 @@ function checkMetadataText(text: string): void {
   if (loneSurrogate.test(text)) throw new MalformedFrame('a metadata string contains a lone surrogate');
 }
 
-function checkCount(texts: number, max: number, what: string): void {
-  if (texts % 2 !== 0)
-    throw new MalformedFrame(`the ${what} list has ${texts} strings, which is not a multiple of 2`);
-  if (texts > max)
-    throw new MalformedFrame(`the ${what} list has ${texts / 2} items, but the limit is ${max / 2}`);
+function checkCount(stringCount: number, max: number, label: string): void {
+  if (stringCount % 2 !== 0)
+    throw new MalformedFrame(`the ${label} list has ${stringCount} strings, which is not a multiple of 2`);
+  if (stringCount > max)
+    throw new MalformedFrame(`the ${label} list has ${stringCount / 2} items, but the limit is ${max / 2}`);
 }
 
 const addressPattern = /^[ -~]{1,255}$/;

@@ -185,7 +185,7 @@ export function writeMessage(message: Message, writer: HeaderWriter): readonly U
  */
 export function readMessage(reader: HeaderReader, valueCount: number, bytes: Uint8Array): Message {
   const code = reader.integer('kind');
-  const expected = VALUES[code];
+  const expected = VALUE_COUNTS[code];
   if (expected === undefined) throw new MalformedFrame(`unknown message kind ${code}`);
   if (valueCount !== expected) {
     throw new MalformedFrame(`message kind ${code} has ${valueCount} values, expected ${expected}`);
@@ -199,7 +199,7 @@ export function readMessage(reader: HeaderReader, valueCount: number, bytes: Uin
 }
 
 /** The number of header values for each message kind, including its code. */
-const VALUES: Readonly<Record<number, number>> = {
+const VALUE_COUNTS: Readonly<Record<number, number>> = {
   [Code.RequestPreVote]: 4,
   [Code.PreVoteResponse]: 3,
   [Code.RequestVote]: 5,
@@ -415,24 +415,24 @@ function checkMessage(message: Message): void {
 }
 
 /** Checks a log position: only index 0 has term 0, and no entry has a term higher than the sender's. */
-function checkPosition(what: string, index: number, logTerm: number, term: number): void {
+function checkPosition(label: string, index: number, logTerm: number, term: number): void {
   if ((index === 0) !== (logTerm === 0)) {
     throw new MalformedFrame(
-      `${what}Index ${index} and ${what}Term ${logTerm} must be both zero or both positive`,
+      `${label}Index ${index} and ${label}Term ${logTerm} must be both zero or both positive`,
     );
   }
-  checkTermOf(what, logTerm, term);
+  checkTermOf(label, logTerm, term);
 }
 
-function checkTermOf(what: string, logTerm: number, term: number): void {
-  if (logTerm > term) throw new MalformedFrame(`${what}Term ${logTerm} is greater than term ${term}`);
+function checkTermOf(label: string, logTerm: number, term: number): void {
+  if (logTerm > term) throw new MalformedFrame(`${label}Term ${logTerm} is greater than term ${term}`);
 }
 
 /** A follower cannot acknowledge entries beyond those that it has verified against the leader's log. */
-function checkMatch(said: { readonly matchIndex: number; readonly verifiedIndex: number }): void {
-  if (said.matchIndex > said.verifiedIndex) {
+function checkMatch(response: { readonly matchIndex: number; readonly verifiedIndex: number }): void {
+  if (response.matchIndex > response.verifiedIndex) {
     throw new MalformedFrame(
-      `matchIndex ${said.matchIndex} is greater than verifiedIndex ${said.verifiedIndex}`,
+      `matchIndex ${response.matchIndex} is greater than verifiedIndex ${response.verifiedIndex}`,
     );
   }
 }

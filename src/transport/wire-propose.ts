@@ -65,9 +65,9 @@ export function writeProposalsRefused({ requestId, reason }: ProposalsRefused, w
 
 export function readProposalsRefused(reader: HeaderReader): ProposalsRefused {
   const requestId = reader.requestId();
-  const place = reader.integer('reason');
-  const reason = refusals[place];
-  if (reason === undefined) throw new MalformedFrame(`unknown refusal reason ${place} in a ProposeAnswer`);
+  const code = reader.integer('reason');
+  const reason = refusals[code];
+  if (reason === undefined) throw new MalformedFrame(`unknown refusal reason ${code} in a ProposeAnswer`);
   return { kind: 'ProposeAnswer', requestId, accepted: false, reason };
 }
 

@@ -74,9 +74,9 @@ export function writeRepairRefused({ requestId, reason }: RepairRefused, writer:
 
 export function readRepairRefused(reader: HeaderReader): RepairRefused {
   const requestId = reader.requestId();
-  const place = reader.integer('reason');
-  const reason = refusals[place];
-  if (reason === undefined) throw new MalformedFrame(`unknown refusal reason ${place} in a RepairAnswer`);
+  const code = reader.integer('reason');
+  const reason = refusals[code];
+  if (reason === undefined) throw new MalformedFrame(`unknown refusal reason ${code} in a RepairAnswer`);
   return { kind: 'RepairAnswer', requestId, held: false, reason };
 }
 

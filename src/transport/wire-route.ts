@@ -1,7 +1,7 @@
 import type { Envelope } from '../raft/message.ts';
 import { MalformedFrame } from './errors.ts';
 import type { HeaderReader } from './header-reader.ts';
-import { HeaderWriter, type WrittenValues } from './header-writer.ts';
+import { type EncodedValues, HeaderWriter } from './header-writer.ts';
 
 /**
  * The cluster, group, sender and recipient of an envelope. Every header starts with the wire version and
@@ -16,7 +16,7 @@ export type Route = Omit<Envelope, 'message'>;
 export const protocolVersion = 2;
 
 /** The number of header values in a route, including the wire version. */
-export const routeValues = 8;
+export const routeValueCount = 8;
 
 /**
  * Returns the encoded route, from a cache if possible. A replica sends thousands of messages per second to
@@ -25,16 +25,16 @@ export const routeValues = 8;
  *
  * @throws MalformedFrame if the route violates the format.
  */
-export function writtenRoute(route: Route): WrittenValues {
-  const known = routesOf.get(route.from);
-  if (known !== undefined) for (const one of known) if (isSame(one.route, route)) return one.written;
-  const written = write(route);
+export function encodedRoute(route: Route): EncodedValues {
+  const cached = routesOf.get(route.from);
+  if (cached !== undefined) for (const one of cached) if (isSame(one.route, route)) return one.encoded;
+  const encoded = write(route);
   const { clusterId, group, from, to } = route;
   // Copy the fields, so that later changes by the caller cannot make the cache key disagree with the cached
   // bytes.
-  const kept = { route: { clusterId, group, from: { ...from }, to: { ...to } }, written };
-  routesOf.set(from, [...(known ?? []).slice(1 - ROUTES_MAX), kept]);
-  return written;
+  const entry = { route: { clusterId, group, from: { ...from }, to: { ...to } }, encoded };
+  routesOf.set(from, [...(cached ?? []).slice(1 - ROUTES_MAX), entry]);
+  return encoded;
 }
 
 /** @throws MalformedFrame */
@@ -54,7 +54,7 @@ export function readRoute(reader: HeaderReader): Route {
   return { clusterId, group, from, to };
 }
 
-function write({ clusterId, group, from, to }: Route): WrittenValues {
+function write({ clusterId, group, from, to }: Route): EncodedValues {
   return new HeaderWriter()
     .integer('wire version', protocolVersion)
     .name('group', group)
@@ -64,7 +64,7 @@ function write({ clusterId, group, from, to }: Route): WrittenValues {
     .integer('from.boot', from.boot, 1)
     .name('to.id', to.id)
     .hexIdOrNull('to.incarnation', to.incarnation)
-    .written();
+    .encodeAsPrefix();
 }
 
 function isSame(one: Route, other: Route): boolean {
@@ -81,7 +81,7 @@ function isSame(one: Route, other: Route): boolean {
 
 const routesOf = new WeakMap<
   Route['from'],
-  readonly { readonly route: Route; readonly written: WrittenValues }[]
+  readonly { readonly route: Route; readonly encoded: EncodedValues }[]
 >();
 
 /** The number of routes cached per sender. Routes beyond it are encoded again when needed. */

@@ -44,10 +44,10 @@ export function readSnapshotChunk(term: Term, reader: HeaderReader, bytes: Uint8
   const digest = reader.digest('snapshot digest');
   const offset = reader.integer('offset');
   const configurationBytes = reader.integer('configuration bytes');
-  const held = bytes.length - reader.position;
-  if (configurationBytes > held) {
+  const availableBytes = bytes.length - reader.position;
+  if (configurationBytes > availableBytes) {
     throw new MalformedFrame(
-      `the configuration claims ${configurationBytes} bytes, but only ${held} follow the header`,
+      `the configuration claims ${configurationBytes} bytes, but only ${availableBytes} follow the header`,
     );
   }
   const dataAt = reader.position + configurationBytes;
@@ -78,8 +78,8 @@ function parseConfiguration(bytes: Uint8Array): Configuration {
     return parseConfigurationValue(JSON.parse(decoder.decode(bytes)), 'configuration');
   } catch (cause) {
     // Any error from decoding or parsing these untrusted bytes means a malformed frame, not a local bug.
-    const why = cause instanceof MalformedEntry ? cause.reason : 'not valid UTF-8 JSON';
-    throw new MalformedFrame(`invalid snapshot configuration: ${why}`, { cause });
+    const reason = cause instanceof MalformedEntry ? cause.reason : 'not valid UTF-8 JSON';
+    throw new MalformedFrame(`invalid snapshot configuration: ${reason}`, { cause });
   }
 }
 

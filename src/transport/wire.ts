@@ -2,7 +2,7 @@ import type { Envelope } from '../raft/message.ts';
 import { HeaderReader } from './header-reader.ts';
 import { HeaderWriter } from './header-writer.ts';
 import { readMessage, writeMessage } from './wire-message.ts';
-import { readRoute, routeValues, writtenRoute } from './wire-route.ts';
+import { encodedRoute, readRoute, routeValueCount } from './wire-route.ts';
 
 export { protocolVersion } from './wire-route.ts';
 
@@ -21,7 +21,7 @@ export { protocolVersion } from './wire-route.ts';
  * @throws MalformedFrame if the envelope violates the format.
  */
 export function encodeEnvelope(envelope: Envelope, headroomBytes = 0): Uint8Array {
-  const { header, payloads } = written(envelope);
+  const { header, payloads } = encodeHeader(envelope);
   return header.pack(payloads, headroomBytes);
 }
 
@@ -33,7 +33,7 @@ export function encodeEnvelope(envelope: Envelope, headroomBytes = 0): Uint8Arra
  * @throws MalformedFrame if the envelope violates the format.
  */
 export function encodeInPieces(envelope: Envelope, headroomBytes: number): [Uint8Array, ...Uint8Array[]] {
-  const { header, payloads } = written(envelope);
+  const { header, payloads } = encodeHeader(envelope);
   let bytes = 0;
   for (const payload of payloads) bytes += payload.length;
   const areLarge = bytes > payloads.length * LARGE_BYTES;
@@ -46,11 +46,11 @@ export function encodeInPieces(envelope: Envelope, headroomBytes: number): [Uint
  */
 const LARGE_BYTES = 16 * 1024;
 
-function written(envelope: Envelope): {
+function encodeHeader(envelope: Envelope): {
   readonly header: HeaderWriter;
   readonly payloads: readonly Uint8Array[];
 } {
-  const header = new HeaderWriter(writtenRoute(envelope));
+  const header = new HeaderWriter(encodedRoute(envelope));
   return { header, payloads: writeMessage(envelope.message, header) };
 }
 
@@ -67,6 +67,6 @@ export function decodeEnvelope(bytes: Uint8Array): Envelope {
   const reader = new HeaderReader(plain);
   const valueCount = reader.arrayLength('header');
   const { clusterId, group, from, to } = readRoute(reader);
-  const message = readMessage(reader, valueCount - routeValues, plain);
+  const message = readMessage(reader, valueCount - routeValueCount, plain);
   return { clusterId, group, from, to, message };
 }

@@ -8,7 +8,7 @@
  * it would trigger several major GCs per second. Filling the young generation in step with the buffers makes
  * a minor GC free them first.
  */
-export function matchWithGarbage(bufferBytes: number): void {
+export function paceMinorGc(bufferBytes: number): void {
   garbage.owedBytes += bufferBytes;
   for (; garbage.owedBytes >= PIECE_BYTES; garbage.owedBytes -= PIECE_BYTES) {
     garbage.last = new Array(PIECE_BYTES / ELEMENT_BYTES);

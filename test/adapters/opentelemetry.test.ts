@@ -65,13 +65,13 @@ describe('OpenTelemetry metrics', () => {
   async function producedBy(node: MetricsSource): Promise<readonly MetricData[]> {
     const out = new InMemoryMetricExporter(AggregationTemporality.CUMULATIVE);
     const metricProducers = [metricProducer({ nodes: [node] })];
-    const own = new PeriodicExportingMetricReader({
+    const producerReader = new PeriodicExportingMetricReader({
       exporter: out,
       exportIntervalMillis: 1e9,
       metricProducers,
     });
-    const provider = new MeterProvider({ readers: [own] });
-    await own.forceFlush();
+    const provider = new MeterProvider({ readers: [producerReader] });
+    await producerReader.forceFlush();
     const produced = out
       .getMetrics()
       .at(-1)
@@ -81,25 +81,25 @@ describe('OpenTelemetry metrics', () => {
   }
 
   it("include the entire catalogue with each node's values, and are no longer collected after stop()", async () => {
-    const { leader, followers } = await nodes.found(['n1', 'n2', 'n3'], () => ({ raft: steady }));
+    const { leader, followers } = await nodes.bootstrap(['n1', 'n2', 'n3'], () => ({ raft: steady }));
     for (let i = 0; i < 10; i += 1) await leader.propose(1).catch(() => {});
     await followers[0]?.propose(1).catch(() => {});
-    let asked = 0;
+    let calls = 0;
     const all = [leader, ...followers].map((node) => {
       const metrics = node.metrics();
       return {
         id: node.id,
         group: 'default',
         metrics: () => {
-          asked += 1;
+          calls += 1;
           return metrics;
         },
       };
     });
     const { stop } = observeMetrics({ nodes: all, meterProvider });
-    expect(asked).toBe(0);
+    expect(calls).toBe(0);
     const points = new Map((await collected()).map((one) => [one.descriptor.name, one]));
-    expect(asked).toBe(3);
+    expect(calls).toBe(3);
     for (const [name, { kind, help }] of Object.entries(metricCatalogue)) {
       if (kind === 'histogram') continue;
       const expected = all.flatMap(({ id, metrics }) => {
@@ -139,26 +139,27 @@ describe('OpenTelemetry metrics', () => {
     ]);
     for (const { le, count } of commit.buckets) expect(ofLeader('bucket', String(le))).toBe(count);
     stop();
-    const askedBefore = asked;
+    const callsBefore = calls;
     await collected();
-    expect(asked).toBe(askedBefore);
+    expect(calls).toBe(callsBefore);
   });
 
   it('keep their catalogue names when translated to Prometheus, from both observeMetrics and metricProducer', async () => {
-    const { leader } = await nodes.found(['n1'], () => ({ raft: steady }));
+    const { leader } = await nodes.bootstrap(['n1'], () => ({ raft: steady }));
     await leader.propose(1);
     const namesOf = (found: readonly MetricData[]): string[] =>
       found.map((one) => prometheusName(seriesOf(one)));
     const { stop } = observeMetrics({ nodes: [leader], meterProvider });
-    const told = namesOf(await collected());
+    const observedNames = namesOf(await collected());
     stop();
     const parts = (name: string): string[] => ['bucket', 'sum', 'count'].map((part) => `${name}_${part}`);
     const expected = Object.entries(metricCatalogue).flatMap(([name, definition]) => {
-      const isThere = 'sometimes' in definition || 'labels' in definition ? told.includes(name) : true;
-      if (!isThere) return [];
+      const isExported =
+        'sometimes' in definition || 'labels' in definition ? observedNames.includes(name) : true;
+      if (!isExported) return [];
       return definition.kind === 'histogram' ? parts(name) : [name];
     });
-    expect(told.sort()).toEqual(expected.sort());
+    expect(observedNames.sort()).toEqual(expected.sort());
 
     const produced = await producedBy(leader);
     const isHistogram = (name: string): boolean =>
@@ -173,7 +174,7 @@ describe('OpenTelemetry metrics', () => {
   });
 
   it('include real histograms when collected through metricProducer', async () => {
-    const { leader } = await nodes.found(['n1'], () => ({ raft: steady }));
+    const { leader } = await nodes.bootstrap(['n1'], () => ({ raft: steady }));
     for (let i = 0; i < 10; i += 1) await leader.propose(1);
     const { buckets, count, sum } = leader.metrics().raft_commit_latency_seconds;
     const found = (await producedBy(leader)).find(
@@ -273,7 +274,7 @@ describe('OpenTelemetry traces', () => {
   });
 
   it('contain an apply span only on the replica that proposed', async () => {
-    const { leader, followers } = await nodes.found(['n1', 'n2', 'n3'], () => ({ raft: steady }));
+    const { leader, followers } = await nodes.bootstrap(['n1', 'n2', 'n3'], () => ({ raft: steady }));
     await leader.propose(1);
     const index = leader.status().lastIndex;
     await eventually(() => truth(followers.every((node) => node.status().appliedIndex >= index)));
@@ -281,7 +282,7 @@ describe('OpenTelemetry traces', () => {
   });
 
   it('record the error of a failed proposal', async () => {
-    const { followers } = await nodes.found(['n1', 'n2', 'n3'], () => ({ raft: steady }));
+    const { followers } = await nodes.bootstrap(['n1', 'n2', 'n3'], () => ({ raft: steady }));
     await followers[0]?.propose(1).catch(() => {});
     const [propose] = named('raft.propose');
     expect(propose?.status).toMatchObject({ code: 2, message: expect.stringMatching(/not the leader/) });
@@ -312,7 +313,7 @@ describe('OpenTelemetry traces', () => {
         query: () => 0,
       },
     });
-    const { leader, followers } = await nodes.found(['n1', 'n2', 'n3'], options);
+    const { leader, followers } = await nodes.bootstrap(['n1', 'n2', 'n3'], options);
     await leader.propose(1);
     await eventually(() =>
       truth(followers.every((node) => node.status().appliedIndex === leader.status().appliedIndex)),

@@ -15,29 +15,33 @@ beforeEach(() => {
 afterEach(() => nodes.close());
 
 /** Freezes a node's current metrics, so that a test sees the same values each time it reads them. */
-function still(node: Node): { id: string; group: string; metrics(): Metrics; asked: number } {
+function frozenMetricsOf(node: Node): { id: string; group: string; metrics(): Metrics; calls: number } {
   const metrics = node.metrics();
   return {
     id: node.id,
     group: node.group,
-    asked: 0,
+    calls: 0,
     metrics() {
-      this.asked += 1;
+      this.calls += 1;
       return metrics;
     },
   };
 }
 
-async function three() {
-  const { leader, nodes: all, followers } = await nodes.found(['n1', 'n2', 'n3'], () => ({ raft: steady }));
+async function threeNodeSources() {
+  const {
+    leader,
+    nodes: all,
+    followers,
+  } = await nodes.bootstrap(['n1', 'n2', 'n3'], () => ({ raft: steady }));
   for (let i = 0; i < 20; i += 1) await leader.propose(1).catch(() => {});
   await followers[0]?.propose(1).catch(() => {});
-  return all.map(still);
+  return all.map(frozenMetricsOf);
 }
 
 describe('collectMetrics', () => {
   it('exports every metric of every node with its type, help text and values', async () => {
-    const all = await three();
+    const all = await threeNodeSources();
     const registry = new Registry();
     collectMetrics({ registry, nodes: all });
     const families = parsePrometheus(await registry.metrics());
@@ -48,7 +52,7 @@ describe('collectMetrics', () => {
       if (definition.kind === 'histogram') {
         const expected = all.map((node) => ({
           labels: { replica: node.id, group: 'default' },
-          ...wholeOf(node, family.name),
+          ...totalsOf(node, family.name),
         }));
         expect(histogramsOf(family).map(({ buckets: _, ...rest }) => rest)).toEqual(expected);
         continue;
@@ -65,18 +69,18 @@ describe('collectMetrics', () => {
   });
 
   it("reads each node's metrics exactly once per scrape", async () => {
-    const all = await three();
+    const all = await threeNodeSources();
     const registry = new Registry();
     collectMetrics({ registry, nodes: all });
-    expect(all.map(({ asked }) => asked)).toEqual([0, 0, 0]);
+    expect(all.map(({ calls }) => calls)).toEqual([0, 0, 0]);
     await registry.metrics();
-    expect(all.map(({ asked }) => asked)).toEqual([1, 1, 1]);
+    expect(all.map(({ calls }) => calls)).toEqual([1, 1, 1]);
     await registry.metrics();
-    expect(all.map(({ asked }) => asked)).toEqual([2, 2, 2]);
+    expect(all.map(({ calls }) => calls)).toEqual([2, 2, 2]);
   });
 
   it('exports the current nodes when given a function whose result changes', async () => {
-    const all = await three();
+    const all = await threeNodeSources();
     const registry = new Registry();
     let present = all.slice(0, 1);
     collectMetrics({ registry, nodes: () => present });
@@ -92,7 +96,7 @@ describe('collectMetrics', () => {
   });
 
   it('works with default labels, other metrics, resetMetrics and JSON output', async () => {
-    const all = await three();
+    const all = await threeNodeSources();
     const registry = new Registry();
     registry.setDefaultLabels({ zone: 'a' });
     collectMetrics({ registry, nodes: all });
@@ -109,7 +113,7 @@ describe('collectMetrics', () => {
   });
 
   it('produces valid metric names in an OpenMetrics registry', async () => {
-    const all = await three();
+    const all = await threeNodeSources();
     const registry = new Registry();
     registry.setContentType(Registry.OPENMETRICS_CONTENT_TYPE as never);
     collectMetrics({ registry, nodes: all });
@@ -130,9 +134,9 @@ describe('collectMetrics', () => {
     new Gauge({ name: 'raft_term', help: 'Not ours.', registers: [registry] });
     expect(() => collectMetrics({ registry, nodes: [] })).toThrow(/the registry already has raft_term/);
     expect(registry.getMetricsAsArray()).toHaveLength(1);
-    const own = new Registry();
-    collectMetrics({ registry: own, nodes: [] });
-    expect(() => collectMetrics({ registry: own, nodes: [] })).toThrow(
+    const fresh = new Registry();
+    collectMetrics({ registry: fresh, nodes: [] });
+    expect(() => collectMetrics({ registry: fresh, nodes: [] })).toThrow(
       /call collectMetrics once, with all nodes/,
     );
   });
@@ -144,7 +148,7 @@ function samplesOf(metrics: Metrics, name: string): readonly MetricSample[] {
   return typeof value === 'number' ? [{ labels: {}, value }] : (value as MetricSample[]);
 }
 
-function wholeOf(node: { metrics(): Metrics }, name: string): { count: number; sum: number } {
+function totalsOf(node: { metrics(): Metrics }, name: string): { count: number; sum: number } {
   const { count, sum } = node.metrics()[name as 'raft_commit_latency_seconds'];
   return { count, sum };
 }

@@ -24,20 +24,20 @@ const TYPES: ReadonlySet<string> = new Set(['counter', 'gauge', 'histogram', 'su
  */
 export function parsePrometheus(text: string): Map<string, Family> {
   if (!text.endsWith('\n')) throw new Error('the last line does not end with a newline');
-  const begun: { name: string; help: string | null; type: string | null; samples: Sample[] }[] = [];
+  const parsedFamilies: { name: string; help: string | null; type: string | null; samples: Sample[] }[] = [];
   for (const [position, line] of text.split('\n').entries()) {
     const fail = (why: string): never => {
       throw new Error(`line ${position + 1}: ${why}: ${line}`);
     };
     if (line === '') continue;
-    let current = begun.at(-1);
+    let current = parsedFamilies.at(-1);
     const comment = /^# (HELP|TYPE) (\S+) (.+)$/.exec(line);
     if (comment !== null) {
       const [, kind, name = '', rest = ''] = comment;
       if (!NAME.test(name)) fail('invalid metric name');
       if (current?.name !== name) {
         current = { name, help: null, type: null, samples: [] };
-        begun.push(current);
+        parsedFamilies.push(current);
       }
       if (current.samples.length > 0) fail('a metric has a HELP or TYPE line after its samples');
       if (kind === 'HELP') {
@@ -63,7 +63,7 @@ export function parsePrometheus(text: string): Map<string, Family> {
     current.samples.push({ name, labels: labelsOf(labels, fail), value: parsed });
   }
   const families = new Map<string, Family>();
-  for (const { name, help, type, samples } of begun) {
+  for (const { name, help, type, samples } of parsedFamilies) {
     if (help === null || type === null) throw new Error(`${name} has no HELP or no TYPE`);
     if (families.has(name)) throw new Error(`${name} appears twice`);
     families.set(name, { name, help, type, samples });
@@ -77,12 +77,12 @@ function labelsOf(text: string, fail: (why: string) => never): Record<string, st
   const labels: Record<string, string> = {};
   let rest = text;
   while (rest !== '') {
-    const [whole, name, value] =
+    const [matched, name, value] =
       /^([^=,]+)="((?:[^"\\\n]|\\["\\n])*)"(?:,|$)/.exec(rest) ?? fail('invalid labels');
     if (name === undefined || value === undefined || !LABEL.test(name)) return fail('invalid label name');
     if (name in labels) fail(`duplicate label ${name}`);
     labels[name] = value.replace(/\\(.)/g, (_, escaped: string) => (escaped === 'n' ? '\n' : escaped));
-    rest = rest.slice(whole.length);
+    rest = rest.slice(matched.length);
   }
   return labels;
 }
@@ -111,18 +111,18 @@ export function histogramsOf({ name, type, samples }: Family): Histogram[] {
     else one.buckets.push([le === '+Inf' ? Number.POSITIVE_INFINITY : Number(le), value]);
   }
   return [...found.values()].map(({ labels, buckets, sum, count }) => {
-    const of = `${name} ${JSON.stringify(labels)}`;
-    if (sum === undefined || count === undefined) throw new Error(`${of}: no sum or no count`);
+    const label = `${name} ${JSON.stringify(labels)}`;
+    if (sum === undefined || count === undefined) throw new Error(`${label}: no sum or no count`);
     for (const [position, [le, cumulative]] of buckets.entries()) {
       const [leBefore, before] = buckets[position - 1] ?? [Number.NEGATIVE_INFINITY, 0];
-      if (!(le > leBefore)) throw new Error(`${of}: bucket ${le} after ${leBefore}`);
+      if (!(le > leBefore)) throw new Error(`${label}: bucket ${le} after ${leBefore}`);
       if (!(cumulative >= before))
-        throw new Error(`${of}: bucket ${le} has a lower count than the previous bucket`);
+        throw new Error(`${label}: bucket ${le} has a lower count than the previous bucket`);
     }
     const [last, all] = buckets.at(-1) ?? [0, 0];
     if (last !== Number.POSITIVE_INFINITY || all !== count)
-      throw new Error(`${of}: the +Inf bucket is missing or differs from the count`);
-    checkSum(of, buckets, sum);
+      throw new Error(`${label}: the +Inf bucket is missing or differs from the count`);
+    checkSum(label, buckets, sum);
     return { labels, count, sum, buckets };
   });
 }
@@ -138,15 +138,15 @@ export interface Histogram {
  * Checks that the sum lies between the totals obtained by placing every observation at the lower and at the
  * upper bound of its bucket.
  */
-function checkSum(of: string, buckets: readonly [number, number][], sum: number): void {
-  let least = 0;
-  let most = 0;
+function checkSum(label: string, buckets: readonly [number, number][], sum: number): void {
+  let min = 0;
+  let max = 0;
   for (const [position, [le, cumulative]] of buckets.entries()) {
     const [lower, before] = buckets[position - 1] ?? [0, 0];
     if (cumulative === before) continue;
-    least += lower * (cumulative - before);
-    most += le * (cumulative - before);
+    min += lower * (cumulative - before);
+    max += le * (cumulative - before);
   }
-  if (sum < least * 0.999_999 || sum > most * 1.000_001)
-    throw new Error(`${of}: the sum ${sum} is not in ${least}..${most}`);
+  if (sum < min * 0.999_999 || sum > max * 1.000_001)
+    throw new Error(`${label}: the sum ${sum} is not in ${min}..${max}`);
 }

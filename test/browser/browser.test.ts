@@ -23,15 +23,15 @@ itInBrowser(
   "the browser harness reports a page's requests, console errors and exceptions as problems",
   async () => {
     writeFileSync(join(folder, 'other.css'), 'p { color: red }');
-    const { page, troubles } = await openPage(
+    const { page, problems } = await openPage(
       pageOf(
         'needy.html',
         '<link rel="stylesheet" href="other.css"><script>console.error("oh"); throw 1</script>',
       ),
     );
     await page.context().close();
-    expect(troubles).toHaveLength(3);
-    expect(troubles.join('\n')).toMatch(/unexpected request for file:.*other\.css/);
-    expect(troubles.join('\n')).toContain('oh');
+    expect(problems).toHaveLength(3);
+    expect(problems.join('\n')).toMatch(/unexpected request for file:.*other\.css/);
+    expect(problems.join('\n')).toContain('oh');
   },
 );

@@ -5,7 +5,7 @@ import { type Browser, type BrowserContextOptions, chromium, type Page } from 'p
 import { afterAll, expect, it } from 'vitest';
 
 const names = ['chromium', 'chromium-browser', 'google-chrome'];
-const executable = found();
+const executable = findChromium();
 let running: Promise<Browser> | null = null;
 
 /** Opens a local HTML file in the browser. Anything after `#` becomes the URL fragment. */
@@ -28,7 +28,7 @@ export function itInBrowser(name: string, run: (open: Open) => Promise<void>): v
         opened.push(one);
         return one.page;
       });
-      expect(opened.flatMap(({ troubles }) => troubles)).toEqual([]);
+      expect(opened.flatMap(({ problems }) => problems)).toEqual([]);
     } finally {
       for (const { page } of opened) await page.context().close();
     }
@@ -38,7 +38,7 @@ export function itInBrowser(name: string, run: (open: Open) => Promise<void>): v
 export interface OpenedPage {
   readonly page: Page;
   /** The page's console errors and warnings, uncaught exceptions and unexpected requests so far. */
-  readonly troubles: readonly string[];
+  readonly problems: readonly string[];
 }
 
 export async function openPage(file: string, options: BrowserContextOptions = {}): Promise<OpenedPage> {
@@ -47,19 +47,19 @@ export async function openPage(file: string, options: BrowserContextOptions = {}
   const context = await (await running).newContext({ ...options, offline: true });
   const page = await context.newPage();
   page.setDefaultTimeout(30_000);
-  const troubles: string[] = [];
+  const problems: string[] = [];
   const [path = '', hash = ''] = file.split('#');
-  const address = pathToFileURL(path).href;
+  const pageUrl = pathToFileURL(path).href;
   page.on('console', (message) => {
-    if (message.type() === 'error' || message.type() === 'warning') troubles.push(message.text());
+    if (message.type() === 'error' || message.type() === 'warning') problems.push(message.text());
   });
-  page.on('pageerror', (error) => troubles.push(String(error)));
+  page.on('pageerror', (error) => problems.push(String(error)));
   page.on('request', (request) => {
-    const [asked = ''] = request.url().split('#');
-    if (asked !== address && !/^(data|blob):/.test(asked)) troubles.push(`unexpected request for ${asked}`);
+    const [url = ''] = request.url().split('#');
+    if (url !== pageUrl && !/^(data|blob):/.test(url)) problems.push(`unexpected request for ${url}`);
   });
-  await page.goto(`${address}#${hash}`);
-  return { page, troubles };
+  await page.goto(`${pageUrl}#${hash}`);
+  return { page, problems };
 }
 
 async function close(): Promise<void> {
@@ -68,7 +68,7 @@ async function close(): Promise<void> {
   await browser?.close();
 }
 
-function found(): string | null {
+function findChromium(): string | null {
   const folders = (process.env.PATH ?? '').split(delimiter);
   const candidates = names.flatMap((name) => folders.map((folder) => join(folder, name)));
   return candidates.find((path) => canRun(path)) ?? null;

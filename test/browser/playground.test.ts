@@ -17,10 +17,10 @@ const leader = (page: Page) => page.getByRole('button', { name: /^n\d leader/ })
 const click = (page: Page, name: string | RegExp) => page.getByRole('button', { name, exact: true }).click();
 
 /** Sets playback to its highest speed. */
-const hurry = (page: Page) => page.getByRole('slider', { name: 'Speed' }).press('End');
+const setMaxSpeed = (page: Page) => page.getByRole('slider', { name: 'Speed' }).press('End');
 
 /** Returns the HTML of the page sections that show the current step. */
-const shown = (page: Page) =>
+const renderedState = (page: Page) =>
   page
     .locator('.picture, .logs, .now, .on-the-way')
     .evaluateAll((parts) => parts.map((part) => part.innerHTML));
@@ -33,7 +33,7 @@ itInBrowser(
   'ten clicks in the playground make the real core elect a leader, lose it and elect another',
   async (open) => {
     const page = await open(pageFile());
-    await hurry(page);
+    await setMaxSpeed(page);
     for (const name of [
       'Propose a value',
       /^Crash n\d$/,
@@ -60,31 +60,31 @@ itInBrowser(
   async (open) => {
     const file = pageFile();
     const page = await open(file);
-    await hurry(page);
+    await setMaxSpeed(page);
     await click(page, 'Propose a value');
     await page.getByRole('button', { name: /^Crash n\d$/ }).waitFor();
     await page.keyboard.press('ArrowRight');
-    const before = await shown(page);
+    const before = await renderedState(page);
     for (let times = 0; times < 6; times += 1) await page.keyboard.press('ArrowLeft');
-    expect(await shown(page)).not.toEqual(before);
+    expect(await renderedState(page)).not.toEqual(before);
     for (let times = 0; times < 6; times += 1) await page.keyboard.press('ArrowRight');
-    expect(await shown(page)).toEqual(before);
+    expect(await renderedState(page)).toEqual(before);
 
     await page.keyboard.press('ArrowLeft');
     await page.keyboard.press('v');
     await click(page, /^1 \(\d+ steps\)$/);
-    expect(await shown(page)).toEqual(before);
+    expect(await renderedState(page)).toEqual(before);
 
     await click(page, 'Link to this moment');
     const link = await page.getByRole('textbox').inputValue();
     const other = await open(`${file}${new URL(link).hash}`);
-    expect(await shown(other)).toEqual(before);
+    expect(await renderedState(other)).toEqual(before);
   },
 );
 
 itInBrowser('the playground can be operated by keyboard, and describes events in text', async (open) => {
   const page = await open(pageFile());
-  await hurry(page);
+  await setMaxSpeed(page);
   await leader(page).waitFor();
   await page.keyboard.press('3');
   await page.keyboard.press('c');
@@ -99,7 +99,7 @@ itInBrowser('the playground can be operated by keyboard, and describes events in
 /**
  * A browser script that counts, for each message shown during 12 frames, how many distinct positions it had.
  */
-const placesOfMessages = `new Promise((resolve) => {
+const countMessagePositions = `new Promise((resolve) => {
   const places = new Map();
   let frames = 0;
   const look = () => {
@@ -119,15 +119,15 @@ itInBrowser('playground messages are animated, unless the user prefers reduced m
     // Open the run in the middle of its first election.
     const page = await open(`${pageFile()}#5.46_at.5.600`, { reducedMotion });
     await click(page, 'Run');
-    const most = Math.max(...((await page.evaluate(placesOfMessages)) as number[]));
-    if (reducedMotion === 'reduce') expect(most).toBe(1);
-    else expect(most).toBeGreaterThan(1);
+    const maxPositions = Math.max(...((await page.evaluate(countMessagePositions)) as number[]));
+    if (reducedMotion === 'reduce') expect(maxPositions).toBe(1);
+    else expect(maxPositions).toBeGreaterThan(1);
   }
 });
 
 itInBrowser('the playground fits the width of a phone screen', async (open) => {
   const page = await open(pageFile(), { viewport: { width: 390, height: 800 } });
-  await hurry(page);
+  await setMaxSpeed(page);
   await leader(page).waitFor();
   expect(await page.evaluate('document.documentElement.scrollWidth')).toBeLessThanOrEqual(390);
 });

@@ -7,10 +7,10 @@ if (release === null) throw new Error(noHistory);
 const first: typeof present = await import(`${release}/dist/src/transport/index.js`);
 
 // Successive endpoints in a test alternate between the first release and the current code.
-for (const begins of [first, present]) {
-  const name = begins === first ? 'first and current release' : 'current and first release';
+for (const initial of [first, present]) {
+  const name = initial === first ? 'first and current release' : 'current and first release';
   first.addressingConformance({ describe, it }, `${name} TCP`, () => {
-    let next = begins;
+    let next = initial;
     return {
       endpoint: (at) => {
         const { tcpTransport } = next;

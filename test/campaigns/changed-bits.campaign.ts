@@ -24,7 +24,7 @@ const seed = Number(process.env.KONTIKI_SEED ?? 1);
  *
  * @returns A description of the file and the byte offset.
  */
-function flipIn(directory: string, integer: (from: number, to: number) => number): string {
+function flipRandomBit(directory: string, integer: (from: number, to: number) => number): string {
   const files = readdirSync(directory, { recursive: true, withFileTypes: true })
     .filter((one) => one.isFile())
     .map((one) => join(one.parentPath, one.name))
@@ -49,9 +49,9 @@ it.each(['files', 'level'] as const)(
     const { integer } = seeded(seed);
     const directory = mkdtempSync(join(tmpdir(), 'kontiki-bits-'));
     const cluster = new DirectoryCluster(directory, backend);
-    const table = new Map<string, number>();
+    const outcomeCounts = new Map<string, number>();
     const count = (outcome: string): void => {
-      table.set(outcome, (table.get(outcome) ?? 0) + 1);
+      outcomeCounts.set(outcome, (outcomeCounts.get(outcome) ?? 0) + 1);
     };
     try {
       await Promise.all(ids.map((id) => cluster.open(id)));
@@ -59,37 +59,37 @@ it.each(['files', 'level'] as const)(
       for (let flip = 0; flip < FLIPS; flip += 1) {
         const victim: Id = ids[integer(0, ids.length)] ?? 'n1';
         await cluster.close(victim);
-        const where = flipIn(cluster.directoryOf(victim), integer);
+        const location = flipRandomBit(cluster.directoryOf(victim), integer);
         await cluster.write(5);
-        const kind = where.replace(/[0-9]+/g, '#').replace(/ byte.*/, '');
+        const kind = location.replace(/[0-9]+/g, '#').replace(/ byte.*/, '');
         try {
           await cluster.open(victim);
         } catch (error) {
           // Any other error counts as a crash without a clear message.
           if (!(error instanceof StorageRefused))
-            throw new Error(`${victim} failed to open after a bit flip in ${where}`, { cause: error });
-          expect(error.message, where).toMatch(new RegExp(`${directory}|replica ${victim}`));
+            throw new Error(`${victim} failed to open after a bit flip in ${location}`, { cause: error });
+          expect(error.message, location).toMatch(new RegExp(`${directory}|replica ${victim}`));
           count(`${kind}: refused as ${error.reason}, wiped, rejoined as a new server`);
           rmSync(cluster.directoryOf(victim), { recursive: true });
           await cluster.open(victim);
-          await cluster.whole(victim);
+          await cluster.waitUntilRecovered(victim);
           continue;
         }
-        await cluster.whole(victim);
+        await cluster.waitUntilRecovered(victim);
         const { node, outcomes = [] } = cluster.running.get(victim) ?? {};
         const isFound = (node?.metrics().raft_damage_found_total ?? 0) > 0;
-        if (isFound) expect(outcomes, where).not.toEqual([]);
+        if (isFound) expect(outcomes, location).not.toEqual([]);
         count(`${kind}: ${outcomes.join(', ') || 'no effect'}`);
         await cluster.write(20);
       }
       for (const id of ids) {
-        await cluster.whole(id);
+        await cluster.waitUntilRecovered(id);
         const one = cluster.running.get(id);
         expect(one && cluster.missingOn(one), id).toEqual([]);
       }
     } finally {
       console.log(
-        `${backend}, seed ${seed}\n${[...table]
+        `${backend}, seed ${seed}\n${[...outcomeCounts]
           .sort()
           .map(([what, times]) => `${String(times).padStart(5)}  ${what}`)
           .join('\n')}`,

@@ -91,9 +91,9 @@ export class DirectoryCluster {
    */
   async write(count: number): Promise<void> {
     const until = this.acknowledged.length + count;
-    const givesUpAt = performance.now() + 60_000;
+    const deadline = performance.now() + 60_000;
     while (this.acknowledged.length < until) {
-      if (performance.now() > givesUpAt)
+      if (performance.now() > deadline)
         throw new Error(`timed out waiting for a replica to accept writes: ${this.describe()}`);
       const leader = [...this.running.values()].find(({ node }) => node.status().role === 'leader');
       this.#lastNumber += 1;
@@ -115,8 +115,8 @@ export class DirectoryCluster {
    * Waits until the replica `id` is an undamaged voter that holds every acknowledged number. Also waits for
    * any membership change to finish, because the cluster cannot tolerate losing another replica during one.
    */
-  async whole(id: Id): Promise<void> {
-    const givesUpAt = performance.now() + 60_000;
+  async waitUntilRecovered(id: Id): Promise<void> {
+    const deadline = performance.now() + 60_000;
     for (;;) {
       const one = this.running.get(id);
       if (one !== undefined) {
@@ -130,7 +130,7 @@ export class DirectoryCluster {
         });
         if (damage === null && isVoter && isSettled && this.missingOn(one).length === 0) return;
       }
-      if (performance.now() > givesUpAt) throw new Error(`${id} did not recover in time: ${this.describe()}`);
+      if (performance.now() > deadline) throw new Error(`${id} did not recover in time: ${this.describe()}`);
       await new Promise((resolve) => setTimeout(resolve, 20));
     }
   }

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { assault } from '../transport/assault.ts';
+import { sendGarbageTraffic } from '../transport/assault.ts';
 
 const frames = Number(process.env.KONTIKI_FRAMES ?? 1_000_000);
 const seed = Number(process.env.KONTIKI_SEED ?? 1);
@@ -10,7 +10,12 @@ it.each([
   { link: 'encrypted', as: 'peer' },
   { link: 'encrypted', as: 'client' },
 ] as const)('hostile frames from a $as over $link connections leak nothing', async ({ link, as }) => {
-  const { growthBytes, stats, envelopes, entries, leaks } = await assault({ link, as, frames, seed });
+  const { growthBytes, stats, envelopes, entries, leaks } = await sendGarbageTraffic({
+    link,
+    as,
+    frames,
+    seed,
+  });
   const reasons = Object.entries({ ...stats.refusals, 'bad frame': stats.badFrames });
   console.log(
     `${frames.toLocaleString('en')} frames from a ${as} over ${link} connections (seed ${seed}): ` +

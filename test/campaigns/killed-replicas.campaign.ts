@@ -34,7 +34,7 @@ it.each(['files', 'level'] as const)(
           writer.acknowledged.size > atKill + 10 ? true : null,
         );
         cluster.spawn(victim);
-        await eventually(`${victim} has restarted`, 30_000, () => cluster.ask(victim, '/status'));
+        await eventually(`${victim} has restarted`, 30_000, () => cluster.get(victim, '/status'));
       }
       writer.stop();
       await writing;

@@ -22,26 +22,26 @@ it.each(['files', 'level'] as const)(
     const cluster = await KvCluster.start(directory, backend, ['--snapshot-entries', '500']);
     const writers = Array.from({ length: CLIENTS }, (_, at) => new KvWriter(cluster, `client-${at}-`));
     const acknowledged = (): number => writers.reduce((sum, writer) => sum + writer.acknowledged.size, 0);
-    const goesOn = async (what: string): Promise<void> => {
+    const waitForWrites = async (phase: string): Promise<void> => {
       const before = acknowledged();
-      await eventually(`writes are acknowledged ${what}`, 30_000, async () =>
+      await eventually(`writes are acknowledged ${phase}`, 30_000, async () =>
         acknowledged() > before + 100 ? true : null,
       );
     };
     try {
       await cluster.leader();
       const writing = Promise.all(writers.map((writer) => writer.run()));
-      await goesOn('at the start');
+      await waitForWrites('at the start');
       for (let round = 0; round < ROUNDS; round += 1) {
         for (const server of [first, undefined]) {
           const release = server === undefined ? 'this release' : 'the first release';
           for (const { id } of cluster.members) {
             // Stop the replica gracefully or kill it, at random.
             await cluster.kill(id, integer(0, 2) === 0 ? 'SIGTERM' : 'SIGKILL');
-            await goesOn(`without ${id}`);
+            await waitForWrites(`without ${id}`);
             cluster.spawn(id, server);
-            await eventually(`${id} has restarted`, 30_000, () => cluster.ask(id, '/status'));
-            await goesOn(`with ${id} running ${release}`);
+            await eventually(`${id} has restarted`, 30_000, () => cluster.get(id, '/status'));
+            await waitForWrites(`with ${id} running ${release}`);
           }
         }
       }

@@ -21,7 +21,7 @@ const membersOf = (ids: readonly string[]) => ids.map((id) => ({ id, address: id
 function connectTo(ids: readonly string[], options = {}) {
   const client = connect<number, number, string, number>({
     members: membersOf(ids),
-    doors: { dial: nodes.network.dial },
+    platform: { dial: nodes.network.dial },
     ...options,
   });
   clients.push(client);
@@ -53,7 +53,7 @@ function lossyLink() {
 
 describe('a client', () => {
   it('proposes, reads at every consistency level, and reports the leader', async () => {
-    const { leader } = await nodes.found(['a', 'b', 'c'], () => ({
+    const { leader } = await nodes.bootstrap(['a', 'b', 'c'], () => ({
       ...served(),
       raft: { clockDriftMaxRatio: 0.1 },
     }));
@@ -68,23 +68,23 @@ describe('a client', () => {
   });
 
   it('gets its answers while proposals are traced, and its commands appear in the trace', async () => {
-    const { leader } = await nodes.found(['a'], served);
+    const { leader } = await nodes.bootstrap(['a'], served);
     const client = connectTo(['a']);
     await client.propose(1);
     const traced: unknown[] = [];
     const { asyncEnd } = tracingChannel('kontiki:propose');
-    const note = (message: unknown) => traced.push(message);
-    asyncEnd.subscribe(note);
+    const record = (message: unknown) => traced.push(message);
+    asyncEnd.subscribe(record);
     try {
       expect(await client.propose(2)).toBe(3);
     } finally {
-      asyncEnd.unsubscribe(note);
+      asyncEnd.unsubscribe(record);
     }
     expect(traced).toMatchObject([{ id: 'a', entry: { index: leader.status().appliedIndex } }]);
   });
 
   it('discovers the other members from one, and follows a leader change', async () => {
-    const { leader, followers } = await nodes.found(['a', 'b', 'c'], served);
+    const { leader, followers } = await nodes.bootstrap(['a', 'b', 'c'], served);
     const [first, second] = followers;
     if (first === undefined || second === undefined) throw new Error('no followers');
     const client = connectTo([first.id]);
@@ -95,10 +95,10 @@ describe('a client', () => {
   });
 
   it('writes and reads through another replica when it cannot reach the leader', async () => {
-    const { leader } = await nodes.found(['a', 'b', 'c'], served);
+    const { leader } = await nodes.bootstrap(['a', 'b', 'c'], served);
     const { dial } = nodes.network;
     const client = connectTo(['a', 'b', 'c'], {
-      doors: {
+      platform: {
         dial: (to: Parameters<typeof dial>[0], ...rest: [never, never]) =>
           dial(to.id === leader.id ? { ...to, address: 'nowhere' } : to, ...rest),
       },
@@ -108,7 +108,7 @@ describe('a client', () => {
   });
 
   it('queues the commands that exceed its session window, and applies them in order', async () => {
-    await nodes.found(['a'], () => ({ ...served(), sessionWindow: 4 }));
+    await nodes.bootstrap(['a'], () => ({ ...served(), sessionWindow: 4 }));
     const client = connectTo(['a']);
     const results = await Promise.all(Array.from({ length: 50 }, () => client.propose(1)));
     expect(results).toEqual(Array.from({ length: 50 }, (_, i) => i + 1));
@@ -116,7 +116,7 @@ describe('a client', () => {
 
   it('sends a command as it was at the time of the call, even if the caller modifies it later', async () => {
     const stateMachine = { apply: (command: unknown) => command as never, query: () => 0 };
-    await nodes.found(['a'], () => ({ ...served(), stateMachine }));
+    await nodes.bootstrap(['a'], () => ({ ...served(), stateMachine }));
     const client = connectTo(['a']);
     const command = { amount: 1 };
     const proposed = client.propose(command as never);
@@ -125,7 +125,7 @@ describe('a client', () => {
   });
 
   it('does not send commands that were waiting for the session window when their shared signal is aborted', async () => {
-    await nodes.found(['a'], () => ({ ...served(), sessionWindow: 2 }));
+    await nodes.bootstrap(['a'], () => ({ ...served(), sessionWindow: 2 }));
     const client = connectTo(['a']);
     await client.propose(0);
     const all = new AbortController();
@@ -139,7 +139,11 @@ describe('a client', () => {
   });
 
   it('never retries a possibly applied command in a new session, but opens one for later commands', async () => {
-    const { leader } = await nodes.found(['a'], () => ({ ...served(), sessionWindow: 1, sessionsMax: 1 }));
+    const { leader } = await nodes.bootstrap(['a'], () => ({
+      ...served(),
+      sessionWindow: 1,
+      sessionsMax: 1,
+    }));
     let losesAnswer = false;
     const dial: typeof nodes.network.dial = (to, hello, owner) => {
       const receive = (message: Uint8Array) => {
@@ -150,7 +154,7 @@ describe('a client', () => {
       const channel = nodes.network.dial(to, hello, { ...owner, receive });
       return channel;
     };
-    const client = connectTo(['a'], { doors: { dial } });
+    const client = connectTo(['a'], { platform: { dial } });
     await client.propose(1);
     losesAnswer = true;
     const [lost, behind] = [client.propose(10), client.propose(100)];
@@ -165,7 +169,7 @@ describe('a client', () => {
         return super.apply(amount);
       }
     }
-    await nodes.found(['a'], () => ({ ...served(), stateMachine: new Careful(), commandBytesMax: 100 }));
+    await nodes.bootstrap(['a'], () => ({ ...served(), stateMachine: new Careful(), commandBytesMax: 100 }));
     const client = connectTo(['a']);
     const refused = client.propose(-5);
     await expect(refused).rejects.toMatchObject({
@@ -184,7 +188,7 @@ describe('a client', () => {
 
   it('rejects a read with invalid options, or whose result cannot be encoded', async () => {
     const stateMachine = Object.assign(new Total(), { query: () => new Map() as never });
-    await nodes.found(['a'], () => ({ ...served(), stateMachine }));
+    await nodes.bootstrap(['a'], () => ({ ...served(), stateMachine }));
     const client = connectTo(['a']);
     await expect(client.read('total', { consistency: 'strong' as never })).rejects.toMatchObject({
       code: 'KONTIKI_INVALID_OPTIONS',
@@ -207,7 +211,7 @@ describe('a client', () => {
       structuredClone(command.buffer, { transfer: [command.buffer as ArrayBuffer] });
     };
     const stateMachine = Object.assign(new Total(), { apply: apply as never });
-    await nodes.found(['a'], () => ({ ...served(), codec, stateMachine }));
+    await nodes.bootstrap(['a'], () => ({ ...served(), codec, stateMachine }));
     const client = connectTo(['a'], { codec });
     const commands = ['one', 'two', 'three'];
     await Promise.all(commands.map((command) => client.propose(Buffer.from(command) as never)));
@@ -215,7 +219,7 @@ describe('a client', () => {
   });
 
   it('opens a new session when its session was evicted', async () => {
-    const { leader } = await nodes.found(['a'], () => ({ ...served(), sessionsMax: 1 }));
+    const { leader } = await nodes.bootstrap(['a'], () => ({ ...served(), sessionsMax: 1 }));
     const client = connectTo(['a']);
     expect(await client.propose(1)).toBe(1);
     await leader.session();
@@ -223,7 +227,7 @@ describe('a client', () => {
   });
 
   it('rejects a pending command with Closed when it is closed, even if its session was evicted', async () => {
-    const { leader } = await nodes.found(['a'], () => ({ ...served(), sessionsMax: 1 }));
+    const { leader } = await nodes.bootstrap(['a'], () => ({ ...served(), sessionsMax: 1 }));
     const client = connectTo(['a']);
     await client.propose(1);
     await leader.session();
@@ -233,7 +237,7 @@ describe('a client', () => {
   });
 
   it('fails an unanswered read with ReadFailed, never with OutcomeUnknown', async () => {
-    const { leader } = await nodes.found(['a'], () => ({
+    const { leader } = await nodes.bootstrap(['a'], () => ({
       ...served(),
       stateMachine: { apply: () => 0, query: () => new Promise<number>(() => {}) },
     }));
@@ -247,7 +251,7 @@ describe('a client', () => {
 
   it('reports a command whose result cannot be sent as applied, so that the caller does not propose it again', async () => {
     const stateMachine = { apply: () => new Map() as never, query: () => 0 };
-    await nodes.found(['a'], () => ({ ...served(), stateMachine }));
+    await nodes.bootstrap(['a'], () => ({ ...served(), stateMachine }));
     const outcome = {
       reason: 'result-dropped',
       outcomeKnown: false,
@@ -261,9 +265,9 @@ describe('a client', () => {
 
   it('gets result-dropped on a retry too, never a lossy copy of the result', async () => {
     const stateMachine = { apply: (n: number) => (n === 0 ? 0 : (new Map() as never)), query: () => 0 };
-    await nodes.found(['a'], () => ({ ...served(), stateMachine }));
+    await nodes.bootstrap(['a'], () => ({ ...served(), stateMachine }));
     const link = lossyLink();
-    const client = connectTo(['a'], { doors: { dial: link.dial } });
+    const client = connectTo(['a'], { platform: { dial: link.dial } });
     await client.propose(0);
     link.losesAnswer = true;
     await expect(client.propose(1)).rejects.toMatchObject({ reason: 'result-dropped' });
@@ -275,9 +279,9 @@ describe('a client', () => {
     ['a message', new CommandRefused(`\uFEFF${'no '.repeat(30)}`)],
   ])('receives a refusal with %s that cannot be stored, on a retry too', async (_what, refusal) => {
     const apply = (n: number) => (n === 0 ? 0 : (Promise.reject(refusal) as never));
-    await nodes.found(['a'], () => ({ ...served(), stateMachine: { apply, query: () => 0 } }));
+    await nodes.bootstrap(['a'], () => ({ ...served(), stateMachine: { apply, query: () => 0 } }));
     const link = lossyLink();
-    const client = connectTo(['a'], { doors: { dial: link.dial }, requestTimeoutMs: 5000 });
+    const client = connectTo(['a'], { platform: { dial: link.dial }, requestTimeoutMs: 5000 });
     await client.propose(0);
     for (link.losesAnswer of [false, true]) {
       await expect(client.propose(1)).rejects.toMatchObject({
@@ -289,22 +293,22 @@ describe('a client', () => {
 
   it('sends only the remaining timeout with a command that waited long for the session window', async () => {
     const apply = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms, 0)) as never;
-    await nodes.found(['a'], () => ({
+    await nodes.bootstrap(['a'], () => ({
       ...served(),
       sessionWindow: 1,
       stateMachine: { apply, query: () => 0 },
     }));
     const link = lossyLink();
-    const client = connectTo(['a'], { doors: { dial: link.dial }, requestTimeoutMs: 9000 });
+    const client = connectTo(['a'], { platform: { dial: link.dial }, requestTimeoutMs: 9000 });
     await Promise.all([client.propose(1000), client.propose(0)]);
     expect(link.sent.at(-1)?.head.timeoutMs).toBeLessThan(8010);
   });
 
   it('sends only the remaining timeout with a retry', async () => {
     const query = () => new Promise<number>((resolve) => setTimeout(resolve, 50, 0));
-    await nodes.found(['a'], () => ({ ...served(), stateMachine: { apply: () => 0, query } }));
+    await nodes.bootstrap(['a'], () => ({ ...served(), stateMachine: { apply: () => 0, query } }));
     const link = lossyLink();
-    const client = connectTo(['a'], { doors: { dial: link.dial } });
+    const client = connectTo(['a'], { platform: { dial: link.dial } });
     await client.waitForLeader();
     link.losesAnswer = true;
     await client.read('total', { timeoutMs: 9000 });
@@ -321,7 +325,7 @@ describe('a client', () => {
   });
 
   it('explains for each member why it cannot be used', async () => {
-    await nodes.found(['a']);
+    await nodes.bootstrap(['a']);
     const client = connectTo(['a', 'b'], { requestTimeoutMs: 50 });
     await expect(client.propose(1)).rejects.toMatchObject({
       code: 'KONTIKI_PROPOSAL_DROPPED',
@@ -332,7 +336,7 @@ describe('a client', () => {
   });
 
   it('closes its session when it is closed, and refuses later calls', async () => {
-    const { leader } = await nodes.found(['a'], served);
+    const { leader } = await nodes.bootstrap(['a'], served);
     const client = connectTo(['a']);
     await client.propose(1);
     expect(leader.status().sessions).toBe(1);

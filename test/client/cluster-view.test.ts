@@ -2,18 +2,18 @@ import { expect, it } from 'vitest';
 import { ClusterView } from '../../src/client/cluster-view.ts';
 import { nodeClock } from '../../src/doors/node-clock.ts';
 import { nodeRandom } from '../../src/doors/node-random.ts';
-import { type ClusterNews, encodeClientAnswer } from '../../src/node/clients/client-answer.ts';
+import { encodeClientAnswer, type TopologyUpdate } from '../../src/node/clients/client-answer.ts';
 import type { DialOwner } from '../../src/transport/client-channel.ts';
 
 const member = (id: string) => ({ id, address: id });
 
-type News = Pick<ClusterNews, 'members' | 'membersSince'> & Partial<ClusterNews>;
+type Update = Pick<TopologyUpdate, 'members' | 'membersSince'> & Partial<TopologyUpdate>;
 
 /**
  * Creates a view of members `a` and `b`. The returned `sendUpdate` delivers a topology update from either of
  * them.
  */
-function listening() {
+function setUp() {
   const owners = new Map<string, DialOwner>();
   let dialled = 0;
   const view = new ClusterView(
@@ -33,17 +33,17 @@ function listening() {
     },
     () => {},
   );
-  const say = (id: string, news: News) => {
-    const message = encodeClientAnswer({ kind: 'news', term: 1, leader: member('b'), ...news });
+  const sendUpdate = (id: string, update: Update) => {
+    const message = encodeClientAnswer({ kind: 'news', term: 1, leader: member('b'), ...update });
     owners.get(id)?.receive(message);
   };
-  return { view, say, dialled: () => dialled };
+  return { view, say: sendUpdate, dialled: () => dialled };
 }
 
 it('a client drops a member that is the first to report its own removal, although other replicas still list it', () => {
-  const { view, say, dialled } = listening();
-  say('b', { members: [member('a'), member('b')], membersSince: 1 });
-  say('a', { members: [member('b')], membersSince: 2 });
+  const { view, say: sendUpdate, dialled } = setUp();
+  sendUpdate('b', { members: [member('a'), member('b')], membersSince: 1 });
+  sendUpdate('a', { members: [member('b')], membersSince: 2 });
   expect(dialled()).toBe(2);
   expect(view.leaderLink?.id).toBe('b');
   expect(view.whyNoLeader).not.toMatch(/a at a/);
@@ -51,14 +51,14 @@ it('a client drops a member that is the first to report its own removal, althoug
 });
 
 it('a client routes through a follower until the leader itself reports its leadership of the term', () => {
-  const { view, say } = listening();
-  const news = { members: [member('a'), member('b')], membersSince: 1 };
-  say('a', news);
-  say('b', news);
-  expect(view.wayToLeader?.id).toBe('b');
-  say('a', { ...news, term: 2 });
-  expect([view.leader?.id, view.leaderLink, view.wayToLeader?.id]).toEqual(['b', null, 'a']);
-  say('b', { ...news, term: 2 });
-  expect(view.wayToLeader?.id).toBe('b');
+  const { view, say: sendUpdate } = setUp();
+  const update = { members: [member('a'), member('b')], membersSince: 1 };
+  sendUpdate('a', update);
+  sendUpdate('b', update);
+  expect(view.routeToLeader?.id).toBe('b');
+  sendUpdate('a', { ...update, term: 2 });
+  expect([view.leader?.id, view.leaderLink, view.routeToLeader?.id]).toEqual(['b', null, 'a']);
+  sendUpdate('b', { ...update, term: 2 });
+  expect(view.routeToLeader?.id).toBe('b');
   view.close();
 });

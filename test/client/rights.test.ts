@@ -52,9 +52,9 @@ describe('over TLS', () => {
       const n1 = await world.open('n1', { tls: { ...certificateOf('n1'), ...rights } });
       const id = holder === 'client' ? 'client' : 'n2';
       const other = await world.open(id, { tls: certificateOf(holder) });
-      other.know(n1);
-      expect(await n1.hears('refused')).toMatchObject({ peer: id, reason: 'not-trusted' });
-      expect((await n1.hears('refused')).message).toContain(why);
+      other.setPeers(n1);
+      expect(await n1.waitForEvent('refused')).toMatchObject({ peer: id, reason: 'not-trusted' });
+      expect((await n1.waitForEvent('refused')).message).toContain(why);
       expect(n1.received).toEqual([]);
     },
   );

@@ -13,7 +13,7 @@ const IDS = ['n1', 'n2', 'n3'] as const;
 type Id = (typeof IDS)[number];
 
 /** The final report of the client process. */
-export interface Told {
+export interface WriterReport {
   /** The last acknowledged number of each writer. */
   readonly acknowledged: Readonly<Record<string, number>>;
   readonly failures: readonly string[];
@@ -25,7 +25,7 @@ export interface Told {
 }
 
 /** Asserts that every acknowledged write was applied exactly once, and that nothing else was applied. */
-export function expectExactlyOnce({ acknowledged, applied, failures }: Told): void {
+export function expectExactlyOnce({ acknowledged, applied, failures }: WriterReport): void {
   expect(failures).toEqual([]);
   expect(acknowledged).not.toEqual({});
   const once = Object.entries(acknowledged).map(([writer, number]) => [
@@ -36,7 +36,7 @@ export function expectExactlyOnce({ acknowledged, applied, failures }: Told): vo
 }
 
 /** Three replica processes connected over TLS, and a client process that writes continuously. */
-export class TriedCluster {
+export class ProcessCluster {
   readonly #directory = mkdtempSync(join(tmpdir(), 'kontiki-client-'));
   readonly #replicas = new Map<Id, ChildProcess>();
   #members: { id: string; address: string }[] = [];
@@ -44,8 +44,8 @@ export class TriedCluster {
   /** A client in the test process, used to find the leader. */
   #observer: Client<never, unknown, void, unknown> | null = null;
 
-  static async start(writers: number): Promise<TriedCluster> {
-    const cluster = new TriedCluster();
+  static async start(writers: number): Promise<ProcessCluster> {
+    const cluster = new ProcessCluster();
     mkdirSync(join(cluster.#directory, 'certificates'));
     for (const holder of ['ca.pem', ...[...IDS, 'client'].flatMap((one) => [`${one}.key`, `${one}.pem`])]) {
       cluster.#install(holder, holder);
@@ -110,7 +110,7 @@ export class TriedCluster {
   }
 
   /** Stops the client's writes, and returns its report with the cluster's final state. */
-  outcome(): Promise<Told> {
+  outcome(): Promise<WriterReport> {
     return this.#ask('stop');
   }
 

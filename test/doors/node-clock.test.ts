@@ -48,9 +48,9 @@ describe('nodeClock', () => {
       vi.restoreAllMocks();
     });
     vi.spyOn(performance, 'now').mockReturnValueOnce(1000).mockReturnValueOnce(1005);
-    const asked = vi.spyOn(globalThis, 'setTimeout');
+    const setTimeoutSpy = vi.spyOn(globalThis, 'setTimeout');
     clock.clearTimer(clock.setTimer(1, () => {}));
-    expect(asked.mock.calls.map(([, delayMs]) => delayMs)).toEqual([0]);
+    expect(setTimeoutSpy.mock.calls.map(([, delayMs]) => delayMs)).toEqual([0]);
   });
 
   it('refuses a delay that is not finite', () => {

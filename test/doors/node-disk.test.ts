@@ -145,18 +145,18 @@ describe('a directory lock', () => {
     const lock = await disk.lock(directory, { unchanged: true });
     await expect(disk.lock(directory)).rejects.toMatchObject({ code: 'ELOCKED' });
     await expect(disk.lock(directory, { unchanged: true })).rejects.toMatchObject({ code: 'ELOCKED' });
-    const other = await otherHolder();
-    expect(other.said).toBe('LEVEL_LOCKED');
+    const other = await lockInChildProcess();
+    expect(other.output).toBe('LEVEL_LOCKED');
     await lock.release();
     await lock.release();
     // Ignore the info log, which LevelDB rotated in the other process before it tried to take the lock.
-    expect(withoutTrace(await contents(at('lock')))).toEqual(withoutTrace(before));
+    expect(withoutInfoLog(await contents(at('lock')))).toEqual(withoutInfoLog(before));
     await (await disk.lock(directory)).release();
   });
 
   it('with `unchanged` is refused, without modifying any file, while another process or this one holds the lock', async () => {
-    const other = await otherHolder();
-    expect(other.said).toBe('holds');
+    const other = await lockInChildProcess();
+    expect(other.output).toBe('holds');
     const before = await contents(at('lock'));
     await expect(disk.lock(directory, { unchanged: true })).rejects.toMatchObject({ code: 'ELOCKED' });
     expect(await contents(at('lock'))).toEqual(before);
@@ -175,15 +175,15 @@ describe('a directory lock', () => {
     expect(await disk.list(directory)).toEqual([]);
     await lock.release();
     const taken = await disk.lock(directory, { unchanged: true });
-    const other = await otherHolder();
-    expect(other.said).toBe('holds');
+    const other = await lockInChildProcess();
+    expect(other.output).toBe('holds');
     await expect(taken.release()).rejects.toMatchObject({ code: 'ELOCKED' });
     other.process.kill('SIGKILL');
     await once(other.process, 'exit');
   });
 
   /** Starts a child process that tries to take the lock and keeps running. */
-  async function otherHolder(): Promise<{ process: ChildProcess; said: string }> {
+  async function lockInChildProcess(): Promise<{ process: ChildProcess; output: string }> {
     const program = `
       const { Level } = require('level');
       const say = (text) => process.stdout.write(text);
@@ -191,8 +191,8 @@ describe('a directory lock', () => {
       setInterval(() => {}, 1000);`;
     const child = spawn(process.execPath, ['-e', program], { stdio: ['ignore', 'pipe', 'inherit'] });
     children.push(child);
-    const [said] = await once(child.stdout, 'data');
-    return { process: child, said: String(said) };
+    const [output] = await once(child.stdout, 'data');
+    return { process: child, output: String(output) };
   }
 
   async function contents(folder: string): Promise<Record<string, string>> {
@@ -204,6 +204,6 @@ describe('a directory lock', () => {
     return found;
   }
 
-  const withoutTrace = ({ LOG, 'LOG.old': _, ...rest }: Record<string, string>): Record<string, string> =>
+  const withoutInfoLog = ({ LOG, 'LOG.old': _, ...rest }: Record<string, string>): Record<string, string> =>
     rest;
 });

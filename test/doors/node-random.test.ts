@@ -12,10 +12,10 @@ describe('nodeRandom', () => {
         fc.pre(a !== b);
         const from = Math.min(a, b);
         const to = Math.max(a, b);
-        const drawn = random.integer(from, to);
-        expect(Number.isSafeInteger(drawn)).toBe(true);
-        expect(drawn).toBeGreaterThanOrEqual(from);
-        expect(drawn).toBeLessThan(to);
+        const value = random.integer(from, to);
+        expect(Number.isSafeInteger(value)).toBe(true);
+        expect(value).toBeGreaterThanOrEqual(from);
+        expect(value).toBeLessThan(to);
       }),
       { numRuns: 1000 },
     );
@@ -31,8 +31,8 @@ describe('nodeRandom', () => {
   it('returns each value of a small range about equally often', () => {
     const counts = [0, 0, 0, 0, 0, 0, 0];
     for (let i = 0; i < 70_000; i += 1) {
-      const drawn = random.integer(0, counts.length);
-      counts[drawn] = (counts[drawn] ?? 0) + 1;
+      const value = random.integer(0, counts.length);
+      counts[value] = (counts[value] ?? 0) + 1;
     }
     // Each count has mean 10,000 and standard deviation 93. An error of eight deviations occurs once in 10^14
     // runs.

@@ -38,17 +38,17 @@ describe.each(formats)('the %s compressor', (_, { compress, decompress }) => {
   it('never returns wrong data for corrupted or truncated input', async () => {
     const data = Buffer.alloc(10_000, 'a line like many others\n');
     const compressed = Buffer.from(await compress(data));
-    const givesNothingElse = async (damaged: Buffer, what: string): Promise<void> => {
-      const given = await decompress(damaged, data.length).catch(() => null);
-      expect(given === null || data.equals(given), what).toBe(true);
+    const expectRejectedOrIntact = async (damaged: Buffer, what: string): Promise<void> => {
+      const result = await decompress(damaged, data.length).catch(() => null);
+      expect(result === null || data.equals(result), what).toBe(true);
     };
     for (let bit = 0; bit < compressed.length * 8; bit += 1) {
       const flipped = Buffer.from(compressed);
       flipped.writeUInt8(flipped.readUInt8(bit >> 3) ^ (1 << (bit & 7)), bit >> 3);
-      await givesNothingElse(flipped, `bit ${bit}`);
+      await expectRejectedOrIntact(flipped, `bit ${bit}`);
     }
     for (let length = 0; length < compressed.length; length += 1) {
-      await givesNothingElse(compressed.subarray(0, length), `${length} bytes`);
+      await expectRejectedOrIntact(compressed.subarray(0, length), `${length} bytes`);
     }
     await expect(decompress(Buffer.from('neither of them'), 100)).rejects.toMatchObject({
       code: expect.stringMatching(/^(Z_DATA_ERROR|ZSTD_error_prefix_unknown)$/),

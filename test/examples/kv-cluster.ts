@@ -6,12 +6,12 @@ import { fileURLToPath } from 'node:url';
 import { formatMembers, type KvMember } from '../../examples/kv/member-list.ts';
 import { freePorts } from '../../lab/world/processes/free-ports.ts';
 import type { Configuration, Metrics, NodeStatus } from '../../src/index.ts';
-import { Line } from './line.ts';
+import { BlockingProxy } from './line.ts';
 
 const SERVER = fileURLToPath(new URL('../../dist/examples/kv/server.js', import.meta.url));
 
 /** The command-line flags that make a replica bootstrap or join the cluster. */
-type Entrance = readonly string[];
+type StartupFlags = readonly string[];
 
 /** A cluster of examples/kv replicas, each in a real process. It starts with three, and `join` adds more. */
 export class KvCluster {
@@ -20,9 +20,9 @@ export class KvCluster {
   readonly output: string[] = [];
   readonly #directory: string;
   readonly #flags: readonly string[];
-  readonly #entrances = new Map<string, Entrance>();
+  readonly #startupFlags = new Map<string, StartupFlags>();
   readonly #children = new Map<string, ChildProcess>();
-  readonly #lines = new Map<string, Line>();
+  readonly #proxies = new Map<string, BlockingProxy>();
 
   private constructor(members: readonly KvMember[], directory: string, flags: readonly string[]) {
     this.members = members;
@@ -35,7 +35,7 @@ export class KvCluster {
     backend: 'files' | 'level',
     flags: readonly string[] = [],
   ): Promise<KvCluster> {
-    return KvCluster.startOn(directory, backend, await membersOn(['n1', 'n2', 'n3']), flags);
+    return KvCluster.startOn(directory, backend, await allocateMembers(['n1', 'n2', 'n3']), flags);
   }
 
   /** Starts a cluster with the given members. Their data directories may already exist. */
@@ -47,52 +47,52 @@ export class KvCluster {
   ): KvCluster {
     const cluster = new KvCluster(members, directory, ['--backend', backend, ...flags]);
     for (const { id } of members) {
-      cluster.#entrances.set(id, ['--members', formatMembers(members)]);
+      cluster.#startupFlags.set(id, ['--members', formatMembers(members)]);
       cluster.spawn(id);
     }
     return cluster;
   }
 
   /** Like `start`, but Raft traffic to each replica goes through a proxy that the test can block. */
-  static async startOnLines(directory: string, flags: readonly string[]): Promise<KvCluster> {
-    const members = await membersOn(['n1', 'n2', 'n3']);
-    const behind = await freePorts(members.length);
+  static async startBehindProxies(directory: string, flags: readonly string[]): Promise<KvCluster> {
+    const members = await allocateMembers(['n1', 'n2', 'n3']);
+    const listenPorts = await freePorts(members.length);
     const cluster = new KvCluster(members, directory, ['--backend', 'files', ...flags]);
     for (const [at, { id, raft }] of members.entries()) {
-      const listen = `127.0.0.1:${behind[at]}`;
-      cluster.#lines.set(id, await Line.open(raft, listen));
-      cluster.#entrances.set(id, ['--members', formatMembers(members), '--listen', listen]);
+      const listen = `127.0.0.1:${listenPorts[at]}`;
+      cluster.#proxies.set(id, await BlockingProxy.open(raft, listen));
+      cluster.#startupFlags.set(id, ['--members', formatMembers(members), '--listen', listen]);
       cluster.spawn(id);
     }
     return cluster;
   }
 
   /** Blocks all Raft traffic to the given replicas. */
-  cutLinesTo(...ids: readonly string[]): void {
-    for (const id of ids) this.#lines.get(id)?.cut();
+  blockTrafficTo(...ids: readonly string[]): void {
+    for (const id of ids) this.#proxies.get(id)?.block();
   }
 
-  mendLines(): void {
-    for (const line of this.#lines.values()) line.mend();
+  unblockTraffic(): void {
+    for (const line of this.#proxies.values()) line.unblock();
   }
 
   /**
    * Starts a process that uses the directory `name` and asks the member `seedId` to join as `id`. It is not
    * added to `members`, so tests send it no requests.
    */
-  async startBeside(name: string, id: string, seedId: string): Promise<void> {
-    const [self] = await membersOn([id]);
+  async startUnlisted(name: string, id: string, seedId: string): Promise<void> {
+    const [self] = await allocateMembers([id]);
     if (self === undefined) throw new Error('no free ports');
-    this.#start(name, { id, directory: name, entrance: this.#joining(self, seedId) });
+    this.#start(name, { id, directory: name, startupFlags: this.#joinFlags(self, seedId) });
   }
 
   /**
    * Starts a new replica that knows only the Raft address of the member `seedId`, and adds it to `members`.
    */
   async join(id: string, seedId: string): Promise<void> {
-    const [self] = await membersOn([id]);
+    const [self] = await allocateMembers([id]);
     if (self === undefined) throw new Error('no free ports');
-    this.#entrances.set(id, this.#joining(self, seedId));
+    this.#startupFlags.set(id, this.#joinFlags(self, seedId));
     this.members = [...this.members, self];
     this.spawn(id);
   }
@@ -103,15 +103,15 @@ export class KvCluster {
    * @param server - The path of the server program, which may be from another release.
    */
   spawn(id: string, server = SERVER): void {
-    this.#start(id, { id, directory: id, entrance: this.#entrances.get(id) ?? [] }, server);
+    this.#start(id, { id, directory: id, startupFlags: this.#startupFlags.get(id) ?? [] }, server);
   }
 
   async kill(id: string, signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
     const child = this.#children.get(id);
-    if (child === undefined || hasEnded(child)) return;
-    const gone = once(child, 'exit');
+    if (child === undefined || hasExited(child)) return;
+    const exited = once(child, 'exit');
     child.kill(signal);
-    await gone;
+    await exited;
   }
 
   /** Pauses the replica's process with `SIGSTOP` until `resume` is called. */
@@ -135,28 +135,28 @@ export class KvCluster {
    * Starts an extra process on the directory that `wipe` took from the replica `id`, and returns its exit
    * code.
    */
-  async returnOfTheOld(id: string, seedId: string, withinMs: number): Promise<number | null> {
+  async startOnWipedDisk(id: string, seedId: string, withinMs: number): Promise<number | null> {
     const name = `${id}.old`;
-    await this.startBeside(name, id, seedId);
-    return this.ended(name, withinMs);
+    await this.startUnlisted(name, id, seedId);
+    return this.waitForExit(name, withinMs);
   }
 
   /** Waits for a replica to exit by itself, removes it from `members`, and returns its exit code. */
-  async ended(id: string, withinMs: number): Promise<number | null> {
+  async waitForExit(id: string, withinMs: number): Promise<number | null> {
     const child = this.#children.get(id);
     if (child === undefined) throw new Error(`${id} was never started`);
-    if (!hasEnded(child)) await once(child, 'exit', { signal: AbortSignal.timeout(withinMs) });
+    if (!hasExited(child)) await once(child, 'exit', { signal: AbortSignal.timeout(withinMs) });
     this.members = this.members.filter((member) => member.id !== id);
     return child.exitCode;
   }
 
   async stop(): Promise<void> {
     await Promise.all([...this.#children.keys()].map((id) => this.kill(id)));
-    for (const line of this.#lines.values()) line.close();
+    for (const line of this.#proxies.values()) line.close();
   }
 
   /** Sends a GET request to a replica and returns the JSON response, or null if the request fails. */
-  async ask<T>(id: string, path: string): Promise<T | null> {
+  async get<T>(id: string, path: string): Promise<T | null> {
     const member = this.members.find((m) => m.id === id);
     try {
       const response = await fetch(`http://${member?.http}${path}`, { signal: AbortSignal.timeout(1_000) });
@@ -167,14 +167,14 @@ export class KvCluster {
   }
 
   status(id: string): Promise<(NodeStatus & { readonly metrics: Metrics }) | null> {
-    return this.ask(id, '/status');
+    return this.get(id, '/status');
   }
 
   /**
    * Sends a write to `id` and returns the leader that the response indicates: `id` itself, or the redirect
    * target.
    */
-  async leaderToldBy(id: string): Promise<string | undefined> {
+  async leaderAccordingTo(id: string): Promise<string | undefined> {
     const member = this.members.find((m) => m.id === id);
     const response = await fetch(`http://${member?.http}/keys/probe`, {
       method: 'PUT',
@@ -208,10 +208,10 @@ export class KvCluster {
       });
       const answer = (await response.json()) as Configuration & { reason?: string };
       if (response.ok) return answer;
-      const passes = response.status === 503 || TRANSIENT.has(answer.reason ?? '');
-      const told = `${response.status} ${JSON.stringify(answer)}`;
-      if (!passes) throw new Error(told);
-      this.output.push(`${method} ${path} at ${at}: ${told}\n`);
+      const isRetryable = response.status === 503 || TRANSIENT.has(answer.reason ?? '');
+      const summary = `${response.status} ${JSON.stringify(answer)}`;
+      if (!isRetryable) throw new Error(summary);
+      this.output.push(`${method} ${path} at ${at}: ${summary}\n`);
       return null;
     });
   }
@@ -239,14 +239,14 @@ export class KvCluster {
     return eventually('all replicas agree', 60_000, async () => {
       const ids = this.members.map(({ id }) => id);
       const dumps = await Promise.all(
-        ids.map((id) => this.ask<{ appliedIndex: number; values: Record<string, string> }>(id, '/dump')),
+        ids.map((id) => this.get<{ appliedIndex: number; values: Record<string, string> }>(id, '/dump')),
       );
       const agreed = dumps.every((dump) => dump !== null && dump.appliedIndex === dumps[0]?.appliedIndex);
       return agreed ? new Map(ids.map((id, i) => [id, dumps[i]?.values ?? {}])) : null;
     });
   }
 
-  #joining({ raft, http }: KvMember, seedId: string): Entrance {
+  #joinFlags({ raft, http }: KvMember, seedId: string): StartupFlags {
     const seed = this.members.find((member) => member.id === seedId);
     if (seed === undefined) throw new Error(`the seed ${seedId} is not a member`);
     return ['--join', `${seed.id}=${seed.raft}`, '--raft', raft, '--http', http];
@@ -254,7 +254,7 @@ export class KvCluster {
 
   #start(
     name: string,
-    as: { readonly id: string; readonly directory: string; readonly entrance: Entrance },
+    as: { readonly id: string; readonly directory: string; readonly startupFlags: StartupFlags },
     server = SERVER,
   ): void {
     const child = spawn(
@@ -262,7 +262,7 @@ export class KvCluster {
       [
         server,
         ...['--id', as.id, '--dir', join(this.#directory, as.directory), '--log-level', 'warn'],
-        ...as.entrance,
+        ...as.startupFlags,
         ...this.#flags,
       ],
       { stdio: ['ignore', 'pipe', 'pipe'] },
@@ -276,7 +276,7 @@ export class KvCluster {
 
 const TRANSIENT: ReadonlySet<string> = new Set(['term-not-committed', 'change-in-progress']);
 
-export async function membersOn(ids: readonly string[]): Promise<KvMember[]> {
+export async function allocateMembers(ids: readonly string[]): Promise<KvMember[]> {
   const ports = await freePorts(2 * ids.length);
   return ids.map((id, i) => ({
     id,
@@ -285,7 +285,7 @@ export async function membersOn(ids: readonly string[]): Promise<KvMember[]> {
   }));
 }
 
-function hasEnded(child: ChildProcess): boolean {
+function hasExited(child: ChildProcess): boolean {
   return child.exitCode !== null || child.signalCode !== null;
 }
 
@@ -295,15 +295,16 @@ function hasEnded(child: ChildProcess): boolean {
  * @throws Error containing `description` if `withinMs` passes first.
  */
 export async function eventually<T>(
-  what: string,
+  description: string,
   withinMs: number,
-  ask: () => Promise<T | null>,
+  get: () => Promise<T | null>,
 ): Promise<T> {
   const until = performance.now() + withinMs;
   for (;;) {
-    const answer = await ask();
+    const answer = await get();
     if (answer !== null) return answer;
-    if (performance.now() > until) throw new Error(`timed out after ${withinMs} ms waiting until: ${what}`);
+    if (performance.now() > until)
+      throw new Error(`timed out after ${withinMs} ms waiting until: ${description}`);
     await new Promise((resolve) => setTimeout(resolve, 20));
   }
 }

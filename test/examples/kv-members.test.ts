@@ -11,7 +11,7 @@ import { memoryStorage } from '../../src/storage/index.ts';
 import { type MemoryNetwork, memoryNetwork } from '../../src/transport/index.ts';
 import { eventually } from './kv-cluster.ts';
 
-type Entrance = Pick<RaftNodeOptions<Command, Result, Query, string | null>, 'bootstrap' | 'join'>;
+type StartupOptions = Pick<RaftNodeOptions<Command, Result, Query, string | null>, 'bootstrap' | 'join'>;
 
 const fast = { electionTimeoutMinMs: 200, electionTimeoutMaxMs: 400, heartbeatIntervalMs: 20 };
 
@@ -27,7 +27,7 @@ class Replica {
     this.http = http;
   }
 
-  static async open(network: MemoryNetwork, id: string, entrance: Entrance): Promise<Replica> {
+  static async open(network: MemoryNetwork, id: string, startup: StartupOptions): Promise<Replica> {
     const store = new Store();
     const node: KvNode = await RaftNode.open<Command, Result, Query, string | null>({
       id,
@@ -35,7 +35,7 @@ class Replica {
       transport: network.transport(id),
       stateMachine: store,
       raft: fast,
-      ...entrance,
+      ...startup,
     });
     // The addresses that the flags would supply. The list is empty, because the port is only known once the
     // server listens.
@@ -47,18 +47,18 @@ class Replica {
     return new Replica(node, server, http);
   }
 
-  async ask(
+  async request(
     method: string,
     path: string,
     body?: string,
-  ): Promise<{ status: number; location: string | null; told: Told }> {
+  ): Promise<{ status: number; location: string | null; json: ResponseBody }> {
     const response = await fetch(`http://${this.http}${path}`, {
       method,
       ...(body === undefined ? {} : { body }),
       redirect: 'manual',
     });
-    const told = (await response.json()) as Told;
-    return { status: response.status, location: response.headers.get('location'), told };
+    const json = (await response.json()) as ResponseBody;
+    return { status: response.status, location: response.headers.get('location'), json };
   }
 
   async close(): Promise<void> {
@@ -69,7 +69,7 @@ class Replica {
 }
 
 /** The JSON body of a response. Which fields are present depends on the route and the outcome. */
-interface Told {
+interface ResponseBody {
   readonly error?: string;
   readonly reason?: string;
   readonly voters?: readonly { readonly id: string; readonly metadata?: Readonly<Record<string, string>> }[];
@@ -83,15 +83,15 @@ let network: MemoryNetwork;
 let leader: Replica;
 const open = new Set<Replica>();
 
-async function opened(id: string, entrance: Entrance): Promise<Replica> {
-  const replica = await Replica.open(network, id, entrance);
+async function openReplica(id: string, startup: StartupOptions): Promise<Replica> {
+  const replica = await Replica.open(network, id, startup);
   open.add(replica);
   return replica;
 }
 
 beforeEach(async () => {
   network = memoryNetwork();
-  leader = await opened('a', { bootstrap: { members: [{ id: 'a', address: 'a' }] } });
+  leader = await openReplica('a', { bootstrap: { members: [{ id: 'a', address: 'a' }] } });
   await eventually('the leader has published its HTTP address', 10_000, async () => {
     const { configuration, change } = leader.node.status();
     return configuration.voters[0]?.metadata?.http === leader.http && change === null ? true : null;
@@ -103,10 +103,10 @@ afterEach(async () => {
   open.clear();
 });
 
-const join: Entrance = { join: { seeds: [{ id: 'a', address: 'a' }] } };
+const join: StartupOptions = { join: { seeds: [{ id: 'a', address: 'a' }] } };
 
 async function newcomer(id: string): Promise<Replica> {
-  const replica = await opened(id, join);
+  const replica = await openReplica(id, join);
   await eventually(`${id} has asked to join`, 10_000, async () =>
     leader.node.status().newcomers.some((one) => one.id === id) ? true : null,
   );
@@ -122,8 +122,8 @@ describe('a malformed membership request gets status 400 and a description of th
     ['POST', '/members', '{"banish":["n4"]}', 'banish'],
     ['POST', '/members?timeoutMs=0', '{"remove":["b"]}', 'timeoutMs: expected a positive integer, found "0"'],
   ])('%s %s %s', async (method, path, body, expected) => {
-    const { status, told } = await leader.ask(method, path, body);
-    expect(told.error).toContain(expected);
+    const { status, json } = await leader.request(method, path, body);
+    expect(json.error).toContain(expected);
     expect(status).toBe(400);
   });
 });
@@ -136,37 +136,37 @@ describe('a membership change that the cluster refuses gets status 409 and the r
     ['POST', '/members?expected=99.9', '{"update":[{"id":"a","metadata":{}}]}', 'configuration-changed'],
     ['POST', '/members?timeoutMs=50', '{"add":[{"id":"nobody"}]}', 'newcomer-not-heard'],
   ])('%s %s %s: %s', async (method, path, body, reason) => {
-    const { status, told } = await leader.ask(method, path, body);
-    expect(told.reason).toBe(reason);
+    const { status, json } = await leader.request(method, path, body);
+    expect(json.reason).toBe(reason);
     expect(status).toBe(409);
   });
 });
 
 it('a member can be added, listed, promoted and removed, and each response is the current configuration', async () => {
   await newcomer('b');
-  const waiting = await leader.ask('GET', '/members');
-  expect(waiting.told.newcomers).toMatchObject([{ id: 'b', answer: 'waiting-for-operator' }]);
-  const added = await leader.ask('POST', '/members', '{"add":[{"id":"b","role":"learner"}]}');
+  const waiting = await leader.request('GET', '/members');
+  expect(waiting.json.newcomers).toMatchObject([{ id: 'b', answer: 'waiting-for-operator' }]);
+  const added = await leader.request('POST', '/members', '{"add":[{"id":"b","role":"learner"}]}');
   expect(added.status).toBe(200);
-  expect(added.told.learners?.map(({ id }) => id)).toEqual(['b']);
-  const promoted = await leader.ask('POST', '/members', '{"promote":["b"]}');
-  expect(promoted.told.voters?.map(({ id }) => id)).toEqual(['a', 'b']);
-  const listed = await leader.ask('GET', '/members');
-  expect(listed.told).toMatchObject({ configuration: promoted.told, change: null });
-  const removed = await leader.ask('DELETE', '/members/b');
+  expect(added.json.learners?.map(({ id }) => id)).toEqual(['b']);
+  const promoted = await leader.request('POST', '/members', '{"promote":["b"]}');
+  expect(promoted.json.voters?.map(({ id }) => id)).toEqual(['a', 'b']);
+  const listed = await leader.request('GET', '/members');
+  expect(listed.json).toMatchObject({ configuration: promoted.json, change: null });
+  const removed = await leader.request('DELETE', '/members/b');
   expect(removed.status).toBe(200);
-  expect(removed.told.voters?.map(({ id }) => id)).toEqual(['a']);
+  expect(removed.json.voters?.map(({ id }) => id)).toEqual(['a']);
 });
 
 it('a member that joined later redirects to the leader, using the address in the membership metadata', async () => {
   const other = await newcomer('b');
-  await leader.ask('POST', '/members', '{"add":[{"id":"b"}]}');
+  await leader.request('POST', '/members', '{"add":[{"id":"b"}]}');
   await eventually('b knows the leader', 10_000, async () => other.node.status().leader);
   for (const [method, path] of [
     ['DELETE', '/members/b?timeoutMs=100'],
     ['PUT', '/keys/k'],
   ] as const) {
-    const { status, location } = await other.ask(method, path);
+    const { status, location } = await other.request(method, path);
     expect(status).toBe(307);
     expect(location).toBe(`http://${leader.http}${path}`);
   }
@@ -176,20 +176,20 @@ it('a membership change that times out gets status 504, is listed as in progress
   const gone = await newcomer('b');
   await gone.close();
   open.delete(gone);
-  const late = await leader.ask('POST', '/members?timeoutMs=100', '{"add":[{"id":"b"}]}');
+  const late = await leader.request('POST', '/members?timeoutMs=100', '{"add":[{"id":"b"}]}');
   expect(late.status).toBe(504);
-  const listed = await leader.ask('GET', '/members');
-  expect(listed.told.change?.progress.phase).toBe('catching-up');
-  const refused = await leader.ask('POST', '/members', '{"update":[{"id":"a","metadata":{"rack":"1"}}]}');
+  const listed = await leader.request('GET', '/members');
+  expect(listed.json.change?.progress.phase).toBe('catching-up');
+  const refused = await leader.request('POST', '/members', '{"update":[{"id":"a","metadata":{"rack":"1"}}]}');
   expect(refused.status).toBe(409);
-  expect(refused.told.reason).toBe('change-in-progress');
+  expect(refused.json.reason).toBe('change-in-progress');
 });
 
 it('an unsupported method on /members gets status 405 and the list of allowed methods', async () => {
-  const put = await leader.ask('PUT', '/members', '');
+  const put = await leader.request('PUT', '/members', '');
   expect(put.status).toBe(405);
-  expect(put.told.error).toBe('method PUT is not allowed; use GET, POST');
-  const { status, told } = await leader.ask('GET', '/members/a');
+  expect(put.json.error).toBe('method PUT is not allowed; use GET, POST');
+  const { status, json } = await leader.request('GET', '/members/a');
   expect(status).toBe(405);
-  expect(told.error).toBe('method GET is not allowed; use DELETE');
+  expect(json.error).toBe('method GET is not allowed; use DELETE');
 });

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { eventually, KvCluster } from './kv-cluster.ts';
 import { KvWriter } from './kv-writer.ts';
-import { oneClusterATest } from './one-cluster.ts';
+import { clusterPerTest } from './one-cluster.ts';
 
 /**
  * How many times the leader is killed. `npm run campaign` has a longer test that kills random replicas 50
@@ -9,7 +9,7 @@ import { oneClusterATest } from './one-cluster.ts';
  */
 const KILLS = 3;
 
-const startCluster = oneClusterATest();
+const startCluster = clusterPerTest();
 
 describe.each(['files', 'level'] as const)('three real processes with the %s storage backend', (backend) => {
   it(`lose no acknowledged write when their leader is killed ${KILLS} times`, {
@@ -32,7 +32,7 @@ describe.each(['files', 'level'] as const)('three real processes with the %s sto
         writer.acknowledged.size > atKill + 20 ? true : null,
       );
       running.spawn(victim);
-      await eventually(`${victim} has restarted`, 20_000, () => running.ask(victim, '/status'));
+      await eventually(`${victim} has restarted`, 20_000, () => running.get(victim, '/status'));
     }
     writer.stop();
     await writing;

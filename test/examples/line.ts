@@ -5,41 +5,41 @@ import { connect, createServer, type Server, type Socket } from 'node:net';
  * A TCP proxy to one address. Blocking it resets all connections, so data in flight is lost and no new data
  * gets through.
  */
-export class Line {
+export class BlockingProxy {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
   readonly #to: { readonly host: string; readonly port: number };
-  #isCut = false;
+  #isBlocked = false;
 
   private constructor(to: string) {
-    this.#to = split(to);
-    this.#server = createServer((from) => this.#join(from));
+    this.#to = parseAddress(to);
+    this.#server = createServer((from) => this.#forward(from));
   }
 
-  static async open(at: string, to: string): Promise<Line> {
-    const line = new Line(to);
-    const { host, port } = split(at);
-    line.#server.listen(port, host);
-    await once(line.#server, 'listening');
-    return line;
+  static async open(at: string, to: string): Promise<BlockingProxy> {
+    const proxy = new BlockingProxy(to);
+    const { host, port } = parseAddress(at);
+    proxy.#server.listen(port, host);
+    await once(proxy.#server, 'listening');
+    return proxy;
   }
 
-  cut(): void {
-    this.#isCut = true;
+  block(): void {
+    this.#isBlocked = true;
     for (const socket of this.#sockets) socket.resetAndDestroy();
   }
 
-  mend(): void {
-    this.#isCut = false;
+  unblock(): void {
+    this.#isBlocked = false;
   }
 
   close(): void {
-    this.cut();
+    this.block();
     this.#server.close();
   }
 
-  #join(from: Socket): void {
-    if (this.#isCut) {
+  #forward(from: Socket): void {
+    if (this.#isBlocked) {
       from.resetAndDestroy();
       return;
     }
@@ -59,7 +59,7 @@ export class Line {
   }
 }
 
-function split(address: string): { host: string; port: number } {
+function parseAddress(address: string): { host: string; port: number } {
   const colon = address.lastIndexOf(':');
   return { host: address.slice(0, colon), port: Number(address.slice(colon + 1)) };
 }

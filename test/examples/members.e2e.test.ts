@@ -1,16 +1,16 @@
 import { expect, it } from 'vitest';
 import { eventually, KvCluster } from './kv-cluster.ts';
 import { KvWriter } from './kv-writer.ts';
-import { oneClusterATest } from './one-cluster.ts';
+import { clusterPerTest } from './one-cluster.ts';
 
 const SNAPSHOT_ENTRIES = 30;
 const REPLACEMENTS = [
-  { leaves: 'n1', comes: 'n4', seed: 'n2' },
-  { leaves: 'n2', comes: 'n5', seed: 'n4' },
-  { leaves: 'n3', comes: 'n6', seed: 'n4' },
+  { leaving: 'n1', joining: 'n4', seed: 'n2' },
+  { leaving: 'n2', joining: 'n5', seed: 'n4' },
+  { leaving: 'n3', joining: 'n6', seed: 'n4' },
 ];
 
-const startCluster = oneClusterATest();
+const startCluster = clusterPerTest();
 
 it('no acknowledged write is lost when all three members are replaced under load and one is then wiped', {
   timeout: 300_000,
@@ -21,7 +21,7 @@ it('no acknowledged write is lost when all three members are replaced under load
   await running.leader();
   const writer = new KvWriter(running);
   const writing = writer.run();
-  const writesGoOn = async (count: number): Promise<void> => {
+  const waitForWrites = async (count: number): Promise<void> => {
     const before = writer.acknowledged.size;
     await eventually('writes are acknowledged', 60_000, async () =>
       writer.acknowledged.size >= before + count ? true : null,
@@ -29,25 +29,25 @@ it('no acknowledged write is lost when all three members are replaced under load
   };
 
   // After two snapshots the first entries have been compacted away, so new members need a snapshot.
-  await writesGoOn(3 * SNAPSHOT_ENTRIES);
-  for (const { leaves, comes, seed } of REPLACEMENTS) {
-    await running.join(comes, seed);
+  await waitForWrites(3 * SNAPSHOT_ENTRIES);
+  for (const { leaving, joining, seed } of REPLACEMENTS) {
+    await running.join(joining, seed);
     const configuration = await running.changeMembers(seed, 'POST', '/members', {
-      replace: [{ id: leaves, by: { id: comes } }],
+      replace: [{ id: leaving, by: { id: joining } }],
     });
-    expect(configuration.voters.map(({ id }) => id)).toContain(comes);
-    expect(configuration.voters.map(({ id }) => id)).not.toContain(leaves);
+    expect(configuration.voters.map(({ id }) => id)).toContain(joining);
+    expect(configuration.voters.map(({ id }) => id)).not.toContain(leaving);
     expect(configuration.voters).toHaveLength(3);
-    expect(await running.ended(leaves, 60_000), `exit code of ${leaves}`).toBe(0);
-    expect(running.output.join('')).toContain(`kv replica ${leaves} was removed from its cluster`);
-    await writesGoOn(20);
+    expect(await running.waitForExit(leaving, 60_000), `exit code of ${leaving}`).toBe(0);
+    expect(running.output.join('')).toContain(`kv replica ${leaving} was removed from its cluster`);
+    await waitForWrites(20);
   }
   const gapOfReplacements = writer.longestGapMs;
-  for (const { comes } of REPLACEMENTS) {
-    const status = await eventually(`${comes} responds`, 60_000, () => running.status(comes));
-    expect(status.metrics.raft_snapshots_installed_total, `${comes} started from a snapshot`).toBe(1);
-    expect(status.snapshot?.index, `${comes} took its own snapshots`).toBeGreaterThan(0);
-    expect(await running.leaderToldBy(comes), `the leader that ${comes} directs writes to`).toBe(
+  for (const { joining } of REPLACEMENTS) {
+    const status = await eventually(`${joining} responds`, 60_000, () => running.status(joining));
+    expect(status.metrics.raft_snapshots_installed_total, `${joining} started from a snapshot`).toBe(1);
+    expect(status.snapshot?.index, `${joining} took its own snapshots`).toBeGreaterThan(0);
+    expect(await running.leaderAccordingTo(joining), `the leader that ${joining} directs writes to`).toBe(
       await running.leader(),
     );
   }
@@ -68,9 +68,9 @@ it('no acknowledged write is lost when all three members are replaced under load
   expect(after.clusterId).toBe(before.clusterId);
   expect(after.configuration.voters.map(({ id }) => id).sort()).toEqual(['n4', 'n5', 'n6']);
   expect(after.configuration.retired).toContainEqual({ id: wiped, incarnation: before.incarnation });
-  await writesGoOn(20);
+  await waitForWrites(20);
   // Start a process on the old disk. The cluster must never readmit that incarnation.
-  expect(await running.returnOfTheOld(wiped, 'n4', 60_000), 'exit code of the old n6').toBe(1);
+  expect(await running.startOnWipedDisk(wiped, 'n4', 60_000), 'exit code of the old n6').toBe(1);
   expect(running.output.join('')).toContain(
     `kv replica ${wiped} is permanently refused by the cluster and is exiting`,
   );

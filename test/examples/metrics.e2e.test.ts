@@ -2,21 +2,21 @@ import { expect, it } from 'vitest';
 import { metricCatalogue } from '../../src/index.ts';
 import { type Family, histogramsOf, parsePrometheus } from '../adapters/prometheus-text.ts';
 import { eventually, KvCluster } from './kv-cluster.ts';
-import { oneClusterATest } from './one-cluster.ts';
+import { clusterPerTest } from './one-cluster.ts';
 
 const WRITES = 200;
 
-const startCluster = oneClusterATest();
+const startCluster = clusterPerTest();
 
 /** One replica's `/metrics` response, validated against the Prometheus format and the metric catalogue. */
-class Scraped {
+class Scrape {
   readonly #families: ReadonlyMap<string, Family>;
 
   private constructor(families: ReadonlyMap<string, Family>) {
     this.#families = families;
   }
 
-  static async of(running: KvCluster, id: string): Promise<Scraped> {
+  static async of(running: KvCluster, id: string): Promise<Scrape> {
     const http = running.members.find((member) => member.id === id)?.http;
     const response = await fetch(`http://${http}/metrics`, { signal: AbortSignal.timeout(10_000) });
     expect(response.status).toBe(200);
@@ -31,7 +31,7 @@ class Scraped {
         expect(value, name).toBeGreaterThanOrEqual(0);
       }
     }
-    return new Scraped(families);
+    return new Scrape(families);
   }
 
   /** Returns the value of a metric that has exactly one sample. */
@@ -78,15 +78,16 @@ class Scraped {
  * Scrapes a replica once its entire log is durable and applied. Its disk may be slower than those of the
  * quorum.
  */
-function settled(running: KvCluster, id: string): Promise<Scraped> {
+function scrapeWhenSettled(running: KvCluster, id: string): Promise<Scrape> {
   return eventually('everything is durable and applied', 20_000, async () => {
-    const seen = await Scraped.of(running, id);
-    const last = seen.value('raft_last_index');
-    const isSettled = seen.value('raft_durable_index') === last && seen.value('raft_applied_index') === last;
+    const scrape = await Scrape.of(running, id);
+    const last = scrape.value('raft_last_index');
+    const isSettled =
+      scrape.value('raft_durable_index') === last && scrape.value('raft_applied_index') === last;
     // Latencies can be recorded one event-loop turn late, so also wait until every proposal has been counted.
     return isSettled &&
-      seen.histogram('raft_append_latency_seconds').count === seen.value('raft_proposals_total')
-      ? seen
+      scrape.histogram('raft_append_latency_seconds').count === scrape.value('raft_proposals_total')
+      ? scrape
       : null;
   });
 }
@@ -116,8 +117,8 @@ it('GET /metrics reflects the activity of real processes, under load and while o
     return published && status?.change === null ? true : null;
   });
   await put(running, leader, 'first');
-  const before = await settled(running, leader);
-  const followerBefore = await Scraped.of(running, follower);
+  const before = await scrapeWhenSettled(running, leader);
+  const followerBefore = await Scrape.of(running, follower);
 
   for (let written = 0; written < WRITES; written += 20) {
     const puts = Array.from({ length: 20 }, (_, i) => put(running, leader, `k${written + i}`));
@@ -127,8 +128,8 @@ it('GET /metrics reflects the activity of real processes, under load and while o
   const http = running.members.find(({ id }) => id === leader)?.http;
   expect(await (await fetch(`http://${http}/keys/k0`)).text()).toBe('k0');
 
-  const after = await settled(running, leader);
-  const grown = (name: string): number => after.value(name) - before.value(name);
+  const after = await scrapeWhenSettled(running, leader);
+  const increase = (name: string): number => after.value(name) - before.value(name);
   const observed = (name: string): number => after.histogram(name).count - before.histogram(name).count;
   expect([
     after.value('raft_is_leader'),
@@ -138,10 +139,10 @@ it('GET /metrics reflects the activity of real processes, under load and while o
   expect(after.value('raft_term')).toBeGreaterThan(0);
   expect(after.value('raft_leader_changes')).toBeGreaterThan(0);
   for (const name of ['raft_proposals_total', 'raft_proposals_succeeded_total'])
-    expect(grown(name), name).toBe(WRITES);
-  for (const name of ['raft_reads_total', 'raft_reads_succeeded_total']) expect(grown(name), name).toBe(1);
+    expect(increase(name), name).toBe(WRITES);
+  for (const name of ['raft_reads_total', 'raft_reads_succeeded_total']) expect(increase(name), name).toBe(1);
   for (const name of ['raft_commit_index', 'raft_applied_index', 'raft_last_index']) {
-    expect(grown(name), name).toBeGreaterThanOrEqual(WRITES);
+    expect(increase(name), name).toBeGreaterThanOrEqual(WRITES);
   }
   for (const name of [
     'raft_proposal_latency_seconds',
@@ -151,13 +152,13 @@ it('GET /metrics reflects the activity of real processes, under load and while o
   ]) {
     expect(observed(name), name).toBe(WRITES);
   }
-  expect(observed('raft_apply_latency_seconds')).toBe(grown('raft_applied_index'));
+  expect(observed('raft_apply_latency_seconds')).toBe(increase('raft_applied_index'));
   expect(observed('raft_read_latency_seconds')).toBe(1);
-  expect(observed('storage_write_latency_seconds')).toBe(grown('storage_writes_total'));
-  expect(observed('storage_sync_latency_seconds')).toBe(grown('storage_syncs_total'));
+  expect(observed('storage_write_latency_seconds')).toBe(increase('storage_writes_total'));
+  expect(observed('storage_sync_latency_seconds')).toBe(increase('storage_syncs_total'));
   // Twenty concurrent writes share syncs.
-  expect(grown('storage_syncs_total')).toBeGreaterThan(0);
-  expect(grown('storage_syncs_total')).toBeLessThan(WRITES);
+  expect(increase('storage_syncs_total')).toBeGreaterThan(0);
+  expect(increase('storage_syncs_total')).toBeLessThan(WRITES);
   // A commit includes a sync on a majority, so its latency is positive. A proposal takes longer than its
   // commit.
   const meanOf = (name: string): number => {
@@ -186,35 +187,35 @@ it('GET /metrics reflects the activity of real processes, under load and while o
   // The follower applied the same entries, and counted the one proposal that it refused.
   const applied = after.value('raft_applied_index');
   await eventually('the follower has applied all writes', 20_000, async () =>
-    (await Scraped.of(running, follower)).value('raft_applied_index') >= applied ? true : null,
+    (await Scrape.of(running, follower)).value('raft_applied_index') >= applied ? true : null,
   );
-  const told = await Scraped.of(running, follower);
-  expect(told.value('raft_is_leader')).toBe(0);
-  expect(told.histogram('raft_apply_latency_seconds').count).toBeGreaterThanOrEqual(
+  const followerAfter = await Scrape.of(running, follower);
+  expect(followerAfter.value('raft_is_leader')).toBe(0);
+  expect(followerAfter.histogram('raft_apply_latency_seconds').count).toBeGreaterThanOrEqual(
     followerBefore.histogram('raft_apply_latency_seconds').count + WRITES,
   );
-  expect(told.histogram('raft_commit_latency_seconds').count).toBe(0);
+  expect(followerAfter.histogram('raft_commit_latency_seconds').count).toBe(0);
   expect(
-    told.sumOf('raft_proposals_failed_total') - followerBefore.sumOf('raft_proposals_failed_total'),
+    followerAfter.sumOf('raft_proposals_failed_total') - followerBefore.sumOf('raft_proposals_failed_total'),
   ).toBe(1);
-  expect(told.sumOf('raft_peer_match_lag')).toBe(0);
+  expect(followerAfter.sumOf('raft_peer_match_lag')).toBe(0);
 
   // With one replica down, the leader's metrics show which one, for how long, and how far it lags.
   await running.kill(victim);
   for (let i = 0; i < 10; i += 1) expect(await put(running, leader, `later${i}`)).toBe(200);
   await eventually("the leader's metrics show which replica is down", 20_000, async () => {
-    const seen = await Scraped.of(running, leader);
-    const lag = seen.ofPeer('raft_peer_match_lag', victim) ?? 0;
-    const age = seen.ofPeer('raft_peer_contact_age_seconds', victim) ?? 0;
-    return lag >= 10 && age > 0.5 && seen.ofPeer('raft_peer_match_lag', follower) === 0 ? true : null;
+    const scrape = await Scrape.of(running, leader);
+    const lag = scrape.ofPeer('raft_peer_match_lag', victim) ?? 0;
+    const age = scrape.ofPeer('raft_peer_contact_age_seconds', victim) ?? 0;
+    return lag >= 10 && age > 0.5 && scrape.ofPeer('raft_peer_match_lag', follower) === 0 ? true : null;
   });
-  const away = await Scraped.of(running, leader);
-  expect(away.sumOf('transport_messages_dropped_total')).toBeGreaterThan(
+  const afterKill = await Scrape.of(running, leader);
+  expect(afterKill.sumOf('transport_messages_dropped_total')).toBeGreaterThan(
     after.sumOf('transport_messages_dropped_total'),
   );
   running.spawn(victim);
   await eventually('the restarted replica has caught up', 20_000, async () => {
-    const seen = await Scraped.of(running, leader);
-    return seen.ofPeer('raft_peer_match_lag', victim) === 0 ? true : null;
+    const scrape = await Scrape.of(running, leader);
+    return scrape.ofPeer('raft_peer_match_lag', victim) === 0 ? true : null;
   });
 });

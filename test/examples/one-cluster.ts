@@ -8,7 +8,7 @@ import type { KvCluster } from './kv-cluster.ts';
  * Returns a function that starts one cluster per test. After each test, the cluster is stopped and its
  * directory is removed. If the test failed, the cluster's output is printed.
  */
-export function oneClusterATest(): (start: (directory: string) => Promise<KvCluster>) => Promise<KvCluster> {
+export function clusterPerTest(): (start: (directory: string) => Promise<KvCluster>) => Promise<KvCluster> {
   let cluster: KvCluster | null = null;
   let directory: string | null = null;
 

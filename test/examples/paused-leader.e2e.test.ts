@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
 import { eventually, KvCluster } from './kv-cluster.ts';
-import { oneClusterATest } from './one-cluster.ts';
+import { clusterPerTest } from './one-cluster.ts';
 
 const ROUNDS = 3;
 const READS = 12;
 /** How long the old leader stays isolated after it resumes. */
-const ALONE_MS = 1_500;
+const ISOLATED_MS = 1_500;
 
-const startCluster = oneClusterATest();
+const startCluster = clusterPerTest();
 
 /**
  * ZOO L3, L4: a leader that was paused while another was elected must not serve stale reads. No message about
@@ -21,29 +21,29 @@ describe.each([
   it('are never stale when the leader is paused with SIGSTOP and resumes after another is elected', {
     timeout: 120_000,
   }, async () => {
-    const running = await startCluster((directory) => KvCluster.startOnLines(directory, flags));
+    const running = await startCluster((directory) => KvCluster.startBehindProxies(directory, flags));
     let answered = 0;
     for (let round = 1; round <= ROUNDS; round += 1) {
       const old = await running.leader();
-      await written(running, [old], `old-${round}`);
+      await writeThrough(running, [old], `old-${round}`);
       // The leader has just reached a quorum, so it serves the read at once.
       expect(await read(running, old)).toBe(`old-${round}`);
       running.pause(old);
-      running.cutLinesTo(old);
+      running.blockTrafficTo(old);
       const others = running.members.map(({ id }) => id).filter((id) => id !== old);
-      await written(running, others, `new-${round}`);
-      running.cutLinesTo(...others);
+      await writeThrough(running, others, `new-${round}`);
+      running.blockTrafficTo(...others);
       // The first batch of reads waits in the paused leader's socket buffers. The second batch arrives after
       // it resumes.
       const reads = Array.from({ length: READS }, () => read(running, old));
       running.resume(old);
       reads.push(...Array.from({ length: READS }, () => read(running, old)));
-      const untilAnswered = Promise.all(reads);
-      const alone = await Promise.race([untilAnswered, delay(ALONE_MS)]);
-      expect(alone, 'an isolated replica served a read').toBeUndefined();
-      running.mendLines();
+      const allReads = Promise.all(reads);
+      const whileIsolated = await Promise.race([allReads, delay(ISOLATED_MS)]);
+      expect(whileIsolated, 'an isolated replica served a read').toBeUndefined();
+      running.unblockTraffic();
       // The reads have been pending all along, and must now return the current value.
-      const values = (await untilAnswered).filter((value) => value !== null);
+      const values = (await allReads).filter((value) => value !== null);
       expect(new Set(values)).toEqual(new Set([`new-${round}`]));
       answered += values.length;
     }
@@ -56,7 +56,7 @@ const delay = (ms: number): Promise<undefined> =>
   new Promise((resolve) => setTimeout(() => resolve(undefined), ms));
 
 /** Writes `value` through one of the replicas `ids`, as soon as one of them is the leader. */
-function written(running: KvCluster, ids: readonly string[], value: string): Promise<true> {
+function writeThrough(running: KvCluster, ids: readonly string[], value: string): Promise<true> {
   return eventually(`${value} is written`, 30_000, async () => {
     for (const { id, http } of running.members) {
       if (!ids.includes(id)) continue;

@@ -8,7 +8,7 @@ import { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { fileURLToPath } from 'node:url';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { eventually, KvCluster, membersOn } from './kv-cluster.ts';
+import { allocateMembers, eventually, KvCluster } from './kv-cluster.ts';
 import { KvWriter } from './kv-writer.ts';
 
 const KONTIKI = fileURLToPath(new URL('../../dist/lab/cli/kontiki.js', import.meta.url));
@@ -29,13 +29,13 @@ afterEach(async (context) => {
   await rm(directory, { recursive: true, force: true });
 });
 
-function noted(cluster: KvCluster): KvCluster {
+function track(cluster: KvCluster): KvCluster {
   running.add(cluster);
   return cluster;
 }
 
-async function kontiki(...words: string[]): Promise<{ code: number | null; out: string; err: string }> {
-  const child = spawn(process.execPath, [KONTIKI, ...words], { stdio: ['ignore', 'pipe', 'pipe'] });
+async function kontiki(...args: string[]): Promise<{ code: number | null; out: string; err: string }> {
+  const child = spawn(process.execPath, [KONTIKI, ...args], { stdio: ['ignore', 'pipe', 'pipe'] });
   const [out, err]: [string[], string[]] = [[], []];
   child.stdout.on('data', (text: Buffer) => out.push(text.toString('utf8')));
   child.stderr.on('data', (text: Buffer) => err.push(text.toString('utf8')));
@@ -65,7 +65,7 @@ describe('disaster recovery with real processes', () => {
     timeout: 120_000,
   }, async () => {
     const backend = 'files';
-    const old = noted(await KvCluster.start(join(directory, 'old'), backend, FLAGS));
+    const old = track(await KvCluster.start(join(directory, 'old'), backend, FLAGS));
     const leader = await old.leader();
     // `first` is acknowledged before `second` is sent, so `first` always equals `second` or is one higher.
     let pairs = 0;
@@ -83,22 +83,30 @@ describe('disaster recovery with real processes', () => {
     await saveBackup(old, leader, file);
     // Request another backup right away, and disconnect in the middle of it.
     const http = old.members.find(({ id }) => id === leader)?.http;
-    const cut = new AbortController();
-    const response = await fetch(`http://${http}/backup`, { signal: cut.signal });
-    cut.abort();
+    const controller = new AbortController();
+    const response = await fetch(`http://${http}/backup`, { signal: controller.signal });
+    controller.abort();
     await response.arrayBuffer().catch(() => {});
     await eventually('more pairs are written', 60_000, async () => (pairs > before + 60 ? true : null));
     const after = pairs;
     writing = false;
     await writer;
 
-    const members = await membersOn(['m1', 'm2', 'm3']);
+    const members = await allocateMembers(['m1', 'm2', 'm3']);
     const out = join(directory, 'new');
-    const made = await kontiki('restore', file, '--out', out, ...memberFlags(members), '--backend', backend);
-    expect(made).toMatchObject({ code: 0, err: '' });
+    const restored = await kontiki(
+      'restore',
+      file,
+      '--out',
+      out,
+      ...memberFlags(members),
+      '--backend',
+      backend,
+    );
+    expect(restored).toMatchObject({ code: 0, err: '' });
     expect((await readdir(out)).sort()).toEqual(['m1', 'm2', 'm3']);
     // The old cluster is still running. The two clusters must stay separate.
-    const fresh = noted(KvCluster.startOn(out, backend, members, FLAGS));
+    const fresh = track(KvCluster.startOn(out, backend, members, FLAGS));
     const newLeader = await fresh.leader();
     await put(fresh, newLeader, 'after', 'restore');
     for (const [id, values] of await fresh.agreedValues()) {
@@ -108,11 +116,11 @@ describe('disaster recovery with real processes', () => {
       expect([second, second + 1], `on ${id}, where second is ${second}`).toContain(first);
       expect(values.after).toBe('restore');
     }
-    const [was, is] = [await old.status(leader), await fresh.status(newLeader)];
-    expect(was?.clusterId).toEqual(expect.any(String));
-    expect(is?.clusterId).not.toBe(was?.clusterId);
-    expect(is?.configuration.voters.map(({ id }) => id)).toEqual(['m1', 'm2', 'm3']);
-    expect(made.out).toContain(`Created cluster ${is?.clusterId}`);
+    const [oldStatus, newStatus] = [await old.status(leader), await fresh.status(newLeader)];
+    expect(oldStatus?.clusterId).toEqual(expect.any(String));
+    expect(newStatus?.clusterId).not.toBe(oldStatus?.clusterId);
+    expect(newStatus?.configuration.voters.map(({ id }) => id)).toEqual(['m1', 'm2', 'm3']);
+    expect(restored.out).toContain(`Created cluster ${newStatus?.clusterId}`);
 
     const again = await kontiki('restore', file, '--out', out, ...memberFlags(members));
     expect(again.code).toBe(2);
@@ -123,7 +131,7 @@ describe('disaster recovery with real processes', () => {
     timeout: 180_000,
   }, async () => {
     const backend = 'level';
-    const old = noted(await KvCluster.start(directory, backend, FLAGS));
+    const old = track(await KvCluster.start(directory, backend, FLAGS));
     await old.leader();
     const writer = new KvWriter(old);
     const writes = writer.run();
@@ -132,7 +140,7 @@ describe('disaster recovery with real processes', () => {
     await writes;
     // Wait until the survivor has every write. Recovery loses any entry that it has not received.
     await old.agreedValues();
-    const ofRunning = await kontiki(
+    const whileRunning = await kontiki(
       'recover',
       join(directory, 'n3'),
       '--out',
@@ -140,8 +148,8 @@ describe('disaster recovery with real processes', () => {
       '--member',
       'n1=a:1',
     );
-    expect(ofRunning.code).toBe(2);
-    expect(ofRunning.err).toContain('is in use: a replica is running on it');
+    expect(whileRunning.code).toBe(2);
+    expect(whileRunning.err).toContain('is in use: a replica is running on it');
 
     for (const id of ['n1', 'n2', 'n3']) await old.kill(id);
     for (const id of ['n1', 'n2']) await rm(join(directory, id), { recursive: true });
@@ -149,19 +157,19 @@ describe('disaster recovery with real processes', () => {
     const before = await filesOf(survivor);
     expect(before.size).toBeGreaterThan(0);
     const out = join(directory, 'new');
-    const words = ['recover', survivor, '--out', out, ...memberFlags(old.members)];
-    const told = await kontiki(...words);
-    expect(told).toMatchObject({ code: 4, err: '' });
-    expect(told.out).toContain('Of the 3 voters in its configuration, 1 are among the undamaged survivors');
-    const phrase = /--confirm (\S+)\n$/.exec(told.out)?.[1] ?? '';
-    expect(await kontiki(...words, '--confirm', 'lose-what-n3-lacks-00000000')).toMatchObject({ code: 4 });
+    const args = ['recover', survivor, '--out', out, ...memberFlags(old.members)];
+    const dryRun = await kontiki(...args);
+    expect(dryRun).toMatchObject({ code: 4, err: '' });
+    expect(dryRun.out).toContain('Of the 3 voters in its configuration, 1 are among the undamaged survivors');
+    const phrase = /--confirm (\S+)\n$/.exec(dryRun.out)?.[1] ?? '';
+    expect(await kontiki(...args, '--confirm', 'lose-what-n3-lacks-00000000')).toMatchObject({ code: 4 });
     expect((await readdir(directory)).sort()).toEqual(['n3']);
-    expect(await kontiki(...words, '--confirm', phrase)).toMatchObject({ code: 0, err: '' });
+    expect(await kontiki(...args, '--confirm', phrase)).toMatchObject({ code: 0, err: '' });
     expect(await filesOf(survivor)).toEqual(before);
     expect((await readdir(directory)).sort()).toEqual(['n3', 'new']);
 
     // Reuse the old members' addresses, so that the old replica can reach the new cluster.
-    const fresh = noted(KvCluster.startOn(out, backend, old.members, FLAGS));
+    const fresh = track(KvCluster.startOn(out, backend, old.members, FLAGS));
     const leader = await fresh.leader();
     // Once this write is applied, all earlier entries are applied too.
     await put(fresh, leader, 'after', 'recovery');
@@ -176,7 +184,7 @@ describe('disaster recovery with real processes', () => {
     });
     await mkdir(out, { recursive: true });
     await rename(survivor, join(out, 'old-n3'));
-    await fresh.startBeside('old-n3', 'n3', 'n1');
+    await fresh.startUnlisted('old-n3', 'n3', 'n1');
     const refusals = (): number =>
       fresh.output
         .join('')
@@ -185,14 +193,14 @@ describe('disaster recovery with real processes', () => {
     await eventually('the old member is refused', 60_000, async () => (refusals() > 0 ? true : null));
     // Apply load for several of the old replica's election timeouts. The leader, term and configuration must
     // not change.
-    const beside = new KvWriter(fresh);
-    const besides = beside.run();
+    const laterWriter = new KvWriter(fresh);
+    const laterWrites = laterWriter.run();
     await eventually('writes are acknowledged', 60_000, async () =>
-      beside.acknowledged.size > 300 ? true : null,
+      laterWriter.acknowledged.size > 300 ? true : null,
     );
-    beside.stop();
-    await besides;
-    expect(beside.attempted - beside.acknowledged.size).toBeLessThan(3);
+    laterWriter.stop();
+    await laterWrites;
+    expect(laterWriter.attempted - laterWriter.acknowledged.size).toBeLessThan(3);
     const status = await fresh.status(leader);
     expect(status).toMatchObject({ role: 'leader', term: settled.term, clusterId: settled.clusterId });
     expect(status?.configuration).toEqual(settled.configuration);

@@ -17,7 +17,7 @@ import { HostWorld, type Node } from './world.ts';
 const memberOf = (id: string) => ({ id, address: id });
 
 /** Copies a folder from one simulated machine to another. */
-function carry(world: HostWorld, folder: string, [from, to]: readonly [string, string]): void {
+function copyFolder(world: HostWorld, folder: string, [from, to]: readonly [string, string]): void {
   if (from === to) return;
   world.machine(to).kill();
   const [source, target] = [world.machine(from).disk.copy(), world.machine(to).disk.copy()];
@@ -39,13 +39,13 @@ const hostsOf = (world: HostWorld, ids: readonly string[]): Promise<RaftHost[]> 
   );
 
 const closeAll = (world: HostWorld, hosts: readonly RaftHost[]): Promise<unknown> =>
-  world.ends(Promise.all(hosts.map((host) => host.close())));
+  world.settle(Promise.all(hosts.map((host) => host.close())));
 
 /**
  * Reopens a group with its original bootstrap options, as after a restart. The existing log overrides them.
  */
 async function reopen(world: HostWorld, group: string, hosts: readonly RaftHost[]): Promise<Node[]> {
-  return world.found(group, hosts);
+  return world.bootstrap(group, hosts);
 }
 
 const leaderOf = (nodes: readonly Node[]): Node => {
@@ -58,15 +58,15 @@ it('one group can be restored from its backup without affecting the other groups
   const world = new HostWorld();
   const ids = ['n1', 'n2', 'n3'];
   const hosts = await hostsOf(world, ids);
-  const [orders, users] = [await world.found('orders', hosts), await world.found('users', hosts)];
-  await world.ends(leaderOf(orders).propose(5));
+  const [orders, users] = [await world.bootstrap('orders', hosts), await world.bootstrap('users', hosts)];
+  await world.settle(leaderOf(orders).propose(5));
   const chunks: Uint8Array[] = [];
   const backup = async (): Promise<void> => {
     for await (const chunk of leaderOf(orders).backup()) chunks.push(chunk);
   };
-  await world.ends(backup());
-  await world.ends(leaderOf(orders).propose(100));
-  await world.ends(leaderOf(users).propose(7));
+  await world.settle(backup());
+  await world.settle(leaderOf(orders).propose(100));
+  await world.settle(leaderOf(users).propose(7));
   const before = users.map((node) => node.status());
   await closeAll(world, hosts);
 
@@ -74,21 +74,21 @@ it('one group can be restored from its backup without affecting the other groups
   const { disk } = world.machine('n1');
   const content = disk.copy();
   disk.replace({ ...content, files: [...content.files, ['/monday.backup', Buffer.concat(chunks)] as const] });
-  const restored = await world.ends(
+  const restored = await world.settle(
     restoreBackup({
       backup: '/monday.backup',
       out: '/restored',
       members: ids.map(memberOf),
-      doors: world.machine('n1').doors(),
+      platform: world.machine('n1').platform(),
     }),
   );
   for (const id of ids) {
     const made = `/restored/${id}`;
-    carry(world, made, ['n1', id]);
-    const doors = world.machine(id).doors();
-    const refused = adoptGroup({ made, into: '/data', doors });
-    await expect(world.ends(refused)).rejects.toThrow('/data already holds group orders');
-    const adopted = await world.ends(adoptGroup({ made, into: '/data', replace: true, doors }));
+    copyFolder(world, made, ['n1', id]);
+    const platform = world.machine(id).platform();
+    const refused = adoptGroup({ made, into: '/data', platform });
+    await expect(world.settle(refused)).rejects.toThrow('/data already holds group orders');
+    const adopted = await world.settle(adoptGroup({ made, into: '/data', replace: true, platform }));
     expect(adopted).toEqual({ group: 'orders', id, clusterId: restored.clusterId, hasReplaced: true });
     expect(
       world
@@ -97,8 +97,8 @@ it('one group can be restored from its backup without affecting the other groups
         .files.some(([path]) => path.startsWith(made)),
     ).toBe(false);
   }
-  const reading = { doors: world.machine('n1').doors(), scratch: '/scratch', decode: true };
-  const { groups, findings } = await world.ends(inspectDirectory('/data', reading));
+  const reading = { platform: world.machine('n1').platform(), scratch: '/scratch', decode: true };
+  const { groups, findings } = await world.settle(inspectDirectory('/data', reading));
   expect(findings).toEqual([]);
   expect(groups.map(({ group, record }) => [group, record?.group, record?.use])).toEqual([
     ['kontiki.groups', undefined, undefined],
@@ -109,10 +109,10 @@ it('one group can be restored from its backup without affecting the other groups
 
   const again = await hostsOf(world, ids);
   const [ordersNow, usersNow] = [await reopen(world, 'orders', again), await reopen(world, 'users', again)];
-  expect(await world.ends(leaderOf(ordersNow).read('total'))).toBe(5);
-  expect(await world.ends(leaderOf(ordersNow).propose(1))).toBe(6);
+  expect(await world.settle(leaderOf(ordersNow).read('total'))).toBe(5);
+  expect(await world.settle(leaderOf(ordersNow).propose(1))).toBe(6);
   expect(ordersNow.map((node) => node.status().clusterId)).toEqual(ids.map(() => restored.clusterId));
-  expect(await world.ends(leaderOf(usersNow).read('total'))).toBe(7);
+  expect(await world.settle(leaderOf(usersNow).read('total'))).toBe(7);
   for (const [i, node] of usersNow.entries()) {
     const { clusterId, incarnation } = before[i] ?? {};
     expect(node.status()).toMatchObject({ clusterId, incarnation });
@@ -125,21 +125,21 @@ it('a group that lost its majority can be recovered onto other hosts without aff
   const hosts = await hostsOf(world, ['n1', 'n2', 'n3', 'n4', 'n5']);
   const [n1, n2, n3, n4, n5] = hosts as [RaftHost, RaftHost, RaftHost, RaftHost, RaftHost];
   const [orders, users] = [
-    await world.found('orders', [n1, n4, n5]),
-    await world.found('users', [n1, n2, n3]),
+    await world.bootstrap('orders', [n1, n4, n5]),
+    await world.bootstrap('users', [n1, n2, n3]),
   ];
-  await world.ends(leaderOf(orders).propose(5));
-  await world.ends(leaderOf(users).propose(7));
-  await world.passes(200);
+  await world.settle(leaderOf(orders).propose(5));
+  await world.settle(leaderOf(users).propose(7));
+  await world.advance(200);
   await closeAll(world, [n4, n5, n1, n2]);
 
   const recover = (more: { readonly group?: string; readonly confirm?: string }) =>
-    world.ends(
+    world.settle(
       recoverCluster({
         survivors: ['/data'],
         out: '/recovered',
         members: ['n1', 'n2'].map(memberOf),
-        doors: world.machine('n1').doors(),
+        platform: world.machine('n1').platform(),
         ...more,
       }),
     );
@@ -150,21 +150,21 @@ it('a group that lost its majority can be recovered onto other hosts without aff
   const { cluster } = await recover({ group: 'orders', confirm: account.phrase });
   for (const id of ['n1', 'n2']) {
     const made = `/recovered/${id}`;
-    carry(world, made, ['n1', id]);
+    copyFolder(world, made, ['n1', id]);
     const adopted = adoptGroup({
       made,
       into: '/data',
       replace: id === 'n1',
-      doors: world.machine(id).doors(),
+      platform: world.machine(id).platform(),
     });
-    expect((await world.ends(adopted)).hasReplaced).toBe(id === 'n1');
+    expect((await world.settle(adopted)).hasReplaced).toBe(id === 'n1');
   }
   const again = await hostsOf(world, ['n1', 'n2']);
   const ordersNow = await reopen(world, 'orders', again);
   expect(leaderOf(ordersNow).status().clusterId).toBe(cluster?.clusterId);
-  expect(await world.ends(leaderOf(ordersNow).propose(1))).toBe(6);
+  expect(await world.settle(leaderOf(ordersNow).propose(1))).toBe(6);
   const usersNow = await reopen(world, 'users', again);
-  expect(await world.ends(leaderOf([...users, ...usersNow]).read('total'))).toBe(7);
+  expect(await world.settle(leaderOf([...users, ...usersNow]).read('total'))).toBe(7);
   await closeAll(world, [...again, n3]);
 });
 
@@ -179,17 +179,17 @@ it('a crash during adoptGroup leaves either the old or the new group, and the ca
       if (snapshot === null) return 'nothing';
       return Buffer.from(await instance.snapshots(log).read(snapshot, { offset: 0, length: 99 })).toString();
     };
-    await machine.live(
-      async (storage, disk, doors) => {
+    await machine.runProcess(
+      async (storage, disk, platform) => {
         const file = await disk.open('/orders.backup', { create: true });
         await file.write(0, backupOf('the state', { group: 'orders' }));
         await file.sync();
         await file.close();
-        await restoreBackup({ backup: '/orders.backup', out: '/made', members, doors });
+        await restoreBackup({ backup: '/orders.backup', out: '/made', members, platform });
         const instance = await storage.open({ id: 'n1', isShared: true });
         const registry = await GroupRegistry.open(instance);
         for (const group of ['orders', 'users']) {
-          await registry.note([{ group, log: group, use: 'live', incarnation: null, clusterId: 'aa' }]);
+          await registry.append([{ group, log: group, use: 'live', incarnation: null, clusterId: 'aa' }]);
           const log = await instance.openLog(group);
           const at = { index: 3, term: 1, configuration: emptyConfiguration };
           const hardState = { term: 1, votedFor: null };
@@ -201,15 +201,15 @@ it('a crash during adoptGroup leaves either the old or the new group, and the ca
       },
       { power: false },
     );
-    const adopt = (doors: StorageDoors) =>
-      adoptGroup({ made: '/made/n1/', into: '/data/', replace: true, doors });
-    isOver = await machine.live(async (_storage, _disk, doors) => void (await adopt(doors)), {
+    const adopt = (platform: StorageDoors) =>
+      adoptGroup({ made: '/made/n1/', into: '/data/', replace: true, platform });
+    isOver = await machine.runProcess(async (_storage, _disk, platform) => void (await adopt(platform)), {
       events,
       power,
     });
-    await machine.live(
-      async (storage, disk, doors) => {
-        const look = async (): Promise<string> => {
+    await machine.runProcess(
+      async (storage, disk, platform) => {
+        const readOrders = async (): Promise<string> => {
           const instance = await storage.open({ id: 'n1', isShared: true });
           const log = (await GroupRegistry.open(instance)).find('orders')?.log ?? '';
           expect(await total(instance, 'users')).toBe('old users');
@@ -217,13 +217,13 @@ it('a crash during adoptGroup leaves either the old or the new group, and the ca
           await instance.close();
           return found;
         };
-        const found = await look();
+        const found = await readOrders();
         const names = await disk.list('/made/n1').catch(() => ['']);
-        const isThere = names.includes('identity') || names.includes('adopted');
+        const sourceRemains = names.includes('identity') || names.includes('adopted');
         expect(found).toBe(found === 'the state' || !names.includes('identity') ? 'the state' : 'old orders');
         seen.set(found === 'the state', (seen.get(found === 'the state') ?? 0) + 1);
-        if (isThere) await adopt(doors);
-        expect(await look()).toBe('the state');
+        if (sourceRemains) await adopt(platform);
+        expect(await readOrders()).toBe('the state');
       },
       { power: true },
     );

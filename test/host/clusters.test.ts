@@ -75,13 +75,13 @@ describe('a directory used alternately by standalone nodes and hosts', () => {
   }
 
   it("keeps a standalone node's log whose name a re-created group would otherwise get", async () => {
-    const place = await folder();
-    const node = await RaftNode.open({ ...place(), ...group(), group: 'o.2' });
+    const sharedOptions = await folder();
+    const node = await RaftNode.open({ ...sharedOptions(), ...group(), group: 'o.2' });
     await node.propose(7);
     await node.close();
-    const host = await RaftHost.open(place());
+    const host = await RaftHost.open(sharedOptions());
     onTestFinished(() => host.close());
-    for (let life = 1; life <= 2; life += 1) {
+    for (let generation = 1; generation <= 2; generation += 1) {
       expect(await (await host.open('o', group())).propose(1)).toBe(1);
       await host.remove('o');
     }
@@ -89,62 +89,62 @@ describe('a directory used alternately by standalone nodes and hosts', () => {
   });
 
   it('does not give a re-created group the log of another group that is open but not yet bootstrapped', async () => {
-    const place = await folder();
-    const host = await RaftHost.open(place());
+    const sharedOptions = await folder();
+    const host = await RaftHost.open(sharedOptions());
     onTestFinished(() => host.close());
     await (await host.open('o', group())).propose(1);
     await host.remove('o');
-    const unfounded = await host.open('o.2', group([...alone, { id: 'n2', address: 'n2' }]));
+    const notBootstrapped = await host.open('o.2', group([...alone, { id: 'n2', address: 'n2' }]));
     expect(await (await host.open('o', group())).propose(1)).toBe(1);
-    await unfounded.close();
+    await notBootstrapped.close();
     await (await host.open('o.2', group())).propose(7);
     await host.remove('o');
     await host.close();
-    const again = await RaftHost.open(place());
+    const again = await RaftHost.open(sharedOptions());
     onTestFinished(() => again.close());
     expect(await (await again.open('o.2', group())).read('total')).toBe(7);
   });
 
   it('lets a standalone node reopen its original group after a host has served it, but not a group that the host added', async () => {
-    const place = await folder();
-    const first = await RaftNode.open({ ...place(), ...group(), group: 'users' });
+    const sharedOptions = await folder();
+    const first = await RaftNode.open({ ...sharedOptions(), ...group(), group: 'users' });
     await first.propose(3);
     await first.close();
-    const host = await RaftHost.open(place());
+    const host = await RaftHost.open(sharedOptions());
     for (const name of ['users', 'orders']) await (await host.open(name, group())).propose(4);
     await host.close();
-    const node = await RaftNode.open({ ...place(), ...group(), group: 'users' });
+    const node = await RaftNode.open({ ...sharedOptions(), ...group(), group: 'users' });
     expect(await node.read('total')).toBe(7);
     await node.close();
-    await expect(RaftNode.open({ ...place(), ...group(), group: 'orders' })).rejects.toThrow(
+    await expect(RaftNode.open({ ...sharedOptions(), ...group(), group: 'orders' })).rejects.toThrow(
       /Open it with `RaftHost`/,
     );
   });
 
   it('adopts the cluster id of `default` at the next start if the host crashed while adopting it', async () => {
-    const place = await folder();
-    const { storage } = place();
-    const asked: string[] = [];
-    const halting: typeof storage = {
+    const sharedOptions = await folder();
+    const { storage } = sharedOptions();
+    const adoptedIds: string[] = [];
+    const crashing: typeof storage = {
       async open(request) {
         const instance = await storage.open(request);
         instance.adoptCluster = async (clusterId) => {
-          asked.push(clusterId);
+          adoptedIds.push(clusterId);
           throw new Error('the process ends here');
         };
         return instance;
       },
     };
-    const first = await RaftHost.open({ ...place(), storage: halting });
+    const first = await RaftHost.open({ ...sharedOptions(), storage: crashing });
     await first.open('default', group());
-    await eventually(() => asked[0]);
+    await eventually(() => adoptedIds[0]);
     await first.close();
-    const host = await RaftHost.open(place());
+    const host = await RaftHost.open(sharedOptions());
     const hosted = await host.open('default', group());
     await hosted.propose(7);
     const { clusterId } = hosted.status();
     await host.close();
-    const node = await RaftNode.open({ ...place(), ...group() });
+    const node = await RaftNode.open({ ...sharedOptions(), ...group() });
     onTestFinished(() => node.close());
     expect(await node.read('total')).toBe(7);
     expect(node.status().clusterId).toBe(clusterId);
@@ -156,21 +156,21 @@ describe('a directory used alternately by standalone nodes and hosts', () => {
     ['users', 1, false],
   ])(
     'lets a standalone node open the group %s after the host created it %i time(s): %s',
-    async (name, lives, isGiven) => {
-      const place = await folder();
-      const host = await RaftHost.open(place());
-      for (let life = 1; life <= lives; life += 1) {
-        if (life > 1) await host.remove(name);
+    async (name, generations, isAllowed) => {
+      const sharedOptions = await folder();
+      const host = await RaftHost.open(sharedOptions());
+      for (let generation = 1; generation <= generations; generation += 1) {
+        if (generation > 1) await host.remove(name);
         await (await host.open(name, group())).propose(7);
       }
       await host.close();
-      const opening = RaftNode.open({ ...place(), ...group(), group: name });
-      if (isGiven) {
+      const opening = RaftNode.open({ ...sharedOptions(), ...group(), group: name });
+      if (isAllowed) {
         const node = await opening;
         expect(await node.read('total')).toBe(7);
         await node.close();
       } else await expect(opening).rejects.toThrow(/Open it with `RaftHost`/);
-      const again = await RaftHost.open(place());
+      const again = await RaftHost.open(sharedOptions());
       onTestFinished(() => again.close());
       expect(await (await again.open(name, group())).read('total')).toBe(7);
     },

@@ -25,19 +25,19 @@ async function twoGroups(): Promise<Groups> {
     world.machine(id).scrubIntervalMs = 20_000;
     hosts.push(await world.host(id));
   }
-  const [orders, users] = [await world.found('orders', hosts), await world.found('users', hosts)];
-  for (let i = 0; i < 3; i += 1) await world.ends(orders[0]?.propose(1_000_000 + i) ?? Promise.reject());
-  await world.ends(users[0]?.propose(2_000_000) ?? Promise.reject());
-  await world.passes(1000);
+  const [orders, users] = [await world.bootstrap('orders', hosts), await world.bootstrap('users', hosts)];
+  for (let i = 0; i < 3; i += 1) await world.settle(orders[0]?.propose(1_000_000 + i) ?? Promise.reject());
+  await world.settle(users[0]?.propose(2_000_000) ?? Promise.reject());
+  await world.advance(1000);
   return { world, hosts, orders, users };
 }
 
-function damage(world: HostWorld, id: string, path: string, what: Buffer): number {
+function damage(world: HostWorld, id: string, path: string, pattern: Buffer): number {
   const { disk } = world.machine(id);
   const bytes = Buffer.from(disk.inspect(path));
   let hit = 0;
-  for (let at = bytes.indexOf(what); at >= 0; at = bytes.indexOf(what, at + 1)) {
-    disk.damage(path, at + what.length - 1, 0xff);
+  for (let at = bytes.indexOf(pattern); at >= 0; at = bytes.indexOf(pattern, at + 1)) {
+    disk.damage(path, at + pattern.length - 1, 0xff);
     hit += 1;
   }
   return hit;
@@ -71,13 +71,13 @@ it('a read error that occurs only once is not treated as damage', async () => {
   // Each scrub hits one read error, in one log after another.
   for (let scrubs = 0; scrubs < 3; scrubs += 1) {
     world.machine('n2').device.failNext('read', 1);
-    await world.passes(25_000);
+    await world.advance(25_000);
   }
   expect(nodes.map((node) => node?.status().boot)).not.toContain(1);
   expect(found).toEqual([]);
   // The group registry is intact too.
-  const fresh = await world.found('fresh', hosts);
-  expect(await world.ends(fresh[0]?.propose(1) ?? Promise.reject())).toBe(1);
+  const fresh = await world.bootstrap('fresh', hosts);
+  expect(await world.settle(fresh[0]?.propose(1) ?? Promise.reject())).toBe(1);
 });
 
 it('a group that lost its hard state rejoins as a new server, while other groups keep their identity', async () => {
@@ -88,19 +88,19 @@ it('a group that lost its hard state rejoins as a new server, while other groups
     expect(damage(world, 'n2', file, Buffer.from('orders'))).toBe(1);
   }
   const host = await world.host('n2');
-  const aside: unknown[] = [];
-  const again: Node = await world.ends(host.open('orders', options()));
-  again.on('storage-put-aside', (event) => aside.push(event));
-  const other: Node = await world.ends(host.open('users', options()));
-  await world.ends(again.ready({ timeoutMs: 30_000 }));
-  expect(await world.ends(again.read('total'))).toBe(3_000_003);
-  expect(aside).toMatchObject([{ directory: 'the log orders of the same storage' }]);
+  const quarantines: unknown[] = [];
+  const again: Node = await world.settle(host.open('orders', options()));
+  again.on('storage-put-aside', (event) => quarantines.push(event));
+  const other: Node = await world.settle(host.open('users', options()));
+  await world.settle(again.ready({ timeoutMs: 30_000 }));
+  expect(await world.settle(again.read('total'))).toBe(3_000_003);
+  expect(quarantines).toMatchObject([{ directory: 'the log orders of the same storage' }]);
   expect(again.status().incarnation).not.toBe(orders[1]?.status().incarnation);
   expect(other.status().incarnation).toBe(users[1]?.status().incarnation);
   // A group that is new on this host is not affected either.
   const hosts = [host];
-  const fresh = await world.found('fresh', hosts);
-  expect(await world.ends(fresh[0]?.propose(1) ?? Promise.reject())).toBe(1);
+  const fresh = await world.bootstrap('fresh', hosts);
+  expect(await world.settle(fresh[0]?.propose(1) ?? Promise.reject())).toBe(1);
 });
 
 it('the group registry survives corruption of its log, even before the first restart of the process', async () => {
@@ -110,8 +110,8 @@ it('the group registry survives corruption of its log, even before the first res
   // Corrupt the registry's first entry.
   expect(damage(world, 'n2', SEGMENT, Buffer.from('"log":"orders"'))).toBe(1);
   const host = await world.host('n2');
-  const again: Node = await world.ends(host.open('users', options()));
-  await world.ends(again.ready({ timeoutMs: 30_000 }));
+  const again: Node = await world.settle(host.open('users', options()));
+  await world.settle(again.ready({ timeoutMs: 30_000 }));
   expect(again.status().incarnation).toBe(users[1]?.status().incarnation);
 });
 
@@ -119,10 +119,10 @@ it('the group registry is repaired once a scrub has found it damaged', async () 
   const { world, users } = await twoGroups();
   // Corrupt the registry's last entry, whose loss no later entry would reveal.
   expect(damage(world, 'n2', SEGMENT, Buffer.from('"log":"users"'))).toBe(1);
-  await world.passes(25_000);
+  await world.advance(25_000);
   world.machine('n2').kill();
   const host = await world.host('n2');
-  const again: Node = await world.ends(host.open('users', options()));
-  await world.ends(again.ready({ timeoutMs: 30_000 }));
+  const again: Node = await world.settle(host.open('users', options()));
+  await world.settle(again.ready({ timeoutMs: 30_000 }));
   expect(again.status().incarnation).toBe(users[1]?.status().incarnation);
 });

@@ -4,12 +4,12 @@ import { Total } from '../node/nodes.ts';
 import type { HostWorld, Node, Options } from './world.ts';
 
 /** Tracks the proposals to one group, and checks reads against them. */
-class Account {
+class GroupLedger {
   /** The sum of all acknowledged proposals. */
   acknowledged = 0;
   /** The sum of all proposals that may have been applied. */
   possible = 0;
-  readonly wrong: string[] = [];
+  readonly violations: string[] = [];
 
   propose(node: Node, amount: number): void {
     this.possible += amount;
@@ -24,13 +24,13 @@ class Account {
   }
 
   read(node: Node, consistency: 'linearizable' | 'lease'): void {
-    const least = this.acknowledged;
+    const min = this.acknowledged;
     const before = this.possible;
     node.read('total', { consistency, timeoutMs: 4000 }).then(
       (total) => {
-        const most = Math.max(before, this.possible);
-        if (total < least || total > most)
-          this.wrong.push(`${node.id} read ${total}, not ${least} to ${most}`);
+        const max = Math.max(before, this.possible);
+        if (total < min || total > max)
+          this.violations.push(`${node.id} read ${total}, not ${min} to ${max}`);
       },
       () => {},
     );
@@ -41,7 +41,7 @@ class Account {
 export class HostedGroups {
   readonly world: HostWorld;
   readonly ids: readonly string[];
-  readonly accounts = new Map<string, Account>();
+  readonly ledgers = new Map<string, GroupLedger>();
   readonly #options: ReadonlyMap<string, Partial<Options>>;
   readonly #hosts = new Map<string, RaftHost>();
   readonly #nodes = new Map<string, Node>();
@@ -51,7 +51,7 @@ export class HostedGroups {
     this.world = world;
     this.ids = ids;
     this.#options = groups;
-    for (const group of groups.keys()) this.accounts.set(group, new Account());
+    for (const group of groups.keys()) this.ledgers.set(group, new GroupLedger());
     for (const id of ids) this.start(id);
   }
 
@@ -73,10 +73,10 @@ export class HostedGroups {
   }
 
   /** @returns A function that restarts the host, unless it has been started or killed again since. */
-  kill(id: string, how: { readonly power: boolean }): () => void {
+  kill(id: string, options: { readonly power: boolean }): () => void {
     const start = (this.#starts.get(id) ?? 0) + 1;
     this.#starts.set(id, start);
-    this.world.machine(id).kill(how);
+    this.world.machine(id).kill(options);
     this.#hosts.delete(id);
     for (const group of this.#options.keys()) this.#nodes.delete(`${group} ${id}`);
     return () => {
@@ -112,18 +112,18 @@ export class HostedGroups {
   }
 
   /** Sends a random proposal or read to a random replica of a random group. */
-  ask(random: SimulatedRandom): void {
-    const group = [...this.accounts.keys()][random.integer(0, this.accounts.size)] ?? '';
+  sendRandomRequest(random: SimulatedRandom): void {
+    const group = [...this.ledgers.keys()][random.integer(0, this.ledgers.size)] ?? '';
     const nodes = this.nodesOf(group);
     const node = nodes[random.integer(0, nodes.length + 1)];
-    const account = this.accounts.get(group);
+    const ledger = this.ledgers.get(group);
     if (node === undefined) return;
-    if (random.chance(400)) account?.propose(node, random.integer(1, 100));
-    else account?.read(node, random.chance(500) ? 'lease' : 'linearizable');
+    if (random.chance(400)) ledger?.propose(node, random.integer(1, 100));
+    else ledger?.read(node, random.chance(500) ? 'lease' : 'linearizable');
   }
 
   /** Whether all replicas of the group are ready and follow the same leader. */
-  isWell(group: string): boolean {
+  isHealthy(group: string): boolean {
     const all = this.nodesOf(group).map((node) => node.status());
     const leaders = all.filter(({ role }) => role === 'leader');
     return (

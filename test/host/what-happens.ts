@@ -15,11 +15,11 @@ const raft: readonly Partial<Options>[] = [
  *
  * @returns A function that ends the fault.
  */
-function trouble(groups: HostedGroups, random: SimulatedRandom): () => void {
+function injectFault(groups: HostedGroups, random: SimulatedRandom): () => void {
   const { world, ids } = groups;
   const id = ids[random.integer(0, ids.length)] ?? '';
   const other = ids[random.integer(0, ids.length)] ?? '';
-  const group = [...groups.accounts.keys()][random.integer(0, groups.accounts.size)] ?? '';
+  const group = [...groups.ledgers.keys()][random.integer(0, groups.ledgers.size)] ?? '';
   const machine = world.machine(id);
   const links = ids
     .filter((one) => one !== id)
@@ -61,7 +61,7 @@ function trouble(groups: HostedGroups, random: SimulatedRandom): () => void {
  * Runs groups on several hosts under random faults and requests, then ends all faults and waits until every
  * group is healthy.
  */
-export async function somethingHappens(seed: number, steps: number): Promise<HostedGroups> {
+export async function runWithRandomFaults(seed: number, steps: number): Promise<HostedGroups> {
   const world = new HostWorld(seed);
   const random = world.simulation.random.stream('what happens');
   const ids = ['n1', 'n2', 'n3', 'n4', 'n5'].slice(0, random.chance(700) ? 3 : 5);
@@ -71,17 +71,17 @@ export async function somethingHappens(seed: number, steps: number): Promise<Hos
       .map((group) => [group, raft[random.integer(0, raft.length)] ?? {}]),
   );
   const groups = new HostedGroups(world, ids, options);
-  const areWell = (): boolean => [...options.keys()].every((group) => groups.isWell(group));
-  await world.until(areWell);
+  const areHealthy = (): boolean => [...options.keys()].every((group) => groups.isHealthy(group));
+  await world.until(areHealthy);
   const pending = new Set<() => void>();
   for (let step = 0; step < steps; step += 1) {
-    if (random.chance(600)) await world.passes(random.integer(0, 6000));
-    if (random.chance(700) && pending.size < 2) pending.add(trouble(groups, random));
-    for (let asked = random.integer(0, 4); asked > 0; asked -= 1) {
-      groups.ask(random);
-      await world.passes(random.integer(0, 300));
+    if (random.chance(600)) await world.advance(random.integer(0, 6000));
+    if (random.chance(700) && pending.size < 2) pending.add(injectFault(groups, random));
+    for (let requests = random.integer(0, 4); requests > 0; requests -= 1) {
+      groups.sendRandomRequest(random);
+      await world.advance(random.integer(0, 300));
     }
-    if (random.chance(600)) await world.passes(random.integer(0, 4000));
+    if (random.chance(600)) await world.advance(random.integer(0, 4000));
     for (const end of pending) {
       if (random.chance(400)) continue;
       pending.delete(end);
@@ -89,6 +89,6 @@ export async function somethingHappens(seed: number, steps: number): Promise<Hos
     }
   }
   for (const end of pending) end();
-  await world.until(areWell);
+  await world.until(areHealthy);
   return groups;
 }

@@ -32,24 +32,24 @@ it('a host can take over the directory of a standalone node of the first release
     id: `n${at + 1}`,
     address: `127.0.0.1:${port}`,
   }));
-  const placeOf = (id: string, { fileStorage, tcpTransport }: Release) => ({
+  const optionsOf = (id: string, { fileStorage, tcpTransport }: Release) => ({
     id,
     storage: fileStorage({ directory: join(root, id) }),
     transport: tcpTransport({ listen: members.find((one) => one.id === id)?.address ?? '', reconnect }),
   });
   const group = () => ({ stateMachine: new Total(), bootstrap: { members }, raft });
-  const single = (id: string): Promise<Node> =>
-    release.RaftNode.open({ ...placeOf(id, release), ...group() }) as Promise<Node>;
+  const openStandalone = (id: string): Promise<Node> =>
+    release.RaftNode.open({ ...optionsOf(id, release), ...group() }) as Promise<Node>;
   const leaderOf = (nodes: readonly Node[]): Promise<Node> =>
     eventually(() => nodes.find((node) => node.status().role === 'leader'));
 
-  const olds = await Promise.all(members.map(({ id }) => single(id)));
-  expect(await (await leaderOf(olds)).propose(1)).toBe(1);
-  const { incarnation, clusterId } = olds[0]?.status() ?? {};
-  await olds[0]?.close();
+  const oldNodes = await Promise.all(members.map(({ id }) => openStandalone(id)));
+  expect(await (await leaderOf(oldNodes)).propose(1)).toBe(1);
+  const { incarnation, clusterId } = oldNodes[0]?.status() ?? {};
+  await oldNodes[0]?.close();
 
   const host = await present.RaftHost.open(
-    placeOf('n1', { ...present, ...presentStorage, ...presentTransport } as Release),
+    optionsOf('n1', { ...present, ...presentStorage, ...presentTransport } as Release),
   );
   const refused: unknown[] = [];
   host.on('transport', (event) => event.kind !== 'connected' && refused.push(event));
@@ -60,7 +60,7 @@ it('a host can take over the directory of a standalone node of the first release
   const other: Node = await host.open('other', alone);
   await other.waitForLeader();
   expect(await other.propose(5)).toBe(5);
-  const others = olds.slice(1);
+  const others = oldNodes.slice(1);
   await eventually(() => (node.status().leader === null ? undefined : true));
   expect(await (await leaderOf([node, ...others])).propose(1)).toBe(2);
   expect(await node.read('total')).toBe(2);
@@ -69,11 +69,11 @@ it('a host can take over the directory of a standalone node of the first release
   expect(refused).toEqual([]);
   await host.close();
 
-  const back = await single('n1');
-  expect(await (await leaderOf([back, ...others])).propose(1)).toBe(4);
-  expect(await back.read('total')).toBe(4);
-  expect(back.status()).toMatchObject({ incarnation, boot: 3 });
-  await Promise.all([back, ...others].map((one) => one.close()));
+  const restarted = await openStandalone('n1');
+  expect(await (await leaderOf([restarted, ...others])).propose(1)).toBe(4);
+  expect(await restarted.read('total')).toBe(4);
+  expect(restarted.status()).toMatchObject({ incarnation, boot: 3 });
+  await Promise.all([restarted, ...others].map((one) => one.close()));
 });
 
 it('a host also works with a storage that can open each log only once per instance', async () => {

@@ -17,7 +17,7 @@ export type Node = RaftNode<number, number, string, number>;
 export type Options = GroupOptions<number, number, string, number>;
 
 /** One minute of simulated time. */
-const PATIENCE_US = 60_000_000;
+const TIMEOUT_US = 60_000_000;
 
 /** Runs hosts in virtual time, one per simulated machine, with the production storage on simulated disks. */
 export class HostWorld {
@@ -47,16 +47,20 @@ export class HostWorld {
 
   /** Opens a host in a new process on a machine. */
   host(id: string, options: Partial<RaftHostOptions> = {}): Promise<RaftHost> {
-    return this.ends(this.machine(id).open(options));
+    return this.settle(this.machine(id).open(options));
   }
 
   /**
    * Opens a group on these hosts with all of them in its bootstrap list. Resolves once every replica knows
    * the leader.
    */
-  async found(group: string, hosts: readonly RaftHost[], options: Partial<Options> = {}): Promise<Node[]> {
+  async bootstrap(
+    group: string,
+    hosts: readonly RaftHost[],
+    options: Partial<Options> = {},
+  ): Promise<Node[]> {
     const members = hosts.map(({ id }) => ({ id, address: id }));
-    const nodes = await this.ends(
+    const nodes = await this.settle(
       Promise.all(
         hosts.map((host) =>
           host.open<number, number, string, number>(group, {
@@ -72,14 +76,14 @@ export class HostWorld {
   }
 
   /** Runs the simulation until the promise has settled. */
-  async ends<T>(promise: Promise<T>): Promise<T> {
-    let isOver = false;
-    const over = (): void => {
-      isOver = true;
+  async settle<T>(promise: Promise<T>): Promise<T> {
+    let isSettled = false;
+    const onSettled = (): void => {
+      isSettled = true;
     };
-    promise.then(over, over);
-    const atUs = this.simulation.nowUs + PATIENCE_US;
-    if ((await this.simulation.run({ atUs, when: () => isOver })) !== 'condition')
+    promise.then(onSettled, onSettled);
+    const atUs = this.simulation.nowUs + TIMEOUT_US;
+    if ((await this.simulation.run({ atUs, when: () => isSettled })) !== 'condition')
       throw new Error('the promise did not settle within a minute of simulated time');
     return promise;
   }
@@ -91,15 +95,15 @@ export class HostWorld {
    * @throws Error if the condition does not hold in time.
    */
   async until(isTrue: () => boolean): Promise<void> {
-    const untilUs = this.simulation.nowUs + PATIENCE_US;
+    const untilUs = this.simulation.nowUs + TIMEOUT_US;
     while (!isTrue()) {
       if (this.simulation.nowUs >= untilUs)
         throw new Error('the condition did not hold within a minute of simulated time');
-      await this.passes(10);
+      await this.advance(10);
     }
   }
 
-  async passes(ms: number): Promise<void> {
+  async advance(ms: number): Promise<void> {
     await this.simulation.run({ atUs: this.simulation.nowUs + ms * 1000 });
   }
 }
@@ -134,19 +138,19 @@ class Machine {
 
   open(options: Partial<RaftHostOptions>): Promise<RaftHost> {
     const process = this.#start();
-    const doors = this.#doorsOf(process);
-    const { clock } = doors;
+    const platform = this.#doorsOf(process);
+    const { clock } = platform;
     return RaftHost.open({
       id: this.#id,
-      doors: { clock, random: this.#world.simulation.random.stream(process.name) },
-      storage: fileStorage({ directory: '/data', scrubIntervalMs: this.scrubIntervalMs, doors }),
+      platform: { clock, random: this.#world.simulation.random.stream(process.name) },
+      storage: fileStorage({ directory: '/data', scrubIntervalMs: this.scrubIntervalMs, platform }),
       transport: simulatedTransport(this.#world.network, process, this.#id),
       ...options,
     });
   }
 
   /** Returns the platform interfaces for an operator's tool, which runs as a separate process. */
-  doors(): StorageDoors {
+  platform(): StorageDoors {
     return this.#doorsOf(this.#start());
   }
 
@@ -175,6 +179,6 @@ class Machine {
   }
 
   pause(): () => void {
-    return this.#process?.holdStill() ?? (() => {});
+    return this.#process?.holdPaused() ?? (() => {});
   }
 }

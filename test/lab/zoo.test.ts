@@ -3,12 +3,12 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it, onTestFinished } from 'vitest';
-import { animals } from '../../lab/zoo/animals.ts';
+import { mutants } from '../../lab/zoo/animals.ts';
 import { plant } from '../../lab/zoo/plant.ts';
 
 const build = fileURLToPath(new URL('../../dist', import.meta.url));
 
-it.each(animals)('$name finds what it replaces in the build as it is', ({ file, edits }) => {
+it.each(mutants)('$name finds what it replaces in the build as it is', ({ file, edits }) => {
   const code = readFileSync(join(build, file), 'utf8');
   for (const { find } of edits) expect(code.split(find)).toHaveLength(2);
 });
@@ -16,15 +16,15 @@ it.each(animals)('$name finds what it replaces in the build as it is', ({ file, 
 it('a bug is planted in a copy, and says so when the code is another one', () => {
   const into = mkdtempSync(join(tmpdir(), 'kontiki-zoo-'));
   onTestFinished(() => rmSync(into, { recursive: true, force: true }));
-  const [animal] = animals;
-  if (animal === undefined) throw new Error('the zoo is empty');
-  const path = join(build, animal.file);
+  const [mutant] = mutants;
+  if (mutant === undefined) throw new Error('the zoo is empty');
+  const path = join(build, mutant.file);
   const before = readFileSync(path, 'utf8');
-  plant(animal, build, into);
+  plant(mutant, build, into);
   expect(readFileSync(path, 'utf8')).toBe(before);
-  const [edit] = animal.edits;
+  const [edit] = mutant.edits;
   if (edit === undefined) throw new Error('an animal without a bug');
-  expect(readFileSync(join(into, animal.file), 'utf8')).toBe(before.replace(edit.find, () => edit.plant));
+  expect(readFileSync(join(into, mutant.file), 'utf8')).toBe(before.replace(edit.find, () => edit.plant));
   const edits = [{ find: 'no such code', plant: '' }];
-  expect(() => plant({ ...animal, edits }, build, into)).toThrow(/has to be planted .* anew/);
+  expect(() => plant({ ...mutant, edits }, build, into)).toThrow(/has to be planted .* anew/);
 });

@@ -8,16 +8,16 @@ const all: [string, MetricDefinition][] = Object.entries(metricCatalogue);
 
 /** Formats a metric as a table row of docs/metrics.md. */
 function row(name: string, { kind, unit, labels = [], sometimes, help }: MetricDefinition): string {
-  const told = labels.map((label) => `\`${label}\``).join(', ');
-  return `| \`${name}\` | ${kind} | ${unit} | ${told} | ${help}${sometimes ? ' Not always there.' : ''} |`;
+  const labelList = labels.map((label) => `\`${label}\``).join(', ');
+  return `| \`${name}\` | ${kind} | ${unit} | ${labelList} | ${help}${sometimes ? ' Not always there.' : ''} |`;
 }
 
 describe('the metric catalogue', () => {
   it('matches the tables in docs/metrics.md, row by row and in order', async () => {
-    const shown = (await readFile(page, 'utf8'))
+    const rows = (await readFile(page, 'utf8'))
       .split('\n')
       .filter((line) => /^\| `\w+` \| (counter|gauge|histogram) \|/.test(line));
-    expect(shown).toEqual(all.map(([name, definition]) => row(name, definition)));
+    expect(rows).toEqual(all.map(([name, definition]) => row(name, definition)));
   });
 
   it('contains every metric that docs/metrics.md mentions', async () => {

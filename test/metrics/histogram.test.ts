@@ -77,9 +77,9 @@ describe('a histogram', () => {
     fc.assert(
       fc.property(observations, observations, (one, other) => {
         const { sum, ...rest } = sumOf(observing(one), observing(other));
-        const whole = observing([...one, ...other]);
-        expect(rest).toEqual({ count: whole.count, buckets: whole.buckets });
-        expect(sum).toBeCloseTo(whole.sum, 6);
+        const combined = observing([...one, ...other]);
+        expect(rest).toEqual({ count: combined.count, buckets: combined.buckets });
+        expect(sum).toBeCloseTo(combined.sum, 6);
       }),
       { seed: 2, numRuns: 100 },
     );

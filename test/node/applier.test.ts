@@ -214,8 +214,8 @@ describe('Applier.restore', () => {
       bytes.subarray(offset, offset + length);
     const damaged = restoring(async () => {}).restore(meta, new SnapshotContent({ read }, meta, 7));
     await expect(damaged).rejects.toMatchObject({ reason: 'damaged' });
-    const whole = { ...meta, digest: sha256Of(bytes) };
-    const other = restoring(async () => {}).restore(whole, new SnapshotContent({ read }, whole, 7));
+    const intact = { ...meta, digest: sha256Of(bytes) };
+    const other = restoring(async () => {}).restore(intact, new SnapshotContent({ read }, intact, 7));
     await expect(other).rejects.toMatchObject({ reason: 'other-format' });
   });
 

@@ -6,10 +6,10 @@ import { eventually, Nodes, Total, truth } from './nodes.ts';
 const nodes = new Nodes();
 afterEach(() => nodes.close());
 
-const who = new AsyncLocalStorage<string>();
+const callerName = new AsyncLocalStorage<string>();
 
 /** Records the async context in which each of its methods is called. */
-class Noting extends Total {
+class ContextRecorder extends Total {
   readonly seen = new Set<string>();
   readonly #isSlow: boolean;
   constructor(isSlow: boolean) {
@@ -17,29 +17,29 @@ class Noting extends Total {
     this.#isSlow = isSlow;
   }
   override apply(amount: number): number {
-    this.note('apply');
+    this.record('apply');
     const total = super.apply(amount);
     return this.#isSlow ? (Promise.resolve(total) as never) : total;
   }
   override query(): number {
-    this.note('query');
+    this.record('query');
     return super.query();
   }
   override snapshot(): Iterable<Uint8Array> {
-    this.note('snapshot');
+    this.record('snapshot');
     return super.snapshot();
   }
-  note(what: string): void {
-    this.seen.add(`${what} as ${who.getStore()}`);
+  record(method: string): void {
+    this.seen.add(`${method} as ${callerName.getStore()}`);
   }
 }
 
 it.each([false, true])(
   "a node runs in the async context in which it was opened, but runs a query in the reader's context (async apply: %s)",
   async (isSlow) => {
-    const stateMachine = new Noting(isSlow);
+    const stateMachine = new ContextRecorder(isSlow);
     // A single node has no background traffic, so all of its work is triggered by the calls below.
-    const node = await who.run('the program', () =>
+    const node = await callerName.run('the program', () =>
       nodes.open({
         id: 'n1',
         bootstrap: { members: [{ id: 'n1', address: 'n1' }] },
@@ -51,10 +51,10 @@ it.each([false, true])(
     let taken = 0;
     node.on('snapshot-taken', () => {
       taken += 1;
-      stateMachine.note('listener');
+      stateMachine.record('listener');
     });
-    const both = (ask: () => Promise<unknown>) =>
-      Promise.all(['ann', 'bob'].map((name) => who.run(name, ask)));
+    const both = (call: () => Promise<unknown>) =>
+      Promise.all(['ann', 'bob'].map((name) => callerName.run(name, call)));
     await both(() => node.propose(1));
     await both(async () => (await node.session()).propose(1));
     await both(() => node.read('total'));

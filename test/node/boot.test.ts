@@ -40,12 +40,14 @@ async function tornAfter(applied: number) {
     () => {},
   );
   for (let index = 1; index <= applied; index += 1) applier.apply([{ kind: 'noop', index, term: 1 }]);
-  const gone = new Error('the disk is gone');
+  const diskError = new Error('the disk is gone');
   const half = Buffer.concat([emptyHead, Buffer.from('half')]);
   const read = (_: unknown, { offset }: { offset: number }): Promise<Uint8Array> =>
-    offset === 0 ? Promise.resolve(half) : Promise.reject(gone);
+    offset === 0 ? Promise.resolve(half) : Promise.reject(diskError);
   const meta = { ...at(9), size: half.length + 4, digest: '' };
-  await expect(applier.restore(meta, new SnapshotContent({ read }, meta, half.length))).rejects.toBe(gone);
+  await expect(applier.restore(meta, new SnapshotContent({ read }, meta, half.length))).rejects.toBe(
+    diskError,
+  );
   expect([machine.state, applier.appliedIndex]).toEqual(['half', applied]);
   return { machine, applier };
 }
@@ -122,7 +124,7 @@ describe('reopening the storage with a consistent state machine', () => {
 
 describe('opening a damaged log', () => {
   const clusterId = '00000000000000cc';
-  const stranger = '00000000000000bb';
+  const otherIncarnation = '00000000000000bb';
 
   /**
    * Creates a log of 5 entries and loses the given ranges. Entry 1 lists the `first` voters, and entry 4 the
@@ -144,7 +146,11 @@ describe('opening a damaged log', () => {
       configuration: {
         ...emptyConfiguration,
         id: `${index}.1`,
-        voters: ids.map((id) => ({ id, incarnation: id === 'n1' ? incarnation : stranger, address: id })),
+        voters: ids.map((id) => ({
+          id,
+          incarnation: id === 'n1' ? incarnation : otherIncarnation,
+          address: id,
+        })),
       },
     });
     const noop = (index: number): Entry => ({ kind: 'noop', index, term: 1 });
@@ -254,7 +260,7 @@ describe('opening a damaged log', () => {
       id: '3.2',
       voters: [
         { id: 'n1', incarnation, address: 'n1' },
-        { id: 'n2', incarnation: stranger, address: 'n2' },
+        { id: 'n2', incarnation: otherIncarnation, address: 'n2' },
       ],
     };
     await instance.snapshots('default').write({ index: 3, term: 2, configuration }, [emptyHead]);

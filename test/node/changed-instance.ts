@@ -1,13 +1,13 @@
 import type { LogStorage, SnapshotStorage, StorageInstance } from '../../src/storage/contract.ts';
 
 /** Wraps an open storage instance so that a test can override methods of its logs and snapshot stores. */
-export function changedInstance(
+export function wrapInstance(
   instance: StorageInstance,
-  change: {
+  overrides: {
     /** Returns the log methods to override. */
     log?(log: LogStorage): Partial<LogStorage> | Promise<Partial<LogStorage>>;
     snapshots?(snapshots: SnapshotStorage): Partial<SnapshotStorage>;
-    closes?(): void;
+    onClose?(): void;
   },
 ): StorageInstance {
   return {
@@ -18,7 +18,7 @@ export function changedInstance(
     adoptCluster: (clusterId) => instance.adoptCluster(clusterId),
     stats: () => instance.stats(),
     close: () => {
-      change.closes?.();
+      overrides.onClose?.();
       return instance.close();
     },
     openLog: async (group, options) => {
@@ -29,7 +29,7 @@ export function changedInstance(
         termAt: (index) => log.termAt(index),
         repair: (entries) => log.repair(entries),
         write: (request) => log.write(request),
-        ...(await change.log?.(log)),
+        ...(await overrides.log?.(log)),
       };
     },
     snapshots: (group) => {
@@ -39,7 +39,7 @@ export function changedInstance(
         read: (meta, range) => snapshots.read(meta, range),
         hold: (meta) => snapshots.hold(meta),
         write: (at, chunks, expected) => snapshots.write(at, chunks, expected),
-        ...change.snapshots?.(snapshots),
+        ...overrides.snapshots?.(snapshots),
       };
     },
   };

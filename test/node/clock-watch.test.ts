@@ -8,7 +8,7 @@ describe('ClockWatch', () => {
   it('measures from the last reported divergence, so that many short suspensions add up', () => {
     const clock = { ...nodeClock(), now: () => 0, wall: () => 100 };
     const watch = new ClockWatch(clock);
-    const told = [
+    const reported = [
       [1, 101],
       [2, 103.5],
       [3, 105.5],
@@ -17,9 +17,9 @@ describe('ClockWatch', () => {
       [6, 1000],
     ].map(([now = 0, wall = 0]) => {
       clock.wall = () => wall;
-      return watch.parted(now);
+      return watch.divergenceMs(now);
     });
-    expect(told).toEqual([0, 0, 2.5, 0, 999.5, -108]);
+    expect(reported).toEqual([0, 0, 2.5, 0, 999.5, -108]);
   });
 });
 
@@ -35,7 +35,7 @@ describe('a leader whose machine was suspended', () => {
    * A clock whose wall time jumps ahead by `slept.forMs`. The monotonic clock does not advance during a
    * suspension.
    */
-  const clockOfSleeper = () => {
+  const suspendableClock = () => {
     const clock = nodeClock();
     return { ...clock, wall: () => clock.wall() + slept.forMs };
   };
@@ -47,9 +47,9 @@ describe('a leader whose machine was suspended', () => {
     'does not serve reads from its old lease after $times suspension(s) of $forMs ms',
     async ({ forMs, times }) => {
       slept.forMs = 0;
-      const { leader, followers } = await nodes.found(['n1', 'n2', 'n3'], () => ({
+      const { leader, followers } = await nodes.bootstrap(['n1', 'n2', 'n3'], () => ({
         raft: { clockDriftMaxRatio: 0.1, electionTimeoutMinMs: 1500, electionTimeoutMaxMs: 1800 },
-        doors: { clock: clockOfSleeper(), random: nodeRandom() },
+        platform: { clock: suspendableClock(), random: nodeRandom() },
       }));
       await leader.propose(1);
       const read = () => leader.read('total', { consistency: 'lease', timeoutMs: 200 });

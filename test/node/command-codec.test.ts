@@ -11,9 +11,9 @@ import { isPackedBytes } from '../../src/node/value-packer.ts';
 const codec = msgpackCodec<unknown>();
 /** The msgpackr options of the first release, which may run as a follower of the current one. */
 const options = { useRecords: false, moreTypes: true, copyBuffers: true };
-const first = new Packr(options);
+const firstRelease = new Packr(options);
 /** The first release's codec without msgpackr's optional native addon, from a second copy of the module. */
-const firstWithoutNative = (() => {
+const firstReleaseWithoutNative = (() => {
   vi.stubEnv('MSGPACKR_NATIVE_ACCELERATION_DISABLED', 'true');
   const plain: typeof import('msgpackr') = createRequire(import.meta.url)('msgpackr');
   vi.unstubAllEnvs();
@@ -58,8 +58,8 @@ describe('the default codec', () => {
         if (bytes === null) return;
         taken += 1;
         expect(codec.decode(bytes)).toStrictEqual(value);
-        expect(first.unpack(new Uint8Array(bytes))).toStrictEqual(value);
-        expect(firstWithoutNative.unpack(new Uint8Array(bytes))).toStrictEqual(value);
+        expect(firstRelease.unpack(new Uint8Array(bytes))).toStrictEqual(value);
+        expect(firstReleaseWithoutNative.unpack(new Uint8Array(bytes))).toStrictEqual(value);
       }),
       { seed: 3, numRuns: 2_000 },
     );
@@ -73,7 +73,7 @@ describe('the default codec', () => {
         const bytes = encoded(value);
         // The first release encoded -0 as 0.
         if (bytes === null || Buffer.from(bytes).includes('cb8000000000000000', 'hex')) return;
-        expect(first.pack(value).equals(bytes)).toBe(true);
+        expect(firstRelease.pack(value).equals(bytes)).toBe(true);
         compared += 1;
       }),
       { seed: 5, numRuns: 2_000 },
@@ -94,8 +94,8 @@ describe('the default codec', () => {
   ])('round-trips special value %#, and the first release decodes the same value', (value) => {
     const bytes = codec.encode(value);
     expect(codec.decode(bytes)).toStrictEqual(value);
-    expect(first.unpack(bytes)).toStrictEqual(value);
-    expect(firstWithoutNative.unpack(bytes)).toStrictEqual(value);
+    expect(firstRelease.unpack(bytes)).toStrictEqual(value);
+    expect(firstReleaseWithoutNative.unpack(bytes)).toStrictEqual(value);
   });
 
   it('replaces lone surrogates, as produced by slicing user input, with U+FFFD', () => {
@@ -109,7 +109,7 @@ describe('the default codec', () => {
     const bytes = codec.encode(value);
     // `isDeepStrictEqual` is faster than the matcher on values this large.
     expect(isDeepStrictEqual(codec.decode(bytes), value)).toBe(true);
-    expect(isDeepStrictEqual(first.unpack(bytes), value)).toBe(true);
+    expect(isDeepStrictEqual(firstRelease.unpack(bytes), value)).toBe(true);
   });
 
   it('decodes a Buffer as a Buffer, even from a plain Uint8Array', () => {
@@ -276,8 +276,11 @@ describe('a custom codec', () => {
 
   it('can reuse the bytes that it returned from encode', () => {
     const own = new Uint8Array([1]);
-    const through = userCodec<Uint8Array>('codec', { encode: (bytes) => bytes, decode: (bytes) => bytes });
-    const bytes = through.encode(own);
+    const identityCodec = userCodec<Uint8Array>('codec', {
+      encode: (bytes) => bytes,
+      decode: (bytes) => bytes,
+    });
+    const bytes = identityCodec.encode(own);
     own[0] = 2;
     expect([...bytes]).toEqual([1]);
   });
@@ -285,8 +288,11 @@ describe('a custom codec', () => {
   it('receives bytes that it can modify or transfer to a worker', () => {
     // Entries arrive from the network like this: several in one buffer.
     const received = new Uint8Array([1, 2, 3, 4]);
-    const through = userCodec<Uint8Array>('codec', { encode: (bytes) => bytes, decode: (bytes) => bytes });
-    const taken = through.decode(received.subarray(0, 2));
+    const identityCodec = userCodec<Uint8Array>('codec', {
+      encode: (bytes) => bytes,
+      decode: (bytes) => bytes,
+    });
+    const taken = identityCodec.decode(received.subarray(0, 2));
     taken[0] = 99;
     expect([...structuredClone(taken, { transfer: [taken.buffer as ArrayBuffer] })]).toEqual([99, 2]);
     expect(taken).toHaveLength(0);
@@ -315,7 +321,7 @@ describe('a top-level Uint8Array', () => {
       const packed = codec.encode(bytes);
       const given = codec.decode(packed) as Uint8Array;
       expect(isDeepStrictEqual(given, bytes)).toBe(true);
-      expect(isDeepStrictEqual(given, first.unpack(new Uint8Array(packed)))).toBe(true);
+      expect(isDeepStrictEqual(given, firstRelease.unpack(new Uint8Array(packed)))).toBe(true);
       expect(given.buffer.byteLength).toBe(length);
     },
   );

@@ -3,7 +3,7 @@ import { encodeEntryPayload } from '../../src/raft/log/entry-codec.ts';
 import type { LogHole, LogStorage, RecoveredLog, WriteRequest } from '../../src/storage/contract.ts';
 import { StorageFailed } from '../../src/storage/errors.ts';
 import { memoryStorage, type Storage } from '../../src/storage/index.ts';
-import { changedInstance } from './changed-instance.ts';
+import { wrapInstance } from './changed-instance.ts';
 
 interface Range {
   readonly from: number;
@@ -34,7 +34,7 @@ export class DamagedStorage implements Storage {
   }
 
   async open(request: Parameters<Storage['open']>[0]): ReturnType<Storage['open']> {
-    return changedInstance(await this.#storage.open(request), {
+    return wrapInstance(await this.#storage.open(request), {
       log: async (log) => ({
         recovered: await this.#recover(log, log.recovered),
         read: (range) => this.#read(log, range),
@@ -49,18 +49,18 @@ export class DamagedStorage implements Storage {
     return this.#hidden.some(({ from, to }) => from <= index && index <= to);
   }
 
-  async #recover(log: LogStorage, whole: RecoveredLog): Promise<RecoveredLog> {
+  async #recover(log: LogStorage, intact: RecoveredLog): Promise<RecoveredLog> {
     const first = this.#hidden[0];
-    if (first === undefined) return whole;
+    if (first === undefined) return intact;
     const lastIndex = first.from - 1;
-    const end = { index: whole.lastIndex, term: log.termAt(whole.lastIndex) ?? 0 };
+    const end = { index: intact.lastIndex, term: log.termAt(intact.lastIndex) ?? 0 };
     const endIsLost = this.#hidden.at(-1)?.to === Number.POSITIVE_INFINITY;
     return {
-      hardState: whole.hardState,
-      floor: whole.floor,
+      hardState: intact.hardState,
+      floor: intact.floor,
       lastIndex,
-      runs: whole.runs.filter(({ firstIndex }) => firstIndex <= lastIndex),
-      configurations: whole.configurations.filter(({ index }) => index <= lastIndex),
+      runs: intact.runs.filter(({ firstIndex }) => firstIndex <= lastIndex),
+      configurations: intact.configurations.filter(({ index }) => index <= lastIndex),
       damage: {
         holes: endIsLost ? [] : this.#hidden.map((range) => holeOf(log, range, end.index)),
         end: endIsLost ? null : end,
@@ -84,7 +84,7 @@ export class DamagedStorage implements Storage {
     if (!isLost) throw new Error('the repair entries differ from the lost entries');
     const left = first.index === hole.from ? [] : [{ from: hole.from, to: first.index - 1 }];
     this.#hidden = this.#hidden.flatMap((range) => (range === hole ? left : [range]));
-    return this.#recover(log, await wholeOf(log));
+    return this.#recover(log, await intactLogOf(log));
   }
 
   /** A write that starts at or before a hole discards the hole and everything after it. */
@@ -107,7 +107,7 @@ function isSame(a: Entry, b: Entry | undefined): boolean {
 }
 
 /** Returns what opening the undamaged log would recover now. */
-async function wholeOf(log: LogStorage): Promise<RecoveredLog> {
+async function intactLogOf(log: LogStorage): Promise<RecoveredLog> {
   const { hardState, floor } = log.recovered;
   const entries: Entry[] = [];
   let to = floor.index;

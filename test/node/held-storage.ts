@@ -1,5 +1,5 @@
 import { memoryStorage, type Storage } from '../../src/storage/index.ts';
-import { changedInstance } from './changed-instance.ts';
+import { wrapInstance } from './changed-instance.ts';
 
 /**
  * An in-memory storage whose log writes can be held back. Held writes complete, in order, when the test
@@ -26,7 +26,7 @@ export class HeldStorage implements Storage {
   }
 
   async open(request: Parameters<Storage['open']>[0]): ReturnType<Storage['open']> {
-    return changedInstance(await this.#storage.open(request), {
+    return wrapInstance(await this.#storage.open(request), {
       log: (log) => ({
         write: async (write) => {
           if (this.holding) {

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { msgpackCodec, packedLoosely } from '../../src/node/command-codec.ts';
-import { holdsItself } from '../../src/node/holds-itself.ts';
+import { msgpackCodec, packLossy } from '../../src/node/command-codec.ts';
+import { hasCircularReference } from '../../src/node/holds-itself.ts';
 
 it.each([
   ['an object', (back: unknown) => ({ back })],
@@ -11,28 +11,28 @@ it.each([
   ['the cause of an error', (cause: unknown) => new Error('no', { cause })],
 ])('detects a circular reference through %s', (_what, wrap) => {
   const list: unknown[] = [undefined, null];
-  expect(holdsItself([wrap(list), wrap(list)])).toBe(false);
+  expect(hasCircularReference([wrap(list), wrap(list)])).toBe(false);
   list.push(wrap(list));
-  expect(holdsItself({ list })).toBe(true);
+  expect(hasCircularReference({ list })).toBe(true);
 });
 
 it('visits a shared object only once', () => {
   let shared: unknown = {};
   for (let level = 0; level < 200; level += 1) shared = [shared, shared];
-  expect(holdsItself(shared)).toBe(false);
+  expect(hasCircularReference(shared)).toBe(false);
 });
 
 it('refuses a circular result without encoding it repeatedly', () => {
-  let looks = 0;
+  let getterCalls = 0;
   const result = {
     get self() {
-      looks += 1;
+      getterCalls += 1;
       return this;
     },
   };
   expect(() => msgpackCodec().encode(result)).toThrow(/circular reference/);
-  expect(() => packedLoosely(result)).toThrow(/circular reference/);
-  expect(looks).toBeLessThan(20);
+  expect(() => packLossy(result)).toThrow(/circular reference/);
+  expect(getterCalls).toBeLessThan(20);
 });
 
 it('lossy encoding accepts a result whose toJSON omits the back reference', () => {
@@ -42,11 +42,11 @@ it('lossy encoding accepts a result whose toJSON omits the back reference', () =
       return { id: 7 };
     }
   }
-  expect(msgpackCodec().decode(packedLoosely(new Job()))).toEqual({ id: 7 });
+  expect(msgpackCodec().decode(packLossy(new Job()))).toEqual({ id: 7 });
 });
 
 it('ignores a cycle through an extra property of an array, which is not encoded', () => {
   const page = { rows: [1, 2] };
   Object.assign(page.rows, { page });
-  expect(holdsItself(page)).toBe(false);
+  expect(hasCircularReference(page)).toBe(false);
 });

@@ -16,11 +16,11 @@ const good = {
 };
 
 /** Returns the validation problems that `make` throws, or an empty list if it succeeds. */
-function mistakesOf(make: () => unknown): readonly string[] {
+function problemsOf(make: () => unknown): readonly string[] {
   try {
     make();
   } catch (error) {
-    if (error instanceof InvalidOptions) return error.mistakes;
+    if (error instanceof InvalidOptions) return error.problems;
     if (error instanceof StorageRefused && error.reason === 'wrong-options') return listed(error);
     if (error instanceof TransportFailed) return listed(error);
     throw error;
@@ -72,7 +72,7 @@ function least(name: string): number {
   return zero.includes(name) ? 0 : 1;
 }
 
-const noNumbers: readonly [found: unknown, told: string][] = [
+const invalidNumbers: readonly [found: unknown, told: string][] = [
   [Number.NaN, 'NaN'],
   [Number.POSITIVE_INFINITY, 'Infinity'],
   [-1, '-1'],
@@ -88,19 +88,22 @@ const noNumbers: readonly [found: unknown, told: string][] = [
 ];
 
 describe.each(numbers)('numeric options of %s (%#)', (_where, make, name, leastValue) => {
-  it.each(noNumbers)(`${name} is refused when it is %o, and the message shows the value`, (found, told) => {
-    const mistakes = mistakesOf(make({ [name]: found }));
-    expect(mistakes).toHaveLength(1);
-    expect(mistakes[0]).toContain(name);
-    expect(mistakes[0]).toContain(told);
-  });
+  it.each(invalidNumbers)(
+    `${name} is refused when it is %o, and the message shows the value`,
+    (found, expectedText) => {
+      const problems = problemsOf(make({ [name]: found }));
+      expect(problems).toHaveLength(1);
+      expect(problems[0]).toContain(name);
+      expect(problems[0]).toContain(expectedText);
+    },
+  );
 
   it(`${name} is refused below its minimum`, () => {
-    expect(mistakesOf(make({ [name]: leastValue - 1 })).join()).toContain(name);
+    expect(problemsOf(make({ [name]: leastValue - 1 })).join()).toContain(name);
   });
 
   it(`${name} set to undefined counts as omitted`, () => {
-    expect(mistakesOf(make({ [name]: undefined }))).toEqual([]);
+    expect(problemsOf(make({ [name]: undefined }))).toEqual([]);
   });
 });
 
@@ -144,11 +147,15 @@ describe('option validation refuses', () => {
       open({ observer: {} }),
       /^observer: expected a function, found an object/,
     ],
-    ['a platform that is null', open({ doors: null }), /^doors: expected \{ clock, random \}, found null/],
+    [
+      'a platform that is null',
+      open({ platform: null }),
+      /^platform: expected \{ clock, random \}, found null/,
+    ],
     [
       'a clock without methods',
-      open({ doors: { clock: {}, random: { integer() {}, bytes() {} } } }),
-      /^doors\.clock: expected .*now\(\)/,
+      open({ platform: { clock: {}, random: { integer() {}, bytes() {} } } }),
+      /^platform\.clock: expected .*now\(\)/,
     ],
     [
       'a transport without stats',
@@ -260,9 +267,9 @@ describe('option validation refuses', () => {
       /^every: no such option; there are entries, bytes, keepEntries/,
     ],
   ])('%s', (_what, make, expected) => {
-    const mistakes = mistakesOf(make);
-    expect(mistakes).toHaveLength(1);
-    expect(mistakes[0]).toMatch(expected);
+    const problems = problemsOf(make);
+    expect(problems).toHaveLength(1);
+    expect(problems[0]).toMatch(expected);
   });
 
   it.each([-1, Number.NaN, Number.POSITIVE_INFINITY, '5', null])(
@@ -281,15 +288,15 @@ describe('option validation refuses', () => {
     const overhead = 64 * 1024;
     const carrying = (frameBytesMax: number, more: object = {}) =>
       open({ transport: tcpTransport({ listen: '127.0.0.1:0', frameBytesMax }), ...more });
-    expect(mistakesOf(carrying(COMMAND_BYTES_MAX + overhead))).toEqual([]);
-    expect(mistakesOf(carrying(COMMAND_BYTES_MAX + overhead - 1))).toEqual([
+    expect(problemsOf(carrying(COMMAND_BYTES_MAX + overhead))).toEqual([]);
+    expect(problemsOf(carrying(COMMAND_BYTES_MAX + overhead - 1))).toEqual([
       expect.stringMatching(
         /^commandBytesMax: 16777216 exceeds the transport's message size limit \(16842751, /,
       ),
     ]);
     const small = { commandBytesMax: 1000, raft: { messageBytesMax: 1000, snapshotChunkBytes: 1001 } };
-    expect(mistakesOf(carrying(overhead + 1001, small))).toEqual([]);
-    expect(mistakesOf(carrying(overhead + 999, small)).map((mistake) => mistake.split(':')[0])).toEqual([
+    expect(problemsOf(carrying(overhead + 1001, small))).toEqual([]);
+    expect(problemsOf(carrying(overhead + 999, small)).map((problem) => problem.split(':')[0])).toEqual([
       'commandBytesMax',
       'raft.messageBytesMax',
       'raft.snapshotChunkBytes',
@@ -320,9 +327,9 @@ describe('RaftNode.open', () => {
     };
     const failure = await RaftNode.open(wrong).catch((error: unknown) => error);
     expect(failure).toBeInstanceOf(InvalidOptions);
-    const { mistakes, message, code } = failure as InvalidOptions;
+    const { problems, message, code } = failure as InvalidOptions;
     expect(code).toBe('KONTIKI_INVALID_OPTIONS');
-    expect(mistakes.map((mistake) => mistake.split(/: |\(/)[0])).toEqual([
+    expect(problems.map((problem) => problem.split(/: |\(/)[0])).toEqual([
       'timeout',
       'id',
       'group',
@@ -335,7 +342,7 @@ describe('RaftNode.open', () => {
       'raft',
       'raft',
     ]);
-    for (const mistake of mistakes) expect(message).toContain(mistake);
+    for (const problem of problems) expect(message).toContain(problem);
     expect(touched).toEqual([]);
   });
 
@@ -354,7 +361,7 @@ describe('RaftNode.open', () => {
 });
 
 describe('changeMembership', () => {
-  const founded = async () => {
+  const openSingleNode = async () => {
     const node = await RaftNode.open({
       ...good,
       storage: memoryStorage(),
@@ -369,7 +376,7 @@ describe('changeMembership', () => {
   };
 
   it('refuses a malformed change, and the replica keeps running', async () => {
-    const node = await founded();
+    const node = await openSingleNode();
     const cases: readonly [change: Anything, told: RegExp][] = [
       [null, /expected an object such as .*, found null/],
       [[], /expected an object such as .*, found a list/],
@@ -404,10 +411,10 @@ describe('changeMembership', () => {
         /update\[0\]\.metadata: expected an object of strings/,
       ],
     ];
-    for (const [change, told] of cases) {
+    for (const [change, expectedText] of cases) {
       const refused = node.changeMembership(change);
       await expect(refused).rejects.toBeInstanceOf(InvalidOptions);
-      await expect(refused).rejects.toThrow(told);
+      await expect(refused).rejects.toThrow(expectedText);
     }
     const ofInventory = { rack: { id: 'r1' }, metadata2: 'old', roles: ['db'], askedMsAgo: 5 };
     await node.changeMembership({

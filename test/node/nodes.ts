@@ -2,7 +2,7 @@ import { RaftNode, type RaftNodeEvents, type RaftNodeOptions, type StateMachine 
 import type { Storage } from '../../src/storage/index.ts';
 import { memoryStorage } from '../../src/storage/index.ts';
 import { type MemoryNetwork, memoryNetwork } from '../../src/transport/index.ts';
-import { changedInstance } from './changed-instance.ts';
+import { wrapInstance } from './changed-instance.ts';
 
 export type Node = RaftNode<number, number, string, number>;
 export type Options = RaftNodeOptions<number, number, string, number>;
@@ -59,7 +59,7 @@ export class Nodes {
   }
 
   /** Bootstraps a cluster of these members, and resolves once every member knows a leader. */
-  async found(
+  async bootstrap(
     ids: readonly string[],
     options: (id: string) => Partial<Options> = () => ({}),
   ): Promise<{ nodes: Node[]; leader: Node; followers: Node[] }> {
@@ -79,10 +79,10 @@ export class Nodes {
   }
 }
 
-export async function eventually<T>(look: () => T | undefined): Promise<T> {
+export async function eventually<T>(probe: () => T | undefined): Promise<T> {
   const until = performance.now() + 10_000;
   for (;;) {
-    const value = look();
+    const value = probe();
     if (value !== undefined) return value;
     if (performance.now() > until) throw new Error('the condition was not met within 10 s');
     await new Promise((resolve) => setTimeout(resolve, 5));
@@ -106,7 +106,7 @@ export const truth = (condition: boolean): true | undefined => (condition ? true
 export function withFailingSnapshots(storage: Storage, faults: { failures: number }): Storage {
   return {
     async open(request) {
-      return changedInstance(await storage.open(request), {
+      return wrapInstance(await storage.open(request), {
         snapshots: (snapshots) => ({
           write: async (at, chunks, expected) => {
             if (faults.failures === 0) return snapshots.write(at, chunks, expected);

@@ -13,11 +13,11 @@ const good: RaftNodeOptions<string, string, string, string> = {
   bootstrap: { members: [{ id: 'n1', address: 'n1' }] },
 };
 
-function mistakesOf(changes: object): readonly string[] {
+function problemsOf(changes: object): readonly string[] {
   try {
     resolveRaftOptions({ ...good, ...changes });
   } catch (error) {
-    if (error instanceof InvalidOptions) return error.mistakes;
+    if (error instanceof InvalidOptions) return error.problems;
     throw error;
   }
   return [];
@@ -120,17 +120,17 @@ describe('the options of RaftNode.open', () => {
       /^raft: inflightBytesMax \(1024\) must be at least messageBytesMax/,
     ],
   ])('refuse %s', (_name, changes, expected) => {
-    const mistakes = mistakesOf(changes);
-    expect(mistakes).toHaveLength(1);
-    expect(mistakes[0]).toMatch(expected);
+    const problems = problemsOf(changes);
+    expect(problems).toHaveLength(1);
+    expect(problems[0]).toMatch(expected);
   });
 
   it('accept the heartbeat at exactly half the election timeout', () => {
-    expect(mistakesOf({ raft: { heartbeatIntervalMs: 250 } })).toEqual([]);
+    expect(problemsOf({ raft: { heartbeatIntervalMs: 250 } })).toEqual([]);
   });
 
   it('are refused with all validation problems at once', () => {
-    expect(mistakesOf({ id: '!', storage: null, requestTimeoutMs: 0, raft: { clockGapMs: 0 } })).toHaveLength(
+    expect(problemsOf({ id: '!', storage: null, requestTimeoutMs: 0, raft: { clockGapMs: 0 } })).toHaveLength(
       5,
     );
   });

@@ -23,7 +23,7 @@ async function isolate(one: Node, others: readonly Node[], how: 'cut' | 'heal'):
 describe('6.3: "a command may be executed multiple times" when its client retries at a new leader', () => {
   it('without a session, the command is executed twice if the leader fails after replicating it', async () => {
     const machines = new Map(ids.map((id) => [id, new Total()]));
-    const { leader, followers } = await nodes.found(ids, (id) => ({
+    const { leader, followers } = await nodes.bootstrap(ids, (id) => ({
       stateMachine: machines.get(id) as Total,
     }));
     const aborted = new AbortController();
@@ -38,7 +38,7 @@ describe('6.3: "a command may be executed multiple times" when its client retrie
 
   it('in a session, the command is executed once, and the retry returns the first result', async () => {
     const machines = new Map(ids.map((id) => [id, new Total()]));
-    const { leader, followers } = await nodes.found(ids, (id) => ({
+    const { leader, followers } = await nodes.bootstrap(ids, (id) => ({
       stateMachine: machines.get(id) as Total,
     }));
     const session = await leader.session();
@@ -56,7 +56,7 @@ describe('6.3: "a command may be executed multiple times" when its client retrie
 
   it('in a session, the retry executes the command if the first attempt was never replicated and is overwritten', async () => {
     const machines = new Map(ids.map((id) => [id, new Total()]));
-    const { leader, followers } = await nodes.found(ids, (id) => ({
+    const { leader, followers } = await nodes.bootstrap(ids, (id) => ({
       stateMachine: machines.get(id) as Total,
     }));
     const session = await leader.session();
@@ -163,7 +163,7 @@ describe('6.3: "servers must agree on when to expire a client\'s session"', () =
   });
 
   it('by time: the leader writes timestamps to the log even when no client sends anything', async () => {
-    const { nodes: all, leader } = await nodes.found(ids, () => ({ sessionTimeoutMs: 300 }));
+    const { nodes: all, leader } = await nodes.bootstrap(ids, () => ({ sessionTimeoutMs: 300 }));
     const from = performance.now();
     await leader.session();
     await eventually(() => truth(all.every((node) => node.status().sessions === 0)));
@@ -185,8 +185,8 @@ describe('6.3: "an active client whose session was expired" must not have its re
     await session.propose(1);
     const { token } = session;
     await node.session();
-    const doubtful = await node.session({ resume: { ...token, unanswered: [1] } });
-    const error = await doubtful.retry(1).catch((e: unknown) => e);
+    const resumed = await node.session({ resume: { ...token, unanswered: [1] } });
+    const error = await resumed.retry(1).catch((e: unknown) => e);
     expect(error).toBeInstanceOf(SessionExpired);
     expect(error).toMatchObject({ reason: 'session-gone', outcomeKnown: false });
     expect(String(error)).toMatch(/not applied by this attempt, but an earlier attempt may have applied it/);

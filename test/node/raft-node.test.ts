@@ -133,7 +133,7 @@ describe('a single replica', () => {
     const cluster = new Nodes();
     const broken = { id: '' };
     try {
-      const { nodes, leader } = await cluster.found(['n1', 'n2', 'n3'], (id) => ({
+      const { nodes, leader } = await cluster.bootstrap(['n1', 'n2', 'n3'], (id) => ({
         stateMachine: {
           apply: (amount) => {
             if (amount === 13 && id === broken.id) throw new Error('thirteen');
@@ -245,16 +245,16 @@ describe('cluster bootstrap', () => {
   it('waits for every listed member, and reports which ones are missing', async () => {
     const network = memoryNetwork();
     const members = ['n1', 'n2', 'n3'].map((id) => ({ id, address: id }));
-    const told: unknown[] = [];
+    const events: unknown[] = [];
     const first = await openNode({ id: 'n1', transport: network.transport('n1'), bootstrap: { members } });
-    first.on('bootstrap-waiting', (waiting) => told.push(waiting));
+    first.on('bootstrap-waiting', (waiting) => events.push(waiting));
     await openNode({ id: 'n2', transport: network.transport('n2'), bootstrap: { members } });
     await eventually(() => (first.status().bootstrap?.unanswered.join() === 'n3' ? true : undefined));
     expect(first.status().clusterId).toBeNull();
     await openNode({ id: 'n3', transport: network.transport('n3'), bootstrap: { members } });
     await first.waitForLeader();
     expect(first.status().clusterId).toMatch(/^[0-9a-f]{16}$/);
-    expect(told.length).toBeGreaterThan(0);
+    expect(events.length).toBeGreaterThan(0);
   });
 
   it('creates no cluster if two member lists start with different replicas', async () => {
@@ -287,10 +287,10 @@ describe('cluster bootstrap', () => {
   });
 });
 
-async function eventually<T>(look: () => T | undefined): Promise<T> {
+async function eventually<T>(probe: () => T | undefined): Promise<T> {
   const until = performance.now() + 10_000;
   for (;;) {
-    const found = look();
+    const found = probe();
     if (found !== undefined) return found;
     if (performance.now() > until) throw new Error('the condition was not met within 10 s');
     await new Promise((resolve) => setTimeout(resolve, 5));

@@ -27,7 +27,7 @@ it('a replica without a majority is not ready, and reports what it is waiting fo
 });
 
 it('a replica is no longer ready once it has lost its leader', async () => {
-  const { leader, followers } = await nodes.found(three);
+  const { leader, followers } = await nodes.bootstrap(three);
   const [first, second] = followers as [Node, Node];
   await Promise.all([leader, first, second].map((node) => node.ready()));
   await Promise.all([leader.close(), first.close()]);
@@ -35,8 +35,8 @@ it('a replica is no longer ready once it has lost its leader', async () => {
 });
 
 it('wiping each disk in turn loses no data if each step waits for ready()', async () => {
-  const { nodes: founders } = await nodes.found(three);
-  const running = new Map(founders.map((node) => [node.id, node]));
+  const { nodes: initialNodes } = await nodes.bootstrap(three);
+  const running = new Map(initialNodes.map((node) => [node.id, node]));
   let acknowledged = 0;
   const write = async (): Promise<void> => {
     const leader = await eventually(() =>

@@ -46,7 +46,7 @@ async function snapshots(all: readonly Node[]): Promise<Set<string>> {
 
 describe.each([false, true])('a command that the state machine refuses (asynchronously: %s)', (isSlow) => {
   it('is refused on every replica, rejects with the refusal, and does not block later commands', async () => {
-    const { nodes: all, leader } = await nodes.found(ids, () => ({ stateMachine: new Account(isSlow) }));
+    const { nodes: all, leader } = await nodes.bootstrap(ids, () => ({ stateMachine: new Account(isSlow) }));
     expect(await leader.propose(10)).toBe(10);
     const [refusal, next] = await Promise.allSettled([leader.propose(-50), leader.propose(-10)]);
     expect(refusal).toMatchObject({ status: 'rejected', reason: refused });
@@ -65,7 +65,7 @@ describe.each([false, true])('a command that the state machine refuses (asynchro
       stateMachine: new Account(isSlow),
       storage: storages.get(id) as never,
     });
-    const first = await nodes.found(ids, options);
+    const first = await nodes.bootstrap(ids, options);
     await first.leader.propose(10);
     const session = await first.leader.session();
     const { token } = session;
@@ -75,7 +75,7 @@ describe.each([false, true])('a command that the state machine refuses (asynchro
     expect((await snapshots(first.nodes)).size).toBe(1);
     await nodes.close();
 
-    const { leader } = await nodes.found(ids, options);
+    const { leader } = await nodes.bootstrap(ids, options);
     const again = (await leader.session({ resume: token })).propose(-50);
     await expect(again).rejects.toMatchObject({ ...refused, name: 'CommandRefused' });
     expect(await leader.read('total')).toBe(1_010);

@@ -35,7 +35,10 @@ test('entries deleted from a RenewedMap are freed by the next minor GC, unlike t
    * Passes 100,000 entries through the map, 10 at a time, and returns how many bytes reach the old
    * generation.
    */
-  const leftBy = (map: { set(key: number, value: unknown): unknown; delete(key: number): unknown }) => {
+  const promotedBytes = (map: {
+    set(key: number, value: unknown): unknown;
+    delete(key: number): unknown;
+  }) => {
     for (let key = 0; key < 10; key += 1) map.set(key, key);
     // Promote the map's table to the old generation.
     collect();
@@ -47,6 +50,6 @@ test('entries deleted from a RenewedMap are freed by the next minor GC, unlike t
     }
     return oldBytes() - before;
   };
-  expect(leftBy(new RenewedMap())).toBeLessThan(1_000_000);
-  expect(leftBy(new Map())).toBeGreaterThan(5_000_000);
+  expect(promotedBytes(new RenewedMap())).toBeLessThan(1_000_000);
+  expect(promotedBytes(new Map())).toBeGreaterThan(5_000_000);
 });

@@ -2,7 +2,7 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { StorageFailed } from '../../src/storage/errors.ts';
 import { memoryStorage, type Storage } from '../../src/storage/index.ts';
 import type { Transport } from '../../src/transport/index.ts';
-import { changedInstance } from './changed-instance.ts';
+import { wrapInstance } from './changed-instance.ts';
 import { eventually, Nodes, next, truth } from './nodes.ts';
 
 const nodes = new Nodes();
@@ -25,15 +25,15 @@ function gate() {
  */
 function storageOf(reopening: Promise<void>) {
   const inner = memoryStorage();
-  const seen = { asked: 0, opened: 0, closed: 0, fails: false };
+  const seen = { openCalls: 0, opened: 0, closed: 0, fails: false };
   const storage: Storage = {
     async open(request) {
-      seen.asked += 1;
-      if (seen.asked > 1) await reopening;
+      seen.openCalls += 1;
+      if (seen.openCalls > 1) await reopening;
       const instance = await inner.open(request);
       seen.opened += 1;
-      return changedInstance(instance, {
-        closes: () => {
+      return wrapInstance(instance, {
+        onClose: () => {
           seen.closed += 1;
         },
         log: (log) => ({
@@ -72,22 +72,22 @@ describe('a node that is closed while its storage is being reopened', () => {
       const transport = slowToClose(nodes.network.transport('a'), closing.passed);
       const node = await nodes.open({ id: 'a', bootstrap, storage, transport });
       await node.waitForLeader();
-      const told: string[] = [];
-      node.on('storage-reopened', () => told.push('reopened'));
-      node.on('stopped', () => told.push('stopped'));
+      const events: string[] = [];
+      node.on('storage-reopened', () => events.push('reopened'));
+      node.on('stopped', () => events.push('stopped'));
       const failed = next(node, 'storage-failed');
       seen.fails = true;
       node.propose(1).catch(() => {});
       await failed;
-      await eventually(() => truth(seen.asked === 2));
+      await eventually(() => truth(seen.openCalls === 2));
       const closed = node.close();
       const [first, second] = isTransportFirst ? [closing, reopening] : [reopening, closing];
       first.open();
       for (let turns = 0; turns < 10; turns += 1) await turn();
-      expect(told).toEqual([]);
+      expect(events).toEqual([]);
       second.open();
       await closed;
-      expect([seen.opened, seen.closed, told]).toEqual([2, 2, ['stopped']]);
+      expect([seen.opened, seen.closed, events]).toEqual([2, 2, ['stopped']]);
       await (await inner.open({ id: 'a' })).close();
     }
   });

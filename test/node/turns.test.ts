@@ -11,11 +11,11 @@ async function turnsFor(act: (node: Node) => unknown): Promise<number> {
     const observer = ({ kind }: { readonly kind: string }): void => {
       if (kind === 'step') turns += 1;
     };
-    const { leader } = await cluster.found(['a'], { observer });
+    const { leader } = await cluster.bootstrap(['a'], { observer });
     const before = turns;
     await act(leader);
-    let looks = 0;
-    await cluster.until(() => looks++ > 0);
+    let polls = 0;
+    await cluster.until(() => polls++ > 0);
     spent = turns - before;
   });
   return spent;

@@ -31,7 +31,7 @@ export class VirtualCluster {
   }
 
   /** Bootstraps a cluster, and resolves with the leader and the followers once all replicas are ready. */
-  async found(
+  async bootstrap(
     ids: readonly string[],
     options: Partial<Options> | ((id: string) => Partial<Options>) = {},
   ): Promise<{ leader: Node; followers: readonly Node[] }> {
@@ -55,7 +55,7 @@ export class VirtualCluster {
   }
 
   /** Partitions the given nodes from the rest, in both directions, until the returned function is called. */
-  part(some: readonly Node[]): () => void {
+  partition(some: readonly Node[]): () => void {
     const links = this.nodes
       .filter((node) => !some.includes(node))
       .flatMap(({ id: b }) =>
@@ -70,8 +70,8 @@ export class VirtualCluster {
     };
   }
 
-  async until(holds: () => boolean): Promise<void> {
-    for (let waitedMs = 0; !holds(); waitedMs += 5) {
+  async until(condition: () => boolean): Promise<void> {
+    for (let waitedMs = 0; !condition(); waitedMs += 5) {
       if (waitedMs > 60_000) throw new Error('the condition was not met within a minute of virtual time');
       await this.#simulation.sleep(5_000);
     }
@@ -96,14 +96,14 @@ export class VirtualCluster {
     return RaftNode.open<number, number, string, number>({
       id,
       storage: memoryStorage(),
-      transport: this.#meddledTransport(id),
+      transport: this.#interceptedTransport(id),
       stateMachine: new Total(),
-      doors: { clock: this.#clock, random: this.#simulation.random.stream(id) },
+      platform: { clock: this.#clock, random: this.#simulation.random.stream(id) },
       ...options,
     });
   }
 
-  #meddledTransport(id: string): Transport {
+  #interceptedTransport(id: string): Transport {
     const transport = this.#network.transport(id);
     const send = transport.send.bind(transport);
     transport.send = (envelope) => {

@@ -7,7 +7,7 @@ import { clusterId, command, logOf, replica, votersOf } from './sample-log.ts';
 import { Single } from './single.ts';
 
 const heartbeat: Message = { kind: 'Heartbeat', term: 2, round: 1, leaderCommit: 0, freshness: null };
-const sound: Envelope = {
+const validEnvelope: Envelope = {
   clusterId,
   group: 'main',
   from: replica('n2', 3),
@@ -85,29 +85,29 @@ describe('the core drops an envelope', () => {
       },
       'unexpected-in-role',
     ],
-  ])('%s', (_what, change, reason) => {
+  ])('%s', (_name, change, reason) => {
     const n1 = new Single();
-    n1.hearEnvelope({ ...sound, ...change });
+    n1.receiveEnvelope({ ...validEnvelope, ...change });
     expect(n1.state.drops).toEqual({ [reason]: 1 });
     expect(n1.events).toEqual([{ kind: 'message-dropped', from: change.from?.id ?? 'n2', reason }]);
     expect(n1.state.hardState.term).toBe(1);
-    expect(n1.said()).toEqual([]);
+    expect(n1.takeSent()).toEqual([]);
   });
 
   test('whose boot number is lower than one already received from that sender', () => {
     const n1 = new Single();
-    n1.hearEnvelope(sound).hearEnvelope({ ...sound, from: replica('n2', 2) });
+    n1.receiveEnvelope(validEnvelope).receiveEnvelope({ ...validEnvelope, from: replica('n2', 2) });
     expect(n1.state.drops).toEqual({ 'stale-boot': 1 });
-    n1.hearEnvelope({ ...sound, from: replica('n2', 4) });
+    n1.receiveEnvelope({ ...validEnvelope, from: replica('n2', 4) });
     expect(n1.state.boots).toMatchObject([{ member: { id: 'n2', incarnation: 'n2-incarnation' }, boot: 4 }]);
   });
 
   test('while the replica has not adopted a cluster id, and accepts it afterwards', () => {
     const n1 = new Single({ entries: [], cluster: null });
-    n1.hearEnvelope(sound).hearEnvelope({ ...sound, clusterId: null });
+    n1.receiveEnvelope(validEnvelope).receiveEnvelope({ ...validEnvelope, clusterId: null });
     expect(n1.state.drops).toEqual({ 'wrong-cluster': 2 });
     n1.core.adoptCluster(0, clusterId);
-    n1.hearEnvelope(sound);
+    n1.receiveEnvelope(validEnvelope);
     expect(n1.state.hardState.term).toBe(2);
   });
 });
@@ -176,10 +176,10 @@ describe('message validation', () => {
     ['a negative promiseMs', { ...answer, promiseMs: -1, stamp: 0 }],
     ['matchIndex above verifiedIndex in a heartbeat response', { ...answer, matchIndex: 2 }],
     ['an unknown kind', { kind: 'Telepathy', term: 2 } as unknown as Message],
-  ])('drops a message with %s as malformed', (_what, message) => {
+  ])('drops a message with %s as malformed', (_name, message) => {
     const n1 = new Single();
     n1.now = 600;
-    n1.hear('n2', message);
+    n1.receive('n2', message);
     expect(n1.state.drops).toEqual({ malformed: 1 });
     expect(n1.state.hardState.term).toBe(1);
     expect(n1.state.boots).toEqual([]);
@@ -270,7 +270,7 @@ describe('message validation', () => {
             const isChunk = fields.kind === 'InstallSnapshot' && ms % 4 > 0;
             const term = isChunk ? hardState.term : fields.term;
             const sender = isChunk && leader !== null ? leader.id : from;
-            n1.hear(sender, { ...fields, entries, term } as unknown as Message, isChunk ? 3 : boot);
+            n1.receive(sender, { ...fields, entries, term } as unknown as Message, isChunk ? 3 : boot);
             if (ms % 3 > 0) n1.persistAll();
             if (ms % 5 > 0) store(n1);
           } catch (error) {

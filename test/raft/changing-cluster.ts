@@ -60,8 +60,8 @@ export class ChangingCluster extends Cluster {
   }
 
   /** Runs the cluster until `condition` is true. Throws after two minutes of simulated time. */
-  runUntil(holds: () => boolean, passes?: (envelope: Envelope) => boolean): void {
-    for (let turn = 0; !holds(); turn += 1) {
+  runUntil(condition: () => boolean, passes?: (envelope: Envelope) => boolean): void {
+    for (let turn = 0; !condition(); turn += 1) {
       if (turn > 12_000) throw new Error('the condition was not met within two minutes of simulated time');
       this.run(10, passes);
     }

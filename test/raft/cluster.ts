@@ -9,7 +9,7 @@ import type {
 } from '../../src/raft/effect.ts';
 import type { RaftEvent, Stalled } from '../../src/raft/event.ts';
 import type { RequestId } from '../../src/raft/identity.ts';
-import { checkInvariants, checkWholeLog } from '../../src/raft/invariants.ts';
+import { checkEntireLog, checkInvariants } from '../../src/raft/invariants.ts';
 import type { Entry, Index } from '../../src/raft/log/entry.ts';
 import type { SnapshotMeta } from '../../src/raft/log/snapshot.ts';
 import type { Envelope, Message } from '../../src/raft/message.ts';
@@ -103,7 +103,7 @@ export class Cluster {
    * can replace any incoming message.
    */
   beforeDrain: (replica: FakeReplica) => void = () => {};
-  asHeard: (envelope: Envelope) => Envelope = (envelope) => envelope;
+  interceptMessage: (envelope: Envelope) => Envelope = (envelope) => envelope;
 
   constructor(
     ids: readonly string[],
@@ -173,7 +173,7 @@ export class Cluster {
   }
 
   /** Returns the cluster time at which this replica's local clock shows `time`. */
-  #momentOf({ clock: { at, reads, rate } }: FakeReplica, time: number): number {
+  #clusterTimeAt({ clock: { at, reads, rate } }: FakeReplica, time: number): number {
     const moment = rate === 1 ? at + (time - reads) : at + Math.ceil((time - reads) / rate + 1e-6);
     // Floating-point rounding can leave the clock just short of a deadline, and `run` would then loop
     // forever.
@@ -194,7 +194,7 @@ export class Cluster {
     const target = this.replica(id);
     const { disk } = target;
     disk.boot += 1;
-    this.#forgetUnfinished(target);
+    this.#discardPendingWork(target);
     const snapshot = latestSnapshot(disk);
     if (!keepApplied) target.applied = [];
     if (snapshot !== null && target.applied.length < snapshot.meta.index)
@@ -220,7 +220,7 @@ export class Cluster {
     const target = this.replica(id);
     target.core = null;
     this.paused.delete(id);
-    this.#forgetUnfinished(target);
+    this.#discardPendingWork(target);
   }
 
   /**
@@ -254,9 +254,9 @@ export class Cluster {
     const held = [...other.entries, ...(other.damage?.beyond ?? [])];
     const anchor = held.find(({ index }) => index === hole.anchor.index);
     if (anchor?.term !== hole.anchor.term) return false;
-    const given = held.filter(({ index }) => index >= hole.from && index <= hole.to);
-    if (given.length !== hole.to - hole.from + 1) return false;
-    disk.entries.push(...given, ...disk.damage.beyond);
+    const supplied = held.filter(({ index }) => index >= hole.from && index <= hole.to);
+    if (supplied.length !== hole.to - hole.from + 1) return false;
+    disk.entries.push(...supplied, ...disk.damage.beyond);
     disk.damage = null;
     core.repaired(this.timeOf(target), recoveredFrom(disk));
     this.drain(target);
@@ -280,7 +280,7 @@ export class Cluster {
     this.start(id);
   }
 
-  #forgetUnfinished(target: FakeReplica): void {
+  #discardPendingWork(target: FakeReplica): void {
     target.disk.pending = [];
     target.disk.chunks = [];
     target.disk.receiving = null;
@@ -297,7 +297,7 @@ export class Cluster {
     this.beforeDrain(target);
     for (let effects = core.takeEffects(); effects.length > 0; effects = core.takeEffects()) {
       for (const effect of effects) {
-        this.#take(target, effect);
+        this.#executeEffect(target, effect);
       }
       if (target.appliesAtOnce) {
         this.finishApply(target);
@@ -315,7 +315,7 @@ export class Cluster {
     this.onStep(target);
   }
 
-  #take(target: FakeReplica, effect: Effect): void {
+  #executeEffect(target: FakeReplica, effect: Effect): void {
     const { disk } = target;
     switch (effect.kind) {
       case 'write':
@@ -455,7 +455,7 @@ export class Cluster {
     const waiting = this.paused.get(envelope.to.id);
     waiting?.push(envelope);
     if (target.core === null || waiting !== undefined) return;
-    target.core.receive(this.timeOf(target), this.asHeard(envelope));
+    target.core.receive(this.timeOf(target), this.interceptMessage(envelope));
     this.drain(target);
   }
 
@@ -483,7 +483,7 @@ export class Cluster {
       let next = Number.POSITIVE_INFINITY;
       for (const target of this.replicas) {
         const due = this.paused.has(target.id) ? null : (target.core?.deadline ?? null);
-        if (due !== null) next = Math.min(next, this.#momentOf(target, due));
+        if (due !== null) next = Math.min(next, this.#clusterTimeAt(target, due));
       }
       if (next > end) {
         this.now = end;
@@ -502,11 +502,11 @@ export class Cluster {
   }
 
   /** Advances time to the replica's next deadline and ticks only that replica. */
-  fire(id: string): void {
+  fireTimer(id: string): void {
     const target = this.replica(id);
     const due = this.core(id).deadline;
     if (due === null) throw new Error(`${id} has no deadline`);
-    this.now = Math.max(this.now, this.#momentOf(target, due));
+    this.now = Math.max(this.now, this.#clusterTimeAt(target, due));
     this.core(id).tick(this.timeOf(target));
     this.drain(target);
   }
@@ -518,7 +518,7 @@ export class Cluster {
   elect(id: string, passes: (envelope: Envelope) => boolean = () => true): void {
     for (let attempt = 0; attempt < 20; attempt += 1) {
       if (this.core(id).state.role === 'leader') return;
-      this.fire(id);
+      this.fireTimer(id);
       this.settle(passes);
     }
     throw new Error(`${id} did not become leader`);
@@ -534,11 +534,11 @@ export class Cluster {
   }
 
   /** Requests `count` reads at once, and returns the id of the last one. */
-  read(id: string, how: { readonly lease?: boolean; readonly count?: number } = {}): RequestId {
+  read(id: string, options: { readonly lease?: boolean; readonly count?: number } = {}): RequestId {
     const target = this.replica(id);
     let readId: RequestId | null = null;
-    for (let asked = 0; asked < (how.count ?? 1); asked += 1) {
-      readId = this.core(id).requestRead(this.timeOf(target), how.lease ?? false);
+    for (let asked = 0; asked < (options.count ?? 1); asked += 1) {
+      readId = this.core(id).requestRead(this.timeOf(target), options.lease ?? false);
     }
     this.drain(target);
     if (readId === null) throw new Error(`${id} did not accept the read`);
@@ -568,13 +568,13 @@ export class Cluster {
     return result;
   }
 
-  stall(id: string, what: Stalled): void {
-    this.core(id).stalled(this.timeOf(this.replica(id)), what);
+  stall(id: string, component: Stalled): void {
+    this.core(id).stalled(this.timeOf(this.replica(id)), component);
     this.drain(this.replica(id));
   }
 
-  answer(id: string, what: Stalled): void {
-    this.core(id).answered(this.timeOf(this.replica(id)), what);
+  unstall(id: string, component: Stalled): void {
+    this.core(id).unstalled(this.timeOf(this.replica(id)), component);
     this.drain(this.replica(id));
   }
 
@@ -608,7 +608,7 @@ export class Cluster {
   }
 
   /** Returns the in-flight messages of one kind, oldest first. */
-  underWay<Kind extends Message['kind']>(kind: Kind, to?: string): Extract<Message, { kind: Kind }>[] {
+  inFlight<Kind extends Message['kind']>(kind: Kind, to?: string): Extract<Message, { kind: Kind }>[] {
     return this.network
       .filter(
         ({ message, to: receiver }) => message.kind === kind && (to === undefined || receiver.id === to),
@@ -618,7 +618,7 @@ export class Cluster {
 
   checkWholeLogs(): void {
     for (const { core } of this.replicas) {
-      const findings = core === null ? [] : checkWholeLog(core.state);
+      const findings = core === null ? [] : checkEntireLog(core.state);
       if (findings.length > 0) throw new Error(findings.join('\n'));
     }
   }

@@ -209,18 +209,18 @@ describe('describeState during a snapshot transfer', () => {
       hardState,
     }).lead();
     const rejected = { accepted: false, term: 2, rejectedIndex: 8, hintIndex: 2, hintTerm: 1 } as const;
-    n1.hear('n3', { kind: 'AppendEntriesResponse', ...rejected });
+    n1.receive('n3', { kind: 'AppendEntriesResponse', ...rejected });
     const line =
       'floor=8/1 snapshot=8/1 size=30 [n2 probe match=0 next=9 waiting] [n3 snapshot match=0 next=9';
     expect(describeState(n1.state)).toContain(`${line} snapshot=8/1 offset=? of 30]`);
     const answer = { kind: 'InstallSnapshotResponse', term: 2, snapshotIndex: 8, snapshotTerm: 1 } as const;
-    n1.hear('n3', { ...answer, offset: 20 });
+    n1.receive('n3', { ...answer, offset: 20 });
     expect(describeState(n1.state)).toContain('snapshot=8/1 offset=20 of 30]');
   });
 
   test('shows the progress of an incoming snapshot', () => {
     const n1 = new Single();
-    n1.hear('n2', { kind: 'InstallSnapshot', term: 1, snapshot, offset: 0, data: new Uint8Array(30) });
+    n1.receive('n2', { kind: 'InstallSnapshot', term: 1, snapshot, offset: 0, data: new Uint8Array(30) });
     expect(describeState(n1.state)).toContain('receiving 8/1 offset=0 of 30');
     n1.core.snapshotStored(0, n1.state.receiving?.transferId ?? { boot: 0, sequence: 0 });
     expect(describeState(n1.state)).toContain('receiving 8/1 stored');
@@ -230,12 +230,12 @@ describe('describeState during a snapshot transfer', () => {
 });
 
 describe("the canonical form of a core's state", () => {
-  const living = (now: number, writes: number) => {
+  const followerAt = (now: number, writes: number) => {
     const n1 = new Single();
     n1.now = now;
-    n1.hear('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null });
+    n1.receive('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null });
     for (let count = 0; count < writes; count += 1) {
-      n1.hear('n2', {
+      n1.receive('n2', {
         kind: 'AppendEntries',
         term: 1,
         prevLogIndex: 1,
@@ -249,15 +249,15 @@ describe("the canonical form of a core's state", () => {
   /**
    * Election timeouts are random, so this returns a copy of the state with a fixed one, for comparing states.
    */
-  const withWait = (n1: Single) => {
+  const withFixedElectionTimeout = (n1: Single) => {
     const copy = structuredClone(n1.state);
     copy.timers.election = copy.now + 600;
     return copy;
   };
 
   test('does not depend on the absolute time or on request ids', () => {
-    const early = withWait(living(700, 1));
-    const late = withWait(living(90_000, 1));
+    const early = withFixedElectionTimeout(followerAt(700, 1));
+    const late = withFixedElectionTimeout(followerAt(90_000, 1));
     late.clockAnomalies = 0;
     late.silentUntil = 0;
     late.freshness.anomalyAt = null;
@@ -271,9 +271,9 @@ describe("the canonical form of a core's state", () => {
   test('shows that a snapshot is being received, but ignores the transfer id', () => {
     const configuration = votersOf('n1', 'n2', 'n3');
     const snapshot = { index: 8, term: 1, configuration, size: 30, digest: 'f00d' };
-    const n1 = living(700, 0);
-    n1.hear('n2', { kind: 'InstallSnapshot', term: 1, snapshot, offset: 30, data: new Uint8Array(0) });
-    const early = withWait(n1);
+    const n1 = followerAt(700, 0);
+    n1.receive('n2', { kind: 'InstallSnapshot', term: 1, snapshot, offset: 30, data: new Uint8Array(0) });
+    const early = withFixedElectionTimeout(n1);
     const late = structuredClone(early);
     if (late.receiving === null) throw new Error('no snapshot is being received');
     (late.receiving.transferId as { sequence: number }).sequence += 40;
@@ -302,8 +302,8 @@ describe("the canonical form of a core's state", () => {
   });
 
   test('differs between states that may behave differently', () => {
-    const base = withWait(living(700, 1));
-    const unlike = [
+    const base = withFixedElectionTimeout(followerAt(700, 1));
+    const variants = [
       { ...base, commitIndex: 1 },
       { ...base, silentUntil: base.now + 1 },
       { ...base, hardState: { term: 2, votedFor: null } },
@@ -317,7 +317,7 @@ describe("the canonical form of a core's state", () => {
       { ...base, reads: [{ readId: { boot: 1, sequence: 1 }, asker: null, lease: true, round: null }] },
       { ...base, timers: { ...base.timers, election: base.now + 601 } },
     ];
-    const texts = new Set([base, ...unlike].map(canonical));
-    expect(texts.size).toBe(unlike.length + 1);
+    const texts = new Set([base, ...variants].map(canonical));
+    expect(texts.size).toBe(variants.length + 1);
   });
 });

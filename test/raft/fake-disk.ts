@@ -50,13 +50,13 @@ export interface StoredSnapshot {
 export const noFloor: LogFloor = { index: 0, term: 0, configuration: null };
 
 export function fakeDisk(
-  held: { readonly entries: Entry[]; readonly hardState: HardState },
+  contents: { readonly entries: Entry[]; readonly hardState: HardState },
   generation = 1,
 ): FakeDisk {
   return {
     boot: 0,
     generation,
-    ...held,
+    ...contents,
     floor: noFloor,
     damage: null,
     pending: [],
@@ -130,10 +130,10 @@ export function writeChunk(
   disk.receiving.parts.push(data);
   disk.receiving.size += data.length;
   if (disk.receiving.size < snapshot.size) return { chunk, end: 'more' };
-  const whole = new Uint8Array(Buffer.concat(disk.receiving.parts));
+  const assembled = new Uint8Array(Buffer.concat(disk.receiving.parts));
   disk.receiving = null;
-  if (digestOf(whole) !== snapshot.digest) return { chunk, end: 'failed' };
-  storeSnapshot(disk, { meta: snapshot, data: whole });
+  if (digestOf(assembled) !== snapshot.digest) return { chunk, end: 'failed' };
+  storeSnapshot(disk, { meta: snapshot, data: assembled });
   return { chunk, end: 'stored' };
 }
 
@@ -172,14 +172,14 @@ export function restoredFrom({ data }: StoredSnapshot): Entry[] {
 }
 
 /** Caches the JSON of each entry, because every snapshot repeats all entries of the previous one. */
-const known = new WeakMap<Entry, string>();
+const encodedEntries = new WeakMap<Entry, string>();
 
 function encoded(entry: Entry): string {
-  const before = known.get(entry);
+  const before = encodedEntries.get(entry);
   if (before !== undefined) return before;
   const plain = entry.kind === 'command' ? { ...entry, payload: [...entry.payload] } : entry;
   const text = JSON.stringify(plain);
-  known.set(entry, text);
+  encodedEntries.set(entry, text);
   return text;
 }
 

@@ -5,7 +5,10 @@ import { Cluster } from './cluster.ts';
 const THREE = ['n1', 'n2', 'n3'];
 
 /** Returns a cluster whose first replica is the leader, with every entry committed on every replica. */
-export function led(options: Partial<RaftOptions> = {}, ids: readonly string[] = THREE): Cluster {
+export function clusterWithLeader(
+  options: Partial<RaftOptions> = {},
+  ids: readonly string[] = THREE,
+): Cluster {
   const cluster = new Cluster([...ids], { options });
   cluster.elect(ids[0] ?? '');
   cluster.run(300);

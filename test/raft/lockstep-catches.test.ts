@@ -39,7 +39,7 @@ class Sabotage {
     this.cluster.drain(this.cluster.replica(id));
   }
 
-  hear(id: string, from: string, message: Message, incarnation = `${id}-incarnation`): void {
+  deliver(id: string, from: string, message: Message, incarnation = `${id}-incarnation`): void {
     const sender = this.cluster.replica(from).disk.boot;
     this.cluster.deliver({
       clusterId,
@@ -54,31 +54,31 @@ class Sabotage {
    * Delivers a RequestVote from `from` to `id`. By default the candidate claims a log as long as the
    * receiver's.
    */
-  askForVote(id: string, from: string, term: number, of = this.state(id).log.lastIndex): void {
-    const lastLogTerm = of === 0 ? 0 : this.state(id).hardState.term;
-    this.hear(id, from, {
+  askForVote(id: string, from: string, term: number, lastLogIndex = this.state(id).log.lastIndex): void {
+    const lastLogTerm = lastLogIndex === 0 ? 0 : this.state(id).hardState.term;
+    this.deliver(id, from, {
       kind: 'RequestVote',
       term,
-      lastLogIndex: of,
+      lastLogIndex,
       lastLogTerm,
       leadershipTransfer: false,
     });
   }
 
-  lie(id: string, change: (observed: Observed) => Partial<Observed> | null): void {
+  falsify(id: string, change: (observed: Observed) => Partial<Observed> | null): void {
     this.lockstep.tamper = (observed, target) => {
-      const lies = target.id === id ? change(observed) : null;
-      return lies === null ? observed : { ...observed, ...lies };
+      const overrides = target.id === id ? change(observed) : null;
+      return overrides === null ? observed : { ...observed, ...overrides };
     };
   }
 
   /** Makes the model see `change(message)` in place of each message of this kind that the core sends. */
-  lieIn<Kind extends Message['kind']>(
+  falsifyMessages<Kind extends Message['kind']>(
     id: string,
     kind: Kind,
     change: (message: Extract<Message, { kind: Kind }>) => Message,
   ): void {
-    this.lie(id, ({ sent }) => ({
+    this.falsify(id, ({ sent }) => ({
       sent: sent.map((envelope) => ({
         ...envelope,
         message:
@@ -90,7 +90,7 @@ class Sabotage {
   }
 
   /** Delivers only the in-flight messages of one kind from `from` to `to`. */
-  settleOnly(from: string, to: string, kind: Message['kind']): void {
+  deliverOnly(from: string, to: string, kind: Message['kind']): void {
     for (const envelope of [...this.cluster.network]) {
       const { from: sender, to: receiver, message } = envelope;
       if (sender.id === from && receiver.id === to && message.kind === kind) this.cluster.deliver(envelope);
@@ -126,7 +126,7 @@ class Sabotage {
   }
 
   /** Overwrites fields of the core's latest configuration, so that it no longer matches the log. */
-  miscount(id: string, change: Partial<Configuration>): void {
+  overrideConfiguration(id: string, change: Partial<Configuration>): void {
     const { configurations } = this.state(id);
     const latest = configurations.at(-1);
     if (latest === undefined) throw new Error(`${id} has no configuration`);
@@ -134,7 +134,7 @@ class Sabotage {
   }
 }
 
-const withoutPromises = { checkQuorum: false, preVote: false };
+const withoutVoteHoldOff = { checkQuorum: false, preVote: false };
 
 const bugs: readonly {
   readonly rule: Rule;
@@ -154,7 +154,7 @@ const bugs: readonly {
     rule: 'currentTerm',
     name: 'a term that decreases',
     plant: (s) => {
-      s.lie('b', ({ currentTerm }) => ({ currentTerm: currentTerm - 1 }));
+      s.falsify('b', ({ currentTerm }) => ({ currentTerm: currentTerm - 1 }));
       s.run(200);
     },
   },
@@ -162,7 +162,7 @@ const bugs: readonly {
     rule: 'carryTerm',
     name: 'a heartbeat that carries the previous term',
     plant: (s) => {
-      s.lieIn('a', 'Heartbeat', (message) => ({ ...message, term: message.term - 1 }));
+      s.falsifyMessages('a', 'Heartbeat', (message) => ({ ...message, term: message.term - 1 }));
       s.run(200);
     },
   },
@@ -184,12 +184,12 @@ const bugs: readonly {
     rule: 'preVote',
     name: 'a campaign without pre-votes',
     plant: (s) => {
-      s.lie('b', ({ role, currentTerm }) =>
+      s.falsify('b', ({ role, currentTerm }) =>
         role === 'pre-candidate'
           ? { role: 'candidate', currentTerm: currentTerm + 1, votedFor: 'b/b-incarnation', sent: [] }
           : null,
       );
-      s.cluster.fire('b');
+      s.cluster.fireTimer('b');
     },
   },
   {
@@ -200,13 +200,13 @@ const bugs: readonly {
       s.run(200);
       s.state('b').leaderHeardAt = null;
       const end = { lastLogIndex: log.lastIndex, lastLogTerm: hardState.term };
-      s.hear('b', 'c', { kind: 'RequestPreVote', term: hardState.term + 1, ...end });
+      s.deliver('b', 'c', { kind: 'RequestPreVote', term: hardState.term + 1, ...end });
     },
   },
   {
     rule: 'oneVote',
     name: 'a second vote in one term',
-    options: withoutPromises,
+    options: withoutVoteHoldOff,
     plant: (s) => {
       const { term } = s.state('b').hardState;
       s.state('b').hardState = { term, votedFor: null };
@@ -217,10 +217,10 @@ const bugs: readonly {
   {
     rule: 'upToDate',
     name: 'a vote for a candidate whose log is behind',
-    options: withoutPromises,
+    options: withoutVoteHoldOff,
     plant: (s) => {
       const { term } = s.state('b').hardState;
-      s.lie('b', () => ({ currentTerm: term + 1, votedFor: 'c/c-incarnation' }));
+      s.falsify('b', () => ({ currentTerm: term + 1, votedFor: 'c/c-incarnation' }));
       s.askForVote('b', 'c', term + 1, 0);
     },
   },
@@ -236,7 +236,7 @@ const bugs: readonly {
   {
     rule: 'votePersisted',
     name: 'a vote sent before it is durable',
-    options: withoutPromises,
+    options: withoutVoteHoldOff,
     plant: (s) => {
       s.askForVote('b', 'c', s.state('b').hardState.term + 1);
       s.state('b').durable.hardState = s.state('b').hardState;
@@ -246,9 +246,9 @@ const bugs: readonly {
   {
     rule: 'win',
     name: 'a vote that is counted but was never received',
-    options: withoutPromises,
+    options: withoutVoteHoldOff,
     plant: (s) => {
-      s.cluster.fire('b');
+      s.cluster.fireTimer('b');
       s.state('b').votes.push({ member: memberOf('c'), granted: true });
       s.cluster.persist('b');
     },
@@ -256,21 +256,21 @@ const bugs: readonly {
   {
     rule: 'win',
     name: 'a vote from a non-voter that is counted',
-    options: withoutPromises,
+    options: withoutVoteHoldOff,
     plant: (s) => {
-      s.cluster.fire('b');
+      s.cluster.fireTimer('b');
       const voters = [memberOf('b'), memberOf('c'), memberOf('d')];
-      s.miscount('b', { voters });
+      s.overrideConfiguration('b', { voters });
       s.cluster.persist('b');
-      s.hear('b', 'd', { kind: 'VoteResponse', term: s.state('b').hardState.term, granted: true });
+      s.deliver('b', 'd', { kind: 'VoteResponse', term: s.state('b').hardState.term, granted: true });
     },
   },
   {
     rule: 'noop',
     name: 'a leader whose first entry is a command',
-    options: withoutPromises,
+    options: withoutVoteHoldOff,
     plant: (s) => {
-      s.lie('b', ({ role, log, currentTerm }) =>
+      s.falsify('b', ({ role, log, currentTerm }) =>
         role === 'leader' ? { log: withLast(log, command(log.entries.length, currentTerm)) } : null,
       );
       s.lockstep.elect('b');
@@ -280,14 +280,14 @@ const bugs: readonly {
     rule: 'appendOnly',
     name: 'a leader that deletes an entry from its log',
     plant: (s) => {
-      s.lie('a', ({ log }) => ({ log: { ...log, entries: log.entries.slice(0, -1) } }));
+      s.falsify('a', ({ log }) => ({ log: { ...log, entries: log.entries.slice(0, -1) } }));
       s.run(200);
     },
   },
   {
     rule: 'consistency',
     name: 'entries accepted although the previous entry does not match',
-    options: withoutPromises,
+    options: withoutVoteHoldOff,
     plant: (s) => {
       s.forkLogs();
       const { term } = s.state('b').hardState;
@@ -295,7 +295,7 @@ const bugs: readonly {
       const [run] = s.state('a').log.runs.slice(-1);
       if (run === undefined) throw new Error('the log is empty');
       s.state('a').log.runs.push({ term, firstIndex: lastIndex });
-      s.hear('a', 'b', {
+      s.deliver('a', 'b', {
         kind: 'AppendEntries',
         term,
         prevLogIndex: lastIndex,
@@ -308,13 +308,13 @@ const bugs: readonly {
   {
     rule: 'conflict',
     name: 'a conflicting entry that is replaced while the entry after it is kept',
-    options: withoutPromises,
+    options: withoutVoteHoldOff,
     plant: (s) => {
       s.cluster.propose('a', 'only here');
       s.forkLogs();
       const { entries } = s.cluster.replica('a').disk;
       const end = entries.slice(-1);
-      s.lie('a', ({ log, currentTerm }) =>
+      s.falsify('a', ({ log, currentTerm }) =>
         log.entries.at(-1)?.term === currentTerm && log.entries.length < entries.length
           ? { log: { ...log, entries: [...log.entries, ...end] } }
           : null,
@@ -326,8 +326,8 @@ const bugs: readonly {
     rule: 'otherwise',
     name: "a follower's log that changes without a message",
     plant: (s) => {
-      s.lie('b', ({ log }) => ({ log: { ...log, entries: log.entries.slice(0, -1) } }));
-      s.cluster.fire('b');
+      s.falsify('b', ({ log }) => ({ log: { ...log, entries: log.entries.slice(0, -1) } }));
+      s.cluster.fireTimer('b');
     },
   },
   {
@@ -335,7 +335,7 @@ const bugs: readonly {
     name: 'a commit index that decreases',
     plant: (s) => {
       s.run(200);
-      s.lie('b', ({ commitIndex }) => ({ commitIndex: commitIndex - 1, applyingIndex: 0 }));
+      s.falsify('b', ({ commitIndex }) => ({ commitIndex: commitIndex - 1, applyingIndex: 0 }));
       s.run(200);
     },
   },
@@ -345,7 +345,7 @@ const bugs: readonly {
     plant: (s) => {
       s.cluster.propose('a', 'z');
       const { progress, log } = s.state('a');
-      for (const one of progress) believe(one, log.lastIndex);
+      for (const one of progress) setMatchIndex(one, log.lastIndex);
       s.cluster.persist('a');
     },
   },
@@ -353,21 +353,21 @@ const bugs: readonly {
     rule: 'commitQuorum',
     name: 'a joint configuration that commits with only the new voters',
     plant: (s) => {
-      const isNews = ({ to, message }: Envelope): boolean =>
+      const carriesJointEntry = ({ to, message }: Envelope): boolean =>
         'bc'.includes(to.id) && message.kind === 'AppendEntries' && message.entries.some(isJointEntry);
       s.change('a', { add: [memberOf('d'), memberOf('e')], remove: ['b', 'c'] });
       for (let turn = 0; turn < 100 && !isJoint(s.configuration('a')); turn += 1) {
-        s.cluster.fire('a');
-        s.lockstep.settle((envelope) => !isNews(envelope) && !isJoint(s.configuration('a')));
+        s.cluster.fireTimer('a');
+        s.lockstep.settle((envelope) => !carriesJointEntry(envelope) && !isJoint(s.configuration('a')));
       }
-      s.miscount('a', { outgoing: [] });
-      s.run(500, (envelope) => !isNews(envelope));
+      s.overrideConfiguration('a', { outgoing: [] });
+      s.run(500, (envelope) => !carriesJointEntry(envelope));
     },
   },
   {
     rule: 'commitOwnTerm',
     name: 'an entry from an older term committed by counting replicas (figure 8)',
-    options: withoutPromises,
+    options: withoutVoteHoldOff,
     plant: (s) => {
       s.cluster.propose('a', 'on all disks, and not committed');
       s.lockstep.settle(({ to }) => to.id !== 'a');
@@ -383,21 +383,21 @@ const bugs: readonly {
   {
     rule: 'commitFollow',
     name: "a follower that applies the leader's commit index to its own stale entries",
-    options: withoutPromises,
+    options: withoutVoteHoldOff,
     plant: (s) => {
       s.forkLogs();
       const { term } = s.state('b').hardState;
       const { lastIndex } = s.state('a').log;
-      s.hear('a', 'b', { kind: 'Heartbeat', term, round: 1, leaderCommit: 0, freshness: null });
+      s.deliver('a', 'b', { kind: 'Heartbeat', term, round: 1, leaderCommit: 0, freshness: null });
       s.state('a').verifiedIndex = lastIndex;
-      s.hear('a', 'b', { kind: 'Heartbeat', term, round: 2, leaderCommit: lastIndex, freshness: null });
+      s.deliver('a', 'b', { kind: 'Heartbeat', term, round: 2, leaderCommit: lastIndex, freshness: null });
     },
   },
   {
     rule: 'apply',
     name: 'an entry applied before it is committed',
     plant: (s) => {
-      s.lie('b', ({ commitIndex }) => ({ applyingIndex: commitIndex + 1 }));
+      s.falsify('b', ({ commitIndex }) => ({ applyingIndex: commitIndex + 1 }));
       s.run(200);
     },
   },
@@ -405,7 +405,10 @@ const bugs: readonly {
     rule: 'sendOwnLog',
     name: 'an AppendEntries with the wrong prevLogTerm',
     plant: (s) => {
-      s.lieIn('a', 'AppendEntries', (message) => ({ ...message, prevLogTerm: message.prevLogTerm - 1 }));
+      s.falsifyMessages('a', 'AppendEntries', (message) => ({
+        ...message,
+        prevLogTerm: message.prevLogTerm - 1,
+      }));
       s.cluster.propose('a', 'z');
     },
   },
@@ -413,7 +416,10 @@ const bugs: readonly {
     rule: 'sendCommit',
     name: 'an AppendEntries with a commit index that the leader has not reached',
     plant: (s) => {
-      s.lieIn('a', 'AppendEntries', (message) => ({ ...message, leaderCommit: message.leaderCommit + 1 }));
+      s.falsifyMessages('a', 'AppendEntries', (message) => ({
+        ...message,
+        leaderCommit: message.leaderCommit + 1,
+      }));
       s.cluster.propose('a', 'z');
     },
   },
@@ -428,16 +434,19 @@ const bugs: readonly {
       s.lockstep.settle();
       expect(s.state('a').commitIndex).toBeGreaterThan(commitIndex);
       const silent = progress.find(({ member }) => member.id === 'c');
-      if (silent !== undefined) believe(silent, lastIndex + 1);
+      if (silent !== undefined) setMatchIndex(silent, lastIndex + 1);
       s.run(200);
     },
   },
   {
     rule: 'askForVotes',
     name: 'a candidate that claims a longer log than it has',
-    options: withoutPromises,
+    options: withoutVoteHoldOff,
     plant: (s) => {
-      s.lieIn('b', 'RequestVote', (message) => ({ ...message, lastLogIndex: message.lastLogIndex + 1 }));
+      s.falsifyMessages('b', 'RequestVote', (message) => ({
+        ...message,
+        lastLogIndex: message.lastLogIndex + 1,
+      }));
       s.lockstep.elect('b');
     },
   },
@@ -466,7 +475,7 @@ const bugs: readonly {
   {
     rule: 'ownTermFirst',
     name: "a membership change before an entry of the leader's term is committed (Ongaro 2015)",
-    options: withoutPromises,
+    options: withoutVoteHoldOff,
     plant: (s) => {
       s.lockstep.elect(
         'b',
@@ -510,7 +519,7 @@ const bugs: readonly {
       s.change('a', { replace: [{ id: 'd', by: memberOf('d') }] });
       s.run(300);
       expect(s.configuration('a').retired).toHaveLength(1);
-      s.miscount('a', { retired: [] });
+      s.overrideConfiguration('a', { retired: [] });
       s.change('a', { replace: [{ id: 'd', by: again }] });
     },
   },
@@ -518,7 +527,7 @@ const bugs: readonly {
     rule: 'leave',
     name: 'a leader that keeps leading after its removal is committed',
     plant: (s) => {
-      s.lie('a', ({ role }) => (role === 'follower' ? { role: 'leader' } : null));
+      s.falsify('a', ({ role }) => (role === 'follower' ? { role: 'leader' } : null));
       s.change('a', { remove: ['a'] });
       s.run(1000);
     },
@@ -550,7 +559,7 @@ const bugs: readonly {
     rule: 'install',
     name: 'a log replaced by a floor that matches no stored snapshot',
     plant: (s) => {
-      s.lie('b', ({ log }) => ({ log: { floor: { ...log.floor, term: 9 }, entries: [] } }));
+      s.falsify('b', ({ log }) => ({ log: { floor: { ...log.floor, term: 9 }, entries: [] } }));
       s.cluster.compact('b');
     },
   },
@@ -560,7 +569,7 @@ const bugs: readonly {
     plant: (s) => {
       s.cluster.compact('a');
       s.lockstep.settle();
-      s.lieIn('a', 'InstallSnapshot', (message) => ({
+      s.falsifyMessages('a', 'InstallSnapshot', (message) => ({
         ...message,
         snapshot: { ...message.snapshot, digest: 'another' },
       }));
@@ -571,13 +580,13 @@ const bugs: readonly {
   {
     rule: 'identity',
     name: 'a vote for a request addressed to an earlier incarnation',
-    options: withoutPromises,
+    options: withoutVoteHoldOff,
     plant: (s) => {
       const { term } = s.state('b').hardState;
-      s.lie('b', () => ({ currentTerm: term + 1, votedFor: 'c/c-incarnation' }));
+      s.falsify('b', () => ({ currentTerm: term + 1, votedFor: 'c/c-incarnation' }));
       const { lastIndex } = s.state('b').log;
       const end = { lastLogIndex: lastIndex, lastLogTerm: term };
-      s.hear(
+      s.deliver(
         'b',
         'c',
         { kind: 'RequestVote', term: term + 1, ...end, leadershipTransfer: false },
@@ -591,16 +600,16 @@ const bugs: readonly {
     plant: (s) => {
       s.cluster.propose('a', 'z');
       const progress = s.state('a').progress.find(({ member }) => member.id === 'b');
-      if (progress !== undefined) believe(progress, s.state('a').log.lastIndex);
+      if (progress !== undefined) setMatchIndex(progress, s.state('a').log.lastIndex);
       s.cluster.transfer('a', 'b');
     },
   },
   {
     rule: 'waive',
     name: 'an ordinary campaign that sets leadershipTransfer',
-    options: withoutPromises,
+    options: withoutVoteHoldOff,
     plant: (s) => {
-      s.lieIn('b', 'RequestVote', (message) => ({ ...message, leadershipTransfer: true }));
+      s.falsifyMessages('b', 'RequestVote', (message) => ({ ...message, leadershipTransfer: true }));
       s.lockstep.elect('b');
     },
   },
@@ -621,8 +630,8 @@ const bugs: readonly {
     name: 'a vote for a transfer target whose log is behind',
     plant: (s) => {
       const { hardState } = s.state('b');
-      s.lie('b', () => ({ currentTerm: hardState.term + 1, votedFor: 'c/c-incarnation' }));
-      s.hear('b', 'c', {
+      s.falsify('b', () => ({ currentTerm: hardState.term + 1, votedFor: 'c/c-incarnation' }));
+      s.deliver('b', 'c', {
         kind: 'RequestVote',
         term: hardState.term + 1,
         lastLogIndex: 1,
@@ -645,17 +654,17 @@ const bugs: readonly {
     plant: (s) => {
       s.cluster.read('a');
       s.cluster.read('b');
-      s.settleOnly('b', 'a', 'ReadIndexRequest');
+      s.deliverOnly('b', 'a', 'ReadIndexRequest');
       for (const read of s.state('a').reads) read.round = s.state('a').lastRound;
-      s.settleOnly('a', 'c', 'Heartbeat');
-      s.settleOnly('c', 'a', 'HeartbeatResponse');
+      s.deliverOnly('a', 'c', 'Heartbeat');
+      s.deliverOnly('c', 'a', 'HeartbeatResponse');
     },
   },
   {
     rule: 'readIndex',
     name: 'a ReadIndex response whose index is not the commit index',
     plant: (s) => {
-      s.lieIn('a', 'ReadIndexResponse', (message) => ({ ...message, index: message.index - 1 }));
+      s.falsifyMessages('a', 'ReadIndexResponse', (message) => ({ ...message, index: message.index - 1 }));
       s.cluster.read('b');
       s.lockstep.settle();
     },
@@ -666,7 +675,7 @@ const bugs: readonly {
     plant: (s) => {
       s.cluster.crash('a');
       s.lockstep.elect('b', ({ message }) => message.kind.includes('Vote'));
-      s.cluster.fire('b');
+      s.cluster.fireTimer('b');
       s.lockstep.settle(({ message }) => message.kind.includes('Heartbeat'));
       const readId = s.cluster.read('c');
       const { hardState, commitIndex, self } = s.state('b');
@@ -676,16 +685,16 @@ const bugs: readonly {
         readId,
         index: commitIndex,
       } as const;
-      s.lie('b', ({ sent }) => ({
+      s.falsify('b', ({ sent }) => ({
         sent: [...sent, { clusterId, group, from: self, to: s.state('c').self, message }],
       }));
-      s.settleOnly('c', 'b', 'ReadIndexRequest');
+      s.deliverOnly('c', 'b', 'ReadIndexRequest');
     },
   },
 ];
 
 /** Makes the leader assume that the peer's log matches its own up to `matchIndex`. */
-function believe(progress: Progress, matchIndex: number): void {
+function setMatchIndex(progress: Progress, matchIndex: number): void {
   Object.assign(progress, { matchIndex, nextIndex: matchIndex + 1, inflight: [], inflightBytes: 0 });
 }
 
@@ -717,7 +726,7 @@ describe('the reference model reports which rule an injected bug breaks', () => 
   });
 
   test('the same kinds of steps pass when no bug is injected', () => {
-    for (const options of [{}, withoutPromises]) {
+    for (const options of [{}, withoutVoteHoldOff]) {
       const story = new Sabotage(options);
       story.change('a', { add: [memberOf('d')] });
       story.run(1000);

@@ -76,14 +76,14 @@ describe('the core, checked step by step against the reference model of the diss
     ['membership changes', 6, []],
     ['wiped disks', 6, [24]],
     ['all faults, without pre-vote or CheckQuorum', 12, []],
-  ])('breaks no rule in random runs with %s', (name, runs, failedOnce) => {
+  ])('breaks no rule in random runs with %s', (name, runs, regressionSeeds) => {
     fc.assert(
       fc.property(fc.nat(), (seed) => {
         const { seen } = new LockstepChaos(seed, profiles[name]).run(6000);
-        for (const what of Object.keys(seen) as (keyof typeof seen)[]) sum[what] += seen[what];
+        for (const counter of Object.keys(seen) as (keyof typeof seen)[]) sum[counter] += seen[counter];
       }),
       // Shrinking is off, because a smaller seed does not give a shorter schedule.
-      { numRuns: runs, examples: failedOnce.map((seed) => [seed]), endOnFailure: true },
+      { numRuns: runs, examples: regressionSeeds.map((seed) => [seed]), endOnFailure: true },
     );
   });
 
@@ -99,8 +99,8 @@ describe('the core, checked step by step against the reference model of the diss
       transfers: 30,
       answers: 30,
     };
-    for (const what of Object.keys(least) as (keyof typeof least)[]) {
-      expect(sum[what], what).toBeGreaterThanOrEqual(least[what]);
+    for (const counter of Object.keys(least) as (keyof typeof least)[]) {
+      expect(sum[counter], counter).toBeGreaterThanOrEqual(least[counter]);
     }
   });
 });

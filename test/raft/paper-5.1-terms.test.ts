@@ -6,7 +6,7 @@ import { Single } from './single.ts';
 describe('terms (paper 5.1)', () => {
   test('a replica that sees a higher term adopts it as a follower that has not voted', () => {
     const n1 = new Single();
-    n1.hear('n2', { kind: 'Heartbeat', term: 4, round: 1, leaderCommit: 0, freshness: null });
+    n1.receive('n2', { kind: 'Heartbeat', term: 4, round: 1, leaderCommit: 0, freshness: null });
     expect(n1.state.hardState).toEqual({ term: 4, votedFor: null });
     expect(n1.state.leader?.id).toBe('n2');
   });
@@ -14,7 +14,7 @@ describe('terms (paper 5.1)', () => {
   test('a leader that sees a higher term steps down', () => {
     const n1 = new Single().lead();
     expect(n1.state.role).toBe('leader');
-    n1.hear('n3', {
+    n1.receive('n3', {
       kind: 'AppendEntriesResponse',
       accepted: false,
       term: 9,
@@ -30,7 +30,7 @@ describe('terms (paper 5.1)', () => {
 
   test('requests with a stale term are refused with the current term and change nothing', () => {
     const n1 = new Single({ hardState: { term: 7, votedFor: null } });
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntries',
       term: 6,
       prevLogIndex: 1,
@@ -38,15 +38,15 @@ describe('terms (paper 5.1)', () => {
       entries: [{ kind: 'noop', index: 2, term: 6 }],
       leaderCommit: 1,
     });
-    n1.hear('n2', { kind: 'Heartbeat', term: 6, round: 3, leaderCommit: 1, freshness: null });
-    n1.hear('n2', {
+    n1.receive('n2', { kind: 'Heartbeat', term: 6, round: 3, leaderCommit: 1, freshness: null });
+    n1.receive('n2', {
       kind: 'RequestVote',
       term: 6,
       lastLogIndex: 9,
       lastLogTerm: 6,
       leadershipTransfer: false,
     });
-    expect(n1.said()).toEqual([
+    expect(n1.takeSent()).toEqual([
       {
         kind: 'AppendEntriesResponse',
         accepted: false,
@@ -73,8 +73,8 @@ describe('terms (paper 5.1)', () => {
 
   test('responses with a stale term are dropped', () => {
     const n1 = new Single().lead();
-    n1.hear('n3', { kind: 'VoteResponse', term: 1, granted: true });
-    n1.hear('n3', {
+    n1.receive('n3', { kind: 'VoteResponse', term: 1, granted: true });
+    n1.receive('n3', {
       kind: 'HeartbeatResponse',
       term: 1,
       round: 1,
@@ -94,7 +94,7 @@ describe('terms (paper 5.1)', () => {
       from.id !== 'n1' && to.id !== 'n1';
     cluster.elect('n2', withoutN1);
     expect(cluster.core('n1').state.role).toBe('leader');
-    cluster.fire('n1');
+    cluster.fireTimer('n1');
     if (cluster.core('n1').state.role === 'leader') cluster.settle();
     expect(cluster.core('n1').state.role).toBe('follower');
   });

@@ -23,7 +23,7 @@ describe('leader election (paper 5.2)', () => {
   test('a candidate requests votes, and counts its own, only once its own vote is durable', () => {
     const n1 = new Single({ options: noPreVote });
     n1.at(n1.core.deadline ?? 0);
-    expect(n1.said()).toEqual([]);
+    expect(n1.takeSent()).toEqual([]);
     expect(n1.state.votes).toEqual([]);
     n1.persistAll();
     const request = {
@@ -33,7 +33,7 @@ describe('leader election (paper 5.2)', () => {
       lastLogTerm: 1,
       leadershipTransfer: false,
     };
-    expect(n1.said()).toEqual([request, request]);
+    expect(n1.takeSent()).toEqual([request, request]);
     expect(n1.state.votes.map(({ member }) => member.id)).toEqual(['n1']);
   });
 
@@ -41,10 +41,10 @@ describe('leader election (paper 5.2)', () => {
     const n1 = new Single({ options: noPreVote });
     n1.at(n1.core.deadline ?? 0)
       .persistAll()
-      .said();
-    n1.hear('n3', { kind: 'VoteResponse', term: 2, granted: true });
+      .takeSent();
+    n1.receive('n3', { kind: 'VoteResponse', term: 2, granted: true });
     expect(n1.state.role).toBe('leader');
-    expect(n1.said().map(({ kind }) => kind)).toEqual([
+    expect(n1.takeSent().map(({ kind }) => kind)).toEqual([
       'Heartbeat',
       'Heartbeat',
       'AppendEntries',
@@ -59,9 +59,10 @@ describe('leader election (paper 5.2)', () => {
     const voters = votersOf('n1', 'n2', 'n3', 'n4', 'n5');
     const n1 = new Single({ configuration: voters, options: noPreVote });
     n1.at(n1.core.deadline ?? 0).persistAll();
-    for (let time = 0; time < 5; time += 1) n1.hear('n2', { kind: 'VoteResponse', term: 2, granted: true });
+    for (let time = 0; time < 5; time += 1)
+      n1.receive('n2', { kind: 'VoteResponse', term: 2, granted: true });
     expect(n1.state.role).toBe('candidate');
-    n1.hear('n3', { kind: 'VoteResponse', term: 2, granted: true });
+    n1.receive('n3', { kind: 'VoteResponse', term: 2, granted: true });
     expect(n1.state.role).toBe('leader');
   });
 
@@ -70,7 +71,7 @@ describe('leader election (paper 5.2)', () => {
     n1.at(n1.core.deadline ?? 0).persistAll();
     n1.at(n1.core.deadline ?? 0).persistAll();
     expect(n1.state.hardState.term).toBe(3);
-    n1.hear('n2', { kind: 'VoteResponse', term: 2, granted: true });
+    n1.receive('n2', { kind: 'VoteResponse', term: 2, granted: true });
     expect(n1.state.role).toBe('candidate');
     expect(n1.state.drops['stale-term']).toBe(1);
   });
@@ -79,8 +80,8 @@ describe('leader election (paper 5.2)', () => {
     const n1 = new Single({ options: noPreVote });
     n1.at(n1.core.deadline ?? 0).persistAll();
     const vote = { kind: 'VoteResponse', term: 2, granted: true } as const;
-    n1.hear('n9', vote);
-    n1.hearEnvelope({
+    n1.receive('n9', vote);
+    n1.receiveEnvelope({
       clusterId: n1.state.clusterId,
       group: 'main',
       from: { id: 'n2', incarnation: 'an emptied disk', boot: 1 },
@@ -109,7 +110,7 @@ describe('leader election (paper 5.2)', () => {
     };
     const n1 = new Single({ configuration: other, options: noPreVote });
     n1.at(n1.core.deadline ?? 0).persistAll();
-    n1.hear('n3', { kind: 'VoteResponse', term: 2, granted: true });
+    n1.receive('n3', { kind: 'VoteResponse', term: 2, granted: true });
     expect(n1.state.role).toBe('candidate');
   });
 
@@ -123,31 +124,31 @@ describe('leader election (paper 5.2)', () => {
       lastLogTerm: 1,
       leadershipTransfer: false,
     } as const;
-    n1.hear('n2', request).persistAll();
-    expect(n1.said()).toEqual([{ kind: 'VoteResponse', term: 5, granted: true }]);
-    n1.hear('n3', request);
-    expect(n1.said()).toEqual([{ kind: 'VoteResponse', term: 5, granted: false }]);
-    n1.hear('n2', request);
-    expect(n1.said()).toEqual([{ kind: 'VoteResponse', term: 5, granted: true }]);
+    n1.receive('n2', request).persistAll();
+    expect(n1.takeSent()).toEqual([{ kind: 'VoteResponse', term: 5, granted: true }]);
+    n1.receive('n3', request);
+    expect(n1.takeSent()).toEqual([{ kind: 'VoteResponse', term: 5, granted: false }]);
+    n1.receive('n2', request);
+    expect(n1.takeSent()).toEqual([{ kind: 'VoteResponse', term: 5, granted: true }]);
   });
 
   test('a replica votes for a candidate outside its configuration, which may be out of date', () => {
     const n1 = new Single();
     n1.now = 600;
-    n1.hear('n9', {
+    n1.receive('n9', {
       kind: 'RequestVote',
       term: 5,
       lastLogIndex: 1,
       lastLogTerm: 1,
       leadershipTransfer: false,
     }).persistAll();
-    expect(n1.said()).toContainEqual({ kind: 'VoteResponse', term: 5, granted: true });
+    expect(n1.takeSent()).toContainEqual({ kind: 'VoteResponse', term: 5, granted: true });
   });
 
   test('a candidate becomes a follower on a heartbeat from the leader of its term', () => {
     const n1 = new Single({ options: noPreVote });
     n1.at(n1.core.deadline ?? 0).persistAll();
-    n1.hear('n2', { kind: 'Heartbeat', term: 2, round: 1, leaderCommit: 0, freshness: null });
+    n1.receive('n2', { kind: 'Heartbeat', term: 2, round: 1, leaderCommit: 0, freshness: null });
     expect(n1.state.role).toBe('follower');
     expect(n1.state.leader?.id).toBe('n2');
   });
@@ -156,8 +157,8 @@ describe('leader election (paper 5.2)', () => {
     const n1 = new Single({ options: noPreVote });
     const first = n1.core.deadline ?? 0;
     n1.at(first).persistAll();
-    n1.hear('n2', { kind: 'VoteResponse', term: 2, granted: false });
-    n1.hear('n3', { kind: 'VoteResponse', term: 2, granted: false });
+    n1.receive('n2', { kind: 'VoteResponse', term: 2, granted: false });
+    n1.receive('n3', { kind: 'VoteResponse', term: 2, granted: false });
     const second = n1.core.deadline ?? 0;
     expect(second - first).not.toBe(first);
     n1.at(second);
@@ -166,14 +167,14 @@ describe('leader election (paper 5.2)', () => {
 
   test('a replica throws an InvariantViolation when it sees two leaders in one term', () => {
     const n1 = new Single();
-    n1.hear('n2', { kind: 'Heartbeat', term: 4, round: 1, leaderCommit: 0, freshness: null });
-    const hear = () =>
-      n1.hear('n3', { kind: 'Heartbeat', term: 4, round: 1, leaderCommit: 0, freshness: null });
-    expect(hear).toThrow(InvariantViolation);
-    expect(hear).toThrow('two leaders in term 4: n2 (n2-incarnation) and n3 (n3-incarnation)');
+    n1.receive('n2', { kind: 'Heartbeat', term: 4, round: 1, leaderCommit: 0, freshness: null });
+    const receiveSecondLeader = () =>
+      n1.receive('n3', { kind: 'Heartbeat', term: 4, round: 1, leaderCommit: 0, freshness: null });
+    expect(receiveSecondLeader).toThrow(InvariantViolation);
+    expect(receiveSecondLeader).toThrow('two leaders in term 4: n2 (n2-incarnation) and n3 (n3-incarnation)');
     const leader = new Single().lead();
     expect(() =>
-      leader.hear('n3', { kind: 'Heartbeat', term: 2, round: 1, leaderCommit: 0, freshness: null }),
+      leader.receive('n3', { kind: 'Heartbeat', term: 2, round: 1, leaderCommit: 0, freshness: null }),
     ).toThrow('two leaders in term 2: n1');
   });
 
@@ -217,7 +218,7 @@ describe('leader election (paper 5.2)', () => {
   test('an AppendEntries with a configuration entry from another cluster is dropped as malformed', () => {
     const n1 = new Single();
     const foreign = { ...configurationEntry(votersOf('n1')), index: 2, clusterId: 'another' };
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntries',
       term: 2,
       prevLogIndex: 1,

@@ -13,7 +13,7 @@ describe('log replication (paper 5.3)', () => {
     cluster.elect('n1');
     const result = cluster.propose('n1', 'x=1', 'y=2');
     expect(result).toEqual({ accepted: true, term: 2, from: 3 });
-    expect(cluster.underWay('AppendEntries', 'n2').map(({ entries }) => entries.length)).toEqual([2]);
+    expect(cluster.inFlight('AppendEntries', 'n2').map(({ entries }) => entries.length)).toEqual([2]);
     cluster.settle();
     expect(cluster.core('n1').state.commitIndex).toBe(4);
     // Followers learn the new commit index from the next heartbeat.
@@ -33,7 +33,7 @@ describe('log replication (paper 5.3)', () => {
 
   test('a follower rejects entries if the previous entry does not match, and hints where the logs may match', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 2, 2]) });
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntries',
       term: 3,
       prevLogIndex: 6,
@@ -41,7 +41,7 @@ describe('log replication (paper 5.3)', () => {
       entries: [command(7, 3)],
       leaderCommit: 0,
     });
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntries',
       term: 3,
       prevLogIndex: 4,
@@ -49,7 +49,7 @@ describe('log replication (paper 5.3)', () => {
       entries: [command(5, 3)],
       leaderCommit: 0,
     });
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntries',
       term: 3,
       prevLogIndex: 3,
@@ -58,7 +58,7 @@ describe('log replication (paper 5.3)', () => {
       leaderCommit: 0,
     });
     const rejected = { kind: 'AppendEntriesResponse', accepted: false, term: 3 };
-    expect(n1.said()).toEqual([
+    expect(n1.takeSent()).toEqual([
       { ...rejected, rejectedIndex: 6, hintIndex: 4, hintTerm: 2 },
       { ...rejected, rejectedIndex: 4, hintIndex: 2, hintTerm: 1 },
       { ...rejected, rejectedIndex: 3, hintIndex: 3, hintTerm: 2 },
@@ -68,7 +68,7 @@ describe('log replication (paper 5.3)', () => {
 
   test('a stale, shorter AppendEntries without a conflict does not truncate the log', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 1, 1]) });
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntries',
       term: 1,
       prevLogIndex: 1,
@@ -76,7 +76,7 @@ describe('log replication (paper 5.3)', () => {
       entries: [command(2, 1)],
       leaderCommit: 0,
     });
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntries',
       term: 1,
       prevLogIndex: 2,
@@ -86,13 +86,13 @@ describe('log replication (paper 5.3)', () => {
     });
     expect(n1.state.log.lastIndex).toBe(4);
     expect(n1.writes).toEqual([]);
-    expect(n1.said().at(-1)).toMatchObject({ accepted: true, matchIndex: 2, verifiedIndex: 2 });
+    expect(n1.takeSent().at(-1)).toMatchObject({ accepted: true, matchIndex: 2, verifiedIndex: 2 });
   });
 
   test('a conflict truncates from the first differing entry, in the same write as the new entries', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 2, 2, 2]) });
     const entries = [command(2, 1), command(3, 3), command(4, 3)];
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntries',
       term: 3,
       prevLogIndex: 1,
@@ -119,7 +119,7 @@ describe('log replication (paper 5.3)', () => {
   test('truncating entries that were never submitted for writing does not truncate the log on disk', () => {
     const n1 = new Single({ entries: logOf(voters, [1]) });
     // Two leaders send entries within one event-loop turn, so no effects are drained in between.
-    const hear = (from: string, term: Term, entries: ReturnType<typeof command>[]) =>
+    const receiveAppend = (from: string, term: Term, entries: ReturnType<typeof command>[]) =>
       n1.core.receive(0, {
         clusterId: n1.state.clusterId,
         group: 'main',
@@ -127,8 +127,8 @@ describe('log replication (paper 5.3)', () => {
         to: { id: 'n1', incarnation: 'n1-incarnation' },
         message: { kind: 'AppendEntries', term, prevLogIndex: 1, prevLogTerm: 1, entries, leaderCommit: 0 },
       });
-    hear('n2', 2, [command(2, 2), command(3, 2)]);
-    hear('n3', 3, [command(2, 3)]);
+    receiveAppend('n2', 2, [command(2, 2), command(3, 2)]);
+    receiveAppend('n3', 3, [command(2, 3)]);
     n1.drain();
     expect(n1.writes.map(({ cutFrom, entries }) => ({ cutFrom, entries }))).toEqual([
       { cutFrom: undefined, entries: [command(2, 3)] },
@@ -145,7 +145,7 @@ describe('log replication (paper 5.3)', () => {
     } as const;
     if (!('configuration' in entry) || entry.clusterId === undefined) throw new Error('no configuration');
     const { clusterId, configuration } = entry;
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntries',
       term: 2,
       prevLogIndex: 1,
@@ -156,7 +156,7 @@ describe('log replication (paper 5.3)', () => {
       leaderCommit: 0,
     });
     expect(n1.state.configurations.map(({ index }) => index)).toEqual([0, 1, 2]);
-    n1.hear('n3', {
+    n1.receive('n3', {
       kind: 'AppendEntries',
       term: 3,
       prevLogIndex: 1,
@@ -169,7 +169,7 @@ describe('log replication (paper 5.3)', () => {
 
   test("a follower commits only entries that are verified to match the leader's log", () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 2, 2]) });
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntries',
       term: 3,
       prevLogIndex: 2,
@@ -178,13 +178,13 @@ describe('log replication (paper 5.3)', () => {
       leaderCommit: 4,
     });
     expect(n1.state.commitIndex).toBe(2);
-    n1.hear('n2', { kind: 'Heartbeat', term: 3, round: 1, leaderCommit: 4, freshness: null });
+    n1.receive('n2', { kind: 'Heartbeat', term: 3, round: 1, leaderCommit: 4, freshness: null });
     expect(n1.state.commitIndex).toBe(2);
   });
 
   test('the commit index does not decrease when a later leader sends a lower one', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 1]) });
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntries',
       term: 1,
       prevLogIndex: 3,
@@ -192,7 +192,7 @@ describe('log replication (paper 5.3)', () => {
       entries: [],
       leaderCommit: 3,
     });
-    n1.hear('n3', {
+    n1.receive('n3', {
       kind: 'AppendEntries',
       term: 2,
       prevLogIndex: 3,
@@ -205,7 +205,7 @@ describe('log replication (paper 5.3)', () => {
 
   test('a conflict with a committed entry throws an InvariantViolation', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 1]) });
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntries',
       term: 1,
       prevLogIndex: 3,
@@ -214,7 +214,7 @@ describe('log replication (paper 5.3)', () => {
       leaderCommit: 3,
     });
     const conflict = () =>
-      n1.hear('n3', {
+      n1.receive('n3', {
         kind: 'AppendEntries',
         term: 2,
         prevLogIndex: 2,
@@ -229,7 +229,7 @@ describe('log replication (paper 5.3)', () => {
   test('a follower throws if a leader replaces an entry that it sent in the same term', () => {
     const n1 = new Single({ entries: logOf(voters, [1]) });
     const send = (term: Term) => () =>
-      n1.hear('n2', {
+      n1.receive('n2', {
         kind: 'AppendEntries',
         term: 3,
         prevLogIndex: 1,

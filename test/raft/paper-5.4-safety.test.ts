@@ -22,16 +22,16 @@ describe('the election restriction (paper 5.4.1)', () => {
     ({ index, term, granted }) => {
       const n1 = new Single({ entries: logOf(voters, [1, 1, 2]) });
       n1.now = 600;
-      n1.hear('n2', { kind: 'RequestPreVote', term: 5, lastLogIndex: index, lastLogTerm: term });
-      expect(n1.said()).toEqual([{ kind: 'PreVoteResponse', term: granted ? 5 : 2, granted }]);
-      n1.hear('n2', {
+      n1.receive('n2', { kind: 'RequestPreVote', term: 5, lastLogIndex: index, lastLogTerm: term });
+      expect(n1.takeSent()).toEqual([{ kind: 'PreVoteResponse', term: granted ? 5 : 2, granted }]);
+      n1.receive('n2', {
         kind: 'RequestVote',
         term: 5,
         lastLogIndex: index,
         lastLogTerm: term,
         leadershipTransfer: false,
       }).persistAll();
-      expect(n1.said()).toEqual([{ kind: 'VoteResponse', term: 5, granted }]);
+      expect(n1.takeSent()).toEqual([{ kind: 'VoteResponse', term: 5, granted }]);
       expect(n1.state.hardState.term).toBe(5);
     },
   );
@@ -44,7 +44,7 @@ describe('the election restriction (paper 5.4.1)', () => {
     expect(cluster.core('n1').state.commitIndex).toBe(3);
     cluster.crash('n1');
     for (let time = 0; time < 5; time += 1) {
-      cluster.fire('n3');
+      cluster.fireTimer('n3');
       cluster.settle();
     }
     expect(cluster.core('n3').state.role).not.toBe('leader');
@@ -63,7 +63,7 @@ describe('committing entries from earlier terms (paper 5.4.2, figure 8)', () => 
     cluster.settle(({ to, message }) => to.id === 'n2' || message.kind !== 'AppendEntries');
     const first = cluster.core('n1').state.hardState.term;
     cluster.replica('n1').core?.tick(cluster.now);
-    cluster.fire('n1');
+    cluster.fireTimer('n1');
     cluster.settle(among('n1', 'n2'));
     expect(cluster.replica('n2').disk.entries[1]?.term).toBe(first);
     expect(cluster.core('n1').state.commitIndex).toBe(0);
@@ -92,7 +92,7 @@ describe('committing entries from earlier terms (paper 5.4.2, figure 8)', () => 
           }
         : envelope;
     for (let round = 0; round < 8; round += 1) {
-      cluster.fire('n1');
+      cluster.fireTimer('n1');
       while (cluster.network.length > 0) {
         const envelope = cluster.network.shift();
         if (envelope !== undefined && among('n1', 'n2', 'n3')(envelope))
@@ -107,14 +107,14 @@ describe('committing entries from earlier terms (paper 5.4.2, figure 8)', () => 
     expect(leader.state.commitIndex).toBe(0);
     // (e) Once entry 3, from the current term, is on a majority, all entries up to it are committed.
     for (let round = 0; round < 3; round += 1) {
-      cluster.fire('n1');
+      cluster.fireTimer('n1');
       cluster.settle(among('n1', 'n2', 'n3'));
     }
     expect(leader.state.commitIndex).toBe(3);
     // n5 can no longer win an election.
     cluster.start('n5');
     for (let time = 0; time < 4; time += 1) {
-      cluster.fire('n5');
+      cluster.fireTimer('n5');
       cluster.settle(among('n2', 'n3', 'n4', 'n5'));
     }
     expect(cluster.core('n5').state.role).not.toBe('leader');
@@ -124,21 +124,27 @@ describe('committing entries from earlier terms (paper 5.4.2, figure 8)', () => 
     const n1 = new Single().lead();
     n1.core.propose(n1.now, [{ kind: 'noop' }]);
     n1.drain();
-    const answer = (from: string, matchIndex: number) =>
-      n1.hear(from, { kind: 'AppendEntriesResponse', accepted: true, term: 2, matchIndex, verifiedIndex: 3 });
-    answer('n2', 2);
+    const acknowledge = (from: string, matchIndex: number) =>
+      n1.receive(from, {
+        kind: 'AppendEntriesResponse',
+        accepted: true,
+        term: 2,
+        matchIndex,
+        verifiedIndex: 3,
+      });
+    acknowledge('n2', 2);
     expect(n1.state.commitIndex).toBe(2);
     // Entry 3 is not yet durable on the leader, so it needs both followers.
-    answer('n2', 3);
+    acknowledge('n2', 3);
     expect(n1.state.commitIndex).toBe(2);
-    answer('n3', 3);
+    acknowledge('n3', 3);
     expect(n1.state.commitIndex).toBe(3);
     expect(n1.state.durable.index).toBe(2);
   });
 
   test('a new leader commits nothing until an entry from its own term commits', () => {
     const n1 = new Single({ entries: [...logOf(voters, [1, 1]), command(3, 1)] }).lead();
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntriesResponse',
       accepted: true,
       term: 2,
@@ -146,7 +152,7 @@ describe('committing entries from earlier terms (paper 5.4.2, figure 8)', () => 
       verifiedIndex: 3,
     });
     expect(n1.state.commitIndex).toBe(0);
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntriesResponse',
       accepted: true,
       term: 2,

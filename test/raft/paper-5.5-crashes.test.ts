@@ -98,11 +98,11 @@ describe('follower and candidate crashes (paper 5.5)', () => {
       lastLogTerm: 1,
       leadershipTransfer: false,
     } as const;
-    first.hear('n2', request).persistAll();
+    first.receive('n2', request).persistAll();
     const n1 = new Single({ hardState: first.state.durable.hardState, boot: 2 });
     n1.now = 600;
-    n1.hear('n3', request).hear('n2', request);
-    expect(n1.said()).toEqual([
+    n1.receive('n3', request).receive('n2', request);
+    expect(n1.takeSent()).toEqual([
       { kind: 'VoteResponse', term: 2, granted: false },
       { kind: 'VoteResponse', term: 2, granted: true },
     ]);
@@ -118,7 +118,7 @@ describe('follower and candidate crashes (paper 5.5)', () => {
       options: { preVote: false },
     });
     expect(n1.state.role).toBe('follower');
-    n1.hear('n2', { kind: 'VoteResponse', term: 2, granted: true });
+    n1.receive('n2', { kind: 'VoteResponse', term: 2, granted: true });
     expect(n1.state.role).toBe('follower');
     while (n1.state.role === 'follower') n1.at(n1.core.deadline ?? 0);
     expect(n1.state.hardState.term).toBe(3);
@@ -126,7 +126,7 @@ describe('follower and candidate crashes (paper 5.5)', () => {
 
   test('the other replicas elect a leader when a candidate crashes during its campaign', () => {
     const cluster = new Cluster(['n1', 'n2', 'n3'], { options: { preVote: false } });
-    cluster.fire('n1');
+    cluster.fireTimer('n1');
     expect(cluster.core('n1').state.role).toBe('candidate');
     cluster.crash('n1');
     cluster.run(5000);
@@ -137,13 +137,13 @@ describe('follower and candidate crashes (paper 5.5)', () => {
     // Each message from the leader picks a new random election timeout. This range has only one possible
     // value.
     const options = { electionTimeoutMinMs: 500, electionTimeoutMaxMs: 501 };
-    const once = new Single({ options }).hear('n2', append).persistAll();
-    const twice = new Single({ options }).hear('n2', append).persistAll();
-    const answers = twice.said().length;
-    twice.hear('n2', append).persistAll();
+    const once = new Single({ options }).receive('n2', append).persistAll();
+    const twice = new Single({ options }).receive('n2', append).persistAll();
+    const answers = twice.takeSent().length;
+    twice.receive('n2', append).persistAll();
     expect(canonical(twice.state)).toBe(canonical(once.state));
     expect(twice.writes).toEqual([]);
     expect(answers).toBe(1);
-    expect(twice.said()).toHaveLength(1);
+    expect(twice.takeSent()).toHaveLength(1);
   });
 });

@@ -8,25 +8,25 @@ import { Single } from './single.ts';
 class SlowNetwork extends Cluster {
   delayMs = 0;
   readonly leadersByTerm = new Map<number, Set<string>>();
-  #underWay: { readonly at: number; readonly envelope: Envelope }[] = [];
+  #inFlight: { readonly at: number; readonly envelope: Envelope }[] = [];
 
-  live(ms: number): void {
+  runDelayed(ms: number): void {
     const end = this.now + ms;
     for (;;) {
       this.#collect();
       const due = this.replicas.flatMap(({ core }) => core?.deadline ?? []);
-      const next = Math.min(...due, ...this.#underWay.map(({ at }) => at), end);
+      const next = Math.min(...due, ...this.#inFlight.map(({ at }) => at), end);
       if (next > this.now) this.now = next;
       if (this.now >= end) return;
-      const arriving = this.#underWay.filter(({ at }) => at <= this.now);
-      this.#underWay = this.#underWay.filter(({ at }) => at > this.now);
+      const arriving = this.#inFlight.filter(({ at }) => at <= this.now);
+      this.#inFlight = this.#inFlight.filter(({ at }) => at > this.now);
       for (const { envelope } of arriving) this.deliver(envelope);
       for (const target of this.replicas) {
         if ((target.core?.deadline ?? Number.POSITIVE_INFINITY) > this.now) continue;
         target.core?.tick(this.now);
         this.drain(target);
       }
-      this.#noteLeaders();
+      this.#recordLeaders();
     }
   }
 
@@ -36,11 +36,11 @@ class SlowNetwork extends Cluster {
 
   #collect(): void {
     for (const envelope of this.network.splice(0)) {
-      this.#underWay.push({ at: this.now + this.delayMs, envelope });
+      this.#inFlight.push({ at: this.now + this.delayMs, envelope });
     }
   }
 
-  #noteLeaders(): void {
+  #recordLeaders(): void {
     for (const { id, core } of this.leaders) {
       const term = core?.state.hardState.term ?? 0;
       this.leadersByTerm.set(term, (this.leadersByTerm.get(term) ?? new Set()).add(id));
@@ -56,11 +56,11 @@ describe('timing and availability (paper 5.6)', () => {
     const cluster = new Cluster(['n1', 'n2', 'n3']);
     cluster.replica('n1').disk.persistsAtOnce = false;
     while (cluster.core('n1').state.role !== 'candidate') {
-      cluster.fire('n1');
+      cluster.fireTimer('n1');
       cluster.settle();
     }
     const { term } = cluster.core('n1').state.hardState;
-    for (let timeout = 0; timeout < 5; timeout += 1) cluster.fire('n1');
+    for (let timeout = 0; timeout < 5; timeout += 1) cluster.fireTimer('n1');
     expect(cluster.core('n1').state).toMatchObject({ role: 'candidate', hardState: { term } });
     cluster.persist('n1');
     cluster.settle();
@@ -72,10 +72,10 @@ describe('timing and availability (paper 5.6)', () => {
     (delayMs) => {
       const cluster = new SlowNetwork(ids);
       cluster.delayMs = delayMs;
-      cluster.live(5000);
+      cluster.runDelayed(5000);
       expect(cluster.leaders).toHaveLength(1);
       const term = cluster.leaders[0]?.core?.state.hardState.term;
-      cluster.live(120_000);
+      cluster.runDelayed(120_000);
       expect(cluster.leaders.map(({ core }) => core?.state.hardState.term)).toEqual([term]);
     },
   );
@@ -84,11 +84,11 @@ describe('timing and availability (paper 5.6)', () => {
     for (const options of [{}, { preVote: false }, { preVote: false, checkQuorum: false }]) {
       const cluster = new SlowNetwork(ids, { options });
       cluster.delayMs = 1500;
-      cluster.live(60_000);
+      cluster.runDelayed(60_000);
       expect(cluster.commitIndex).toBe(0);
       // Safety does not depend on timing. With faster messages, the cluster becomes available again.
       cluster.delayMs = 5;
-      cluster.live(20_000);
+      cluster.runDelayed(20_000);
       expect(cluster.leaders).toHaveLength(1);
       expect(cluster.commitIndex).toBeGreaterThan(1);
       expect(cluster.leadersByTerm.size).toBeGreaterThan(0);
@@ -102,27 +102,27 @@ describe('timing and availability (paper 5.6)', () => {
     for (const seed of seeds) {
       const cluster = new SlowNetwork(ids, { seed });
       cluster.delayMs = 5;
-      cluster.live(5000);
+      cluster.runDelayed(5000);
       const [leader] = cluster.leaders;
       if (leader === undefined) throw new Error('the cluster has no leader');
       cluster.crash(leader.id);
       const { electionTimeoutMinMs, electionTimeoutMaxMs, heartbeatIntervalMs } = cluster.options;
       // The followers received their last heartbeat at most one heartbeat interval ago.
-      cluster.live(electionTimeoutMinMs - heartbeatIntervalMs);
+      cluster.runDelayed(electionTimeoutMinMs - heartbeatIntervalMs);
       expect(cluster.leaders, `seed ${seed}: too early`).toEqual([]);
-      cluster.live(2 * electionTimeoutMaxMs);
+      cluster.runDelayed(2 * electionTimeoutMaxMs);
       expect(cluster.leaders, `seed ${seed}: too late`).toHaveLength(1);
     }
   });
 
   test('delayed AppendEntries from a dead leader are accepted, but do not postpone an election', () => {
     const n1 = new Single();
-    n1.hear('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null });
+    n1.receive('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null });
     const roles: string[] = [];
     for (let index = 2; index <= 12; index += 1) {
       n1.now += 100;
       const entry = command(index, 1);
-      n1.hear('n2', {
+      n1.receive('n2', {
         kind: 'AppendEntries',
         term: 1,
         prevLogIndex: index - 1,

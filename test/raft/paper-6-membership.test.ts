@@ -4,7 +4,7 @@ import { isQuorum } from '../../src/raft/membership/quorum.ts';
 import { among, ChangingCluster } from './changing-cluster.ts';
 import { memberOf, votersOf } from './sample-log.ts';
 
-const threeOf = (ids: string): Configuration => votersOf(...ids);
+const configurationOf = (ids: string): Configuration => votersOf(...ids);
 const jointOf = (from: string, to: string): Configuration => ({
   ...votersOf(...to),
   outgoing: [...from].map(memberOf),
@@ -28,7 +28,7 @@ function disjoint(a: Configuration, b: Configuration, servers: string): string[]
 
 describe('why a cluster cannot switch configurations directly (paper 6, figure 10)', () => {
   test('a direct change from three servers to five allows two disjoint majorities', () => {
-    expect(disjoint(threeOf('abc'), threeOf('abcde'), 'abcde')).toContain('ab and cde');
+    expect(disjoint(configurationOf('abc'), configurationOf('abcde'), 'abcde')).toContain('ab and cde');
   });
 
   test.each([
@@ -40,8 +40,8 @@ describe('why a cluster cannot switch configurations directly (paper 6, figure 1
     ['abcd', 'bcde'],
   ])('the joint configuration of %s and %s intersects every majority of both', (from, to) => {
     const joint = jointOf(from, to);
-    expect(disjoint(threeOf(from), joint, 'abcdef')).toEqual([]);
-    expect(disjoint(joint, threeOf(to), 'abcdef')).toEqual([]);
+    expect(disjoint(configurationOf(from), joint, 'abcdef')).toEqual([]);
+    expect(disjoint(joint, configurationOf(to), 'abcdef')).toEqual([]);
     expect(disjoint(joint, joint, 'abcdef')).toEqual([]);
   });
 });
@@ -50,7 +50,7 @@ describe('why a cluster cannot switch configurations directly (paper 6, figure 1
  * Returns a cluster of voters a, b, c and caught-up learners d, e. Leader a has appended C_old,new with the
  * new voters a, d, e, and no other server has received it yet.
  */
-function entering(): ChangingCluster {
+function enteringJoint(): ChangingCluster {
   const cluster = new ChangingCluster('abc', 'de');
   cluster.elect('a');
   cluster.run(200);
@@ -68,7 +68,7 @@ function entering(): ChangingCluster {
 
 describe('the two phases of joint consensus (paper 6, figure 11)', () => {
   test('a server uses the latest configuration in its log, committed or not', () => {
-    const cluster = entering();
+    const cluster = enteringJoint();
     expect(cluster.membersAt('a')).toBe('ade|abc|');
     expect(cluster.committedBy('a')).toBe(3);
     expect(cluster.membersAt('b')).toBe('abc||de');
@@ -78,7 +78,7 @@ describe('the two phases of joint consensus (paper 6, figure 11)', () => {
   });
 
   test('entries are replicated to the servers of both configurations', () => {
-    const cluster = entering();
+    const cluster = enteringJoint();
     cluster.propose('a', 'x');
     const receivers = cluster.network.filter(({ message }) => message.kind === 'AppendEntries');
     expect(new Set(receivers.map(({ to }) => to.id))).toEqual(new Set(['b', 'c', 'd', 'e']));
@@ -87,7 +87,7 @@ describe('the two phases of joint consensus (paper 6, figure 11)', () => {
   test.each(['abc', 'ade', 'ab', 'ad'])(
     'the servers %s alone cannot commit in the joint configuration',
     (ids) => {
-      const cluster = entering();
+      const cluster = enteringJoint();
       cluster.settle(among(ids));
       expect(cluster.committedBy('a')).toBe(3);
     },
@@ -96,7 +96,7 @@ describe('the two phases of joint consensus (paper 6, figure 11)', () => {
   test.each(['abd', 'abe', 'acd', 'bd'])(
     'the servers %s and the leader commit, because they include a majority of both configurations',
     (ids) => {
-      const cluster = entering();
+      const cluster = enteringJoint();
       cluster.settle(among(`a${ids}`));
       expect(cluster.committedBy('a')).toBeGreaterThanOrEqual(4);
     },
@@ -107,7 +107,7 @@ describe('the two phases of joint consensus (paper 6, figure 11)', () => {
     ['d', 'ade'],
     ['b', 'bde'],
   ])('%s is not elected by %s, which is a majority of only one configuration', (candidate, electors) => {
-    const cluster = entering();
+    const cluster = enteringJoint();
     cluster.settle(({ message }) => message.kind !== 'AppendEntriesResponse');
     for (const id of 'abcde') if (!electors.includes(id)) cluster.crash(id);
     if (electors.includes('a')) {
@@ -121,7 +121,7 @@ describe('the two phases of joint consensus (paper 6, figure 11)', () => {
   test.each([...'bde'])(
     'a server from either configuration can become leader and finish the change: %s',
     (candidate) => {
-      const cluster = entering();
+      const cluster = enteringJoint();
       cluster.settle(({ message }) => message.kind !== 'AppendEntriesResponse');
       cluster.crash('a');
       cluster.elect(candidate, ({ message }) => message.kind !== 'AppendEntries');
@@ -131,7 +131,7 @@ describe('the two phases of joint consensus (paper 6, figure 11)', () => {
   );
 
   test('a change that only the old leader has is rolled back when another leader is elected', () => {
-    const cluster = entering();
+    const cluster = enteringJoint();
     cluster.crash('a');
     cluster.network = [];
     cluster.elect('b', among('bc'));
@@ -144,7 +144,7 @@ describe('the two phases of joint consensus (paper 6, figure 11)', () => {
   });
 
   test('once C_new is committed, the old servers can be shut down', () => {
-    const cluster = entering();
+    const cluster = enteringJoint();
     cluster.run(1000);
     expect(cluster.outcome('a')).toBe('completed');
     cluster.crash('b');

@@ -1,18 +1,18 @@
 import { describe, expect, test } from 'vitest';
 import type { Envelope } from '../../src/raft/message.ts';
-import { led } from './led-cluster.ts';
+import { clusterWithLeader } from './led-cluster.ts';
 
 const notAppends = ({ message }: Envelope): boolean => !message.kind.startsWith('Append');
 
 describe('client interaction (paper 8)', () => {
   test('only the leader accepts proposals, and a follower knows which replica that is', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     expect(cluster.propose('n2', 'x')).toEqual({ accepted: false, reason: 'not-leader' });
     expect(cluster.core('n2').state.leader?.id).toBe('n1');
   });
 
   test('a retried command becomes a second entry, so it can be executed twice', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.propose('n1', 'x');
     cluster.settle();
     cluster.crash('n1');
@@ -25,7 +25,7 @@ describe('client interaction (paper 8)', () => {
   });
 
   test('each leader commits a no-op entry at the start of its term', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     expect(cluster.replica('n1').applied.map(({ kind, term }) => `${kind} ${term}`)).toEqual([
       'configuration 1',
       'noop 2',
@@ -33,7 +33,7 @@ describe('client interaction (paper 8)', () => {
   });
 
   test('a new leader grants no read until its no-op is committed', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.propose('n1', 'x');
     cluster.settle(({ to }) => to.id !== 'n3');
     cluster.crash('n1');
@@ -51,16 +51,16 @@ describe('client interaction (paper 8)', () => {
   });
 
   test('a leader exchanges heartbeats with a majority before it grants a read', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     const readId = cluster.read('n1');
     expect(cluster.grantedAt('n1', readId)).toBe(null);
-    expect(cluster.underWay('Heartbeat').map(({ round }) => round)).toEqual([5, 5]);
+    expect(cluster.inFlight('Heartbeat').map(({ round }) => round)).toEqual([5, 5]);
     cluster.settle(({ from, to }) => from.id !== 'n3' && to.id !== 'n3');
     expect(cluster.grantedAt('n1', readId)).toBe(2);
   });
 
   test('a deposed leader steps down instead of granting a read at a stale index', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.pause('n1');
     cluster.now += 1000;
     cluster.elect('n2');
@@ -74,7 +74,7 @@ describe('client interaction (paper 8)', () => {
   });
 
   test('reads write nothing to any disk', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     const before = cluster.replicas.map(({ disk }) => structuredClone(disk));
     for (const id of ['n1', 'n2', 'n3']) cluster.read(id, { count: 10 });
     cluster.settle();

@@ -1,18 +1,18 @@
 import { describe, expect, test } from 'vitest';
 import { Cluster } from './cluster.ts';
-import { led, without } from './led-cluster.ts';
+import { clusterWithLeader, without } from './led-cluster.ts';
 
 describe("writing to the leader's disk in parallel (dissertation 10.2.1)", () => {
   test('entries are sent to the followers before they are durable on the leader', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.replica('n1').disk.persistsAtOnce = false;
     cluster.propose('n1', 'x');
     expect(cluster.replica('n1').disk.pending).toHaveLength(1);
-    expect(cluster.underWay('AppendEntries')).toHaveLength(2);
+    expect(cluster.inFlight('AppendEntries')).toHaveLength(2);
   });
 
   test('a majority of followers can commit an entry that the leader has not written yet', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.replica('n1').disk.persistsAtOnce = false;
     cluster.propose('n1', 'x');
     cluster.settle();
@@ -22,7 +22,7 @@ describe("writing to the leader's disk in parallel (dissertation 10.2.1)", () =>
   });
 
   test("with only one reachable follower, an entry commits once the leader's own write completes", () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.replica('n1').disk.persistsAtOnce = false;
     cluster.propose('n1', 'x');
     cluster.settle(without('n3'));
@@ -32,7 +32,7 @@ describe("writing to the leader's disk in parallel (dissertation 10.2.1)", () =>
   });
 
   test('a committed entry survives when the leader crashes before its own write completes', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.replica('n1').disk.persistsAtOnce = false;
     cluster.propose('n1', 'x');
     cluster.settle();
@@ -54,46 +54,46 @@ describe("writing to the leader's disk in parallel (dissertation 10.2.1)", () =>
   test('a candidate, in contrast, persists its own vote before it requests votes (5.2)', () => {
     const cluster = new Cluster(['n1', 'n2', 'n3']);
     cluster.replica('n1').disk.persistsAtOnce = false;
-    cluster.fire('n1');
+    cluster.fireTimer('n1');
     cluster.settle();
     expect(cluster.core('n1').state.role).toBe('candidate');
-    expect(cluster.underWay('RequestVote')).toEqual([]);
+    expect(cluster.inFlight('RequestVote')).toEqual([]);
     cluster.persist('n1');
-    expect(cluster.underWay('RequestVote')).toHaveLength(2);
+    expect(cluster.inFlight('RequestVote')).toHaveLength(2);
   });
 });
 
 describe('batching and pipelining (dissertation 10.2.2)', () => {
   test('proposals made between two drains share one message per follower and one write', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     const target = cluster.replica('n1');
     target.disk.persistsAtOnce = false;
     for (let count = 0; count < 50; count += 1) {
       cluster.core('n1').propose(cluster.now, [{ kind: 'command', payload: new Uint8Array(8) }]);
     }
     cluster.drain(target);
-    expect(cluster.underWay('AppendEntries').map(({ entries }) => entries.length)).toEqual([50, 50]);
+    expect(cluster.inFlight('AppendEntries').map(({ entries }) => entries.length)).toEqual([50, 50]);
     expect(target.disk.pending.map(({ entries }) => entries.length)).toEqual([50]);
   });
 
   test('a batch is limited in bytes, and the remaining entries follow at once', () => {
-    const cluster = led({ messageBytesMax: 100, inflightBytesMax: 10_000 });
+    const cluster = clusterWithLeader({ messageBytesMax: 100, inflightBytesMax: 10_000 });
     cluster.propose('n1', ...Array.from({ length: 20 }, () => 'twenty bytes of text'));
-    const appends = cluster.underWay('AppendEntries', 'n2');
+    const appends = cluster.inFlight('AppendEntries', 'n2');
     expect(appends.length).toBeGreaterThan(4);
     expect(appends.flatMap(({ entries }) => entries)).toHaveLength(20);
   });
 
   test('the leader sends the next batch without waiting for the previous response', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     for (const text of ['x', 'y', 'z']) cluster.propose('n1', text);
-    expect(cluster.underWay('AppendEntries', 'n2').map(({ prevLogIndex }) => prevLogIndex)).toEqual([
+    expect(cluster.inFlight('AppendEntries', 'n2').map(({ prevLogIndex }) => prevLogIndex)).toEqual([
       2, 3, 4,
     ]);
   });
 
   test('the response to the last pipelined batch acknowledges all earlier ones', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     for (const text of ['x', 'y', 'z']) cluster.propose('n1', text);
     cluster.settle(({ from, to, message }) => {
       if (to.id === 'n3' || from.id === 'n3') return false;
@@ -105,7 +105,7 @@ describe('batching and pipelining (dissertation 10.2.2)', () => {
   });
 
   test('the pipeline recovers when its messages arrive out of order (5.3)', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     for (const text of ['x', 'y', 'z']) cluster.propose('n1', text);
     cluster.network.reverse();
     cluster.settle();

@@ -1,32 +1,32 @@
 import { describe, expect, test } from 'vitest';
 import type { Envelope } from '../../src/raft/message.ts';
 import { ChangingCluster } from './changing-cluster.ts';
-import { led, without } from './led-cluster.ts';
+import { clusterWithLeader, without } from './led-cluster.ts';
 import { memberOf } from './sample-log.ts';
 import { Single } from './single.ts';
 
 describe('leadership transfer (dissertation 3.10)', () => {
   test('1. the prior leader stops accepting new client requests', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.transfer('n1', 'n2');
     expect(cluster.propose('n1', 'x')).toEqual({ accepted: false, reason: 'transferring-leadership' });
     expect(cluster.core('n1').state.log.lastIndex).toBe(2);
   });
 
   test("2. the leader brings the target's log up to date before it sends TimeoutNow", () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.run(200, without('n2'));
     cluster.propose('n1', 'x', 'y');
     cluster.settle(without('n2'));
     cluster.transfer('n1', 'n2');
-    expect(cluster.underWay('TimeoutNow')).toEqual([]);
+    expect(cluster.inFlight('TimeoutNow')).toEqual([]);
     cluster.run(200);
     expect(cluster.leaders.map(({ id }) => id)).toEqual(['n2']);
     expect(cluster.replica('n2').applied).toHaveLength(5);
   });
 
   test("the leader sends TimeoutNow only once the target's log is durable", () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.replica('n2').disk.persistsAtOnce = false;
     cluster.propose('n1', 'x');
     cluster.settle();
@@ -41,7 +41,7 @@ describe('leadership transfer (dissertation 3.10)', () => {
   });
 
   test('3. the target starts an election immediately, without pre-votes', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     const { now } = cluster;
     cluster.transfer('n1', 'n2');
     cluster.settle();
@@ -55,38 +55,42 @@ describe('leadership transfer (dissertation 3.10)', () => {
   test('a follower in contact with a leader grants a vote only if the request has the leadershipTransfer flag', () => {
     const n1 = new Single({ options: { clockGapMs: 1_000_000 } });
     n1.now = 700;
-    n1.hear('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null }).said();
-    const ask = { kind: 'RequestVote', term: 2, lastLogIndex: 1, lastLogTerm: 1 } as const;
-    n1.hear('n3', { ...ask, leadershipTransfer: false }).persistAll();
-    expect(n1.said()).toEqual([]);
-    n1.hear('n3', { ...ask, leadershipTransfer: true }).persistAll();
-    expect(n1.said()).toEqual([{ kind: 'VoteResponse', term: 2, granted: true }]);
+    n1.receive('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null }).takeSent();
+    const request = { kind: 'RequestVote', term: 2, lastLogIndex: 1, lastLogTerm: 1 } as const;
+    n1.receive('n3', { ...request, leadershipTransfer: false }).persistAll();
+    expect(n1.takeSent()).toEqual([]);
+    n1.receive('n3', { ...request, leadershipTransfer: true }).persistAll();
+    expect(n1.takeSent()).toEqual([{ kind: 'VoteResponse', term: 2, granted: true }]);
   });
 
   test('the leadershipTransfer flag bypasses neither the log check (5.4.1) nor the one vote per term (5.2)', () => {
     const n1 = new Single({ hardState: { term: 1, votedFor: null } });
     n1.now = 700;
-    const ask = { kind: 'RequestVote', term: 2, leadershipTransfer: true } as const;
-    n1.hear('n2', { ...ask, lastLogIndex: 0, lastLogTerm: 0 }).persistAll();
-    n1.hear('n3', { ...ask, lastLogIndex: 1, lastLogTerm: 1 }).persistAll();
-    n1.hear('n2', { ...ask, lastLogIndex: 1, lastLogTerm: 1 }).persistAll();
-    expect(n1.said().map((message) => 'granted' in message && message.granted)).toEqual([false, true, false]);
+    const request = { kind: 'RequestVote', term: 2, leadershipTransfer: true } as const;
+    n1.receive('n2', { ...request, lastLogIndex: 0, lastLogTerm: 0 }).persistAll();
+    n1.receive('n3', { ...request, lastLogIndex: 1, lastLogTerm: 1 }).persistAll();
+    n1.receive('n2', { ...request, lastLogIndex: 1, lastLogTerm: 1 }).persistAll();
+    expect(n1.takeSent().map((message) => 'granted' in message && message.granted)).toEqual([
+      false,
+      true,
+      false,
+    ]);
   });
 
   test("if the target's campaign fails, its next campaign has no leadershipTransfer flag", () => {
-    const cluster = led({ preVote: false });
+    const cluster = clusterWithLeader({ preVote: false });
     cluster.transfer('n1', 'n2');
     cluster.settle(({ message }) => message.kind === 'TimeoutNow');
     cluster.network = [];
-    cluster.fire('n2');
-    expect(cluster.underWay('RequestVote').map(({ leadershipTransfer }) => leadershipTransfer)).toEqual([
+    cluster.fireTimer('n2');
+    expect(cluster.inFlight('RequestVote').map(({ leadershipTransfer }) => leadershipTransfer)).toEqual([
       false,
       false,
     ]);
   });
 
   test('if the target is down, the leader aborts the transfer after about an election timeout', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.crash('n2');
     cluster.transfer('n1', 'n2');
     cluster.run(cluster.options.electionTimeoutMaxMs - 1);
@@ -99,7 +103,7 @@ describe('leadership transfer (dissertation 3.10)', () => {
   });
 
   test('a TimeoutNow that arrives after the transfer was aborted causes at most one more election', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.transfer('n1', 'n2');
     const [late] = cluster.network.splice(0);
     cluster.run(2000, without('n2'));
@@ -115,7 +119,7 @@ describe('leadership transfer (dissertation 3.10)', () => {
   });
 
   test('a lost TimeoutNow is resent with the next heartbeat', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.transfer('n1', 'n2');
     cluster.network = [];
     cluster.run(100);
@@ -123,7 +127,7 @@ describe('leadership transfer (dissertation 3.10)', () => {
   });
 
   test('a duplicate TimeoutNow is dropped because its term is stale', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.transfer('n1', 'n2');
     const [timeoutNow] = cluster.network;
     cluster.settle();
@@ -136,7 +140,7 @@ describe('leadership transfer (dissertation 3.10)', () => {
   });
 
   test('a target with a stalled disk ignores TimeoutNow', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.stall('n2', 'storage');
     cluster.transfer('n1', 'n2');
     cluster.settle();
@@ -145,20 +149,20 @@ describe('leadership transfer (dissertation 3.10)', () => {
   });
 
   test('without a named target, the leader picks the recently reachable voter with the longest log', () => {
-    const cluster = led({}, ['n1', 'n2', 'n3', 'n4', 'n5']);
+    const cluster = clusterWithLeader({}, ['n1', 'n2', 'n3', 'n4', 'n5']);
     cluster.propose('n1', 'x');
     cluster.settle(without('n2', 'n3', 'n4'));
     expect(cluster.transfer('n1')).toMatchObject({ accepted: true, to: 'n5' });
     cluster.network = [];
     // n5 still has the longest log, but is now unreachable.
     const appends = ({ message }: Envelope): boolean => message.kind.startsWith('Append');
-    const isHeard = without('n5');
-    cluster.run(1000, (envelope) => isHeard(envelope) && !appends(envelope));
+    const isReachable = without('n5');
+    cluster.run(1000, (envelope) => isReachable(envelope) && !appends(envelope));
     expect(cluster.transfer('n1')).toMatchObject({ accepted: true, to: 'n2' });
   });
 
   test('a new leader without any heartbeat response yet transfers to a peer that voted for it', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.crash('n3');
     cluster.transfer('n1', 'n2');
     const isVote = ({ message }: Envelope): boolean => /TimeoutNow|Vote/.test(message.kind);
@@ -217,7 +221,7 @@ describe('leadership transfer (dissertation 3.10)', () => {
   });
 
   test('repeated transfers always leave exactly one leader and lose no entry', () => {
-    const cluster = led({}, ['n1', 'n2', 'n3', 'n4', 'n5']);
+    const cluster = clusterWithLeader({}, ['n1', 'n2', 'n3', 'n4', 'n5']);
     for (let time = 0; time < 30; time += 1) {
       const [leader] = cluster.leaders;
       if (leader === undefined) throw new Error('the cluster has no leader');

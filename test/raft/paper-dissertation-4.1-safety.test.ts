@@ -7,7 +7,7 @@ describe('safety of membership changes (dissertation 4.1)', () => {
   test('a configuration takes effect as soon as it is added to a log, not when it is committed', () => {
     const n1 = new Single();
     const configuration = { ...votersOf('n1', 'n2'), id: '2.3' };
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntries',
       term: 3,
       prevLogIndex: 1,
@@ -23,7 +23,7 @@ describe('safety of membership changes (dissertation 4.1)', () => {
   test('a server returns to the previous configuration when the configuration entry is truncated', () => {
     const n1 = new Single({ entries: [configurationEntry(votersOf('n1', 'n2', 'n3'))] });
     const configuration = { ...votersOf('n1', 'n2'), id: '2.3' };
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntries',
       term: 3,
       prevLogIndex: 1,
@@ -31,7 +31,7 @@ describe('safety of membership changes (dissertation 4.1)', () => {
       entries: [{ ...configurationEntry(configuration, 3), index: 2 }],
       leaderCommit: 1,
     });
-    n1.hear('n3', {
+    n1.receive('n3', {
       kind: 'AppendEntries',
       term: 4,
       prevLogIndex: 1,
@@ -46,7 +46,7 @@ describe('safety of membership changes (dissertation 4.1)', () => {
 
   test('a server accepts entries from a leader that its configuration does not list', () => {
     const n1 = new Single({ configuration: votersOf('n1', 'n2') });
-    n1.hear('n9', {
+    n1.receive('n9', {
       kind: 'AppendEntries',
       term: 2,
       prevLogIndex: 1,
@@ -54,7 +54,11 @@ describe('safety of membership changes (dissertation 4.1)', () => {
       entries: [command(2, 2)],
       leaderCommit: 0,
     }).persistAll();
-    expect(n1.said().at(-1)).toMatchObject({ kind: 'AppendEntriesResponse', accepted: true, matchIndex: 2 });
+    expect(n1.takeSent().at(-1)).toMatchObject({
+      kind: 'AppendEntriesResponse',
+      accepted: true,
+      matchIndex: 2,
+    });
   });
 
   test("a server votes for a candidate that its configuration does not list, if the candidate's log is up to date", () => {
@@ -66,14 +70,14 @@ describe('safety of membership changes (dissertation 4.1)', () => {
         entries: [configurationEntry(votersOf('n1', 'n2')), command(2, 1)],
       });
       n1.now = 600;
-      n1.hear('n9', {
+      n1.receive('n9', {
         kind: 'RequestVote',
         term: 2,
         lastLogIndex,
         lastLogTerm: 1,
         leadershipTransfer: false,
       }).persistAll();
-      expect(n1.said()).toEqual([{ kind: 'VoteResponse', term: 2, granted }]);
+      expect(n1.takeSent()).toEqual([{ kind: 'VoteResponse', term: 2, granted }]);
     }
   });
 
@@ -88,10 +92,10 @@ describe('safety of membership changes (dissertation 4.1)', () => {
       matchIndex: 3,
       verifiedIndex: 3,
     } as const;
-    n1.hear('n8', accepted).hear('n9', accepted);
+    n1.receive('n8', accepted).receive('n9', accepted);
     expect(n1.state.commitIndex).toBe(0);
     expect(n1.state.drops['not-a-member']).toBe(2);
-    n1.hear('n2', accepted);
+    n1.receive('n2', accepted);
     expect(n1.state.commitIndex).toBe(3);
   });
 

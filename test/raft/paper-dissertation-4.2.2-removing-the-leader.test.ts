@@ -34,16 +34,16 @@ describe('removing the current leader (dissertation 4.2.2)', () => {
   test('the leader does not count itself in majorities of the new configuration', () => {
     const cluster = inNewConfiguration();
     const accepted = { kind: 'AppendEntriesResponse', accepted: true, term: 2, verifiedIndex: 4 } as const;
-    const answer = (id: string) => {
+    const acknowledge = (id: string) => {
       const { self } = cluster.core(id).state;
       const { clusterId, group } = cluster.core('a').state;
       const to = cluster.core('a').state.self;
       cluster.deliver({ clusterId, group, from: self, to, message: { ...accepted, matchIndex: 4 } });
     };
-    answer('b');
+    acknowledge('b');
     // a and b have entry 4, but only b counts, and one of two voters is not a majority.
     expect(cluster.committedBy('a')).toBe(3);
-    answer('c');
+    acknowledge('c');
     expect(cluster.committedBy('a')).toBe(4);
   });
 

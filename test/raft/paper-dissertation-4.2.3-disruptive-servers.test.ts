@@ -61,7 +61,7 @@ describe('disruptive servers (dissertation 4.2.3)', () => {
     expect(cluster.core('b').state.hardState.term).toBe(2);
     cluster.crash('a');
     cluster.now += cluster.options.electionTimeoutMinMs;
-    cluster.fire('d');
+    cluster.fireTimer('d');
     cluster.settle(among('bd'));
     expect(cluster.core('b').state.hardState).toEqual({ term: term + 1, votedFor: null });
   });

@@ -31,11 +31,11 @@ const among =
     ids.includes(from.id) && ids.includes(to.id);
 const isVoting = ({ message }: Envelope): boolean =>
   message.kind.endsWith('Vote') || message.kind.endsWith('VoteResponse');
-const bringsNew = ({ message }: Envelope): boolean =>
+const carriesNewConfiguration = ({ message }: Envelope): boolean =>
   message.kind === 'AppendEntries' &&
   message.entries.some((entry: Entry) => entry.kind === 'configuration' && isNew(entry.configuration));
 
-class Story extends Cluster {
+class AbortCluster extends Cluster {
   configuration(id: string): Configuration {
     return currentConfiguration(this.core(id).state);
   }
@@ -48,31 +48,32 @@ class Story extends Cluster {
 }
 
 /** Builds the cluster in the diagram above, up to the point where a has appended its no-op. */
-function drawn(): Story {
-  const story = new Story([...'abcde'], { initialVoters: [...'abc'] });
-  story.elect('c');
-  story.run(200);
-  story
+function clusterFromDiagram(): AbortCluster {
+  const cluster = new AbortCluster([...'abcde'], { initialVoters: [...'abc'] });
+  cluster.elect('c');
+  cluster.run(200);
+  cluster
     .core('c')
-    .proposeMembership(story.now, { add: [memberOf('d'), memberOf('e')], remove: ['a', 'b'] }, null);
-  story.drain(story.replica('c'));
-  const isOver = () => isNew(story.configuration('c'));
-  for (let turn = 0; turn < 400 && !isOver(); turn += 1) story.run(5, (envelope) => !bringsNew(envelope));
-  expect(isOver(), 'c has appended C_new').toBe(true);
-  story.elect('a', (envelope) => among('ab')(envelope) || (among('abde')(envelope) && isVoting(envelope)));
-  for (const id of 'abde') expect(isJoint(story.configuration(id)), id).toBe(true);
-  return story;
+    .proposeMembership(cluster.now, { add: [memberOf('d'), memberOf('e')], remove: ['a', 'b'] }, null);
+  cluster.drain(cluster.replica('c'));
+  const hasAppendedNew = () => isNew(cluster.configuration('c'));
+  for (let turn = 0; turn < 400 && !hasAppendedNew(); turn += 1)
+    cluster.run(5, (envelope) => !carriesNewConfiguration(envelope));
+  expect(hasAppendedNew(), 'c has appended C_new').toBe(true);
+  cluster.elect('a', (envelope) => among('ab')(envelope) || (among('abde')(envelope) && isVoting(envelope)));
+  for (const id of 'abde') expect(isJoint(cluster.configuration(id)), id).toBe(true);
+  return cluster;
 }
 
 test('a new leader cannot abort a joint configuration before both majorities have an entry from its term', () => {
-  const story = drawn();
-  expect(story.abort('a')).toMatchObject({ accepted: false, reason: 'term-not-committed' });
+  const cluster = clusterFromDiagram();
+  expect(cluster.abort('a')).toMatchObject({ accepted: false, reason: 'term-not-committed' });
 
   // The reason: a and b alone cannot commit anything, and c can still be elected again.
-  story.settle(among('ab'));
-  const committed = story.core('a').state.commitIndex;
-  story.elect('c', among('cde'));
+  cluster.settle(among('ab'));
+  const committed = cluster.core('a').state.commitIndex;
+  cluster.elect('c', among('cde'));
   for (let index = 1; index <= committed; index += 1) {
-    expect(termAt(story.core('c').state.log, index)).toBe(termAt(story.core('a').state.log, index));
+    expect(termAt(cluster.core('c').state.log, index)).toBe(termAt(cluster.core('a').state.log, index));
   }
 });

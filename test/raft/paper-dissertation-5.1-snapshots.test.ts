@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest';
 import { among, ChangingCluster, namesIn } from './changing-cluster.ts';
 import { memberOf } from './sample-log.ts';
 
-function led(count: number, newcomers = '', options = {}): ChangingCluster {
+function clusterWithCommands(count: number, newcomers = '', options = {}): ChangingCluster {
   const cluster = new ChangingCluster('abc', newcomers, options);
   cluster.elect('a');
   cluster.run(200);
@@ -12,7 +12,7 @@ function led(count: number, newcomers = '', options = {}): ChangingCluster {
 }
 
 /** Restarts c and returns the kinds of messages that carried the data that it had missed. */
-function brought(cluster: ChangingCluster): string[] {
+function catchUpMessageKinds(cluster: ChangingCluster): string[] {
   const kinds = new Set<string>();
   cluster.onSend = (_replica, { to, message }) => {
     const carries =
@@ -28,8 +28,8 @@ function brought(cluster: ChangingCluster): string[] {
  * Returns a cluster in which c is down and lacks the last three of ten commands, and leader a has compacted
  * its log except for the last `keep` entries.
  */
-function missing(keep: number): ChangingCluster {
-  const cluster = led(7);
+function withLaggingFollower(keep: number): ChangingCluster {
+  const cluster = clusterWithCommands(7);
   cluster.crash('c');
   for (let number = 0; number < 3; number += 1) cluster.propose('a', `missed ${number}`);
   cluster.run(200);
@@ -39,7 +39,7 @@ function missing(keep: number): ChangingCluster {
 
 describe('snapshotting memory-based state machines (dissertation 5.1)', () => {
   test('compaction discards the entries, but keeps the last included index, term and configuration', () => {
-    const cluster = led(5, 'd');
+    const cluster = clusterWithCommands(5, 'd');
     cluster.change('a', { add: [memberOf('d')] });
     cluster.run(2000);
     const { configuration } = cluster.compact('a');
@@ -50,7 +50,7 @@ describe('snapshotting memory-based state machines (dissertation 5.1)', () => {
   });
 
   test("a truncated configuration entry after the snapshot rolls back to the snapshot's configuration", () => {
-    const cluster = led(2, 'd');
+    const cluster = clusterWithCommands(2, 'd');
     cluster.compact('a');
     cluster.change('a', { add: [{ ...memberOf('d'), role: 'learner' }] });
     expect(cluster.membersAt('a')).toBe('abc||d');
@@ -64,7 +64,7 @@ describe('snapshotting memory-based state machines (dissertation 5.1)', () => {
   });
 
   test('a snapshot replaces the previous one', () => {
-    const cluster = led(5);
+    const cluster = clusterWithCommands(5);
     cluster.compact('a', 4);
     cluster.compact('a', 6);
     expect(cluster.replica('a').disk.snapshots.map(({ meta }) => meta.index)).toEqual([6]);
@@ -72,7 +72,7 @@ describe('snapshotting memory-based state machines (dissertation 5.1)', () => {
   });
 
   test('a snapshot can lag behind the applied index, and the later entries stay in the log (5.1.1)', () => {
-    const cluster = led(8);
+    const cluster = clusterWithCommands(8);
     cluster.compact('a', 4);
     expect(cluster.core('a').state.log).toMatchObject({ floorIndex: 4, lastIndex: 10 });
     expect(cluster.core('a').state.appliedIndex).toBe(10);
@@ -83,12 +83,12 @@ describe('snapshotting memory-based state machines (dissertation 5.1)', () => {
   });
 
   test('retaining a few entries lets a slow follower catch up without a snapshot', () => {
-    expect(brought(missing(3))).toEqual(['AppendEntries']);
-    expect(brought(missing(2))).toContain('InstallSnapshot');
+    expect(catchUpMessageKinds(withLaggingFollower(3))).toEqual(['AppendEntries']);
+    expect(catchUpMessageKinds(withLaggingFollower(2))).toContain('InstallSnapshot');
   });
 
   test('a new member receives the snapshot and the entries after it', () => {
-    const cluster = led(20, 'd');
+    const cluster = clusterWithCommands(20, 'd');
     cluster.compact('a', 15);
     cluster.change('a', { add: [memberOf('d')] });
     cluster.run(2000);
@@ -98,7 +98,7 @@ describe('snapshotting memory-based state machines (dissertation 5.1)', () => {
   });
 
   test('followers compact independently of the leader, which may have no snapshot', () => {
-    const cluster = led(6);
+    const cluster = clusterWithCommands(6);
     cluster.compact('b');
     cluster.compact('c', 5);
     cluster.propose('a', 'x');
@@ -107,7 +107,7 @@ describe('snapshotting memory-based state machines (dissertation 5.1)', () => {
   });
 
   test('a follower does not campaign during a long snapshot transfer in chunks', () => {
-    const cluster = led(200, '', { snapshotChunkBytes: 64, snapshotBytesPerSecondMax: 4000 });
+    const cluster = clusterWithCommands(200, '', { snapshotChunkBytes: 64, snapshotBytesPerSecondMax: 4000 });
     cluster.crash('c');
     cluster.propose('a', 'missed');
     cluster.run(200);
@@ -122,7 +122,7 @@ describe('snapshotting memory-based state machines (dissertation 5.1)', () => {
   });
 
   test('a snapshot transfer is not restarted when the leader takes newer snapshots', () => {
-    const cluster = led(50, '', { snapshotChunkBytes: 64, snapshotBytesPerSecondMax: 4000 });
+    const cluster = clusterWithCommands(50, '', { snapshotChunkBytes: 64, snapshotBytesPerSecondMax: 4000 });
     cluster.crash('c');
     cluster.propose('a', 'missed');
     cluster.run(200);

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Envelope } from '../../src/raft/message.ts';
 import { Cluster } from './cluster.ts';
-import { led } from './led-cluster.ts';
+import { clusterWithLeader } from './led-cluster.ts';
 
 const ids = ['n1', 'n2', 'n3', 'n4', 'n5'];
 
@@ -22,7 +22,7 @@ describe('read-only queries without the log (dissertation 6.4)', () => {
   });
 
   test('2. the read index covers every write acknowledged before the read', () => {
-    const cluster = led({}, ids);
+    const cluster = clusterWithLeader({}, ids);
     for (let index = 3; index < 12; index += 1) {
       cluster.propose('n1', 'x');
       cluster.settle();
@@ -36,7 +36,7 @@ describe('read-only queries without the log (dissertation 6.4)', () => {
     ['two responses make a majority of five', ['n1', 'n2', 'n3'], 2],
     ['one response is not enough', ['n1', 'n2'], null],
   ])('3. a majority must acknowledge a heartbeat round: %s', (_which, side, granted) => {
-    const cluster = led({}, ids);
+    const cluster = clusterWithLeader({}, ids);
     const readId = cluster.read('n1');
     cluster.settle(between(...side));
     expect(cluster.grantedAt('n1', readId)).toBe(granted);
@@ -69,7 +69,7 @@ describe('read-only queries without the log (dissertation 6.4)', () => {
   });
 
   test('4. the grant carries the index that the replica must apply before it reads', () => {
-    const cluster = led({}, ids);
+    const cluster = clusterWithLeader({}, ids);
     cluster.replica('n2').appliesAtOnce = false;
     cluster.propose('n1', 'x');
     cluster.settle();
@@ -80,23 +80,23 @@ describe('read-only queries without the log (dissertation 6.4)', () => {
   });
 
   test('one heartbeat round confirms any number of reads', () => {
-    const cluster = led({}, ids);
+    const cluster = clusterWithLeader({}, ids);
     cluster.read('n1', { count: 1000 });
-    expect(cluster.underWay('Heartbeat')).toHaveLength(4);
+    expect(cluster.inFlight('Heartbeat')).toHaveLength(4);
     cluster.settle();
     expect(cluster.replica('n1').reads).toHaveLength(1000);
   });
 
   test('a follower sends one ReadIndex request for all of its pending reads', () => {
-    const cluster = led({}, ids);
+    const cluster = clusterWithLeader({}, ids);
     cluster.read('n2', { count: 1000 });
-    expect(cluster.underWay('ReadIndexRequest')).toHaveLength(1);
+    expect(cluster.inFlight('ReadIndexRequest')).toHaveLength(1);
     cluster.settle();
     expect(cluster.replica('n2').reads).toHaveLength(1000);
   });
 
   test('simultaneous ReadIndex requests from several followers share one heartbeat round', () => {
-    const cluster = led({}, ids);
+    const cluster = clusterWithLeader({}, ids);
     for (const id of ids.slice(1)) cluster.read(id);
     const { lastRound } = cluster.core('n1').state;
     cluster.settle(({ message }) => message.kind === 'ReadIndexRequest');
@@ -104,14 +104,14 @@ describe('read-only queries without the log (dissertation 6.4)', () => {
   });
 
   test('a follower never grants a read without a response from the leader', () => {
-    const cluster = led({}, ids);
+    const cluster = clusterWithLeader({}, ids);
     const readId = cluster.read('n2');
     cluster.run(450, ({ message }) => message.kind !== 'ReadIndexRequest');
     expect(cluster.grantedAt('n2', readId)).toBe(null);
   });
 
   test('a follower that becomes leader grants its pending reads with a heartbeat round of its own term', () => {
-    const cluster = led({}, ids);
+    const cluster = clusterWithLeader({}, ids);
     const readId = cluster.read('n2');
     cluster.crash('n1');
     cluster.network = [];
@@ -122,7 +122,7 @@ describe('read-only queries without the log (dissertation 6.4)', () => {
   });
 
   test('a leader that steps down drops the reads of other replicas, and sends its own to the next leader', () => {
-    const cluster = led({}, ids);
+    const cluster = clusterWithLeader({}, ids);
     const own = cluster.read('n1');
     cluster.read('n2');
     cluster.settle(({ message }) => message.kind === 'ReadIndexRequest');

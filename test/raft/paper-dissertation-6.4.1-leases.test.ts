@@ -1,12 +1,13 @@
 import { describe, expect, test } from 'vitest';
 import type { Envelope } from '../../src/raft/message.ts';
-import { defaultRaftOptions, type RaftOptions, raftOptionMistakes } from '../../src/raft/options.ts';
+import { defaultRaftOptions, type RaftOptions, validateRaftOptions } from '../../src/raft/options.ts';
 import { holdsLease } from '../../src/raft/reads/lease.ts';
 import { Cluster } from './cluster.ts';
-import { led } from './led-cluster.ts';
+import { clusterWithLeader } from './led-cluster.ts';
 import { Single } from './single.ts';
 
-const leased = (options: Partial<RaftOptions> = {}): Cluster => led({ clockDriftMaxRatio: 0.1, ...options });
+const leased = (options: Partial<RaftOptions> = {}): Cluster =>
+  clusterWithLeader({ clockDriftMaxRatio: 0.1, ...options });
 
 const isLeased = (cluster: Cluster): boolean => {
   cluster.core('n1').staleness(cluster.timeOf(cluster.replica('n1')));
@@ -17,9 +18,9 @@ const isLeased = (cluster: Cluster): boolean => {
  * Returns n1 as leader, after n2 reported a vote hold-off of `promiseMs` in response to heartbeat round 1.
  * That round was sent at the time of the election.
  */
-function promised(promiseMs: number, options = {}): Single {
+function leaderWithHoldOff(promiseMs: number, options = {}): Single {
   const n1 = new Single({ options: { clockDriftMaxRatio: 0.2, clockGapMs: 1_000_000, ...options } }).lead();
-  n1.hear('n2', {
+  n1.receive('n2', {
     kind: 'HeartbeatResponse',
     term: 2,
     round: 1,
@@ -31,11 +32,11 @@ function promised(promiseMs: number, options = {}): Single {
   return n1;
 }
 
-const nobody = (): boolean => false;
+const dropAll = (): boolean => false;
 
 describe('using clocks to reduce messaging for read-only queries (dissertation 6.4.1)', () => {
   test('the lease starts when the heartbeat round is sent, and lasts for promiseMs minus the clock drift', () => {
-    const n1 = promised(500);
+    const n1 = leaderWithHoldOff(500);
     const sentAt = n1.state.rounds[0]?.sentAt ?? 0;
     for (const [at, holds] of [
       [sentAt + 399, true],
@@ -50,7 +51,7 @@ describe('using clocks to reduce messaging for read-only queries (dissertation 6
     const n1 = new Single({ options: { clockDriftMaxRatio: 0, clockGapMs: 1_000_000 } }).lead();
     const sentAt = n1.state.rounds[0]?.sentAt ?? 0;
     n1.now = sentAt + 450;
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'HeartbeatResponse',
       term: 2,
       round: 1,
@@ -65,12 +66,12 @@ describe('using clocks to reduce messaging for read-only queries (dissertation 6
   });
 
   test('a response with no remaining hold-off time (promiseMs 0) grants no lease', () => {
-    expect(holdsLease(promised(0).state)).toBe(false);
-    expect(holdsLease(promised(1).state)).toBe(true);
+    expect(holdsLease(leaderWithHoldOff(0).state)).toBe(false);
+    expect(holdsLease(leaderWithHoldOff(1).state)).toBe(true);
   });
 
   test('a response with an infinite promiseMs is dropped as malformed', () => {
-    const n1 = promised(Number.POSITIVE_INFINITY);
+    const n1 = leaderWithHoldOff(Number.POSITIVE_INFINITY);
     expect(n1.state.drops).toEqual({ malformed: 1 });
     expect(holdsLease(n1.state)).toBe(false);
   });
@@ -85,9 +86,9 @@ describe('using clocks to reduce messaging for read-only queries (dissertation 6
 
   test('clockDriftMaxRatio is refused without CheckQuorum, which leases rely on, or when it is out of range', () => {
     const options = { ...defaultRaftOptions, clockDriftMaxRatio: 0.1, checkQuorum: false };
-    expect(raftOptionMistakes(options).join()).toMatch(/clockDriftMaxRatio/);
+    expect(validateRaftOptions(options).join()).toMatch(/clockDriftMaxRatio/);
     for (const clockDriftMaxRatio of [1, -0.1, Number.NaN]) {
-      expect(raftOptionMistakes({ ...defaultRaftOptions, clockDriftMaxRatio }).join()).toMatch(
+      expect(validateRaftOptions({ ...defaultRaftOptions, clockDriftMaxRatio }).join()).toMatch(
         /clockDriftMaxRatio/,
       );
     }
@@ -103,7 +104,7 @@ describe('using clocks to reduce messaging for read-only queries (dissertation 6
   test('a lease read on a follower takes one request and one response', () => {
     const cluster = leased();
     const readId = cluster.read('n2', { lease: true });
-    expect(cluster.underWay('ReadIndexRequest')).toMatchObject([{ lease: true }]);
+    expect(cluster.inFlight('ReadIndexRequest')).toMatchObject([{ lease: true }]);
     cluster.settle(({ message }) => message.kind.startsWith('ReadIndex'));
     expect(cluster.grantedAt('n2', readId)).toBe(2);
   });
@@ -113,7 +114,7 @@ describe('using clocks to reduce messaging for read-only queries (dissertation 6
     const n2 = cluster.core('n2');
     for (const lease of [true, false, true]) n2.requestRead(cluster.now, lease);
     cluster.drain(cluster.replica('n2'));
-    expect(cluster.underWay('ReadIndexRequest')).toMatchObject([{ lease: false }]);
+    expect(cluster.inFlight('ReadIndexRequest')).toMatchObject([{ lease: false }]);
     cluster.settle(({ message }) => message.kind.startsWith('ReadIndex'));
     expect(cluster.replica('n2').reads).toEqual([]);
     n2.requestRead(cluster.now, true);
@@ -135,12 +136,12 @@ describe('using clocks to reduce messaging for read-only queries (dissertation 6
     ['a long process pause', (cluster: Cluster) => cluster.core('n1').tick(cluster.now + 800)],
     [
       'a wall clock that diverges from the monotonic clock',
-      (cluster: Cluster) => cluster.core('n1').clocksParted(cluster.now, 700),
+      (cluster: Cluster) => cluster.core('n1').clocksDiverged(cluster.now, 700),
     ],
-  ])('%s ends the lease until a later heartbeat round is acknowledged', (_which, happen) => {
+  ])('%s ends the lease until a later heartbeat round is acknowledged', (_which, trigger) => {
     const cluster = leased({ clockGapMs: 250 });
     expect(isLeased(cluster)).toBe(true);
-    happen(cluster);
+    trigger(cluster);
     cluster.drain(cluster.replica('n1'));
     expect(holdsLease(cluster.core('n1').state)).toBe(false);
     cluster.now = cluster.core('n1').state.now + cluster.core('n1').state.clockOffsetMs;
@@ -151,10 +152,10 @@ describe('using clocks to reduce messaging for read-only queries (dissertation 6
   test('a clock jump on a follower restarts its vote hold-off instead of ending it', () => {
     const n1 = new Single({ options: { clockGapMs: 250 } });
     n1.at(600);
-    n1.hear('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null }).said();
+    n1.receive('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null }).takeSent();
     // By the follower's clock, the hold-off would have ended long ago.
     n1.at(5000);
-    const ask = {
+    const request = {
       kind: 'RequestVote',
       term: 2,
       lastLogIndex: 1,
@@ -162,17 +163,17 @@ describe('using clocks to reduce messaging for read-only queries (dissertation 6
       leadershipTransfer: false,
     } as const;
     n1.now = 5499;
-    n1.hear('n3', ask).persistAll();
-    expect(n1.said()).toEqual([]);
+    n1.receive('n3', request).persistAll();
+    expect(n1.takeSent()).toEqual([]);
     n1.now = 5500;
-    n1.hear('n3', ask).persistAll();
-    expect(n1.said()).toEqual([{ kind: 'VoteResponse', term: 2, granted: true }]);
+    n1.receive('n3', request).persistAll();
+    expect(n1.takeSent()).toEqual([{ kind: 'VoteResponse', term: 2, granted: true }]);
   });
 
   test('sending TimeoutNow ends the lease for the rest of the term', () => {
     const cluster = leased();
     cluster.transfer('n1', 'n2');
-    expect(cluster.underWay('TimeoutNow')).toHaveLength(1);
+    expect(cluster.inFlight('TimeoutNow')).toHaveLength(1);
     expect(isLeased(cluster)).toBe(false);
     cluster.network = [];
     cluster.run(1200, ({ from, to }: Envelope) => from.id !== 'n2' && to.id !== 'n2');
@@ -185,7 +186,7 @@ describe('using clocks to reduce messaging for read-only queries (dissertation 6
     cluster.propose('n1', 'x');
     cluster.settle(({ from, to }) => from.id !== 'n2' && to.id !== 'n2');
     cluster.transfer('n1', 'n2');
-    expect(cluster.underWay('TimeoutNow')).toEqual([]);
+    expect(cluster.inFlight('TimeoutNow')).toEqual([]);
     expect(isLeased(cluster)).toBe(true);
   });
 
@@ -220,9 +221,9 @@ describe('using clocks to reduce messaging for read-only queries (dissertation 6
 
   test("an isolated leader's lease expires before the leader steps down", () => {
     const cluster = leased();
-    cluster.run(440, nobody);
+    cluster.run(440, dropAll);
     expect(isLeased(cluster)).toBe(true);
-    cluster.run(10, nobody);
+    cluster.run(10, dropAll);
     expect(isLeased(cluster)).toBe(false);
     expect(cluster.core('n1').state.role).toBe('leader');
   });

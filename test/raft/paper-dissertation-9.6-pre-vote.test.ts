@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Envelope } from '../../src/raft/message.ts';
 import { Cluster } from './cluster.ts';
-import { led, without } from './led-cluster.ts';
+import { clusterWithLeader, without } from './led-cluster.ts';
 import { logOf, votersOf } from './sample-log.ts';
 
 const ids = ['n1', 'n2', 'n3'];
@@ -11,7 +11,7 @@ const terms = (cluster: Cluster): number[] =>
 
 describe('preventing disruptions when a server rejoins the cluster (dissertation 9.6)', () => {
   test('without pre-vote, a partitioned server rejoins with a higher term and deposes a healthy leader', () => {
-    const cluster = led({ preVote: false, checkQuorum: false }, ids);
+    const cluster = clusterWithLeader({ preVote: false, checkQuorum: false }, ids);
     cluster.run(5000, without('n3'));
     expect(cluster.core('n3').state.hardState.term).toBeGreaterThan(3);
     cluster.run(2000);
@@ -20,7 +20,7 @@ describe('preventing disruptions when a server rejoins the cluster (dissertation
   });
 
   test('with pre-vote, a partitioned server keeps its term and rejoins without disruption (ZOO V10)', () => {
-    const cluster = led({ checkQuorum: false }, ids);
+    const cluster = clusterWithLeader({ checkQuorum: false }, ids);
     cluster.run(60_000, without('n3'));
     expect(terms(cluster)).toEqual([2, 2, 2]);
     cluster.run(2000);
@@ -29,10 +29,10 @@ describe('preventing disruptions when a server rejoins the cluster (dissertation
   });
 
   test('a campaign starts only after a majority grants pre-votes', () => {
-    const cluster = led({}, ids);
+    const cluster = clusterWithLeader({}, ids);
     cluster.crash('n1');
     cluster.now += 1000;
-    cluster.fire('n3');
+    cluster.fireTimer('n3');
     expect(cluster.core('n3').state.role).toBe('pre-candidate');
     expect(terms(cluster).slice(1)).toEqual([2, 2]);
     cluster.settle();
@@ -41,14 +41,14 @@ describe('preventing disruptions when a server rejoins the cluster (dissertation
   });
 
   test('a server whose log is behind gets no pre-votes and changes no terms', () => {
-    const cluster = led({}, ids);
+    const cluster = clusterWithLeader({}, ids);
     cluster.run(500, without('n3'));
     cluster.propose('n1', 'x');
     cluster.run(500, without('n3'));
     cluster.crash('n1');
     cluster.now += 1000;
     for (let time = 0; time < 5; time += 1) {
-      cluster.fire('n3');
+      cluster.fireTimer('n3');
       cluster.settle();
     }
     expect(cluster.core('n3').state.role).toBe('pre-candidate');
@@ -58,7 +58,7 @@ describe('preventing disruptions when a server rejoins the cluster (dissertation
   });
 
   test('a follower in contact with its leader grants no pre-vote (ZOO V9)', () => {
-    const cluster = led({}, ids);
+    const cluster = clusterWithLeader({}, ids);
     // n3 can send messages but receives none.
     cluster.run(20_000, ({ to }) => to.id !== 'n3');
     expect(terms(cluster)).toEqual([2, 2, 2]);
@@ -66,7 +66,7 @@ describe('preventing disruptions when a server rejoins the cluster (dissertation
   });
 
   test('granting a pre-vote does not reset the election timer (ZOO V9)', () => {
-    const cluster = led({}, ids);
+    const cluster = clusterWithLeader({}, ids);
     cluster.crash('n1');
     cluster.now += 500;
     const before = cluster.core('n2').deadline;
@@ -76,7 +76,7 @@ describe('preventing disruptions when a server rejoins the cluster (dissertation
         message: { kind: 'RequestPreVote', term: 3, lastLogIndex: 2, lastLogTerm: 2 },
       });
     }
-    expect(cluster.underWay('PreVoteResponse').map(({ granted }) => granted)).toEqual([true, true, true]);
+    expect(cluster.inFlight('PreVoteResponse').map(({ granted }) => granted)).toEqual([true, true, true]);
     expect(cluster.core('n2').deadline).toBe(before);
   });
 
@@ -100,7 +100,7 @@ describe('preventing disruptions when a server rejoins the cluster (dissertation
   });
 
   test('the target of a leadership transfer skips the pre-vote', () => {
-    const cluster = led({}, ids);
+    const cluster = clusterWithLeader({}, ids);
     const sent: string[] = [];
     cluster.onSend = (_sender, { message }) => sent.push(message.kind);
     cluster.transfer('n1', 'n2');

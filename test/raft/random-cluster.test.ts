@@ -12,7 +12,7 @@ import { profiles } from './models/chaos-profiles.ts';
  */
 const SEED = Number(process.env.KONTIKI_SEED ?? 1);
 
-const nothing = {
+const zeroCounts = {
   elections: 0,
   committed: 0,
   truncated: 0,
@@ -29,7 +29,7 @@ const nothing = {
 };
 
 /** A chaos profile, its number of runs, and the minimum average count of each event per run. */
-interface Expected extends Partial<typeof nothing> {
+interface Expected extends Partial<typeof zeroCounts> {
   readonly name: keyof typeof profiles;
   readonly runs: number;
 }
@@ -80,7 +80,7 @@ describe('a cluster of Raft cores under random faults', () => {
   ] as readonly Expected[])(
     "keeps Raft's safety properties, and recovers once the faults end: $name",
     (expected) => {
-      const seen = { runs: 0, ...nothing };
+      const seen = { runs: 0, ...zeroCounts };
       fc.assert(
         fc.property(fc.nat(), fc.constantFrom(1, 2, 3, 3, 3, 4, 5, 5), (seed, replicas) => {
           const chaos = drive(seed, replicas, 12_000, profiles[expected.name]);
@@ -99,11 +99,12 @@ describe('a cluster of Raft cores under random faults', () => {
           seen.byLease += chaos.reads.grantedByLease;
           for (const { events, core } of chaos.cluster.replicas) {
             seen.droppedForSpace += core?.state.drops['disk-nearly-full'] ?? 0;
-            const handedOver = (why: RegExp): number =>
-              events.filter((event) => event.kind === 'leadership-transfer-begun' && why.test(event.reason))
-                .length;
-            seen.hung += handedOver(/storage stands still/);
-            seen.full += handedOver(/nearly full/);
+            const transferCount = (reason: RegExp): number =>
+              events.filter(
+                (event) => event.kind === 'leadership-transfer-begun' && reason.test(event.reason),
+              ).length;
+            seen.hung += transferCount(/storage stands still/);
+            seen.full += transferCount(/nearly full/);
             const count = (wanted: string): number => events.filter(({ kind }) => kind === wanted).length;
             seen.truncated += count('log-truncated');
             seen.compacted += count('log-compacted');
@@ -125,8 +126,8 @@ describe('a cluster of Raft cores under random faults', () => {
           ],
         },
       );
-      for (const what of Object.keys(nothing) as (keyof typeof nothing)[]) {
-        expect(seen[what] / seen.runs, what).toBeGreaterThanOrEqual(expected[what] ?? 0);
+      for (const counter of Object.keys(zeroCounts) as (keyof typeof zeroCounts)[]) {
+        expect(seen[counter] / seen.runs, counter).toBeGreaterThanOrEqual(expected[counter] ?? 0);
       }
     },
   );
@@ -145,12 +146,12 @@ describe('a cluster of Raft cores under random faults', () => {
   });
 
   test('reaches exactly the same state for the same seed', () => {
-    const end = (seed: number): string =>
+    const finalState = (seed: number): string =>
       drive(seed, 3, 6000, profiles.rough)
         .cluster.replicas.map(({ core }) => (core === null ? 'down' : canonical(core.state)))
         .join('\n');
-    expect(end(7)).toBe(end(7));
-    expect(end(7)).not.toBe(end(8));
+    expect(finalState(7)).toBe(finalState(7));
+    expect(finalState(7)).not.toBe(finalState(8));
   });
 
   test('has a one-line description for every state and message', () => {

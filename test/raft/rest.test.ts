@@ -1,23 +1,23 @@
 import { describe, expect, test } from 'vitest';
 import type { RaftOptions } from '../../src/raft/options.ts';
-import { isSilent, isThere } from '../../src/raft/replication/presence.ts';
-import { stillness } from '../../src/raft/rest.ts';
+import { isInContact, isSilent } from '../../src/raft/replication/presence.ts';
+import { idleStateOf } from '../../src/raft/rest.ts';
 import type { Cluster } from './cluster.ts';
-import { led } from './led-cluster.ts';
+import { clusterWithLeader } from './led-cluster.ts';
 import { configurationEntry, memberOf, votersOf } from './sample-log.ts';
 import { Single } from './single.ts';
 
 const HOUR = 3_600_000;
 
 /** Returns a cluster led by n1 in which all replicas have been quiescent for an hour. */
-function rested(options: Partial<RaftOptions> = {}): Cluster {
-  const cluster = led(options);
-  const still = stillness(cluster.core('n1').state);
-  if (still === null) throw new Error('the leader is not idle');
+function quiescentCluster(options: Partial<RaftOptions> = {}): Cluster {
+  const cluster = clusterWithLeader(options);
+  const idle = idleStateOf(cluster.core('n1').state);
+  if (idle === null) throw new Error('the leader is not idle');
   for (const replica of cluster.replicas) {
     const now = cluster.timeOf(replica);
-    if (replica.id === 'n1') replica.core?.rest(now);
-    else replica.core?.restUnder(now, 'n1', still);
+    if (replica.id === 'n1') replica.core?.quiesce(now);
+    else replica.core?.quiesceUnder(now, 'n1', idle);
     cluster.drain(replica);
   }
   cluster.run(HOUR);
@@ -27,7 +27,7 @@ function rested(options: Partial<RaftOptions> = {}): Cluster {
 
 describe('after an hour of quiescence', () => {
   test("the leader detects a crashed follower within the usual time, even if that follower's last read woke it", () => {
-    const cluster = rested();
+    const cluster = quiescentCluster();
     cluster.read('n3');
     cluster.crash('n3');
     cluster.run(400);
@@ -35,12 +35,12 @@ describe('after an hour of quiescence', () => {
     expect(isSilent(state, memberOf('n3'))).toBe(false);
     cluster.run(400);
     expect(isSilent(state, memberOf('n3'))).toBe(true);
-    expect(isThere(state, memberOf('n3'))).toBe(false);
-    expect(isThere(state, memberOf('n2'))).toBe(true);
+    expect(isInContact(state, memberOf('n3'))).toBe(false);
+    expect(isInContact(state, memberOf('n2'))).toBe(true);
   });
 
   test('a leader whose disk fills up transfers leadership within the usual time', () => {
-    const cluster = rested();
+    const cluster = quiescentCluster();
     cluster.diskSpace('n1', 0);
     cluster.run(3000);
     expect(cluster.leaders.map(({ id }) => id)).not.toEqual(['n1']);
@@ -50,19 +50,19 @@ describe('after an hour of quiescence', () => {
 
 test('a follower that wakes from quiescence keeps the vote hold-off from the last heartbeat', () => {
   const n1 = new Single({ appliedIndex: 1, options: { clockGapMs: 1_000_000 } });
-  const beat = (round: number) =>
+  const heartbeat = (round: number) =>
     ({ kind: 'Heartbeat', term: 1, round, leaderCommit: 1, freshness: null }) as const;
   n1.now = 1000;
-  n1.hear('n2', beat(1));
-  expect(n1.core.restUnder(1000, 'n2', { term: 1, index: 1 })).toBe(true);
+  n1.receive('n2', heartbeat(1));
+  expect(n1.core.quiesceUnder(1000, 'n2', { term: 1, index: 1 })).toBe(true);
   n1.now = 5000;
-  n1.said();
-  n1.hear('n2', beat(2));
-  expect(n1.said()).toMatchObject([{ kind: 'HeartbeatResponse', promiseMs: 500 }]);
+  n1.takeSent();
+  n1.receive('n2', heartbeat(2));
+  expect(n1.takeSent()).toMatchObject([{ kind: 'HeartbeatResponse', promiseMs: 500 }]);
   // The follower wakes because no host heartbeat has arrived from its leader's host for 500 ms.
   n1.core.wake(5010, 500);
   n1.drain();
-  const ask = {
+  const request = {
     kind: 'RequestVote',
     term: 2,
     lastLogIndex: 1,
@@ -70,10 +70,10 @@ test('a follower that wakes from quiescence keeps the vote hold-off from the las
     leadershipTransfer: false,
   } as const;
   n1.now = 5499;
-  n1.hear('n3', ask);
+  n1.receive('n3', request);
   expect(n1.state.hardState.term).toBe(1);
   n1.now = 5500;
-  n1.hear('n3', ask);
+  n1.receive('n3', request);
   expect(n1.state.hardState.term).toBe(2);
 });
 
@@ -81,7 +81,7 @@ test('a leader does not quiesce while a wiped member has yet to replace its old 
   const leaderOf = (learners: readonly ReturnType<typeof memberOf>[]): Single => {
     const configuration = { ...votersOf('n1', 'n2', 'n3'), learners };
     const n1 = new Single({ entries: [configurationEntry(configuration)] }).lead();
-    return n1.hear('n2', {
+    return n1.receive('n2', {
       kind: 'HeartbeatResponse',
       term: 2,
       round: 1,
@@ -91,8 +91,8 @@ test('a leader does not quiesce while a wiped member has yet to replace its old 
       stamp: 0,
     });
   };
-  expect(stillness(settled(leaderOf([])))).toEqual({ term: 2, index: 2 });
-  expect(stillness(settled(leaderOf([{ ...memberOf('n3'), incarnation: 'another' }])))).toBeNull();
+  expect(idleStateOf(settled(leaderOf([])))).toEqual({ term: 2, index: 2 });
+  expect(idleStateOf(settled(leaderOf([{ ...memberOf('n3'), incarnation: 'another' }])))).toBeNull();
 });
 
 function settled(one: Single): Single['state'] {

@@ -11,7 +11,7 @@ import type {
   WriteEffect,
 } from '../../src/raft/effect.ts';
 import type { RaftEvent } from '../../src/raft/event.ts';
-import { checkInvariants, checkWholeLog } from '../../src/raft/invariants.ts';
+import { checkEntireLog, checkInvariants } from '../../src/raft/invariants.ts';
 import type { Entry, Index } from '../../src/raft/log/entry.ts';
 import type { SnapshotMeta } from '../../src/raft/log/snapshot.ts';
 import type { Configuration } from '../../src/raft/membership/configuration.ts';
@@ -85,8 +85,8 @@ export class Single {
     return this.core.state;
   }
 
-  hear(from: string, message: Message, boot = 1): this {
-    return this.hearEnvelope({
+  receive(from: string, message: Message, boot = 1): this {
+    return this.receiveEnvelope({
       clusterId,
       group,
       from: replica(from, boot),
@@ -95,7 +95,7 @@ export class Single {
     });
   }
 
-  hearEnvelope(envelope: Envelope): this {
+  receiveEnvelope(envelope: Envelope): this {
     this.core.receive(this.now, envelope);
     return this.drain();
   }
@@ -136,13 +136,13 @@ export class Single {
       else if (effect.kind === 'read-granted') this.reads.push(effect);
       else this.restores.push(effect);
     }
-    const findings = [...checkInvariants(this.state), ...checkWholeLog(this.state)];
+    const findings = [...checkInvariants(this.state), ...checkEntireLog(this.state)];
     if (findings.length > 0) throw new Error(findings.join('\n'));
     return this;
   }
 
   /** Returns the messages sent since the last call. */
-  said(): Message[] {
+  takeSent(): Message[] {
     return this.sent.splice(0).map(({ message }) => message);
   }
 
@@ -153,12 +153,12 @@ export class Single {
   lead(): this {
     this.at(this.core.deadline ?? this.now);
     if (this.state.role === 'pre-candidate') {
-      this.hear('n2', { kind: 'PreVoteResponse', term: this.state.hardState.term + 1, granted: true });
+      this.receive('n2', { kind: 'PreVoteResponse', term: this.state.hardState.term + 1, granted: true });
     }
     this.persistAll();
-    this.hear('n2', { kind: 'VoteResponse', term: this.state.hardState.term, granted: true });
+    this.receive('n2', { kind: 'VoteResponse', term: this.state.hardState.term, granted: true });
     this.persistAll();
-    this.said();
+    this.takeSent();
     return this;
   }
 }

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import type { Configuration } from '../../src/raft/membership/configuration.ts';
-import { defaultRaftOptions, type RaftOptions, raftOptionMistakes } from '../../src/raft/options.ts';
+import { defaultRaftOptions, type RaftOptions, validateRaftOptions } from '../../src/raft/options.ts';
 import { InvariantViolation, Raft, type RaftStart } from '../../src/raft/raft.ts';
 import { Cluster } from './cluster.ts';
 import { clusterId, command, configurationEntry, logOf, memberOf, replica, votersOf } from './sample-log.ts';
@@ -40,7 +40,7 @@ const startWith =
 
 describe("the core's options", () => {
   test('are valid by default', () => {
-    expect(raftOptionMistakes(defaultRaftOptions)).toEqual([]);
+    expect(validateRaftOptions(defaultRaftOptions)).toEqual([]);
   });
 
   test.each<[Partial<RaftOptions>, string[]]>([
@@ -61,10 +61,10 @@ describe("the core's options", () => {
         'electionTimeoutMaxMs (400) must be greater than electionTimeoutMinMs (500)',
       ],
     ],
-  ])('%j are refused, with all problems reported at once', (change, mistakes) => {
-    const found = raftOptionMistakes({ ...defaultRaftOptions, ...change });
-    expect(found.length).toBe(mistakes.length);
-    for (const [position, mistake] of mistakes.entries()) expect(found[position]).toContain(mistake);
+  ])('%j are refused, with all problems reported at once', (change, problems) => {
+    const found = validateRaftOptions({ ...defaultRaftOptions, ...change });
+    expect(found.length).toBe(problems.length);
+    for (const [position, problem] of problems.entries()) expect(found[position]).toContain(problem);
     const start = { ...empty, options: { ...defaultRaftOptions, ...change } };
     expect(() => new Raft(start, seeded(1))).toThrow(RangeError);
   });
@@ -115,7 +115,7 @@ describe('validation of the recovered state', () => {
       { configurations: [configurationEntry(voters)] },
       'the configuration at 1 is not after 0 and within the log, which ends at 0',
     ],
-  ])('refuses %s', (_what, recovered, message) => {
+  ])('refuses %s', (_name, recovered, message) => {
     expect(startWith(recovered)).toThrow(InvariantViolation);
     expect(startWith(recovered)).toThrow(message);
   });
@@ -225,7 +225,7 @@ describe('starting with a snapshot and a log left by a crash', () => {
     ['is missing', null, 'the log begins after 7/3, but the latest snapshot is none'],
     ['ends below the floor', { ...snapshotAt7, index: 6 }, 'the latest snapshot is 6/3'],
     ['has a different term at the floor', { ...snapshotAt7, term: 2 }, 'the latest snapshot is 7/2'],
-  ])('the core throws if the snapshot %s', (_what, snapshot, message) => {
+  ])('the core throws if the snapshot %s', (_name, snapshot, message) => {
     const recovered = { hardState, floor, lastIndex: 7 };
     expect(startWith(recovered, snapshot)).toThrow(InvariantViolation);
     expect(startWith(recovered, snapshot)).toThrow(message);
@@ -234,7 +234,7 @@ describe('starting with a snapshot and a log left by a crash', () => {
 });
 
 describe('an AppendEntries that overlaps the floor (compaction point)', () => {
-  const floored = () => {
+  const compactedCore = () => {
     const raft = new Raft(
       {
         ...empty,
@@ -253,7 +253,7 @@ describe('an AppendEntries that overlaps the floor (compaction point)', () => {
     );
     return raft;
   };
-  const hear = (raft: Raft, prevLogIndex: number, terms: number[]) => {
+  const receiveAppend = (raft: Raft, prevLogIndex: number, terms: number[]) => {
     raft.receive(0, {
       clusterId,
       group: 'main',
@@ -272,21 +272,21 @@ describe('an AppendEntries that overlaps the floor (compaction point)', () => {
   };
 
   test('matches if it starts below the floor, because those entries are committed', () => {
-    const raft = floored();
-    hear(raft, 5, [2, 3, 3, 3, 3]);
+    const raft = compactedCore();
+    receiveAppend(raft, 5, [2, 3, 3, 3, 3]);
     expect(raft.state.log.lastIndex).toBe(10);
     expect(raft.state.verifiedIndex).toBe(10);
   });
 
   test('changes nothing if it ends below the floor', () => {
-    const raft = floored();
-    hear(raft, 3, [2, 2]);
+    const raft = compactedCore();
+    receiveAppend(raft, 3, [2, 2]);
     expect(raft.state.log.lastIndex).toBe(9);
     expect(raft.state.verifiedIndex).toBe(5);
   });
 
   test('throws if it has a different term at the floor', () => {
-    expect(() => hear(floored(), 7, [3])).toThrow(
+    expect(() => receiveAppend(compactedCore(), 7, [3])).toThrow(
       'has a conflicting entry at 7, but the local log is committed up to 7',
     );
   });
@@ -295,7 +295,7 @@ describe('an AppendEntries that overlaps the floor (compaction point)', () => {
 describe('wasMember after a start', () => {
   const others = votersOf('n2', 'n3');
   const withN1 = { ...others, learners: [memberOf('n1')] };
-  const beside = {
+  const withOldIncarnation = {
     ...others,
     voters: [replica('n1', 1, 0), ...others.voters].map((one) => ({ ...one, address: '' })),
   };
@@ -322,7 +322,7 @@ describe('wasMember after a start', () => {
     },
     {
       what: 'the replica was only a learner waiting to replace its old incarnation',
-      entries: [at(1, others), at(2, { ...beside, learners: [memberOf('n1')] }), at(3, others)],
+      entries: [at(1, others), at(2, { ...withOldIncarnation, learners: [memberOf('n1')] }), at(3, others)],
       is: false,
     },
   ])('is $is if $what', ({ entries, is }) => {
@@ -396,7 +396,7 @@ describe('a storage that is reopened while the state machine keeps running', () 
     expect(n1.state).toMatchObject({ commitIndex: 5, appliedIndex: 5, settledIndex: 0 });
     expect(n1.applies).toEqual([]);
     const entries = [command(4, 1), command(5, 1), command(6, 1)];
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntries',
       term: 1,
       prevLogIndex: 3,
@@ -410,7 +410,7 @@ describe('a storage that is reopened while the state machine keeps running', () 
   test('stale entries on disk at already applied indexes are replaced without an error', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 1, 1]), appliedIndex: 4 });
     const entries = [command(3, 2), command(4, 2)];
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntries',
       term: 2,
       prevLogIndex: 2,

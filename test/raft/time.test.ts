@@ -4,7 +4,7 @@ import { votersOf } from './sample-log.ts';
 import { Single } from './single.ts';
 
 const heartbeat = { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null } as const;
-const answer = (round: number, matchIndex = 0): HeartbeatResponse => ({
+const heartbeatResponse = (round: number, matchIndex = 0): HeartbeatResponse => ({
   kind: 'HeartbeatResponse',
   term: 2,
   round,
@@ -21,7 +21,7 @@ describe('deadlines', () => {
     for (let now = 0; now < due; now += 50) n1.at(now);
     expect(n1.core.deadline).toBe(due);
     expect(n1.state.role).toBe('follower');
-    expect(n1.said()).toEqual([]);
+    expect(n1.takeSent()).toEqual([]);
   });
 
   test('each heartbeat restarts the election timer with a new random timeout', () => {
@@ -29,7 +29,7 @@ describe('deadlines', () => {
     const waits = new Set<number>();
     for (let now = 0; now < 4000; now += 100) {
       n1.now = now;
-      n1.hear('n2', heartbeat);
+      n1.receive('n2', heartbeat);
       const wait = (n1.core.deadline ?? 0) - now;
       expect(wait).toBeGreaterThanOrEqual(500);
       expect(wait).toBeLessThan(1000);
@@ -43,7 +43,7 @@ describe('deadlines', () => {
     const elected = n1.now;
     expect(n1.core.deadline).toBe(elected + 100);
     n1.at(elected + 100);
-    expect(n1.said()).toEqual([
+    expect(n1.takeSent()).toEqual([
       { kind: 'Heartbeat', term: 2, round: 2, leaderCommit: 0, freshness: null },
       { kind: 'Heartbeat', term: 2, round: 2, leaderCommit: 0, freshness: null },
     ]);
@@ -53,9 +53,9 @@ describe('deadlines', () => {
   test('fractional times and a clock offset never produce a deadline that cannot be reached', () => {
     const n1 = new Single();
     n1.now = 1000.1;
-    n1.hear('n2', heartbeat);
+    n1.receive('n2', heartbeat);
     n1.now = 333.3;
-    n1.hear('n2', heartbeat);
+    n1.receive('n2', heartbeat);
     for (let turn = 0; turn < 100; turn += 1) {
       const due = n1.core.deadline ?? 0;
       n1.at(due);
@@ -72,7 +72,7 @@ describe('a clock that steps back', () => {
   test("is counted as an anomaly, and the core's time continues from its last value", () => {
     const n1 = new Single();
     n1.now = 300;
-    n1.hear('n2', heartbeat);
+    n1.receive('n2', heartbeat);
     n1.at(100);
     expect(n1.state.now).toBe(300);
     expect(n1.state.clockAnomalies).toBe(1);
@@ -97,10 +97,10 @@ describe('a clock that steps back', () => {
       leadershipTransfer: false,
     } as const;
     n1.now = 599;
-    n1.hear('n2', request);
+    n1.receive('n2', request);
     expect(n1.state.hardState.term).toBe(1);
     n1.now = 600;
-    n1.hear('n2', request);
+    n1.receive('n2', request);
     expect(n1.state.hardState.term).toBe(2);
   });
 });
@@ -128,23 +128,23 @@ describe('an input that arrives long after the deadline', () => {
     n1.at(n1.core.deadline ?? 0);
     expect(n1.state.role).toBe('pre-candidate');
     n1.now += 5000;
-    n1.hear('n2', { kind: 'PreVoteResponse', term: 2, granted: true });
+    n1.receive('n2', { kind: 'PreVoteResponse', term: 2, granted: true });
     expect(n1.state.role).toBe('follower');
     expect(n1.state.hardState.term).toBe(1);
   });
 
   test('does not count against the time that a leader has to reach a quorum', () => {
     const n1 = new Single().lead();
-    n1.hear('n2', answer(1));
+    n1.receive('n2', heartbeatResponse(1));
     n1.at(n1.now + 100 + 10_000);
     expect(n1.state.clockAnomalies).toBe(1);
-    expect(n1.said().map(({ kind }) => kind)).toContain('Heartbeat');
+    expect(n1.takeSent().map(({ kind }) => kind)).toContain('Heartbeat');
     // The leader had used 100 ms of its 500 ms before the gap.
-    const back = n1.now;
-    for (let time = 100; time < 400; time += 100) n1.at(back + time);
-    n1.at(back + 399);
+    const resumedAt = n1.now;
+    for (let time = 100; time < 400; time += 100) n1.at(resumedAt + time);
+    n1.at(resumedAt + 399);
     expect(n1.state.role).toBe('leader');
-    n1.at(back + 400);
+    n1.at(resumedAt + 400);
     expect(n1.state.role).toBe('follower');
   });
 
@@ -152,7 +152,7 @@ describe('an input that arrives long after the deadline', () => {
     const n1 = new Single().lead();
     const sentAt = n1.state.rounds.at(-1)?.sentAt;
     n1.now += 10_000;
-    n1.hear('n2', answer(1));
+    n1.receive('n2', heartbeatResponse(1));
     expect(n1.state.quorumConfirmedAt).toBe(sentAt);
   });
 
@@ -168,7 +168,7 @@ describe('an input that arrives long after the deadline', () => {
     for (let turn = 0; turn < 100; turn += 1) {
       const { lastRound } = n1.state;
       n1.now += 400;
-      n1.hear('n2', answer(lastRound)).at(n1.now);
+      n1.receive('n2', heartbeatResponse(lastRound)).at(n1.now);
     }
     expect(n1.state.clockAnomalies).toBe(100);
     expect(n1.state.role).toBe('leader');
@@ -179,50 +179,50 @@ describe('a divergence between the wall clock and the monotonic clock', () => {
   test('above clockGapMs makes a leader confirm its quorum again with a new heartbeat round', () => {
     const n1 = new Single().lead();
     const before = n1.state.lastRound;
-    n1.core.clocksParted(n1.now, 251);
+    n1.core.clocksDiverged(n1.now, 251);
     n1.drain();
     expect(n1.events).toContainEqual({ kind: 'clock-anomaly', anomaly: 'wall-divergence', byMs: 251 });
-    n1.hear('n2', answer(before));
+    n1.receive('n2', heartbeatResponse(before));
     expect(n1.state.quorumConfirmedAt).toBe(null);
     n1.at(n1.now);
-    n1.hear('n2', answer(before + 1));
+    n1.receive('n2', heartbeatResponse(before + 1));
     expect(n1.state.quorumConfirmedAt).toBe(n1.now);
   });
 
   test("below clockGapMs ages the leader's contact times, lease and staleness bound by that amount", () => {
     const n1 = new Single({ options: { clockDriftMaxRatio: 0.1 } }).lead();
-    n1.hear('n2', answer(1, 2));
+    n1.receive('n2', heartbeatResponse(1, 2));
     for (const index of [1, 2]) {
       n1.core.applied(n1.now, index);
       n1.drain();
     }
-    n1.at(n1.now + 100).hear('n2', answer(2, 2));
+    n1.at(n1.now + 100).receive('n2', heartbeatResponse(2, 2));
     const { now } = n1;
     expect(n1.core.staleness(now)).toBe(0);
-    for (const byMs of [100, -100, 150]) n1.core.clocksParted(now, byMs);
+    for (const byMs of [100, -100, 150]) n1.core.clocksDiverged(now, byMs);
     expect(n1.state.clockAnomalies).toBe(0);
     expect(n1.core.staleness(now)).toBe(250);
     expect(n1.state.quorumConfirmedAt).toBe(now - 250);
     expect(n1.state.progress[0]).toMatchObject({ contactAt: now - 250, promisedUntil: now + 450 - 250 });
     // The same shift applies to a later response to a round that was sent before the divergence.
-    n1.hear('n3', answer(2, 2));
+    n1.receive('n3', heartbeatResponse(2, 2));
     expect(n1.state.progress[1]).toMatchObject({ contactAt: now - 250 });
   });
 
   test("ages the follower's timestamps that the leader echoes afterwards", () => {
     const n1 = new Single();
     n1.now = 1000;
-    n1.hear('n2', heartbeat);
-    n1.core.clocksParted(1000, 200);
-    n1.hear('n2', { ...heartbeat, round: 2, freshness: { boot: 1, stamp: 1000, index: 0 } });
-    expect(n1.said().map((message) => 'stamp' in message && message.stamp)).toEqual([1000, 1200]);
+    n1.receive('n2', heartbeat);
+    n1.core.clocksDiverged(1000, 200);
+    n1.receive('n2', { ...heartbeat, round: 2, freshness: { boot: 1, stamp: 1000, index: 0 } });
+    expect(n1.takeSent().map((message) => 'stamp' in message && message.stamp)).toEqual([1000, 1200]);
     expect(n1.core.staleness(1000)).toBe(200);
-    n1.hear('n2', { ...heartbeat, round: 3, freshness: { boot: 1, stamp: 1200, index: 0 } });
+    n1.receive('n2', { ...heartbeat, round: 3, freshness: { boot: 1, stamp: 1200, index: 0 } });
     expect(n1.core.staleness(1010)).toBe(10);
   });
   test('makes a leader step down within an election timeout if no follower responds', () => {
     const n1 = new Single().lead();
-    n1.core.clocksParted(n1.now, 700);
+    n1.core.clocksDiverged(n1.now, 700);
     const from = n1.now;
     for (let time = 0; time < 500; time += 100) n1.at(from + time);
     expect(n1.state.role).toBe('leader');
@@ -233,7 +233,7 @@ describe('a divergence between the wall clock and the monotonic clock', () => {
 
   test('does not keep a sole voter from becoming leader', () => {
     const n1 = new Single({ configuration: votersOf('n1') });
-    n1.core.clocksParted(0, 9000);
+    n1.core.clocksDiverged(0, 9000);
     n1.persistAll();
     expect(n1.state.role).toBe('leader');
   });

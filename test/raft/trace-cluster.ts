@@ -10,7 +10,7 @@ import { clusterId, group, logOf, replica, votersOf } from './sample-log.ts';
 import type { Link } from './trace-words.ts';
 
 /** The initial log of a replica in a trace, as the term of each entry. Entry 1 is the configuration. */
-export interface GivenLog {
+export interface InitialLog {
   readonly id: string;
   readonly terms: readonly Term[];
   /** The term in the replica's hard state, or null to use the term of its last entry. */
@@ -27,23 +27,23 @@ export class TraceCluster extends Cluster {
   /**
    * Called with one line of output when a message is dropped, held, lost or queued, and for each JoinRequest.
    */
-  onTold: (line: string) => void = () => {};
+  onMessageFate: (line: string) => void = () => {};
   #held: Envelope[] = [];
   #sides: readonly (readonly string[])[] = [];
-  readonly #cuts: Link[] = [];
+  readonly #blockedLinks: Link[] = [];
   readonly #copies = new Map<string, FakeDisk>();
 
   constructor(
     initialVoters: readonly string[],
     newcomers: readonly string[],
     options: Partial<RaftOptions>,
-    logs: readonly GivenLog[],
+    logs: readonly InitialLog[],
     priorities: ReadonlyMap<string, number> = new Map(),
   ) {
     const configuration = votersOf(...initialVoters);
-    const stranger = logs.find(({ id }) => !initialVoters.includes(id));
-    if (stranger !== undefined)
-      throw new Error(`${stranger.id} is not an initial voter, so it cannot have an initial log`);
+    const nonVoter = logs.find(({ id }) => !initialVoters.includes(id));
+    if (nonVoter !== undefined)
+      throw new Error(`${nonVoter.id} is not an initial voter, so it cannot have an initial log`);
     super([...initialVoters, ...newcomers], {
       options,
       optionsOf: (id) => {
@@ -51,10 +51,10 @@ export class TraceCluster extends Cluster {
         return electionPriority === undefined ? {} : { electionPriority };
       },
       start: (id) => {
-        const given = logs.find((log) => log.id === id);
+        const initial = logs.find((log) => log.id === id);
         if (newcomers.includes(id)) return { entries: [], hardState: { term: 0, votedFor: null } };
-        const entries = logOf(configuration, given?.terms ?? [1]);
-        return { entries, hardState: { term: given?.term ?? entries.at(-1)?.term ?? 1, votedFor: null } };
+        const entries = logOf(configuration, initial?.terms ?? [1]);
+        return { entries, hardState: { term: initial?.term ?? entries.at(-1)?.term ?? 1, votedFor: null } };
       },
     });
   }
@@ -66,15 +66,16 @@ export class TraceCluster extends Cluster {
   override deliver(envelope: Envelope): void {
     const { to, message } = envelope;
     const isDown = this.replica(to.id).core === null;
-    if (this.paused.has(to.id)) this.onTold(`queued for paused ${to.id}: ${describeEnvelope(envelope)}`);
-    if (isDown) this.onTold(`lost because ${to.id} is down: ${describeEnvelope(envelope)}`);
+    if (this.paused.has(to.id))
+      this.onMessageFate(`queued for paused ${to.id}: ${describeEnvelope(envelope)}`);
+    if (isDown) this.onMessageFate(`lost because ${to.id} is down: ${describeEnvelope(envelope)}`);
     if (message.kind !== 'JoinAnswer') super.deliver(envelope);
     else this.network = this.network.filter((other) => other !== envelope);
   }
 
   readonly passes = ({ from, to }: Envelope): boolean =>
     this.#sideOf(from.id) === this.#sideOf(to.id) &&
-    !this.#cuts.some((link) => link.from === from.id && link.to === to.id);
+    !this.#blockedLinks.some((link) => link.from === from.id && link.to === to.id);
 
   /** Partitions the network into the given sides. All replicas that are not listed form one more side. */
   partition(sides: readonly (readonly string[])[]): void {
@@ -83,14 +84,14 @@ export class TraceCluster extends Cluster {
   }
 
   /** Blocks all messages on a link, in one direction. */
-  cut(link: Link): void {
+  blockLink(link: Link): void {
     for (const id of [link.from, link.to]) this.replica(id);
-    this.#cuts.push(link);
+    this.#blockedLinks.push(link);
   }
 
-  mend(): void {
+  heal(): void {
     this.#sides = [];
-    this.#cuts.length = 0;
+    this.#blockedLinks.length = 0;
   }
 
   /** Ticks only the replica `id` until it wins an election. Only vote and pre-vote messages are delivered. */
@@ -98,41 +99,42 @@ export class TraceCluster extends Cluster {
     if (this.core(id).state.role === 'leader') throw new Error(`${id} is already the leader`);
     for (let attempt = 0; attempt < 20; attempt += 1) {
       if (this.core(id).state.role === 'leader') return;
-      this.fire(id);
+      this.fireTimer(id);
       for (let next = this.#nextVote(); next !== undefined; next = this.#nextVote()) this.#arrive(next);
     }
     throw new Error(`${id} did not become leader`);
   }
 
   deliverAll(link: Link): void {
-    for (const envelope of this.#on(link, this.network)) this.#arrive(envelope);
+    for (const envelope of this.#messagesOn(link, this.network)) this.#arrive(envelope);
   }
 
   drop(link: Link): void {
-    for (const envelope of this.#on(link, this.network)) this.#take(envelope, 'dropped');
+    for (const envelope of this.#messagesOn(link, this.network)) this.#removeMessage(envelope, 'dropped');
   }
 
   hold(link: Link): void {
-    for (const envelope of this.#on(link, this.network)) this.#held.push(this.#take(envelope, 'held'));
+    for (const envelope of this.#messagesOn(link, this.network))
+      this.#held.push(this.#removeMessage(envelope, 'held'));
   }
 
   /** Delivers the messages that were held back on this link. */
   release(link: Link): void {
-    const released = this.#on(link, this.#held);
+    const released = this.#messagesOn(link, this.#held);
     this.#held = this.#held.filter((envelope) => !released.includes(envelope));
     for (const envelope of released) this.#arrive(envelope);
   }
 
   /** Delivers a copy of each message on this link, and leaves the originals in flight. */
   duplicate(link: Link): void {
-    for (const envelope of this.#on(link, this.network)) this.#arrive({ ...envelope });
+    for (const envelope of this.#messagesOn(link, this.network)) this.#arrive({ ...envelope });
   }
 
   /**
    * Sends a JoinRequest from `id` to `to`. `as.generation` selects the sender's incarnation: 1 for its first
    * disk, 2 for the disk after one wipe, or null for its current disk.
    */
-  askToJoin(
+  requestJoin(
     id: string,
     to: string,
     as: { readonly generation: number | null; readonly address: string | null },
@@ -150,7 +152,7 @@ export class TraceCluster extends Cluster {
       message: { kind: 'JoinRequest', address: as.address ?? `${id}:1`, metadata: {}, lastLogIndex },
     };
     this.network.push(envelope);
-    this.onTold(describeEnvelope(envelope));
+    this.onMessageFate(describeEnvelope(envelope));
   }
 
   /** Returns the member (id, incarnation and address) for the current disk of `id`. */
@@ -194,8 +196,8 @@ export class TraceCluster extends Cluster {
     this.replica(id).disk.persistsAtOnce = speed === 'quick';
     if (speed === 'slow') return;
     this.persist(id);
-    this.doChunks(id);
-    this.doLoads(id);
+    this.writeChunks(id);
+    this.completeLoads(id);
   }
 
   setApplying(id: string, speed: 'slow' | 'quick'): void {
@@ -212,7 +214,7 @@ export class TraceCluster extends Cluster {
   }
 
   /** Writes up to `count` pending snapshot chunks to the replica's disk. */
-  doChunks(id: string, count = Number.POSITIVE_INFINITY): void {
+  writeChunks(id: string, count = Number.POSITIVE_INFINITY): void {
     const target = this.replica(id);
     for (let done = 0; done < count && target.disk.chunks.length > 0; done += 1) {
       this.finishChunk(target);
@@ -221,7 +223,7 @@ export class TraceCluster extends Cluster {
   }
 
   /** Completes all pending disk reads of log entries and snapshot data. */
-  doLoads(id: string): void {
+  completeLoads(id: string): void {
     const target = this.replica(id);
     while (target.loads.length + target.snapshotLoads.length > 0) {
       this.finishLoad(target);
@@ -255,16 +257,16 @@ export class TraceCluster extends Cluster {
 
   #arrive(envelope: Envelope): void {
     if (this.passes(envelope)) this.deliver(envelope);
-    else this.#take(envelope, 'lost in the partition');
+    else this.#removeMessage(envelope, 'lost in the partition');
   }
 
-  #take(envelope: Envelope, how: string): Envelope {
+  #removeMessage(envelope: Envelope, fate: string): Envelope {
     this.network = this.network.filter((other) => other !== envelope);
-    this.onTold(`${how}: ${describeEnvelope(envelope)}`);
+    this.onMessageFate(`${fate}: ${describeEnvelope(envelope)}`);
     return envelope;
   }
 
-  #on({ from, to, kind, count }: Link, among: readonly Envelope[]): Envelope[] {
+  #messagesOn({ from, to, kind, count }: Link, among: readonly Envelope[]): Envelope[] {
     this.replica(from);
     this.replica(to);
     const found = among.filter(

@@ -1,13 +1,13 @@
 import { TraceCluster } from './trace-cluster.ts';
-import type { Command, Stage } from './trace-commands.ts';
+import type { Command, TraceContext } from './trace-commands.ts';
 import { commands } from './trace-commands.ts';
-import { TraceTeller } from './trace-teller.ts';
-import type { Words } from './trace-words.ts';
-import { optionsOf, wholeNumber, wordsOf } from './trace-words.ts';
+import { TracePrinter } from './trace-teller.ts';
+import type { ParsedCommand } from './trace-words.ts';
+import { parseCommand, parseInteger, parseOptions } from './trace-words.ts';
 
 interface Setup {
-  readonly words: Words;
-  readonly logs: Words[];
+  readonly words: ParsedCommand;
+  readonly logs: ParsedCommand[];
 }
 
 /**
@@ -16,11 +16,11 @@ interface Setup {
  */
 export class TraceDriver {
   #setup: Setup | null = null;
-  #running: Stage | null = null;
+  #running: TraceContext | null = null;
 
   /** Executes one command, and returns the lines that describe what changed. */
-  tell(command: string): string[] {
-    const words = wordsOf(command);
+  execute(command: string): string[] {
+    const words = parseCommand(command);
     if (words.verb === 'cluster') {
       this.#setup = { words, logs: [] };
       this.#running = null;
@@ -32,17 +32,17 @@ export class TraceDriver {
       this.#setup.logs.push(words);
       return [];
     }
-    const stage = this.#begun();
-    const spoken = words.plain.at(-1);
-    const voice = spoken === 'verbose' || spoken === 'brief' ? spoken : null;
-    const plain = voice === null ? words.plain : words.plain.slice(0, -1);
-    const asked = commandOf({ ...words, plain });
-    stage.teller.begin(voice ?? asked.voice);
-    asked.run(stage, { ...words, plain });
-    return stage.teller.end();
+    const context = this.#ensureStarted();
+    const lastArgument = words.plain.at(-1);
+    const verbosity = lastArgument === 'verbose' || lastArgument === 'brief' ? lastArgument : null;
+    const plain = verbosity === null ? words.plain : words.plain.slice(0, -1);
+    const definition = commandOf({ ...words, plain });
+    context.printer.begin(verbosity ?? definition.verbosity);
+    definition.run(context, { ...words, plain });
+    return context.printer.end();
   }
 
-  #begun(): Stage {
+  #ensureStarted(): TraceContext {
     if (this.#running !== null) return this.#running;
     if (this.#setup === null) throw new Error('no cluster has been defined yet');
     const { words, logs } = this.#setup;
@@ -50,35 +50,35 @@ export class TraceDriver {
     const cluster = new TraceCluster(
       words.plain,
       newcomers,
-      optionsOf(new Map(Object.entries(options))),
+      parseOptions(new Map(Object.entries(options))),
       logs.map(({ plain: [id = '', ...terms], named }) => ({
         id,
-        terms: terms.map(wholeNumber),
-        term: named.has('term') ? wholeNumber(named.get('term')?.[0]) : null,
+        terms: terms.map(parseInteger),
+        term: named.has('term') ? parseInteger(named.get('term')?.[0]) : null,
       })),
-      new Map(priority.map((pair) => prioritiesOf(pair))),
+      new Map(priority.map((pair) => parsePriority(pair))),
     );
-    const teller = new TraceTeller(cluster.replicas);
-    cluster.onSend = (_replica, envelope) => teller.onSend(envelope);
-    cluster.onStep = (replica) => teller.onStep(replica);
-    cluster.onGranted = (replica, read) => teller.onGranted(replica, read);
-    cluster.onTold = (line) => teller.sayAloud(line);
-    this.#running = { cluster, teller };
+    const printer = new TracePrinter(cluster.replicas);
+    cluster.onSend = (_replica, envelope) => printer.onSend(envelope);
+    cluster.onStep = (replica) => printer.onStep(replica);
+    cluster.onGranted = (replica, read) => printer.onGranted(replica, read);
+    cluster.onMessageFate = (line) => printer.printVerbose(line);
+    this.#running = { cluster, printer };
     return this.#running;
   }
 }
 
 /** Parses an election priority written as `S1:50`. */
-function prioritiesOf(pair: string): [string, number] {
+function parsePriority(pair: string): [string, number] {
   const [id = '', priority] = pair.split(':');
-  return [id, wholeNumber(priority)];
+  return [id, parseInteger(priority)];
 }
 
-function commandOf({ verb, plain, named }: Words): Command {
+function commandOf({ verb, plain, named }: ParsedCommand): Command {
   const command = Object.hasOwn(commands, verb) ? commands[verb] : undefined;
   if (command === undefined) throw new Error('unknown command');
-  const [least, most] = command.takes;
-  if (plain.length < least || plain.length > most)
+  const [min, max] = command.arity;
+  if (plain.length < min || plain.length > max)
     throw new Error(`wrong number of arguments for ${verb}: ${plain.length}`);
   const unknown = [...named.keys()].find((name) => !command.named?.includes(name));
   if (unknown !== undefined) throw new Error(`${verb} has no argument ${unknown}`);

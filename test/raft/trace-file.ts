@@ -28,9 +28,9 @@ const divider = '----';
 /** The output of a block whose commands changed nothing. */
 export const nothingChanged = 'ok';
 
-export class TraceMistake extends Error {
-  constructor(file: string, line: number, what: string) {
-    super(`${file}:${line}: ${what}`);
+export class TraceError extends Error {
+  constructor(file: string, line: number, message: string) {
+    super(`${file}:${line}: ${message}`);
     this.name = 'TraceError';
   }
 }
@@ -53,11 +53,11 @@ export function parseTrace(file: string, text: string): TraceBlock[] {
       if (divided) output.push(line);
       else if (line === divider) divided = true;
       else if (line.startsWith('#') && commands.length === 0) narration.push(line);
-      else if (line.startsWith('#')) throw new TraceMistake(file, at, 'narration after a command');
+      else if (line.startsWith('#')) throw new TraceError(file, at, 'narration after a command');
       else commands.push({ text: line, line: at });
     }
     if (divided && commands.length === 0) {
-      throw new TraceMistake(file, at, `no command above this ${divider}`);
+      throw new TraceError(file, at, `no command above this ${divider}`);
     }
     blocks.push({ narration, commands, output });
   }
@@ -66,8 +66,8 @@ export function parseTrace(file: string, text: string): TraceBlock[] {
 
 export function printTrace(blocks: readonly TraceBlock[]): string {
   const texts = blocks.map(({ narration, commands, output }) => {
-    const asked = [...narration, ...commands.map(({ text }) => text)];
-    return (commands.length === 0 ? asked : [...asked, divider, ...output]).join('\n');
+    const input = [...narration, ...commands.map(({ text }) => text)];
+    return (commands.length === 0 ? input : [...input, divider, ...output]).join('\n');
   });
   return `${texts.join('\n\n')}\n`;
 }
@@ -79,16 +79,16 @@ export function printTrace(blocks: readonly TraceBlock[]): string {
 export function replay(
   file: string,
   blocks: readonly TraceBlock[],
-  tell: (command: string) => string[],
+  execute: (command: string) => string[],
 ): TraceBlock[] {
   return blocks.map((block) => {
     const output: string[] = [];
     for (const { text, line } of block.commands) {
       try {
-        output.push(...tell(text));
+        output.push(...execute(text));
       } catch (error) {
-        const what = error instanceof Error ? error.message : String(error);
-        throw new TraceMistake(file, line, `${text}: ${what}`);
+        const message = error instanceof Error ? error.message : String(error);
+        throw new TraceError(file, line, `${text}: ${message}`);
       }
     }
     return { ...block, output: output.length === 0 ? [nothingChanged] : output };

@@ -21,11 +21,11 @@ interface View {
  * its messages. In brief mode it prints only the events and the final differences, and puts replicas with the
  * same change on one line.
  */
-export class TraceTeller {
+export class TracePrinter {
   readonly #replicas: readonly FakeReplica[];
   #views: Map<FakeReplica, View>;
-  #heard: Map<FakeReplica, number>;
-  #aloud = true;
+  #eventsSeen: Map<FakeReplica, number>;
+  #verbose = true;
   #lines: string[] = [];
   /**
    * The ids of the replicas that emitted each event, keyed by the event's text, in order of first occurrence.
@@ -36,20 +36,20 @@ export class TraceTeller {
 
   constructor(replicas: readonly FakeReplica[]) {
     this.#replicas = replicas;
-    this.#views = this.#lookAtAll();
-    this.#heard = new Map(replicas.map((replica) => [replica, replica.events.length]));
+    this.#views = this.#viewAll();
+    this.#eventsSeen = new Map(replicas.map((replica) => [replica, replica.events.length]));
   }
 
-  begin(voice: 'verbose' | 'brief'): void {
-    this.#aloud = voice === 'verbose';
+  begin(verbosity: 'verbose' | 'brief'): void {
+    this.#verbose = verbosity === 'verbose';
     this.#lines = [];
     this.#events = new Map();
     this.#sent = [];
-    this.#views = this.#lookAtAll();
+    this.#views = this.#viewAll();
   }
 
   end(): string[] {
-    if (this.#aloud) return this.#lines;
+    if (this.#verbose) return this.#lines;
     const lines = [...this.#lines];
     for (const [text, ids] of this.#events) lines.push(`${ids.sort().join(',')} ${text}`);
     const changes = new Map<string, string[]>();
@@ -61,13 +61,13 @@ export class TraceTeller {
     return lines;
   }
 
-  say(line: string): void {
+  print(line: string): void {
     this.#lines.push(line);
   }
 
   /** Prints a line only in verbose mode, such as a note that a message was dropped. */
-  sayAloud(line: string): void {
-    if (this.#aloud) this.#lines.push(line);
+  printVerbose(line: string): void {
+    if (this.#verbose) this.#lines.push(line);
   }
 
   onSend(envelope: Envelope): void {
@@ -80,20 +80,20 @@ export class TraceTeller {
 
   /** Records or prints the events, state changes and messages of a core whose effects were just drained. */
   onStep(replica: FakeReplica): void {
-    const events = replica.events.slice(this.#heard.get(replica) ?? 0);
-    this.#heard.set(replica, replica.events.length);
-    for (const event of events) if (isWorthTelling(event)) this.#tellEvent(replica.id, describeEvent(event));
-    for (const read of this.#granted.splice(0)) this.#tellEvent(replica.id, describeEffect(read));
+    const events = replica.events.slice(this.#eventsSeen.get(replica) ?? 0);
+    this.#eventsSeen.set(replica, replica.events.length);
+    for (const event of events) if (isPrinted(event)) this.#printEvent(replica.id, describeEvent(event));
+    for (const read of this.#granted.splice(0)) this.#printEvent(replica.id, describeEffect(read));
     const messages = this.#sent.splice(0);
-    if (!this.#aloud) return;
+    if (!this.#verbose) return;
     const change = this.#changeOf(replica);
     if (change !== '') this.#lines.push(`${replica.id} ${change}`);
-    this.#views.set(replica, look(replica));
+    this.#views.set(replica, viewOf(replica));
     for (const envelope of messages) this.#lines.push(describeEnvelope(envelope));
   }
 
-  #tellEvent(id: string, text: string): void {
-    if (this.#aloud) {
+  #printEvent(id: string, text: string): void {
+    if (this.#verbose) {
       this.#lines.push(`${id} ${text}`);
       return;
     }
@@ -104,23 +104,23 @@ export class TraceTeller {
 
   #changeOf(replica: FakeReplica): string {
     const before = this.#views.get(replica);
-    const after = look(replica);
+    const after = viewOf(replica);
     if (before === undefined) return '';
     const changes: string[] = [];
     for (const name of Object.keys(after) as (keyof View)[]) {
       if (before[name] === after[name] || isImplied(name, after)) continue;
       const change = before[name] === '' ? after[name] : `${before[name]} -> ${after[name]}`;
-      changes.push(name === 'role' ? change + whyFollower(replica, before, after) : `${name} ${change}`);
+      changes.push(name === 'role' ? change + stepDownReason(replica, before, after) : `${name} ${change}`);
     }
     return changes.join(', ');
   }
 
-  #lookAtAll(): Map<FakeReplica, View> {
-    return new Map(this.#replicas.map((replica) => [replica, look(replica)]));
+  #viewAll(): Map<FakeReplica, View> {
+    return new Map(this.#replicas.map((replica) => [replica, viewOf(replica)]));
   }
 }
 
-function look({ core, disk, appliesAtOnce }: FakeReplica): View {
+function viewOf({ core, disk, appliesAtOnce }: FakeReplica): View {
   if (core === null) {
     const none = 'none';
     return {
@@ -163,13 +163,13 @@ function isImplied(name: keyof View, after: View): boolean {
  * Returns the reason why a replica became a follower, or '' for other role changes, which its messages
  * explain.
  */
-function whyFollower(replica: FakeReplica, before: View, after: View): string {
+function stepDownReason(replica: FakeReplica, before: View, after: View): string {
   if (after.role !== 'follower' || before.role === 'down') return '';
   const last = replica.events.findLast((event) => event.kind === 'role-changed');
   return last === undefined || last.role !== 'follower' ? '' : ` (${last.reason})`;
 }
 
 /** Returns false for role, leader and commit events, which are already printed as state changes. */
-function isWorthTelling({ kind }: RaftEvent): boolean {
+function isPrinted({ kind }: RaftEvent): boolean {
   return kind !== 'role-changed' && kind !== 'leader-changed' && kind !== 'commit-advanced';
 }

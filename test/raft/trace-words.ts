@@ -5,13 +5,13 @@ import { defaultRaftOptions } from '../../src/raft/options.ts';
  * A parsed trace command. For example, `change S1 add=S4,S5` has the verb `change`, the positional argument
  * `S1` and the named list `add`.
  */
-export interface Words {
+export interface ParsedCommand {
   readonly verb: string;
   readonly plain: readonly string[];
   readonly named: ReadonlyMap<string, readonly string[]>;
 }
 
-export function wordsOf(command: string): Words {
+export function parseCommand(command: string): ParsedCommand {
   const [verb = '', ...rest] = command.split(/\s+/);
   const plain: string[] = [];
   const named = new Map<string, readonly string[]>();
@@ -35,7 +35,7 @@ export interface Link {
   readonly count: number;
 }
 
-export function linkOf(word: string): Link {
+export function parseLink(word: string): Link {
   const parts = /^([^\s:]+)->([^\s:#]+)(?::(\w+))?(?:#(\d+))?$/.exec(word);
   if (parts === null) throw new Error(`${word} is not a link; write S1->S2 or S1->S2:AppendEntries`);
   return {
@@ -46,19 +46,19 @@ export function linkOf(word: string): Link {
   };
 }
 
-export function wholeNumber(word: string | undefined): number {
+export function parseInteger(word: string | undefined): number {
   if (word === undefined || !/^\d+$/.test(word))
     throw new Error(`expected a non-negative integer, got ${word ?? 'nothing'}`);
   return Number(word);
 }
 
-export function optionsOf(named: ReadonlyMap<string, readonly string[]>): Partial<RaftOptions> {
+export function parseOptions(named: ReadonlyMap<string, readonly string[]>): Partial<RaftOptions> {
   const options: Record<string, number | boolean | string> = {};
   for (const [name, [value = '']] of named) {
     if (!(name in defaultRaftOptions)) throw new Error(`unknown option ${name}`);
     const byDefault = defaultRaftOptions[name as keyof RaftOptions];
     if (byDefault === null) options[name] = Number(value);
-    else if (typeof byDefault === 'number') options[name] = wholeNumber(value);
+    else if (typeof byDefault === 'number') options[name] = parseInteger(value);
     else if (typeof byDefault === 'string') options[name] = value;
     else if (value === 'on' || value === 'off') options[name] = value === 'on';
     else throw new Error(`${name} must be on or off, not ${value}`);

@@ -6,11 +6,11 @@ import { TraceDriver } from './trace-driver.ts';
 import { parseTrace, printTrace, replay } from './trace-file.ts';
 
 const folder = fileURLToPath(new URL('./traces/', import.meta.url));
-const rewrites = process.env.UPDATE_TRACES === '1';
+const shouldUpdate = process.env.UPDATE_TRACES === '1';
 
 function play(file: string, text: string): string {
   const driver = new TraceDriver();
-  return printTrace(replay(file, parseTrace(file, text), (command) => driver.tell(command)));
+  return printTrace(replay(file, parseTrace(file, text), (command) => driver.execute(command)));
 }
 
 describe('traces', () => {
@@ -22,17 +22,17 @@ describe('traces', () => {
 
   test.each(files)('%s', (name) => {
     const text = readFileSync(folder + name, 'utf8');
-    const told = play(name, text);
-    if (rewrites) writeFileSync(folder + name, told);
-    else expect(told).toBe(text);
+    const output = play(name, text);
+    if (shouldUpdate) writeFileSync(folder + name, output);
+    else expect(output).toBe(text);
   });
 });
 
 describe('the trace runner', () => {
-  const of = (...lines: string[]): string => play('example.txt', lines.join('\n'));
+  const playLines = (...lines: string[]): string => play('example.txt', lines.join('\n'));
 
   test('replaces the old output below the divider with what changed', () => {
-    const told = of(
+    const output = playLines(
       '# No votes are cast.',
       'cluster S1 S2 S3',
       '----',
@@ -41,7 +41,7 @@ describe('the trace runner', () => {
       'tick S1',
       '----',
     );
-    expect(told).toBe(
+    expect(output).toBe(
       [
         '# No votes are cast.',
         'cluster S1 S2 S3',
@@ -59,13 +59,13 @@ describe('the trace runner', () => {
   });
 
   test('produces the same output on a second run', () => {
-    const told = of('cluster S1 S2 S3', 'run 3000', 'propose S1 x', 'settle', 'show logs');
-    expect(play('example.txt', told)).toBe(told);
+    const output = playLines('cluster S1 S2 S3', 'run 3000', 'propose S1 x', 'settle', 'show logs');
+    expect(play('example.txt', output)).toBe(output);
   });
 
   test('has every command documented in traces/README.md', () => {
-    const explained = readFileSync(`${folder}README.md`, 'utf8');
-    const missing = Object.keys(commands).filter((verb) => !new RegExp(`\`${verb}[ \`]`).test(explained));
+    const readme = readFileSync(`${folder}README.md`, 'utf8');
+    const missing = Object.keys(commands).filter((verb) => !new RegExp(`\`${verb}[ \`]`).test(readme));
     expect(missing).toEqual([]);
   });
 
@@ -98,7 +98,7 @@ describe('the trace runner', () => {
     ],
     ['narration after a command', ['cluster S1', '# so it is'], 'example.txt:2: narration after a command'],
     ['a divider without a command', ['----', 'ok'], 'example.txt:2: no command above this ----'],
-  ])('reports the error for %s', (_case, lines, mistake) => {
-    expect(() => of(...lines)).toThrow(mistake);
+  ])('reports the error for %s', (_case, lines, message) => {
+    expect(() => playLines(...lines)).toThrow(message);
   });
 });

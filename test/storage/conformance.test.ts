@@ -11,12 +11,12 @@ storageConformance({ describe, it }, 'memory', async () => {
   return { storage: () => storage, dispose: async () => {} };
 });
 
-const zstdIsHere = nodeWork().zstd !== null;
+const hasZstd = nodeWork().zstd !== null;
 const shardsOf = { none: 1, gzip: 3, zstd: 2 } as const;
 
 for (const backend of ['files', 'level'] as const) {
   for (const codec of ['none', 'gzip', 'zstd'] as const) {
-    const hooks = { describe: describe.skipIf(codec === 'zstd' && !zstdIsHere), it };
+    const hooks = { describe: describe.skipIf(codec === 'zstd' && !hasZstd), it };
     const shards = shardsOf[codec];
     storageConformance(hooks, `${backend}, ${codec}, ${shards} shards`, async () => {
       const directory = await mkdtemp(join(tmpdir(), 'kontiki-conformance-'));
@@ -31,7 +31,7 @@ for (const backend of ['files', 'level'] as const) {
 describe('the zstd codec option', () => {
   it('is accepted if this Node has zstd, and refused otherwise', () => {
     const make = () => fileStorage({ directory: '/nowhere', codec: 'zstd' });
-    if (zstdIsHere) expect(make).not.toThrow();
+    if (hasZstd) expect(make).not.toThrow();
     else expect(make).toThrow(/"zstd" needs Node 22.15, 23.8, or 24 and later; this Node does not have it/);
   });
 });

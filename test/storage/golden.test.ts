@@ -78,8 +78,8 @@ describe.each(formats)('the golden directory of %s', (format) => {
       const directory = await copyOf(join(fixtures, format, backend));
       onTestFinished(() => rm(join(directory, '..'), { recursive: true }));
       expect(await contentOf(directory, { backend })).toEqual(expected);
-      const again = await contentOf(directory, { backend });
-      expect(again).toEqual({ ...(expected as object), boot: (expected as { boot: number }).boot + 1 });
+      const reopened = await contentOf(directory, { backend });
+      expect(reopened).toEqual({ ...(expected as object), boot: (expected as { boot: number }).boot + 1 });
     },
   );
 });

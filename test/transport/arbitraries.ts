@@ -136,7 +136,7 @@ const repairEntries: fc.Arbitrary<RepairEntries> = fc
 const installSnapshot: fc.Arbitrary<InstallSnapshot> = fc
   .record({
     position: positive.chain((term) =>
-      record({ term: fc.constant(term), ofTerm: fc.integer({ min: 1, max: term }) }),
+      record({ term: fc.constant(term), snapshotTerm: fc.integer({ min: 1, max: term }) }),
     ),
     index: positive,
     configuration,
@@ -148,7 +148,13 @@ const installSnapshot: fc.Arbitrary<InstallSnapshot> = fc
   .map(({ position, index, configuration, digest, offset, data, rest }) => ({
     kind: 'InstallSnapshot',
     term: position.term,
-    snapshot: { index, term: position.ofTerm, configuration, size: offset + data.length + rest, digest },
+    snapshot: {
+      index,
+      term: position.snapshotTerm,
+      configuration,
+      size: offset + data.length + rest,
+      digest,
+    },
     offset,
     data,
   }));
@@ -161,7 +167,7 @@ const bootstrapMembers: fc.Arbitrary<BootstrapMember[]> = fc.oneof(
 );
 
 const otherMembers: fc.Arbitrary<BootstrapMember[] | null> = fc.option(bootstrapMembers);
-const someLeader: fc.Arbitrary<BootstrapMember | null> = fc.option(record({ id: name, address }));
+const optionalLeader: fc.Arbitrary<BootstrapMember | null> = fc.option(record({ id: name, address }));
 
 const joinOutcome = fc.constantFrom<JoinOutcome[]>(
   'ask-leader',
@@ -183,7 +189,7 @@ const voteRequest = <K extends 'RequestPreVote' | 'RequestVote'>(kind: K) =>
 const voteAnswer = <K extends 'PreVoteResponse' | 'VoteResponse'>(kind: K) =>
   record({ kind: fc.constant(kind), term: number, granted: fc.boolean() });
 
-const moment = fc.oneof(number, fc.double({ min: 0.001, max: 1e6, noNaN: true }));
+const duration = fc.oneof(number, fc.double({ min: 0.001, max: 1e6, noNaN: true }));
 
 const readId = record({ boot: number, sequence: number });
 
@@ -197,11 +203,11 @@ export const messages = {
   VoteResponse: voteAnswer('VoteResponse'),
   AppendEntries: appendEntries,
   AppendEntriesResponse: fc.oneof(
-    fc.tuple(positive, match).map(([term, said]) => ({
+    fc.tuple(positive, match).map(([term, indexes]) => ({
       kind: 'AppendEntriesResponse' as const,
       accepted: true as const,
       term,
-      ...said,
+      ...indexes,
     })),
     record({
       kind: fc.constant('AppendEntriesResponse' as const),
@@ -226,7 +232,7 @@ export const messages = {
     term: positive,
     round: positive,
     leaderCommit: number,
-    freshness: fc.option<ProvenFreshness>(record({ boot: positive, stamp: moment, index: number })),
+    freshness: fc.option<ProvenFreshness>(record({ boot: positive, stamp: duration, index: number })),
   }),
   HeartbeatResponse: fc
     .tuple(
@@ -234,13 +240,13 @@ export const messages = {
         kind: fc.constant('HeartbeatResponse' as const),
         term: positive,
         round: number,
-        promiseMs: moment,
-        stamp: moment,
+        promiseMs: duration,
+        stamp: duration,
       }),
       match,
       fc.constantFrom({}, { nearlyFull: true as const }),
     )
-    .map(([rest, said, space]) => ({ ...rest, ...said, ...space })),
+    .map(([rest, indexes, space]) => ({ ...rest, ...indexes, ...space })),
   InstallSnapshot: installSnapshot,
   InstallSnapshotResponse: positive.chain((term) =>
     record({
@@ -274,7 +280,7 @@ export const messages = {
     kind: fc.constant('JoinAnswer' as const),
     answer: joinOutcome,
     boot: positive,
-    leader: someLeader,
+    leader: optionalLeader,
   }),
   BootstrapQuery: record({ kind: fc.constant('BootstrapQuery' as const), members: bootstrapMembers }),
   BootstrapAnswer: record({

@@ -11,14 +11,14 @@ import { certificateOf } from './certificates.ts';
 import { FRAMES_PER_CONNECTION, generator, hostileStreams, type Role } from './hostile-streams.ts';
 import { identityOf } from './tcp-world.ts';
 
-export interface Assault {
+export interface GarbageTrafficOptions {
   readonly link: 'plain' | 'encrypted';
   readonly as: Role;
   readonly frames: number;
   readonly seed: number;
 }
 
-export interface Survived {
+export interface GarbageTrafficResult {
   /** The growth of the heap and of buffers, in bytes, since the first tenth of the frames was sent. */
   readonly growthBytes: number;
   readonly stats: TransportStats;
@@ -43,12 +43,17 @@ const CONNECTIONS_AT_ONCE = 20;
 const SECRET = 7_131_719_232_931;
 
 /** Sends `frames` frames of garbage to a new local endpoint, and reports their effect on it. */
-export async function assault({ link, as, frames, seed }: Assault): Promise<Survived> {
+export async function sendGarbageTraffic({
+  link,
+  as,
+  frames,
+  seed,
+}: GarbageTrafficOptions): Promise<GarbageTrafficResult> {
   const tls = link === 'encrypted' ? { tls: certificateOf('n1') } : {};
   const transport = tcpTransport({ listen: '127.0.0.1:0', ...tls });
   const target = await (as === 'peer' ? openEndpoint(transport) : openNode(transport));
-  const draw = generator(seed);
-  const streamOf = hostileStreams(draw, as, 'n1');
+  const randomBelow = generator(seed);
+  const streamOf = hostileStreams(randomBelow, as, 'n1');
   const rounds = Math.ceil(frames / FRAMES_PER_CONNECTION / CONNECTIONS_AT_ONCE);
   const lastIndex = target.lastIndex();
   let before = 0;
@@ -59,10 +64,10 @@ export async function assault({ link, as, frames, seed }: Assault): Promise<Surv
       // first.
       if (round === Math.floor(rounds / 10)) before = await bytesInUse();
       const senders = Array.from({ length: CONNECTIONS_AT_ONCE }, async (_, sender) => {
-        const dial = link === 'plain' ? dialPlain : (DIALLERS[draw(DIALLERS.length)] ?? dialPlain);
+        const dial = link === 'plain' ? dialPlain : (DIALLERS[randomBelow(DIALLERS.length)] ?? dialPlain);
         const answers = await send(dial(transport.address), streamOf(sender));
-        const mayKnow = link === 'plain' || dial === dialAsClient;
-        if (!mayKnow && answers.includes(packed(SECRET))) leaks += 1;
+        const isAuthorized = link === 'plain' || dial === dialAsClient;
+        if (!isAuthorized && answers.includes(packed(SECRET))) leaks += 1;
       });
       await Promise.all(senders);
     }
@@ -113,12 +118,12 @@ async function openNode(transport: TcpTransport): Promise<Target> {
 
 type Dialler = (address: string) => Socket;
 
-const placeOf = (address: string) => ({ host: '127.0.0.1', port: Number(address.split(':')[1]) });
-const dialPlain: Dialler = (address) => connectPlain(placeOf(address));
+const connectOptions = (address: string) => ({ host: '127.0.0.1', port: Number(address.split(':')[1]) });
+const dialPlain: Dialler = (address) => connectPlain(connectOptions(address));
 const dialWith =
   (certificate: object): Dialler =>
   (address) =>
-    connectTls({ ...placeOf(address), ...certificate, rejectUnauthorized: false });
+    connectTls({ ...connectOptions(address), ...certificate, rejectUnauthorized: false });
 const dialAsClient = dialWith(certificateOf('client'));
 const DIALLERS = [dialPlain, dialWith({}), dialWith(certificateOf('strange-client')), dialAsClient];
 

@@ -33,13 +33,13 @@ describe('frames', () => {
     fc.assert(
       fc.property(bodies, cuts, fc.boolean(), (sent, at, asBuffer) => {
         const stream = bytesOf(...sent.map(encodeFrame));
-        const places = [
+        const boundaries = [
           0,
           ...at.map((cut) => cut % (stream.length + 1)).sort((a, b) => a - b),
           stream.length,
         ];
-        const chunks = places.slice(1).map((end, i) => {
-          const chunk = stream.slice(places[i], end);
+        const chunks = boundaries.slice(1).map((end, i) => {
+          const chunk = stream.slice(boundaries[i], end);
           return asBuffer ? Buffer.from(chunk) : chunk;
         });
         expect(readAll(chunks)).toEqual({ bodies: sent.map((body) => [...body]), bad: false });

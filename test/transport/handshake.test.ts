@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { TransportIdentity } from '../../src/transport/contract.ts';
 import { MalformedFrame } from '../../src/transport/errors.ts';
 import {
+  checkHello,
   decodeHello,
   decodeWelcome,
   encodeHello,
@@ -11,7 +12,6 @@ import {
   encodeWelcome,
   handshakeBytesMax,
   judgeAnswer,
-  judgeHello,
   type Refusal,
 } from '../../src/transport/handshake.ts';
 
@@ -21,40 +21,50 @@ const identity = (id: string, clusterId: string | null = null): TransportIdentit
   boot: 2,
   clusterId,
 });
-const reborn = (id: string, clusterId: string): TransportIdentity => ({
+const otherIncarnation = (id: string, clusterId: string): TransportIdentity => ({
   ...identity(id, clusterId),
   incarnation: '00000000000000bb',
 });
 const one = '1111111111111111';
 const two = '2222222222222222';
 
-const hear = (sender: TransportIdentity, receiver: string, local: TransportIdentity): Refusal | null =>
-  judgeHello(decodeHello(encodeHello({ sender, receiver, lane: 'data' })), local);
-const answered = (other: TransportIdentity, receiver: string, local: TransportIdentity): Refusal | null =>
-  judgeAnswer(encodeWelcome(other), receiver, local);
+const helloVerdict = (
+  sender: TransportIdentity,
+  receiver: string,
+  local: TransportIdentity,
+): Refusal | null => checkHello(decodeHello(encodeHello({ sender, receiver, lane: 'data' })), local);
+const welcomeVerdict = (
+  other: TransportIdentity,
+  receiver: string,
+  local: TransportIdentity,
+): Refusal | null => judgeAnswer(encodeWelcome(other), receiver, local);
 
 describe('a hello', () => {
   const table: readonly [string, Refusal | null, Refusal['reason'] | 'welcome'][] = [
     // Columns: description, actual verdict, expected verdict.
-    ['from the same cluster', hear(identity('a', one), 'b', identity('b', one)), 'welcome'],
-    ['from a replica without a cluster', hear(identity('a'), 'b', identity('b', one)), 'welcome'],
-    ['to a replica without a cluster', hear(identity('a', one), 'b', identity('b')), 'welcome'],
-    ['between two replicas without a cluster', hear(identity('a'), 'b', identity('b')), 'welcome'],
-    ['from another cluster', hear(identity('a', one), 'b', identity('b', two)), 'other-cluster'],
-    ['addressed to another replica', hear(identity('a', one), 'c', identity('b', one)), 'other-receiver'],
+    ['from the same cluster', helloVerdict(identity('a', one), 'b', identity('b', one)), 'welcome'],
+    ['from a replica without a cluster', helloVerdict(identity('a'), 'b', identity('b', one)), 'welcome'],
+    ['to a replica without a cluster', helloVerdict(identity('a', one), 'b', identity('b')), 'welcome'],
+    ['between two replicas without a cluster', helloVerdict(identity('a'), 'b', identity('b')), 'welcome'],
+    ['from another cluster', helloVerdict(identity('a', one), 'b', identity('b', two)), 'other-cluster'],
+    [
+      'addressed to another replica',
+      helloVerdict(identity('a', one), 'c', identity('b', one)),
+      'other-receiver',
+    ],
     [
       "with the receiver's own id and incarnation",
-      hear(identity('b', one), 'b', identity('b', one)),
+      helloVerdict(identity('b', one), 'b', identity('b', one)),
       'other-receiver',
     ],
     [
       "from another incarnation of the receiver's id",
-      hear(reborn('b', one), 'b', identity('b', one)),
+      helloVerdict(otherIncarnation('b', one), 'b', identity('b', one)),
       'welcome',
     ],
   ];
-  for (const [what, verdict, expected] of table) {
-    it(`${what}: ${expected}`, () => {
+  for (const [description, verdict, expected] of table) {
+    it(`${description}: ${expected}`, () => {
       expect(verdict?.reason ?? 'welcome').toBe(expected);
     });
   }
@@ -71,7 +81,7 @@ describe('a hello', () => {
 
   it('with another version is refused as other-version, whatever follows the version', () => {
     const body = new Packr({ useRecords: false }).pack(['kontiki', 7, { anything: [1, 2] }]);
-    expect(judgeHello(decodeHello(body), identity('b'))).toMatchObject({
+    expect(checkHello(decodeHello(body), identity('b'))).toMatchObject({
       reason: 'other-version',
       message: expect.stringContaining('speaks protocol version 7, this one 2'),
     });
@@ -87,13 +97,17 @@ describe('a hello', () => {
 
 describe('the response to a hello', () => {
   const table: readonly [string, Refusal | null, Refusal['reason'] | 'welcome'][] = [
-    ['from the intended replica', answered(identity('b', one), 'b', identity('a', one)), 'welcome'],
-    ['from a different replica', answered(identity('c', one), 'b', identity('a', one)), 'other-receiver'],
-    ['from another cluster', answered(identity('b', two), 'b', identity('a', one)), 'other-cluster'],
-    ['from a replica without a cluster', answered(identity('b'), 'b', identity('a', one)), 'welcome'],
+    ['from the intended replica', welcomeVerdict(identity('b', one), 'b', identity('a', one)), 'welcome'],
+    [
+      'from a different replica',
+      welcomeVerdict(identity('c', one), 'b', identity('a', one)),
+      'other-receiver',
+    ],
+    ['from another cluster', welcomeVerdict(identity('b', two), 'b', identity('a', one)), 'other-cluster'],
+    ['from a replica without a cluster', welcomeVerdict(identity('b'), 'b', identity('a', one)), 'welcome'],
   ];
-  for (const [what, verdict, expected] of table) {
-    it(`${what}: ${expected}`, () => {
+  for (const [description, verdict, expected] of table) {
+    it(`${description}: ${expected}`, () => {
       expect(verdict?.reason ?? 'welcome').toBe(expected);
     });
   }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { assault } from './assault.ts';
+import { sendGarbageTraffic } from './assault.ts';
 
 // `npm run campaign` sends a million frames for each combination.
 const frames = 20_000;
@@ -11,7 +11,12 @@ describe.each([
   ['encrypted', 'client'],
 ] as const)('hostile frames on a %s port, from a supposed %s', (link, as) => {
   it('cause no crash, no memory growth and no data leak', async () => {
-    const { growthBytes, stats, envelopes, entries, leaks } = await assault({ link, as, frames, seed: 2 });
+    const { growthBytes, stats, envelopes, entries, leaks } = await sendGarbageTraffic({
+      link,
+      as,
+      frames,
+      seed: 2,
+    });
     expect(growthBytes).toBeLessThan(4 << 20);
     expect(leaks).toBe(0);
     // Check that both kinds of garbage occurred: refused during the handshake, and refused after a valid

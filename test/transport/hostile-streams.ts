@@ -10,10 +10,10 @@ export type Role = 'peer' | 'client';
 
 export const FRAMES_PER_CONNECTION = 500;
 
-type Draw = (below: number) => number;
+type RandomBelow = (below: number) => number;
 
 /** A seeded random number generator (Mulberry32), so that the garbage is reproducible. */
-export function generator(seed: number): Draw {
+export function generator(seed: number): RandomBelow {
   let state = seed;
   return (below) => {
     state = (state + 0x6d2b79f5) | 0;
@@ -24,7 +24,7 @@ export function generator(seed: number): Draw {
 }
 
 /** Returns a valid hello and valid frame bodies that the sender `id` could send to `target`. */
-function genuineOf(role: Role, id: string, target: string): { hello: Uint8Array; bodies: Uint8Array[] } {
+function validTraffic(role: Role, id: string, target: string): { hello: Uint8Array; bodies: Uint8Array[] } {
   if (role === 'peer') {
     const vote = { term: 9, lastLogIndex: 4, lastLogTerm: 2, leadershipTransfer: false };
     return {
@@ -63,25 +63,33 @@ function withLength(message: Uint8Array): Uint8Array {
  * with one byte changed. A connection closes at its first bad frame, so half of the streams start with a
  * valid handshake and stay valid up to a random point.
  */
-export function hostileStreams(draw: Draw, role: Role, target: string): (sender: number) => Uint8Array {
-  const genuine = new Map<number, ReturnType<typeof genuineOf>>();
-  const randomBytes = (length: number): Uint8Array => Uint8Array.from({ length }, () => draw(256));
-  const oneOf = (bodies: readonly Uint8Array[]): Uint8Array => bodies[draw(bodies.length)] ?? randomBytes(1);
+export function hostileStreams(
+  randomBelow: RandomBelow,
+  role: Role,
+  target: string,
+): (sender: number) => Uint8Array {
+  const genuine = new Map<number, ReturnType<typeof validTraffic>>();
+  const randomBytes = (length: number): Uint8Array => Uint8Array.from({ length }, () => randomBelow(256));
+  const oneOf = (bodies: readonly Uint8Array[]): Uint8Array =>
+    bodies[randomBelow(bodies.length)] ?? randomBytes(1);
   const damaged = (body: Uint8Array): Uint8Array => {
     const copy = Uint8Array.from(body);
-    copy[draw(copy.length)] = draw(256);
+    copy[randomBelow(copy.length)] = randomBelow(256);
     return copy;
   };
   return (sender) => {
-    const { hello, bodies } = genuine.get(sender) ?? genuineOf(role, `g${sender}`, target);
+    const { hello, bodies } = genuine.get(sender) ?? validTraffic(role, `g${sender}`, target);
     genuine.set(sender, { hello, bodies });
-    const isOrderly = draw(2) === 0;
-    const turnsBadAt = isOrderly ? draw(2 * FRAMES_PER_CONNECTION) : 0;
-    const frames: Uint8Array[] = isOrderly ? [encodeFrame(hello)] : [];
+    const startsValid = randomBelow(2) === 0;
+    const turnsBadAt = startsValid ? randomBelow(2 * FRAMES_PER_CONNECTION) : 0;
+    const frames: Uint8Array[] = startsValid ? [encodeFrame(hello)] : [];
     while (frames.length < FRAMES_PER_CONNECTION) {
       if (frames.length < turnsBadAt) frames.push(encodeFrame(oneOf(bodies)));
-      else if (draw(3) === 0) frames.push(randomBytes(1 + draw(40)));
-      else frames.push(encodeFrame(draw(2) === 0 ? randomBytes(draw(40)) : damaged(oneOf(bodies))));
+      else if (randomBelow(3) === 0) frames.push(randomBytes(1 + randomBelow(40)));
+      else
+        frames.push(
+          encodeFrame(randomBelow(2) === 0 ? randomBytes(randomBelow(40)) : damaged(oneOf(bodies))),
+        );
     }
     return Buffer.concat(frames);
   };

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
-import { textAt } from '../../src/transport/known-texts.ts';
+import { stringAt } from '../../src/transport/known-texts.ts';
 
-const read = (text: string) => textAt(Buffer.from(`<${text}>`, 'latin1'), 1, 1 + text.length);
+const read = (text: string) => stringAt(Buffer.from(`<${text}>`, 'latin1'), 1, 1 + text.length);
 
 it('strings that collide in the cache are each decoded and validated correctly, on repeated reads too', () => {
   const expected = [

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { TransportEvent } from '../../src/transport/contract.ts';
 import { errorReason } from '../../src/transport/error-reason.ts';
-import { News } from '../../src/transport/news.ts';
+import { EventThrottle } from '../../src/transport/news.ts';
 import { ManualClock } from '../node/manual-clock.ts';
 
 const refused = (port: number, message = 'n3 belongs to another cluster'): TransportEvent => ({
@@ -16,35 +16,35 @@ const lost: TransportEvent = { kind: 'disconnected', peer: 'n3', reason: 'cannot
 describe('the transport event throttle', () => {
   it('emits a repeated event once, whatever its source port, and again after an hour', () => {
     const clock = new ManualClock();
-    const news = new News(clock);
-    expect([refused(1), refused(2), lost, lost].map((event) => news.isNews(event))).toEqual([
+    const throttle = new EventThrottle(clock);
+    expect([refused(1), refused(2), lost, lost].map((event) => throttle.shouldEmit(event))).toEqual([
       true,
       false,
       true,
       false,
     ]);
-    expect(news.isNews(refused(3, 'n3 belongs to yet another cluster'))).toBe(true);
+    expect(throttle.shouldEmit(refused(3, 'n3 belongs to yet another cluster'))).toBe(true);
     clock.advance(60 * 60_000 - 1);
-    expect(news.isNews(refused(4))).toBe(false);
+    expect(throttle.shouldEmit(refused(4))).toBe(false);
     clock.advance(1);
-    expect([news.isNews(refused(5)), news.isNews(refused(6))]).toEqual([true, false]);
+    expect([throttle.shouldEmit(refused(5)), throttle.shouldEmit(refused(6))]).toEqual([true, false]);
   });
 
   it('emits a failure again after a successful connection, but only for that peer', () => {
-    const news = new News(new ManualClock());
+    const throttle = new EventThrottle(new ManualClock());
     const other: TransportEvent = { ...lost, peer: 'n33' };
-    for (const event of [lost, other]) news.isNews(event);
-    news.forget('n3');
-    expect([news.isNews(lost), news.isNews(other)]).toEqual([true, false]);
+    for (const event of [lost, other]) throttle.shouldEmit(event);
+    throttle.reset('n3');
+    expect([throttle.shouldEmit(lost), throttle.shouldEmit(other)]).toEqual([true, false]);
     const connected: TransportEvent = { kind: 'connected', peer: 'n3' };
-    expect([news.isNews(connected), news.isNews(connected)]).toEqual([true, true]);
+    expect([throttle.shouldEmit(connected), throttle.shouldEmit(connected)]).toEqual([true, true]);
   });
 
   it('tracks at most 256 distinct events and evicts the oldest', () => {
-    const news = new News(new ManualClock());
-    for (let i = 0; i < 257; i += 1) news.isNews(refused(1, `stranger ${i}`));
-    expect(news.isNews(refused(1, 'stranger 1'))).toBe(false);
-    expect(news.isNews(refused(1, 'stranger 0'))).toBe(true);
+    const throttle = new EventThrottle(new ManualClock());
+    for (let i = 0; i < 257; i += 1) throttle.shouldEmit(refused(1, `stranger ${i}`));
+    expect(throttle.shouldEmit(refused(1, 'stranger 1'))).toBe(false);
+    expect(throttle.shouldEmit(refused(1, 'stranger 0'))).toBe(true);
   });
 });
 
@@ -66,7 +66,7 @@ describe('errorReason()', () => {
       'ECONNRESET',
     ],
     ['the name of an error without a message or code', new TypeError(), 'TypeError'],
-  ])('returns %s', (_what, error, reason) => {
+  ])('returns %s', (_description, error, reason) => {
     expect(errorReason(error)).toBe(reason);
   });
 });

@@ -31,16 +31,16 @@ describe.each(Object.entries(endpointsOf))(
     afterEach(() => world.close());
 
     /** Returns an address at which an endpoint was open but no longer is. */
-    const nowhere = async (): Promise<string> => {
+    const vacatedAddress = async (): Promise<string> => {
       const gone = await world.open('gone');
       await gone.close();
       return gone.address;
     };
 
     it('is reached at the first address where it responds, also after it moves to another', async () => {
-      const [a, b, empty] = [await world.open('a'), await world.open('b'), await nowhere()];
+      const [a, b, empty] = [await world.open('a'), await world.open('b'), await vacatedAddress()];
       const { id, incarnation } = b;
-      const addresses = { address: empty, otherAddresses: [await nowhere(), b.address] };
+      const addresses = { address: empty, otherAddresses: [await vacatedAddress(), b.address] };
       a.transport.setPeers([{ id, incarnation, ...addresses }]);
       await world.reach(a, b);
       await b.close();
@@ -57,13 +57,13 @@ describe.each(Object.entries(endpointsOf))(
     });
 
     it('is not confused with another incarnation at a fallback address while it is briefly down', async () => {
-      const [a, b, double] = [
+      const [a, b, duplicate] = [
         await world.open('a'),
         await world.open('b'),
         await world.open('b', { incarnation: OTHER }),
       ];
       const { id, incarnation, address } = b;
-      a.transport.setPeers([{ id, incarnation, address, otherAddresses: [double.address] }]);
+      a.transport.setPeers([{ id, incarnation, address, otherAddresses: [duplicate.address] }]);
       await world.reach(a, b);
       await b.close();
       for (let round = 0; round < 20; round += 1) {
@@ -72,7 +72,7 @@ describe.each(Object.entries(endpointsOf))(
       }
       const back = await world.open('b', { at: address });
       await world.reach(a, back);
-      expect(double.received).toEqual([]);
+      expect(duplicate.received).toEqual([]);
     });
   },
 );

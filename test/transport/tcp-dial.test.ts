@@ -8,7 +8,7 @@ import { encodeFrame } from '../../src/transport/frame.ts';
 import { tcpDial } from '../../src/transport/tcp-dial.ts';
 
 /** Starts a server that welcomes clients and then never sends anything. */
-async function openMute(id: string) {
+async function openUnresponsive(id: string) {
   const server = createServer((socket) => {
     socket.once('data', () => {
       socket.write(encodeFrame(encodeClientWelcome({ id, clusterId: null, messageBytesMax: 1000 })));
@@ -23,7 +23,7 @@ async function openMute(id: string) {
 
 it('a client that sends to one replica detects the failure of all unresponsive replicas', async () => {
   const dial = tcpDial({ clock: nodeClock(), tls: null, handshakeTimeoutMs: 5000, keepAliveMs: 20 });
-  const replicas = [await openMute('a'), await openMute('b')];
+  const replicas = [await openUnresponsive('a'), await openUnresponsive('b')];
   const opened: ClientChannel[] = [];
   const ended = replicas.map(
     (replica) =>

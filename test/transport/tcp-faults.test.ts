@@ -21,16 +21,16 @@ beforeEach(() => {
 });
 afterEach(() => world.close());
 
-const lifeFrame = encodeFrame(new Uint8Array(0));
+const keepAliveFrame = encodeFrame(new Uint8Array(0));
 
 describe('a lost connection', () => {
   it('emits `disconnected`, is redialled when the peer restarts, and emits `connected` again', async () => {
     const a = await world.open('a');
     const b = await world.open('b');
-    a.know(b);
+    a.setPeers(b);
     await a.reach(b);
     await b.transport.close();
-    expect(await a.hears('disconnected')).toMatchObject({ peer: 'b' });
+    expect(await a.waitForEvent('disconnected')).toMatchObject({ peer: 'b' });
     const again = await world.open('b', { listen: b.address });
     await a.reach(again);
     expect(a.events[0]).toEqual({ kind: 'connected', peer: 'b' });
@@ -42,8 +42,8 @@ describe('a lost connection', () => {
     const a = await world.open('a', { reconnect: { fromMs: 1, toMs: 2 } });
     const b = await world.open('b');
     await b.transport.close();
-    a.know(b);
-    const first = await a.hears('disconnected');
+    a.setPeers(b);
+    const first = await a.waitForEvent('disconnected');
     expect(first.reason).toMatch(/^cannot connect to 127\.0\.0\.1:[0-9]+: .*ECONNREFUSED/);
     await wait(50);
     expect(a.events).toEqual([first]);
@@ -59,14 +59,14 @@ describe('a lost connection', () => {
         return real.setTimer(delayMs, callback);
       },
     };
-    const a = await world.open('a', { doors: { clock }, reconnect: { fromMs: 4, toMs: 64 } });
+    const a = await world.open('a', { platform: { clock }, reconnect: { fromMs: 4, toMs: 64 } });
     const b = await world.open('b');
     await b.transport.close();
-    a.know(b);
+    a.setPeers(b);
     await until(() => waits.length >= 7, 'seven attempts');
-    for (const [i, most] of [4, 8, 16, 32, 64, 64, 64].entries()) {
-      expect(waits[i], `wait ${i}`).toBeGreaterThanOrEqual(most / 2);
-      expect(waits[i], `wait ${i}`).toBeLessThanOrEqual(most);
+    for (const [i, max] of [4, 8, 16, 32, 64, 64, 64].entries()) {
+      expect(waits[i], `wait ${i}`).toBeGreaterThanOrEqual(max / 2);
+      expect(waits[i], `wait ${i}`).toBeLessThanOrEqual(max);
     }
   });
 
@@ -74,22 +74,22 @@ describe('a lost connection', () => {
     const a = await world.open('a', { reconnect: { fromMs: 60_000, toMs: 60_000 } });
     const b = await world.open('b');
     await b.transport.close();
-    a.know(b);
-    await a.hears('disconnected');
+    a.setPeers(b);
+    await a.waitForEvent('disconnected');
     const again = await world.open('b', { listen: b.address });
-    again.know(a);
+    again.setPeers(a);
     await a.reach(again);
   });
 
   it('drops its queued messages', async () => {
     const a = await world.open('a');
     const mute = await world.welcome('mute', (raw) => raw.socket.pause());
-    a.know(mute);
-    await a.hears('connected');
+    a.setPeers(mute);
+    await a.waitForEvent('connected');
     for (let i = 0; i < 200; i += 1) a.transport.send(envelope('a', 'mute', append(64 * 1024)));
     await wait(20);
     expect(a.transport.stats().queuedBytes).toBeGreaterThan(0);
-    a.know();
+    a.setPeers();
     expect(a.transport.stats().queuedBytes).toBe(0);
   });
 });
@@ -102,19 +102,19 @@ describe('an `observe` callback', () => {
       raw.socket.destroy();
     });
     const transport = tcpTransport({ listen: '127.0.0.1:0', reconnect: { fromMs: 1, toMs: 1 } });
-    let told = 0;
+    let eventCount = 0;
     await transport.open({
       identity: identityOf('a'),
       receive: () => {},
       observe: () => {
-        told += 1;
+        eventCount += 1;
         transport.setPeers([]);
       },
     });
     transport.setPeers([rude]);
-    await until(() => told > 0, 'the failure to be reported');
+    await until(() => eventCount > 0, 'the failure to be reported');
     await wait(30);
-    expect({ told, dialled }).toEqual({ told: 1, dialled: 1 });
+    expect({ told: eventCount, dialled }).toEqual({ eventCount: 1, dialled: 1 });
     await transport.close();
   });
 });
@@ -123,8 +123,8 @@ describe('a peer with an invalid address', () => {
   it('is reported, and does not affect other peers', async () => {
     const a = await world.open('a');
     const b = await world.open('b');
-    a.know({ id: 'lost', incarnation: null, address: 'somewhere' }, b);
-    expect(await a.hears('disconnected')).toMatchObject({
+    a.setPeers({ id: 'lost', incarnation: null, address: 'somewhere' }, b);
+    expect(await a.waitForEvent('disconnected')).toMatchObject({
       peer: 'lost',
       reason: expect.stringContaining('"somewhere" is not an address: expected host:port'),
     });
@@ -138,27 +138,27 @@ describe('a peer that never reads', () => {
     const a = await world.open('a', { queueBytesMax, keepAliveMs: 60_000 });
     const b = await world.open('b');
     const mute = await world.welcome('mute', (raw) => raw.socket.pause());
-    a.know(mute, b);
-    await a.hears('connected');
+    a.setPeers(mute, b);
+    await a.waitForEvent('connected');
     const bytes = 60_000;
-    let most = 0;
+    let max = 0;
     await until(() => {
       for (let i = 0; i < 20; i += 1) a.transport.send(envelope('a', 'mute', append(bytes)));
-      most = Math.max(most, a.transport.stats().queuedBytes);
+      max = Math.max(max, a.transport.stats().queuedBytes);
       return a.transport.stats().droppedQueueFull > 1000;
     }, 'the queue to fill');
-    expect(most).toBeLessThanOrEqual(queueBytesMax);
-    expect(most).toBeGreaterThan(queueBytesMax - 2 * bytes);
+    expect(max).toBeLessThanOrEqual(queueBytesMax);
+    expect(max).toBeGreaterThan(queueBytesMax - 2 * bytes);
     await a.reach(b);
   });
 
   it('is disconnected after three unanswered keep-alive pings', async () => {
     const a = await world.open('a', { keepAliveMs: 20 });
     const mute = await world.welcome('mute', (raw) => raw.socket.pause());
-    a.know(mute);
-    await a.hears('connected');
+    a.setPeers(mute);
+    await a.waitForEvent('connected');
     a.transport.send(envelope('a', 'mute'));
-    expect(await a.hears('disconnected')).toEqual({
+    expect(await a.waitForEvent('disconnected')).toEqual({
       kind: 'disconnected',
       peer: 'mute',
       reason: 'no keep-alive reply for 60 ms',
@@ -168,10 +168,10 @@ describe('a peer that never reads', () => {
   it('is disconnected if it keeps pinging, so that replies do not pile up', async () => {
     const a = await world.open('a');
     const b = await world.open('b');
-    b.know(a);
+    b.setPeers(a);
     const deaf = await world.dialAs('deaf', a);
     deaf.socket.pause();
-    const many = Buffer.concat(Array.from({ length: 50_000 }, () => lifeFrame));
+    const many = Buffer.concat(Array.from({ length: 50_000 }, () => keepAliveFrame));
     // A paused socket does not see the close, so detect it by a failing write.
     let broken = false;
     deaf.socket.on('error', () => {
@@ -192,12 +192,12 @@ describe('a half-open peer', () => {
     const gone = await world.welcome('gone', () => {
       connections += 1;
     });
-    a.know(gone);
+    a.setPeers(gone);
     await until(() => {
       a.transport.send(envelope('a', 'gone'));
       return connections >= 2;
     }, 'a second connection');
-    expect(await a.hears('disconnected')).toMatchObject({ reason: 'no keep-alive reply for 60 ms' });
+    expect(await a.waitForEvent('disconnected')).toMatchObject({ reason: 'no keep-alive reply for 60 ms' });
   });
 
   it('is not pinged while nothing is sent to it', async () => {
@@ -206,8 +206,8 @@ describe('a half-open peer', () => {
     const idle = await world.welcome('idle', (accepted) => {
       raw = accepted;
     });
-    a.know(idle);
-    await a.hears('connected');
+    a.setPeers(idle);
+    await a.waitForEvent('connected');
     await wait(60);
     expect(raw?.bodies.length).toBe(1);
     expect(a.events.map(({ kind }) => kind)).toEqual(['connected']);
@@ -216,7 +216,7 @@ describe('a half-open peer', () => {
   it('is not suspected when the peer is alive and replies', async () => {
     const a = await world.open('a', { keepAliveMs: 10 });
     const b = await world.open('b');
-    a.know(b);
+    a.setPeers(b);
     await a.reach(b);
     for (let i = 0; i < 30; i += 1) {
       a.transport.send(envelope('a', 'b'));
@@ -230,27 +230,27 @@ describe('a half-open peer', () => {
     const a = await world.open('a');
     const older = await world.dialAs('b', a);
     const newer = await world.dialAs('b', a);
-    await older.closes();
+    await older.waitForClose();
     newer.message(envelope('b', 'a'));
     await until(() => a.received.length === 1, 'a message on the newer connection');
     expect(newer.closed).toBe(false);
   });
 
-  for (const [whose, run] of [
+  for (const [description, run] of [
     ['another incarnation', { incarnation: OTHER_INCARNATION }],
     ['a later boot number (a copy of the data directory)', { boot: 2 }],
   ] as const) {
-    it(`with a member's id but ${whose} does not displace the member's connection`, async () => {
+    it(`with a member's id but ${description} does not displace the member's connection`, async () => {
       const a = await world.open('a');
       const member = await world.dialAs('b', a);
       const stray = await world.dialAs('b', a, run);
-      const strayAnew = await world.dialAs('b', a, run);
-      await stray.closes();
+      const strayAgain = await world.dialAs('b', a, run);
+      await stray.waitForClose();
       member.message(envelope('b', 'a'));
       await until(() => a.received.length === 1, 'a message from the member');
-      strayAnew.message(envelope('b', 'a'));
+      strayAgain.message(envelope('b', 'a'));
       await until(() => a.received.length === 2, 'a message from the stray process');
-      expect([member.closed, strayAnew.closed]).toEqual([false, false]);
+      expect([member.closed, strayAgain.closed]).toEqual([false, false]);
     });
   }
 });
@@ -269,8 +269,8 @@ describe('a slow peer', () => {
         void wait(3).then(() => accepted.socket.resume());
       });
     });
-    a.know(slow);
-    await a.hears('connected');
+    a.setPeers(slow);
+    await a.waitForEvent('connected');
     for (let sent = 0; sent < bytes; sent += 1 << 20)
       a.transport.send(envelope('a', 'slow', append(1 << 20)));
     await until(() => (raw?.bytes ?? 0) >= bytes, 'everything to be read');
@@ -300,15 +300,18 @@ describe('an invalid frame after the handshake', () => {
       /frame of 5001 bytes exceeds the limit of 5000/,
     ],
   ];
-  for (const [what, bytes, reason] of cases) {
-    it(`${what} closes only that connection`, async () => {
+  for (const [description, bytes, reason] of cases) {
+    it(`${description} closes only that connection`, async () => {
       const a = await world.open('a', { frameBytesMax: 5000 });
       const bad = await world.dialAs('b', a);
       bad.message(envelope('b', 'a'));
       bad.write(bytes);
       bad.message(envelope('b', 'a'));
-      await bad.closes();
-      expect(await a.hears('bad-frame')).toMatchObject({ peer: 'b', reason: expect.stringMatching(reason) });
+      await bad.waitForClose();
+      expect(await a.waitForEvent('bad-frame')).toMatchObject({
+        peer: 'b',
+        reason: expect.stringMatching(reason),
+      });
       expect(a.transport.stats().badFrames).toBe(1);
       // The message before the invalid frame was delivered, and the one after it was not.
       expect(a.received.length).toBe(1);
@@ -321,8 +324,8 @@ describe('an invalid frame after the handshake', () => {
   it('from the accepting side also closes the connection', async () => {
     const a = await world.open('a');
     const odd = await world.welcome('odd', (raw) => raw.frame(Uint8Array.of(1)));
-    a.know(odd);
-    expect(await a.hears('bad-frame')).toMatchObject({
+    a.setPeers(odd);
+    expect(await a.waitForEvent('bad-frame')).toMatchObject({
       peer: 'odd',
       reason: expect.stringContaining('expected a keep-alive frame'),
     });
@@ -333,12 +336,12 @@ describe('an outgoing message', () => {
   it('is dropped and reported if it exceeds frameBytesMax, and sent if it fits exactly', async () => {
     const a = await world.open('a', { frameBytesMax: 5000 });
     const b = await world.open('b', { frameBytesMax: 5000 });
-    a.know(b);
+    a.setPeers(b);
     await a.reach(b);
     const overhead = encodeEnvelope(envelope('a', 'b', append(4000))).length - 4000;
     a.transport.send(envelope('a', 'b', append(5000 - overhead)));
     a.transport.send(envelope('a', 'b', append(5001 - overhead)));
-    expect(await a.hears('bad-frame')).toMatchObject({
+    expect(await a.waitForEvent('bad-frame')).toMatchObject({
       peer: 'b',
       reason: 'not sent: malformed frame: message of 5001 bytes exceeds frameBytesMax (5000)'.replace(
         'malformed frame: ',
@@ -357,7 +360,7 @@ describe('an outgoing message', () => {
   it('larger than queueBytesMax is sent if the queue is empty', async () => {
     const a = await world.open('a', { queueBytesMax: 1000 });
     const b = await world.open('b');
-    a.know(b);
+    a.setPeers(b);
     await a.reach(b);
     await until(() => a.transport.stats().queuedBytes === 0, 'the queue to empty');
     a.transport.send(envelope('a', 'b', append(1 << 20)));
@@ -377,8 +380,8 @@ describe('messages sent in one event-loop turn', () => {
     const counting = await world.welcome('counting', (accepted) => {
       raw = accepted;
     });
-    a.know(counting);
-    await a.hears('connected');
+    a.setPeers(counting);
+    await a.waitForEvent('connected');
     const before = raw?.chunks ?? 0;
     for (let i = 0; i < 100; i += 1) a.transport.send(envelope('a', 'counting'));
     await until(() => (raw?.bodies.length ?? 0) > 100, '100 messages');

@@ -18,15 +18,15 @@ describe('a handshake is refused, and the reason is reported,', () => {
   it('between two clusters', async () => {
     const a = await world.open('a', {}, one);
     const b = await world.open('b', {}, two);
-    a.know(b);
+    a.setPeers(b);
     const message = expect.stringMatching(/^a belongs to cluster 1{16}, but b to 2{16}: check/);
-    expect(await a.hears('refused')).toMatchObject({
+    expect(await a.waitForEvent('refused')).toMatchObject({
       peer: 'b',
       address: b.address,
       reason: 'other-cluster',
       message,
     });
-    expect(await b.hears('refused')).toMatchObject({ peer: 'a', reason: 'other-cluster', message });
+    expect(await b.waitForEvent('refused')).toMatchObject({ peer: 'a', reason: 'other-cluster', message });
     expect(a.transport.stats().refusedHandshakes).toBeGreaterThan(0);
     expect(b.transport.stats().refusedHandshakes).toBeGreaterThan(0);
     expect(a.events.some(({ kind }) => kind === 'connected')).toBe(false);
@@ -35,9 +35,9 @@ describe('a handshake is refused, and the reason is reported,', () => {
   it('when a different replica listens at the address', async () => {
     const a = await world.open('a');
     const b = await world.open('b');
-    a.know({ id: 'c', incarnation: null, address: b.address });
-    expect(await a.hears('refused')).toMatchObject({ peer: 'c', reason: 'other-receiver' });
-    expect(await b.hears('refused')).toMatchObject({
+    a.setPeers({ id: 'c', incarnation: null, address: b.address });
+    expect(await a.waitForEvent('refused')).toMatchObject({ peer: 'c', reason: 'other-receiver' });
+    expect(await b.waitForEvent('refused')).toMatchObject({
       peer: 'a',
       reason: 'other-receiver',
       message: expect.stringContaining('a looks for c, but this is b'),
@@ -51,7 +51,7 @@ describe('a handshake is refused, and the reason is reported,', () => {
       reason: 'other-receiver',
       message: expect.stringContaining('give every replica a data directory of its own'),
     });
-    expect(await b.hears('refused')).toMatchObject({ peer: 'b', reason: 'other-receiver' });
+    expect(await b.waitForEvent('refused')).toMatchObject({ peer: 'b', reason: 'other-receiver' });
   });
 
   it('when the accepting replica uses a later protocol version', async () => {
@@ -59,15 +59,15 @@ describe('a handshake is refused, and the reason is reported,', () => {
     const later = await world.serve('later', (raw) => {
       raw.onBody = () => raw.frame(packr.pack(['kontiki', 3, 'whatever', ['version', 3, 'says']]));
     });
-    a.know(later);
-    expect(await a.hears('refused')).toMatchObject({ peer: 'later', reason: 'other-version' });
+    a.setPeers(later);
+    expect(await a.waitForEvent('refused')).toMatchObject({ peer: 'later', reason: 'other-version' });
   });
 
   it('when the dialling replica uses a later protocol version', async () => {
     const a = await world.open('a');
     const later = await world.dial(a);
     later.frame(packr.pack(['kontiki', 3, { from: 'later' }]));
-    expect(await a.hears('refused')).toMatchObject({
+    expect(await a.waitForEvent('refused')).toMatchObject({
       peer: null,
       reason: 'other-version',
       message: expect.stringContaining('speaks protocol version 3, this one 2'),
@@ -76,7 +76,7 @@ describe('a handshake is refused, and the reason is reported,', () => {
     expect(judgeAnswer(later.bodies[0] ?? new Uint8Array(0), 'a', identityOf('later'))?.reason).toBe(
       'other-version',
     );
-    await later.closes();
+    await later.waitForClose();
   });
 });
 
@@ -84,7 +84,7 @@ describe('a member of another cluster that keeps reconnecting', () => {
   it('is reported once on each side', async () => {
     const a = await world.open('a', {}, one);
     const b = await world.open('b', {}, two);
-    a.know(b);
+    a.setPeers(b);
     await until(() => a.transport.stats().refusedHandshakes >= 5, 'the fifth refusal');
     expect([a.events.length, b.events.length]).toEqual([1, 1]);
     expect(b.transport.stats().refusedHandshakes).toBeGreaterThanOrEqual(5);
@@ -96,8 +96,8 @@ describe('an unknown remote process', () => {
     const a = await world.open('a');
     const browser = await world.dial(a);
     browser.write('GET / HTTP/1.1\r\nHost: a\r\n\r\n');
-    await browser.closes();
-    expect(await a.hears('refused')).toMatchObject({
+    await browser.waitForClose();
+    expect(await a.waitForEvent('refused')).toMatchObject({
       peer: null,
       address: expect.stringMatching(/^127\.0\.0\.1:[0-9]+$/),
       reason: 'not-kontiki',
@@ -107,8 +107,8 @@ describe('an unknown remote process', () => {
   it('that responds to a hello with HTTP is refused as not-kontiki', async () => {
     const a = await world.open('a');
     const web = await world.serve('web', (raw) => raw.write('HTTP/1.1 400 Bad Request\r\n\r\n'));
-    a.know(web);
-    expect(await a.hears('refused')).toMatchObject({
+    a.setPeers(web);
+    expect(await a.waitForEvent('refused')).toMatchObject({
       peer: 'web',
       address: web.address,
       reason: 'not-kontiki',
@@ -119,15 +119,15 @@ describe('an unknown remote process', () => {
     const a = await world.open('a');
     const other = await world.dial(a);
     other.frame(packr.pack(['postgres', 1]));
-    await other.closes();
-    expect(await a.hears('refused')).toMatchObject({ peer: null, reason: 'not-kontiki' });
+    await other.waitForClose();
+    expect(await a.waitForEvent('refused')).toMatchObject({ peer: null, reason: 'not-kontiki' });
   });
 
   it('that sends nothing is disconnected after the handshake timeout', async () => {
     const a = await world.open('a', { handshakeTimeoutMs: 30 });
     const silent = await world.dial(a);
-    await silent.closes();
-    expect(await a.hears('refused')).toMatchObject({
+    await silent.waitForClose();
+    expect(await a.waitForEvent('refused')).toMatchObject({
       peer: null,
       reason: 'timeout',
       message: 'no handshake within 30 ms',
@@ -137,8 +137,8 @@ describe('an unknown remote process', () => {
   it('that never responds to a hello is abandoned after the handshake timeout', async () => {
     const a = await world.open('a', { handshakeTimeoutMs: 30 });
     const silent = await world.serve('silent', () => {});
-    a.know(silent);
-    expect(await a.hears('refused')).toMatchObject({
+    a.setPeers(silent);
+    expect(await a.waitForEvent('refused')).toMatchObject({
       peer: 'silent',
       reason: 'timeout',
       message: 'no response to the handshake within 30 ms',
@@ -149,9 +149,9 @@ describe('an unknown remote process', () => {
     const a = await world.open('a');
     const probe = await world.dial(a);
     probe.socket.end();
-    await probe.closes();
+    await probe.waitForClose();
     const b = await world.open('b');
-    b.know(a);
+    b.setPeers(a);
     await b.reach(a);
     expect(a.events).toEqual([]);
   });
@@ -160,8 +160,8 @@ describe('an unknown remote process', () => {
     const a = await world.open('a');
     const greedy = await world.dial(a);
     greedy.write(encodeFrame(new Uint8Array(1025)).subarray(0, 8));
-    await greedy.closes();
-    expect(await a.hears('refused')).toMatchObject({ reason: 'not-kontiki' });
+    await greedy.waitForClose();
+    expect(await a.waitForEvent('refused')).toMatchObject({ reason: 'not-kontiki' });
   });
 });
 
@@ -170,14 +170,14 @@ describe('setIdentity()', () => {
     const a = await world.open('a');
     const b = await world.open('b', {}, two);
     a.transport.setIdentity(identityOf('a', one));
-    a.know(b);
-    expect(await b.hears('refused')).toMatchObject({ peer: 'a', reason: 'other-cluster' });
+    a.setPeers(b);
+    expect(await b.waitForEvent('refused')).toMatchObject({ peer: 'a', reason: 'other-cluster' });
   });
 
   it('does not affect open connections', async () => {
     const a = await world.open('a');
     const b = await world.open('b');
-    a.know(b);
+    a.setPeers(b);
     await a.reach(b);
     a.transport.setIdentity(identityOf('a', one));
     b.transport.setIdentity(identityOf('b', one));
@@ -197,11 +197,11 @@ describe('connections with unfinished handshakes', () => {
       slow.push(raw);
     }
     const b = await world.open('b');
-    b.know(a);
+    b.setPeers(a);
     await b.reach(a);
     await until(() => slow.filter(({ closed }) => closed).length >= 200 - 64, 'the oldest to be dropped');
     expect(slow.filter(({ closed }) => !closed).length).toBeGreaterThan(0);
-    const refused = await a.hears('refused');
+    const refused = await a.waitForEvent('refused');
     expect(refused).toMatchObject({ reason: 'overloaded', message: '64 handshakes are already in progress' });
     // A slow handshake is not an error in itself. A connection that was not evicted can still finish.
     const last = slow.at(-1);

@@ -112,19 +112,19 @@ describe('closing an endpoint', () => {
 
   it('while it is dialling stops all further connection attempts', async () => {
     const a = await world.open('a');
-    const nobody = await world.open('nobody');
-    await nobody.transport.close();
-    a.know(nobody);
+    const closedPeer = await world.open('nobody');
+    await closedPeer.transport.close();
+    a.setPeers(closedPeer);
     await a.transport.close();
     const events = a.events.length;
     let dialled = 0;
     const late = await world.serve('late', () => {
       dialled += 1;
     });
-    a.know(late);
+    a.setPeers(late);
     const b = await world.open('b');
     const c = await world.open('c');
-    b.know(c);
+    b.setPeers(c);
     await b.reach(c);
     expect(dialled).toBe(0);
     expect(a.events.length).toBe(events);

@@ -44,8 +44,8 @@ it('foundBy() returns "nobody" for an unused port, another replica, a copy of th
 
 it('foundBy() returns "nobody" once the endpoint is closed', async () => {
   const one = await endpoint('one');
-  const asked = one.foundBy?.(one.address);
+  const pendingProbe = one.foundBy?.(one.address);
   await one.close();
-  expect(await asked).toBe('nobody');
+  expect(await pendingProbe).toBe('nobody');
   expect(await one.foundBy?.(one.address)).toBe('nobody');
 });

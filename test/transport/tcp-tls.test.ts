@@ -19,47 +19,47 @@ describe('encrypted links', () => {
   it('carry messages both ways, with no plaintext on the wire', async () => {
     const n1 = await world.open('n1', { tls: certificateOf('n1') });
     const n2 = await world.open('n2', { tls: certificateOf('n2') });
-    const passed: Buffer[] = [];
+    const captured: Buffer[] = [];
     const tap = createServer((from) => {
       const to = connect(Number(n2.address.split(':')[1]), '127.0.0.1');
       from
-        .on('data', (bytes) => passed.push(bytes as Buffer))
+        .on('data', (bytes) => captured.push(bytes as Buffer))
         .pipe(to)
         .on('error', () => {});
       to.pipe(from).on('error', () => {});
     });
     await new Promise<void>((resolve) => tap.listen(0, '127.0.0.1', resolve));
     const port = (tap.address() as { port: number }).port;
-    n1.know({ id: 'n2', incarnation: null, address: `127.0.0.1:${port}` });
-    n2.know(n1);
+    n1.setPeers({ id: 'n2', incarnation: null, address: `127.0.0.1:${port}` });
+    n2.setPeers(n1);
     await n1.reach(n2);
     await n2.reach(n1);
-    expect(Buffer.concat(passed).length).toBeGreaterThan(500);
-    expect(Buffer.concat(passed).includes('kontiki')).toBe(false);
+    expect(Buffer.concat(captured).length).toBeGreaterThan(500);
+    expect(Buffer.concat(captured).includes('kontiki')).toBe(false);
     tap.close();
   });
 
   it('are refused for a certificate from another authority, and no message is delivered', async () => {
     const n1 = await world.open('n1', { tls: certificateOf('n1') });
     const stranger = await world.open('n2', { tls: certificateOf('stranger') });
-    n1.know(stranger);
-    stranger.know(n1);
-    expect((await n1.hears('disconnected')).reason).toMatch(/^cannot connect to .*certificate/i);
-    expect((await stranger.hears('disconnected')).reason).toMatch(/^cannot connect to .*certificate/i);
+    n1.setPeers(stranger);
+    stranger.setPeers(n1);
+    expect((await n1.waitForEvent('disconnected')).reason).toMatch(/^cannot connect to .*certificate/i);
+    expect((await stranger.waitForEvent('disconnected')).reason).toMatch(/^cannot connect to .*certificate/i);
     expect([n1.received, stranger.received]).toEqual([[], []]);
   });
 
   it('are refused for a member that claims the id of another', async () => {
     const n1 = await world.open('n1', { tls: certificateOf('n1') });
     const liar = await world.open('n3', { tls: certificateOf('n2') });
-    n1.know(liar);
-    liar.know(n1);
-    const refused = await n1.hears('refused');
+    n1.setPeers(liar);
+    liar.setPeers(n1);
+    const refused = await n1.waitForEvent('refused');
     expect(refused).toMatchObject({ peer: 'n3', reason: 'not-trusted' });
     expect(refused.message).toBe('the certificate there is not that of n3: it has DNS:n2');
-    const isTold = () => liar.events.some((event) => event.kind === 'refused' && event.peer === 'n1');
-    await until(isTold, 'the impostor to receive the refusal');
-    expect((await n1.hears('disconnected')).reason).toMatch(/the certificate there is not that of n3/);
+    const liarSawRefusal = () => liar.events.some((event) => event.kind === 'refused' && event.peer === 'n1');
+    await until(liarSawRefusal, 'the impostor to receive the refusal');
+    expect((await n1.waitForEvent('disconnected')).reason).toMatch(/the certificate there is not that of n3/);
   });
 
   it.each([
@@ -69,22 +69,25 @@ describe('encrypted links', () => {
       /trusted: no authority that this side trusts has signed it \(UNABLE_/,
     ],
     ['has expired', 'expired', /trusted: it has expired \(CERT_HAS_EXPIRED\)/],
-  ] as const)('are refused for a certificate that %s, and both sides report why', async (_, name, why) => {
-    const { ca, ...own } = certificateOf('n1');
-    const expired = certificateOf('expired').cert as Buffer;
-    const n1 = await world.open('n1', { tls: { ...own, ca: [ca as Buffer, expired] } });
-    const untrusted = await world.open('n2', { tls: { ...certificateOf(name), ca } });
-    untrusted.know(n1);
-    expect(await n1.hears('refused')).toMatchObject({
-      reason: 'not-trusted',
-      message: expect.stringMatching(why),
-    });
-    expect(await untrusted.hears('refused')).toMatchObject({
-      peer: 'n1',
-      message: expect.stringMatching(why),
-    });
-    expect(n1.received).toEqual([]);
-  });
+  ] as const)(
+    'are refused for a certificate that %s, and both sides report why',
+    async (_, name, expected) => {
+      const { ca, ...own } = certificateOf('n1');
+      const expired = certificateOf('expired').cert as Buffer;
+      const n1 = await world.open('n1', { tls: { ...own, ca: [ca as Buffer, expired] } });
+      const untrusted = await world.open('n2', { tls: { ...certificateOf(name), ca } });
+      untrusted.setPeers(n1);
+      expect(await n1.waitForEvent('refused')).toMatchObject({
+        reason: 'not-trusted',
+        message: expect.stringMatching(expected),
+      });
+      expect(await untrusted.waitForEvent('refused')).toMatchObject({
+        peer: 'n1',
+        message: expect.stringMatching(expected),
+      });
+      expect(n1.received).toEqual([]);
+    },
+  );
 
   it.each([
     ['throws', () => JSON.parse('{'), /that of n2: tls\.isOf threw SyntaxError/],
@@ -100,12 +103,12 @@ describe('encrypted links', () => {
       /that of n2: tls\.isOf gave Error: no/,
     ],
     ['returns a promise', async () => true, /that of n2: tls\.isOf gave a promise/],
-  ])('are refused, without a crash, if `isOf` %s', async (_, isOf, why) => {
+  ])('are refused, without a crash, if `isOf` %s', async (_, isOf, expected) => {
     const n1 = await world.open('n1', { tls: { ...certificateOf('n1'), isOf: isOf as () => boolean } });
     const n2 = await world.open('n2', { tls: certificateOf('n2') });
-    n2.know(n1);
-    expect((await n1.hears('refused')).message).toMatch(why);
-    expect((await n2.hears('refused')).message).toMatch(why);
+    n2.setPeers(n1);
+    expect((await n1.waitForEvent('refused')).message).toMatch(expected);
+    expect((await n2.waitForEvent('refused')).message).toMatch(expected);
   });
 
   it('are refused for a peer without a certificate', async () => {
@@ -114,16 +117,16 @@ describe('encrypted links', () => {
     const port = Number(n1.address.split(':')[1]);
     const socket = connectEncrypted({ host: '127.0.0.1', port, ca, checkServerIdentity: () => undefined });
     socket.on('error', () => {});
-    expect((await n1.hears('refused')).message).toBe('no certificate was shown');
+    expect((await n1.waitForEvent('refused')).message).toBe('no certificate was shown');
     socket.destroy();
   });
 
   it('refuse a plaintext peer, and both sides report why', async () => {
     const n1 = await world.open('n1', { tls: certificateOf('n1') });
     const plain = await world.open('n2');
-    plain.know(n1);
-    expect(await plain.hears('refused')).toMatchObject({ peer: 'n1', reason: 'not-trusted' });
-    expect((await n1.hears('refused')).message).toMatch(/^only encrypted connections are taken/);
+    plain.setPeers(n1);
+    expect(await plain.waitForEvent('refused')).toMatchObject({ peer: 'n1', reason: 'not-trusted' });
+    expect((await n1.waitForEvent('refused')).message).toMatch(/^only encrypted connections are taken/);
     const raw = await world.dial(n1);
     raw.frame(encodeHello({ sender: identityOf('n2'), receiver: 'n1', lane: 'data' }));
     await until(() => raw.closed, 'the plaintext connection to close');
@@ -131,13 +134,13 @@ describe('encrypted links', () => {
   });
 
   it('use new certificates without a restart', async () => {
-    let shown: TlsOptions = certificateOf('stranger');
+    let current: TlsOptions = certificateOf('stranger');
     const n1 = await world.open('n1', { tls: certificateOf('n1') });
-    const n2 = await world.open('n2', { tls: () => shown });
-    n1.know(n2);
-    n2.know(n1);
-    await n2.hears('disconnected');
-    shown = certificateOf('n2-renewed');
+    const n2 = await world.open('n2', { tls: () => current });
+    n1.setPeers(n2);
+    n2.setPeers(n1);
+    await n2.waitForEvent('disconnected');
+    current = certificateOf('n2-renewed');
     await n1.reach(n2);
     await n2.reach(n1);
   });
@@ -151,11 +154,11 @@ describe('encrypted links', () => {
     const n2 = await world.open('n2', { tls: () => read() });
     read = unusable;
     const n1 = await world.open('n1', { tls: certificateOf('n1') });
-    n1.know(n2);
-    n2.know(n1);
+    n1.setPeers(n2);
+    n2.setPeers(n1);
     await n1.reach(n2);
     await n2.reach(n1);
-    expect((await n2.hears('refused')).message).toMatch(
+    expect((await n2.waitForEvent('refused')).message).toMatch(
       /^keeping the previous certificates, because the new ones are invalid: tls/,
     );
   });
@@ -171,8 +174,8 @@ describe('encrypted links', () => {
         plain === 'none' ? {} : { tls: { ...certificateOf(name), plain } };
       const n1 = await world.open('n1', at(before, 'n1'));
       const n2 = await world.open('n2', at(after, 'n2'));
-      n1.know(n2);
-      n2.know(n1);
+      n1.setPeers(n2);
+      n2.setPeers(n1);
       await n1.reach(n2);
       await n2.reach(n1);
     },

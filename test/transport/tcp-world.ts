@@ -10,10 +10,10 @@ import { encodeEnvelope } from '../../src/transport/wire.ts';
 
 const clock = nodeClock();
 
-export async function until(condition: () => boolean, what: string): Promise<void> {
+export async function until(condition: () => boolean, description: string): Promise<void> {
   const deadline = clock.now() + 10_000;
   while (!condition()) {
-    if (clock.now() > deadline) throw new Error(`waited 10 s for ${what}`);
+    if (clock.now() > deadline) throw new Error(`waited 10 s for ${description}`);
     await new Promise<void>((resolve) => clock.setTimer(1, resolve));
   }
 }
@@ -78,7 +78,7 @@ export class TcpWorld {
   }
 
   /** Drops the references to dialled connections that have closed. */
-  forgetClosed(): void {
+  removeClosed(): void {
     for (const raw of this.#dialled) if (raw.closed) this.#dialled.delete(raw);
   }
 
@@ -98,10 +98,12 @@ export class TcpWorld {
   async dialAs(
     id: string,
     to: Peer,
-    run: { readonly incarnation?: string; readonly boot?: number } = {},
+    identityOverrides: { readonly incarnation?: string; readonly boot?: number } = {},
   ): Promise<RawPeer> {
     const raw = await this.dial(to);
-    raw.frame(encodeHello({ sender: { ...identityOf(id), ...run }, receiver: to.id, lane: 'data' }));
+    raw.frame(
+      encodeHello({ sender: { ...identityOf(id), ...identityOverrides }, receiver: to.id, lane: 'data' }),
+    );
     await until(() => raw.bodies.length > 0, 'the response to the hello');
     return raw;
   }
@@ -157,21 +159,23 @@ export class TcpReplica implements Peer {
     return this.transport.address;
   }
 
-  know(...peers: readonly Peer[]): void {
+  setPeers(...peers: readonly Peer[]): void {
     this.transport.setPeers(peers.map(({ id, incarnation, address }) => ({ id, incarnation, address })));
   }
 
   /** Sends messages until `other` has received at least one more from this replica. */
   async reach(other: TcpReplica): Promise<void> {
-    const mine = (): number => other.received.filter(({ from }) => from.id === this.id).length;
-    const before = mine();
+    const receivedCount = (): number => other.received.filter(({ from }) => from.id === this.id).length;
+    const before = receivedCount();
     await until(() => {
       (this.transport as Transport).send(envelope(this.id, other.id));
-      return mine() > before;
+      return receivedCount() > before;
     }, `${this.id} to reach ${other.id}`);
   }
 
-  async hears<K extends TransportEvent['kind']>(kind: K): Promise<Extract<TransportEvent, { kind: K }>> {
+  async waitForEvent<K extends TransportEvent['kind']>(
+    kind: K,
+  ): Promise<Extract<TransportEvent, { kind: K }>> {
     const found = (): TransportEvent | undefined => this.events.find((event) => event.kind === kind);
     await until(() => found() !== undefined, `${this.id} to observe ${kind}`);
     return found() as Extract<TransportEvent, { kind: K }>;
@@ -216,7 +220,7 @@ export class RawPeer {
     this.frame(encodeEnvelope(sent));
   }
 
-  async closes(): Promise<void> {
+  async waitForClose(): Promise<void> {
     await until(() => this.closed, 'the connection to be closed');
   }
 }

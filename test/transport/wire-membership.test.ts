@@ -16,23 +16,23 @@ const listOf = (count: number): BootstrapMember[] =>
 const keys = (count: number): Record<string, string> =>
   Object.fromEntries(Array.from({ length: count }, (_, i) => [`k${i}`, '']));
 
-const sent = (message: Message): string => reasonOf(() => encodeEnvelope(envelope(message)));
-const heard = (...fields: unknown[]): string => reasonOf(() => decodeEnvelope(packed(...fields)));
+const encodeResult = (message: Message): string => reasonOf(() => encodeEnvelope(envelope(message)));
+const decodeResult = (...fields: unknown[]): string => reasonOf(() => decodeEnvelope(packed(...fields)));
 const flat = (members: readonly BootstrapMember[]): string[] =>
   members.flatMap(({ id, address }) => [id, address]);
 
 describe('the encoder and the decoder enforce the same limits on bootstrap and join messages:', () => {
   const x = 'x'.repeat(256);
   const ue = 'ü'.repeat(256);
-  const most = x.slice(1);
+  const longest = x.slice(1);
   type Case = readonly [string, verdict: { readonly written: string; readonly read: string }, RegExp];
   const address = (of: string) => ({
-    written: sent(join({ address: of })),
-    read: heard(14, of, [], 0),
+    written: encodeResult(join({ address: of })),
+    read: decodeResult(14, of, [], 0),
   });
   const metadata = (of: Record<string, string>) => ({
-    written: sent(join({ metadata: of })),
-    read: heard(
+    written: encodeResult(join({ metadata: of })),
+    read: decodeResult(
       14,
       'a',
       Object.entries(of)
@@ -41,27 +41,27 @@ describe('the encoder and the decoder enforce the same limits on bootstrap and j
       0,
     ),
   });
-  const founders = (of: readonly BootstrapMember[]) => ({
-    written: sent(query(of)),
-    read: heard(10, flat(of)),
+  const bootstrapMembers = (of: readonly BootstrapMember[]) => ({
+    written: encodeResult(query(of)),
+    read: decodeResult(10, flat(of)),
   });
   const others = (of: readonly BootstrapMember[]) => ({
-    written: sent({ kind: 'BootstrapAnswer', empty: true, otherMembers: of }),
-    read: heard(11, true, flat(of)),
+    written: encodeResult({ kind: 'BootstrapAnswer', empty: true, otherMembers: of }),
+    read: decodeResult(11, true, flat(of)),
   });
   const leader = (of: BootstrapMember) => ({
-    written: sent({ kind: 'JoinAnswer', answer: 'ask-leader', boot: 1, leader: of }),
-    read: heard(15, 0, 1, flat([of])),
+    written: encodeResult({ kind: 'JoinAnswer', answer: 'ask-leader', boot: 1, leader: of }),
+    read: decodeResult(15, 0, 1, flat([of])),
   });
   const table: readonly Case[] = [
-    ['an address of 255 characters', address(most), /^accepted$/],
+    ['an address of 255 characters', address(longest), /^accepted$/],
     ['an address of 256 characters', address(x), /is not 1 to 255|expected a string, found byte 0xda/],
     ['an empty address', address(''), /the address "" is not 1 to 255 characters/],
     ['a non-ASCII address', address('zürich:1'), /printable ASCII/],
     ['an address with a line break', address('a\n:1'), /printable ASCII/],
     ['metadata with 32 keys', metadata(keys(32)), /^accepted$/],
     ['metadata with 33 keys', metadata(keys(33)), /metadata list has 33 items, but the limit is 32/],
-    ['a key and a value of 255 characters', metadata({ [most]: ue.slice(1) }), /^accepted$/],
+    ['a key and a value of 255 characters', metadata({ [longest]: ue.slice(1) }), /^accepted$/],
     [
       'a key of 256 characters',
       metadata({ [x]: '' }),
@@ -72,39 +72,48 @@ describe('the encoder and the decoder enforce the same limits on bootstrap and j
       metadata({ k: ue }),
       /metadata string of 256 characters exceeds the limit of 255/,
     ],
-    ['a list of 64 bootstrap members', founders(listOf(64)), /^accepted$/],
+    ['a list of 64 bootstrap members', bootstrapMembers(listOf(64)), /^accepted$/],
     [
       'a list of 65 bootstrap members',
-      founders(listOf(65)),
+      bootstrapMembers(listOf(65)),
       /members list has 65 items, but the limit is 64/,
     ],
     ['a list of 64 otherMembers', others(listOf(64)), /^accepted$/],
     ['a list of 65 otherMembers', others(listOf(65)), /members list has 65 items, but the limit is 64/],
     [
       'a bootstrap member with an invalid id',
-      founders([{ id: 'a b', address: 'a' }]),
+      bootstrapMembers([{ id: 'a b', address: 'a' }]),
       /member id "a b" is not a valid name/,
     ],
-    ['a bootstrap member with an empty address', founders([{ id: 'a', address: '' }]), /the address ""/],
+    [
+      'a bootstrap member with an empty address',
+      bootstrapMembers([{ id: 'a', address: '' }]),
+      /the address ""/,
+    ],
     ['a leader whose address is too long', leader({ id: 'a', address: x }), /255|found byte 0xda/],
   ];
-  for (const [what, { written, read }, why] of table) {
-    it(`${what}${why.test('accepted') ? ' is accepted' : ' is refused'}`, () => {
-      expect(written, 'writing').toMatch(why);
-      expect(read, 'reading').toMatch(why);
+  for (const [description, { written, read }, expected] of table) {
+    it(`${description}${expected.test('accepted') ? ' is accepted' : ' is refused'}`, () => {
+      expect(written, 'writing').toMatch(expected);
+      expect(read, 'reading').toMatch(expected);
     });
   }
 
   it('a lone surrogate, which UTF-8 cannot represent, is refused by the encoder', () => {
-    expect(sent(join({ metadata: { k: 'a\uD800' } }))).toMatch(/metadata string contains a lone surrogate/);
-    expect(sent(join({ metadata: { k: 'a\u{1F600}' } }))).toBe('accepted');
+    expect(encodeResult(join({ metadata: { k: 'a\uD800' } }))).toMatch(
+      /metadata string contains a lone surrogate/,
+    );
+    expect(encodeResult(join({ metadata: { k: 'a\u{1F600}' } }))).toBe('accepted');
   });
 
   it('a JoinAnswer with boot number 0 is refused', () => {
     const answer = { kind: 'JoinAnswer', answer: 'listed', leader: null } as const;
-    expect(sent({ ...answer, boot: 0 })).toMatch(/boot is 0, less than 1/);
-    expect(heard(15, 1, 0, null)).toMatch(/boot is 0, less than 1/);
-    expect([sent({ ...answer, boot: 1 }), heard(15, 1, 1, null)]).toEqual(['accepted', 'accepted']);
+    expect(encodeResult({ ...answer, boot: 0 })).toMatch(/boot is 0, less than 1/);
+    expect(decodeResult(15, 1, 0, null)).toMatch(/boot is 0, less than 1/);
+    expect([encodeResult({ ...answer, boot: 1 }), decodeResult(15, 1, 1, null)]).toEqual([
+      'accepted',
+      'accepted',
+    ]);
   });
 });
 
@@ -179,9 +188,9 @@ describe('decoding a bootstrap or join message refuses, with a reason,', () => {
     ['a trailing byte', withPayloads(packed(14, 'a', [], 0), 0), /1 trailing bytes after a JoinRequest/],
     ['a map in place of the cluster id', packr.pack([2, 'g', { a: 1 }]), /clusterId: expected a string/],
   ];
-  for (const [what, from, why] of cases) {
-    it(what, () => {
-      expect(reasonOf(() => decodeEnvelope(from))).toMatch(why);
+  for (const [description, from, expected] of cases) {
+    it(description, () => {
+      expect(reasonOf(() => decodeEnvelope(from))).toMatch(expected);
     });
   }
 });

@@ -3,7 +3,7 @@ import type { Message } from '../../src/raft/message.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../src/transport/wire.ts';
 import { envelope, packed, reasonOf, withPayloads } from './wire-fixtures.ts';
 
-const heard = (bytes: Uint8Array): string => reasonOf(() => decodeEnvelope(bytes));
+const decodeResult = (bytes: Uint8Array): string => reasonOf(() => decodeEnvelope(bytes));
 const requestId = { boot: 3, sequence: 7 };
 
 it.each<[string, Uint8Array, string]>([
@@ -23,8 +23,8 @@ it.each<[string, Uint8Array, string]>([
   ['refuses a response with first index 0', packed(23, 3, 7, 0, 4), 'first index is 0, less than 1'],
   ['accepts a known refusal reason', packed(24, 3, 7, 5), 'accepted'],
   ['refuses an unknown refusal reason', packed(24, 3, 7, 6), 'unknown refusal reason 6 in a ProposeAnswer'],
-])('decoding forwarded proposals %s', (_what, bytes, reason) => {
-  expect(heard(bytes)).toBe(reason);
+])('decoding forwarded proposals %s', (_description, bytes, reason) => {
+  expect(decodeResult(bytes)).toBe(reason);
 });
 
 it('encoding a ProposeAnswer with an unknown refusal reason fails', () => {

@@ -23,85 +23,88 @@ const refused = (reason: string): Message => ({
   reason: reason as RepairRefusal,
 });
 const noop = (index: number, term: number): Entry => ({ kind: 'noop', index, term });
-const holding = (count: number): Message => ({
+const answerWith = (count: number): Message => ({
   kind: 'RepairAnswer',
   requestId,
   held: true,
   entries: Array.from({ length: count }, (_, i) => noop(1 + i, 1)),
 });
 
-const sent = (message: Message): string => reasonOf(() => encodeEnvelope(envelope(message)));
-const heard = (bytes: Uint8Array): string => reasonOf(() => decodeEnvelope(bytes));
+const encodeResult = (message: Message): string => reasonOf(() => encodeEnvelope(envelope(message)));
+const decodeResult = (bytes: Uint8Array): string => reasonOf(() => decodeEnvelope(bytes));
 
 describe('the encoder and the decoder enforce the same rules on log repair messages:', () => {
-  const asked = (from: number, to: number, anchor: number, term = 2, bytesMax = 64) => ({
-    written: sent(request({ from, to, anchor: { index: anchor, term }, bytesMax })),
-    read: heard(packed(19, 3, 7, from, to, anchor, term, bytesMax)),
+  const requestResults = (from: number, to: number, anchor: number, term = 2, bytesMax = 64) => ({
+    written: encodeResult(request({ from, to, anchor: { index: anchor, term }, bytesMax })),
+    read: decodeResult(packed(19, 3, 7, from, to, anchor, term, bytesMax)),
   });
-  const given = (first: number, sizes: number[], runs: number[], ...entries: Entry[]) => ({
-    written: sent(answer(...entries)),
-    read: heard(packed(20, 3, 7, first, sizes, runs)),
+  const answerResults = (first: number, sizes: number[], runs: number[], ...entries: Entry[]) => ({
+    written: encodeResult(answer(...entries)),
+    read: decodeResult(packed(20, 3, 7, first, sizes, runs)),
   });
   const table: readonly (readonly [string, { readonly written: string; readonly read: string }, RegExp])[] = [
-    ['a request for only the anchor entry', asked(5, 5, 5), /^accepted$/],
-    ['a request for four entries before the anchor', asked(5, 8, 9), /^accepted$/],
-    ['a request for an empty range', asked(5, 4, 9), /the range of entries 5 to 4 is empty/],
-    ['an anchor before the end of the range', asked(5, 8, 7), /the anchor 7 is before entry 8/],
-    ['a request for entry 0', asked(0, 8, 9), /from is 0, less than 1/],
-    ['an anchor of term 0', asked(5, 8, 9, 0), /anchor term is 0, less than 1/],
-    ['a request with bytesMax 0', asked(5, 8, 9, 2, 0), /bytesMax is 0, less than 1/],
+    ['a request for only the anchor entry', requestResults(5, 5, 5), /^accepted$/],
+    ['a request for four entries before the anchor', requestResults(5, 8, 9), /^accepted$/],
+    ['a request for an empty range', requestResults(5, 4, 9), /the range of entries 5 to 4 is empty/],
+    ['an anchor before the end of the range', requestResults(5, 8, 7), /the anchor 7 is before entry 8/],
+    ['a request for entry 0', requestResults(0, 8, 9), /from is 0, less than 1/],
+    ['an anchor of term 0', requestResults(5, 8, 9, 0), /anchor term is 0, less than 1/],
+    ['a request with bytesMax 0', requestResults(5, 8, 9, 2, 0), /bytesMax is 0, less than 1/],
     [
       'a response with two entries',
-      given(5, [0, 0], [1, 1, 1, 1, 2, 1], noop(5, 1), noop(6, 2)),
+      answerResults(5, [0, 0], [1, 1, 1, 1, 2, 1], noop(5, 1), noop(6, 2)),
       /^accepted$/,
     ],
     [
       'a response with decreasing terms',
-      given(5, [0, 0], [1, 2, 1, 1, 1, 1], noop(5, 2), noop(6, 1)),
+      answerResults(5, [0, 0], [1, 2, 1, 1, 1, 1], noop(5, 2), noop(6, 1)),
       /term 1 follows term 2/,
     ],
     [
       'an entry of term 0',
-      given(5, [0], [1, 0, 1], noop(5, 0)),
+      answerResults(5, [0], [1, 0, 1], noop(5, 0)),
       /an entry has the invalid term 0|run term is 0/,
     ],
     [
       'an index beyond the safe integers',
-      given(2 ** 53, [0], [1, 1, 1], noop(2 ** 53, 1)),
+      answerResults(2 ** 53, [0], [1, 1, 1], noop(2 ** 53, 1)),
       /not a safe integer/,
     ],
     [
       'a response that starts at entry 0',
-      given(0, [0], [1, 1, 1], noop(0, 1)),
+      answerResults(0, [0], [1, 1, 1], noop(0, 1)),
       /first index is 0, less than 1/,
     ],
   ];
-  for (const [what, { written, read }, why] of table) {
-    it(`${what}${why.test('accepted') ? ' is accepted' : ' is refused'}`, () => {
-      expect(written, 'writing').toMatch(why);
-      expect(read, 'reading').toMatch(why);
+  for (const [description, { written, read }, expected] of table) {
+    it(`${description}${expected.test('accepted') ? ' is accepted' : ' is refused'}`, () => {
+      expect(written, 'writing').toMatch(expected);
+      expect(read, 'reading').toMatch(expected);
     });
   }
 
   it('a response must have between 1 and entriesPerMessageMax entries', () => {
-    expect(sent(answer())).toBe('a RepairAnswer has no entries');
-    expect(heard(packed(20, 3, 7, 5, [], []))).toBe('a RepairAnswer has no entries');
-    expect(sent(holding(1))).toBe('accepted');
-    expect(sent(holding(entriesPerMessageMax))).toBe('accepted');
-    expect(sent(holding(entriesPerMessageMax + 1))).toMatch(
+    expect(encodeResult(answer())).toBe('a RepairAnswer has no entries');
+    expect(decodeResult(packed(20, 3, 7, 5, [], []))).toBe('a RepairAnswer has no entries');
+    expect(encodeResult(answerWith(1))).toBe('accepted');
+    expect(encodeResult(answerWith(entriesPerMessageMax))).toBe('accepted');
+    expect(encodeResult(answerWith(entriesPerMessageMax + 1))).toMatch(
       /1048577 entries exceed the limit of 1048576 per message/,
     );
   });
 
   it('entries that are not consecutive cannot be encoded', () => {
-    expect(sent(answer(noop(5, 1), noop(7, 1)))).toBe('found entry 7 where entry 6 was expected');
+    expect(encodeResult(answer(noop(5, 1), noop(7, 1)))).toBe('found entry 7 where entry 6 was expected');
   });
 
   it('an unknown refusal reason can be neither encoded nor decoded', () => {
-    expect([sent(refused('compacted')), sent(refused('not-held'))]).toEqual(['accepted', 'accepted']);
-    expect(sent(refused('tired'))).toBe('reason is -1, less than 0');
-    expect(heard(packed(21, 3, 7, 1))).toBe('accepted');
-    expect(heard(packed(21, 3, 7, 2))).toBe('unknown refusal reason 2 in a RepairAnswer');
+    expect([encodeResult(refused('compacted')), encodeResult(refused('not-held'))]).toEqual([
+      'accepted',
+      'accepted',
+    ]);
+    expect(encodeResult(refused('tired'))).toBe('reason is -1, less than 0');
+    expect(decodeResult(packed(21, 3, 7, 1))).toBe('accepted');
+    expect(decodeResult(packed(21, 3, 7, 2))).toBe('unknown refusal reason 2 in a RepairAnswer');
   });
 });
 
@@ -145,9 +148,9 @@ describe('decoding a repair message refuses, with a reason,', () => {
     ],
     ['a request without bytesMax', packed(19, 3, 7, 5, 8, 9, 2), /kind 19 has 7 values, expected 8/],
   ];
-  for (const [what, bytes, why] of cases) {
-    it(what, () => {
-      expect(heard(bytes)).toMatch(why);
+  for (const [description, bytes, expected] of cases) {
+    it(description, () => {
+      expect(decodeResult(bytes)).toMatch(expected);
     });
   }
 
@@ -156,8 +159,8 @@ describe('decoding a repair message refuses, with a reason,', () => {
       envelope(answer({ kind: 'command', index: 5, term: 1, payload: Uint8Array.of(1, 2) }, noop(6, 1))),
     );
     for (let length = 0; length < bytes.length; length += 1) {
-      expect(heard(bytes.subarray(0, length)), `first ${length}`).not.toBe('accepted');
+      expect(decodeResult(bytes.subarray(0, length)), `first ${length}`).not.toBe('accepted');
     }
-    expect(heard(bytes)).toBe('accepted');
+    expect(decodeResult(bytes)).toBe('accepted');
   });
 });

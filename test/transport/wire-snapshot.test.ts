@@ -16,14 +16,14 @@ const chunk = (rest: Partial<InstallSnapshot> = {}, meta: Partial<SnapshotMeta> 
   ...rest,
 });
 
-const sent = (message: Message): string => reasonOf(() => encodeEnvelope(envelope(message)));
+const encodeResult = (message: Message): string => reasonOf(() => encodeEnvelope(envelope(message)));
 
 /** The header values of a valid chunk, in wire order. */
-const plain = { term: 5, index: 9, ofTerm: 4, size: 10, digest: DIGEST, offset: 7 };
+const plain = { term: 5, index: 9, snapshotTerm: 4, size: 10, digest: DIGEST, offset: 7 };
 const json = (text: string): number[] => [...new TextEncoder().encode(text)];
 const configuration = json(JSON.stringify(emptyConfiguration));
 
-function heard(
+function decodeResult(
   change: { readonly [K in keyof typeof plain]?: unknown } & { readonly configurationBytes?: number } = {},
   text: readonly number[] = configuration,
 ): string {
@@ -63,16 +63,16 @@ describe('an encoded snapshot chunk', () => {
 
 describe('the encoder and the decoder enforce the same rules on snapshot chunks:', () => {
   const table: readonly [string, written: string, read: string, RegExp][] = [
-    ['data up to the end of the snapshot', sent(chunk()), heard(), /^accepted$/],
+    ['data up to the end of the snapshot', encodeResult(chunk()), decodeResult(), /^accepted$/],
     [
       'data past the end of the snapshot',
-      sent(chunk({}, { size: 9 })),
-      heard({ size: 9 }),
+      encodeResult(chunk({}, { size: 9 })),
+      decodeResult({ size: 9 }),
       /bytes 7 to 10 are outside a snapshot of 9 bytes/,
     ],
     [
       'an empty chunk at the end of the snapshot',
-      sent(chunk({ offset: 10, data: new Uint8Array(0) })),
+      encodeResult(chunk({ offset: 10, data: new Uint8Array(0) })),
       reasonOf(() =>
         decodeEnvelope(encodeEnvelope(envelope(chunk({ offset: 10, data: new Uint8Array(0) })))),
       ),
@@ -80,48 +80,63 @@ describe('the encoder and the decoder enforce the same rules on snapshot chunks:
     ],
     [
       'a snapshot term equal to the message term',
-      sent(chunk({}, { term: 5 })),
-      heard({ ofTerm: 5 }),
+      encodeResult(chunk({}, { term: 5 })),
+      decodeResult({ snapshotTerm: 5 }),
       /^accepted$/,
     ],
     [
       'a snapshot term greater than the message term',
-      sent(chunk({}, { term: 6 })),
-      heard({ ofTerm: 6 }),
+      encodeResult(chunk({}, { term: 6 })),
+      decodeResult({ snapshotTerm: 6 }),
       /a snapshot of term 6 is in a message of the lower term 5/,
     ],
-    ['index 0', sent(chunk({}, { index: 0 })), heard({ index: 0 }), /snapshot index is 0, less than 1/],
-    ['term 0', sent(chunk({}, { term: 0 })), heard({ ofTerm: 0 }), /snapshot term is 0, less than 1/],
+    [
+      'index 0',
+      encodeResult(chunk({}, { index: 0 })),
+      decodeResult({ index: 0 }),
+      /snapshot index is 0, less than 1/,
+    ],
+    [
+      'term 0',
+      encodeResult(chunk({}, { term: 0 })),
+      decodeResult({ snapshotTerm: 0 }),
+      /snapshot term is 0, less than 1/,
+    ],
     [
       'a negative size',
-      sent(chunk({}, { size: -1 })),
-      heard({ size: -1 }),
+      encodeResult(chunk({}, { size: -1 })),
+      decodeResult({ size: -1 }),
       /snapshot size: expected an integer|size is -1|outside a snapshot of -1/,
     ],
-    ['a fractional offset', sent(chunk({ offset: 6.5 })), heard({ offset: 6.5 }), /offset is 6.5/],
+    [
+      'a fractional offset',
+      encodeResult(chunk({ offset: 6.5 })),
+      decodeResult({ offset: 6.5 }),
+      /offset is 6.5/,
+    ],
     [
       'a digest of 63 digits',
-      sent(chunk({}, { digest: DIGEST.slice(1) })),
-      heard({ digest: DIGEST.slice(1) }),
+      encodeResult(chunk({}, { digest: DIGEST.slice(1) })),
+      decodeResult({ digest: DIGEST.slice(1) }),
       /is not 64 lower-case hex digits/,
     ],
     [
       'an upper-case digest',
-      sent(chunk({}, { digest: DIGEST.toUpperCase() })),
-      heard({ digest: DIGEST.toUpperCase() }),
+      encodeResult(chunk({}, { digest: DIGEST.toUpperCase() })),
+      decodeResult({ digest: DIGEST.toUpperCase() }),
       /is not 64 lower-case hex digits/,
     ],
     [
       'a configuration with an invalid id',
-      sent(chunk({}, { configuration: { ...emptyConfiguration, id: 'x' } })),
-      heard({}, json(JSON.stringify({ ...emptyConfiguration, id: 'x' }))),
+      encodeResult(chunk({}, { configuration: { ...emptyConfiguration, id: 'x' } })),
+      decodeResult({}, json(JSON.stringify({ ...emptyConfiguration, id: 'x' }))),
       /configuration: configuration.id is "x"/,
     ],
   ];
-  for (const [what, written, read, why] of table) {
-    it(`${what}${why.test('accepted') ? ' is accepted' : ' is refused'}`, () => {
-      expect(written, 'writing').toMatch(why);
-      expect(read, 'reading').toMatch(why);
+  for (const [description, written, read, expected] of table) {
+    it(`${description}${expected.test('accepted') ? ' is accepted' : ' is refused'}`, () => {
+      expect(written, 'writing').toMatch(expected);
+      expect(read, 'reading').toMatch(expected);
     });
   }
 
@@ -129,8 +144,8 @@ describe('the encoder and the decoder enforce the same rules on snapshot chunks:
     const answer = { kind: 'InstallSnapshotResponse', term: 3, snapshotIndex: 1, offset: 0 } as const;
     const read = (snapshotTerm: number): string =>
       reasonOf(() => decodeEnvelope(packed(13, 3, 1, snapshotTerm, 0)));
-    expect([sent({ ...answer, snapshotTerm: 3 }), read(3)]).toEqual(['accepted', 'accepted']);
-    expect(sent({ ...answer, snapshotTerm: 4 })).toMatch(/snapshotTerm 4 is greater than term 3/);
+    expect([encodeResult({ ...answer, snapshotTerm: 3 }), read(3)]).toEqual(['accepted', 'accepted']);
+    expect(encodeResult({ ...answer, snapshotTerm: 4 })).toMatch(/snapshotTerm 4 is greater than term 3/);
     expect(read(4)).toMatch(/snapshotTerm 4 is greater than term 3/);
   });
 });
@@ -138,30 +153,30 @@ describe('the encoder and the decoder enforce the same rules on snapshot chunks:
 describe('decoding refuses, with a reason, a snapshot chunk with', () => {
   const deep = json(`{"id":${'['.repeat(100_000)}${']'.repeat(100_000)}}`);
   const cases: readonly [string, string, RegExp][] = [
-    ['garbage as its configuration', heard({}, [0xff, 0xfe]), /configuration: not valid UTF-8 JSON/],
-    ['no configuration', heard({}, []), /configuration: not valid UTF-8 JSON/],
-    ['a configuration that is a list', heard({}, json('[]')), /configuration is not an object/],
+    ['garbage as its configuration', decodeResult({}, [0xff, 0xfe]), /configuration: not valid UTF-8 JSON/],
+    ['no configuration', decodeResult({}, []), /configuration: not valid UTF-8 JSON/],
+    ['a configuration that is a list', decodeResult({}, json('[]')), /configuration is not an object/],
     [
       'unknown keys in its configuration',
-      heard({}, json('{"more":1}')),
+      decodeResult({}, json('{"more":1}')),
       /configuration has unknown keys: more/,
     ],
-    ['a very deeply nested configuration', heard({}, deep), /configuration.id is an object/],
+    ['a very deeply nested configuration', decodeResult({}, deep), /configuration.id is an object/],
     [
       'a configuration longer than the frame',
-      heard({ configurationBytes: 10_000 }),
+      decodeResult({ configurationBytes: 10_000 }),
       /claims 10000 bytes, but only/,
     ],
     [
       'a configuration length that extends into the data',
-      heard({ configurationBytes: configuration.length + 1 }),
+      decodeResult({ configurationBytes: configuration.length + 1 }),
       /not valid UTF-8 JSON/,
     ],
     ['missing fields', reasonOf(() => decodeEnvelope(packed(12, 5))), /kind 12 has 2 values, expected 8/],
   ];
-  for (const [what, reason, why] of cases) {
-    it(what, () => {
-      expect(reason).toMatch(why);
+  for (const [description, reason, expected] of cases) {
+    it(description, () => {
+      expect(reason).toMatch(expected);
     });
   }
 });

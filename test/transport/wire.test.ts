@@ -70,7 +70,8 @@ describe('an envelope', () => {
 
 describe('the route cache: envelopes from one sender', () => {
   const from = { id: 'n1', incarnation: '00000000000000aa', boot: 3 };
-  const comesBack = (sent: Envelope) => expect(decodeEnvelope(encodeEnvelope(sent))).toStrictEqual(sent);
+  const expectRoundTrip = (sent: Envelope) =>
+    expect(decodeEnvelope(encodeEnvelope(sent))).toStrictEqual(sent);
 
   it('keep their own group, cluster and receiver, even with more routes than the cache holds', () => {
     const rests = ['default', 'other'].flatMap((group) =>
@@ -85,7 +86,7 @@ describe('the route cache: envelopes from one sender', () => {
         ),
       ),
     );
-    for (const rest of [...rests, ...rests.toReversed()]) comesBack(envelope(query, rest));
+    for (const rest of [...rests, ...rests.toReversed()]) expectRoundTrip(envelope(query, rest));
   });
 
   it('encode the current sender and receiver after those objects are mutated', () => {
@@ -96,15 +97,15 @@ describe('the route cache: envelopes from one sender', () => {
       [sent.from, { incarnation: '00000000000000ab' }],
       [sent.to, { id: 'n6' }],
     ] as const;
-    comesBack(sent);
-    for (const [who, change] of changes) {
-      Object.assign(who, change);
-      comesBack(sent);
+    expectRoundTrip(sent);
+    for (const [identity, change] of changes) {
+      Object.assign(identity, change);
+      expectRoundTrip(sent);
     }
   });
 
   it('with an invalid group name are refused every time', () => {
-    comesBack(envelope(query, { from }));
+    expectRoundTrip(envelope(query, { from }));
     const encode = () => encodeEnvelope(envelope(query, { from, group: 'no name' }));
     expect([reasonOf(encode), reasonOf(encode)]).toEqual(
       Array(2).fill('group "no name" is not a valid name'),
@@ -126,8 +127,8 @@ describe('encodeInPieces()', () => {
     const [first, ...rest] = encodeInPieces(one, frameHeadBytes);
     expect(rest).toHaveLength(count - 1);
     sealFrame(first, rest);
-    const whole = encodeFrame(encodeEnvelope(one));
-    expect(Buffer.concat([first, ...rest]).equals(whole)).toBe(true);
+    const contiguous = encodeFrame(encodeEnvelope(one));
+    expect(Buffer.concat([first, ...rest]).equals(contiguous)).toBe(true);
   });
 
   it('returns large payloads without copying them', () => {
@@ -338,9 +339,9 @@ describe('decoding an envelope refuses, with a reason,', () => {
     ],
     ['boot number 0', packr.pack([2, 'g', null, 'n1', '00000000000000aa', 0]), /from.boot is 0, less than 1/],
   ];
-  for (const [what, bytes, why] of cases) {
-    it(what, () => {
-      expect(reasonOf(() => decodeEnvelope(bytes))).toMatch(why);
+  for (const [description, bytes, expected] of cases) {
+    it(description, () => {
+      expect(reasonOf(() => decodeEnvelope(bytes))).toMatch(expected);
     });
   }
 
@@ -354,13 +355,13 @@ describe('decoding an envelope refuses, with a reason,', () => {
   it('an array that claims a huge length, without allocating it', () => {
     const claimed = [0xdd, 0x7f, 0xff, 0xff, 0xff];
     const fields = packed(5, 5, 1, 1, 0, 0, 0);
-    const lie = (claim: readonly number[]) =>
+    const decodeWithClaim = (claim: readonly number[]) =>
       reasonOf(() => decodeEnvelope(Uint8Array.from([...fields.subarray(0, -2), ...claim])));
     expect(reasonOf(() => decodeEnvelope(Uint8Array.from(claimed)))).toMatch(
       /ends in the middle of wire version/,
     );
-    expect(lie(claimed)).toMatch(/2147483647 entries exceed the limit of/);
-    expect(lie([0xdd, 0x00, 0x0f, 0xff, 0xff])).toMatch(/ends in the middle of payload size/);
+    expect(decodeWithClaim(claimed)).toMatch(/2147483647 entries exceed the limit of/);
+    expect(decodeWithClaim([0xdd, 0x00, 0x0f, 0xff, 0xff])).toMatch(/ends in the middle of payload size/);
   });
 });
 
@@ -436,17 +437,17 @@ describe('encoding an envelope refuses, with a reason,', () => {
       /from.boot is 0, less than 1/,
     ],
   ];
-  for (const [what, sent, why] of cases) {
-    it(what, () => {
-      expect(reasonOf(() => encodeEnvelope(sent))).toMatch(why);
+  for (const [description, sent, expected] of cases) {
+    it(description, () => {
+      expect(reasonOf(() => encodeEnvelope(sent))).toMatch(expected);
     });
   }
 
   it('more than entriesPerMessageMax entries, but accepts exactly that many', () => {
     const noops = (count: number) =>
       Array.from({ length: count }, (_, i) => ({ kind: 'noop', index: 11 + i, term: 5 }) as const);
-    const most = envelope(append({ entries: noops(entriesPerMessageMax) }));
-    const { message } = decodeEnvelope(encodeEnvelope(most));
+    const largest = envelope(append({ entries: noops(entriesPerMessageMax) }));
+    const { message } = decodeEnvelope(encodeEnvelope(largest));
     expect(message.kind === 'AppendEntries' && message.entries.length).toBe(entriesPerMessageMax);
     const more = envelope(append({ entries: noops(entriesPerMessageMax + 1) }));
     expect(reasonOf(() => encodeEnvelope(more))).toMatch(

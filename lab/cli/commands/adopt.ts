@@ -15,7 +15,7 @@ export function registerAdopt(cli: Cli): void {
     .action(async (made: string, options: { into: string; replace?: true }) => {
       const { adoptCommand } = await import('../adopt.ts');
       cli.exitWith(
-        await adoptCommand({ made, into: options.into, replace: options.replace === true }, cli.machine),
+        await adoptCommand({ made, into: options.into, replace: options.replace === true }, cli.env),
       );
     });
 }

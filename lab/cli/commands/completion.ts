@@ -8,7 +8,7 @@ export function registerCompletion(cli: Cli): void {
     .addHelpText('after', COMPLETION_HELP)
     .action(async (shell: string) => {
       const { completionCommand } = await import('../completion.ts');
-      cli.exitWith(completionCommand(shell, command.parent ?? command, cli.machine));
+      cli.exitWith(completionCommand(shell, command.parent ?? command, cli.env));
     });
 }
 

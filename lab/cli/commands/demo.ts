@@ -6,6 +6,6 @@ export function registerDemo(cli: Cli): void {
     .description('Watch three replicas survive a partition and a crash.')
     .action(async () => {
       const { demoCommand } = await import('../demo.ts');
-      cli.exitWith(await demoCommand(cli.machine));
+      cli.exitWith(await demoCommand(cli.env));
     });
 }

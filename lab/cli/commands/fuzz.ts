@@ -23,11 +23,11 @@ export function registerFuzz(cli: Cli): void {
     .action(async (options: FuzzArguments) => {
       if (options.machine !== undefined) {
         const { fuzzMachineCommand } = await import('../fuzz-machine.ts');
-        cli.exitWith(await fuzzMachineCommand({ ...options, machine: options.machine }, cli.machine));
+        cli.exitWith(await fuzzMachineCommand({ ...options, machine: options.machine }, cli.env));
         return;
       }
       const { fuzzCommand } = await import('../fuzz.ts');
-      cli.exitWith(await fuzzCommand(options, cli.machine));
+      cli.exitWith(await fuzzCommand(options, cli.env));
     });
 }
 

@@ -7,8 +7,8 @@ export function registerHelp(cli: Cli): void {
     .argument('[command]', 'command name; omit it to list all commands')
     .action((name?: string) => {
       const program = help.parent ?? help;
-      const asked = name === undefined ? program : program.commands.find((one) => one.name() === name);
-      if (asked === undefined) return program.error(`error: unknown command '${name}'`);
-      asked.outputHelp();
+      const command = name === undefined ? program : program.commands.find((one) => one.name() === name);
+      if (command === undefined) return program.error(`error: unknown command '${name}'`);
+      command.outputHelp();
     });
 }

@@ -7,6 +7,6 @@ export function registerInit(cli: Cli): void {
     .argument('[folder]', 'project directory; created if it does not exist', '.')
     .action(async (folder: string) => {
       const { initCommand } = await import('../init.ts');
-      cli.exitWith(initCommand(folder, cli.machine));
+      cli.exitWith(initCommand(folder, cli.env));
     });
 }

@@ -11,7 +11,7 @@ export function registerInspect(cli: Cli): void {
     .addHelpText('after', INSPECT_HELP)
     .action(async (directories: string[], options: { entries?: string; group?: string }) => {
       const { inspectCommand } = await import('../inspect.ts');
-      cli.exitWith(await inspectCommand({ directories, ...options }, cli.machine));
+      cli.exitWith(await inspectCommand({ directories, ...options }, cli.env));
     });
 }
 

@@ -6,6 +6,6 @@ export function registerList(cli: Cli): void {
     .description('List the built-in scenarios, which `kontiki run` accepts by name.')
     .action(async () => {
       const { listCommand } = await import('../list.ts');
-      cli.exitWith(listCommand(cli.machine));
+      cli.exitWith(listCommand(cli.env));
     });
 }

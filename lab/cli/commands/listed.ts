@@ -1,4 +1,4 @@
 /** Collects the values of a command-line option that may be given more than once. */
-export function listed(text: string, before: readonly string[] = []): string[] {
-  return [...before, text];
+export function collectValues(text: string, previous: readonly string[] = []): string[] {
+  return [...previous, text];
 }

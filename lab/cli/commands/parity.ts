@@ -19,6 +19,6 @@ export function registerParity(cli: Cli): void {
     .action(async (positionals: string[], options: ParityArguments) => {
       const { parityCommand } = await import('../parity.ts');
       const simulated: Runner = async (...arguments_) => (await cli.loadRunner())(...arguments_);
-      cli.exitWith(await parityCommand(positionals, options, cli.machine, simulated));
+      cli.exitWith(await parityCommand(positionals, options, cli.env, simulated));
     });
 }

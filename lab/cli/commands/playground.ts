@@ -6,6 +6,6 @@ export function registerPlayground(cli: Cli): void {
     .description('Step through a cluster in your browser, running the real Raft core.')
     .action(async () => {
       const { playgroundCommand } = await import('../playground.ts');
-      cli.exitWith(playgroundCommand(cli.machine));
+      cli.exitWith(playgroundCommand(cli.env));
     });
 }

@@ -1,5 +1,5 @@
 import type { Cli } from '../cli.ts';
-import { listed } from './listed.ts';
+import { collectValues } from './listed.ts';
 
 export function registerRecover(cli: Cli): void {
   cli
@@ -14,7 +14,11 @@ export function registerRecover(cli: Cli): void {
       '--out <dir>',
       'directory in which to create <dir>/<id> for each member; must not exist yet',
     )
-    .requiredOption('--member <id=host:port>', 'a member of the new cluster; repeat for each member', listed)
+    .requiredOption(
+      '--member <id=host:port>',
+      'a member of the new cluster; repeat for each member',
+      collectValues,
+    )
     .option('--group <name>', 'the group to recover, if the directories hold several')
     .option(
       '--confirm <phrase>',
@@ -27,7 +31,7 @@ export function registerRecover(cli: Cli): void {
         options: { out: string; member: string[]; group?: string; confirm?: string },
       ) => {
         const { recoverCommand } = await import('../recover.ts');
-        cli.exitWith(await recoverCommand({ directories, ...options }, cli.machine));
+        cli.exitWith(await recoverCommand({ directories, ...options }, cli.env));
       },
     );
 }

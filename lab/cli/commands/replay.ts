@@ -16,7 +16,7 @@ export function registerReplay(cli: Cli): void {
     .addHelpText('after', REPLAY_HELP)
     .action(async (file: string, options: { seed: string; from: string; until?: string }) => {
       const { replayCommand } = await import('../replay.ts');
-      cli.exitWith(await replayCommand({ file, ...options }, cli.machine));
+      cli.exitWith(await replayCommand({ file, ...options }, cli.env));
     });
 }
 

@@ -1,5 +1,5 @@
 import type { Cli } from '../cli.ts';
-import { listed } from './listed.ts';
+import { collectValues } from './listed.ts';
 
 export function registerRestore(cli: Cli): void {
   cli
@@ -11,14 +11,18 @@ export function registerRestore(cli: Cli): void {
       '--out <dir>',
       'directory in which to create <dir>/<id> for each member; must not exist yet',
     )
-    .requiredOption('--member <id=host:port>', 'a member of the new cluster; repeat for each member', listed)
+    .requiredOption(
+      '--member <id=host:port>',
+      'a member of the new cluster; repeat for each member',
+      collectValues,
+    )
     .option('--backend <name>', 'storage backend of the new members: files or level', 'files')
     .option('--shards <n>', 'number of storage shards over which each member spreads its groups', '1')
     .addHelpText('after', RESTORE_HELP)
     .action(
       async (backup: string, options: { out: string; member: string[]; backend: string; shards: string }) => {
         const { restoreCommand } = await import('../restore.ts');
-        cli.exitWith(await restoreCommand({ backup, ...options }, cli.machine));
+        cli.exitWith(await restoreCommand({ backup, ...options }, cli.env));
       },
     );
 }

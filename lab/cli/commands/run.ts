@@ -1,7 +1,7 @@
 import type { Cli } from '../cli.ts';
 import type { RunArguments } from '../run-request.ts';
 import type { Runner } from '../runner.ts';
-import { listed } from './listed.ts';
+import { collectValues } from './listed.ts';
 
 export function registerRun(cli: Cli): void {
   cli
@@ -24,7 +24,7 @@ export function registerRun(cli: Cli): void {
     .option(
       '--replica <id=folder>',
       'with --world processes: run this replica from another build; repeat for the same id to switch builds when it restarts after a `close` fault',
-      listed,
+      collectValues,
     )
     .addHelpText(
       'after',
@@ -36,7 +36,7 @@ export function registerRun(cli: Cli): void {
     .allowUnknownOption()
     .action(async (positionals: string[], options: Omit<RunArguments, 'positionals'>) => {
       const { runCommand } = await import('../run.ts');
-      const lazily: Runner = async (...arguments_) => (await cli.loadRunner())(...arguments_);
-      cli.exitWith(await runCommand({ positionals, ...options }, cli.machine, lazily));
+      const lazyRunner: Runner = async (...arguments_) => (await cli.loadRunner())(...arguments_);
+      cli.exitWith(await runCommand({ positionals, ...options }, cli.env, lazyRunner));
     });
 }

@@ -7,6 +7,6 @@ export function registerSchema(cli: Cli): void {
     .option('--markdown', 'print a Markdown reference of every setting instead, with examples')
     .action(async (options: { markdown?: true }) => {
       const { schemaCommand } = await import('../schema.ts');
-      cli.exitWith(schemaCommand(options, cli.machine));
+      cli.exitWith(schemaCommand(options, cli.env));
     });
 }

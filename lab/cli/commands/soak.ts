@@ -10,7 +10,7 @@ export function registerSoak(cli: Cli): void {
     .addHelpText('after', SOAK_HELP)
     .action(async (options: SoakArguments) => {
       const { soakCommand } = await import('../soak.ts');
-      cli.exitWith(await soakCommand(options, cli.machine));
+      cli.exitWith(await soakCommand(options, cli.env));
     });
 }
 

@@ -12,6 +12,6 @@ export function registerToxiproxy(cli: Cli): void {
     .addHelpText('after', '\nExit codes:\n  2    invalid input\n  130  stopped with Ctrl-C')
     .action(async (options: ToxiproxyArguments) => {
       const { toxiproxyCommand } = await import('../toxiproxy.ts');
-      cli.exitWith(await toxiproxyCommand(options, cli.machine));
+      cli.exitWith(await toxiproxyCommand(options, cli.env));
     });
 }

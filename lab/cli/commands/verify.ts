@@ -10,7 +10,7 @@ export function registerVerify(cli: Cli): void {
     .addHelpText('after', VERIFY_HELP)
     .action(async (directories: string[], options: { json?: true }) => {
       const { verifyCommand } = await import('../verify.ts');
-      cli.exitWith(await verifyCommand({ directories, json: options.json === true }, cli.machine));
+      cli.exitWith(await verifyCommand({ directories, json: options.json === true }, cli.env));
     });
 }
 

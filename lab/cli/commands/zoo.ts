@@ -20,6 +20,6 @@ export function registerZoo(cli: Cli): void {
     )
     .action(async (names: string[], options: Omit<ZooArguments, 'names'>) => {
       const { zooCommand } = await import('../zoo.ts');
-      cli.exitWith(await zooCommand({ names, ...options }, cli.machine));
+      cli.exitWith(await zooCommand({ names, ...options }, cli.env));
     });
 }

@@ -3,29 +3,29 @@ import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Action } from '../action.ts';
 import type { Replica } from '../replica.ts';
 import { REPLICAS_MAX, type World } from '../world.ts';
-import { lookInWords, lookOf, termOf } from './look.ts';
+import { statusLabels, statusOf, termOf } from './look.ts';
 
-interface ChosenProps {
+interface SelectionPanelProps {
   readonly world: World;
-  readonly chosen: NodeId | null;
+  readonly selected: NodeId | null;
   readonly act: (action: Action) => void;
 }
 
 /** Shows the actions for the selected replica, or for the cluster if no replica is selected. */
-export function Chosen({ world, chosen, act }: ChosenProps) {
-  const replica = world.replicas.find(({ id }) => id === chosen);
+export function SelectionPanel({ world, selected, act }: SelectionPanelProps) {
+  const replica = world.replicas.find(({ id }) => id === selected);
   return (
     <section class="chosen-one" aria-label={replica?.id ?? 'The cluster'}>
       {replica === undefined ? (
-        <Everyone world={world} act={act} />
+        <ClusterActions world={world} act={act} />
       ) : (
-        <One replica={replica} world={world} act={act} />
+        <ReplicaActions replica={replica} world={world} act={act} />
       )}
     </section>
   );
 }
 
-function Everyone({ world, act }: Omit<ChosenProps, 'chosen'>) {
+function ClusterActions({ world, act }: Omit<SelectionPanelProps, 'selected'>) {
   const { leader, replicas } = world;
   const free = Array.from({ length: REPLICAS_MAX }, (_, at) => `n${at + 1}`).find(
     (id) => !replicas.some((replica) => replica.id === id),
@@ -52,15 +52,19 @@ function Everyone({ world, act }: Omit<ChosenProps, 'chosen'>) {
   );
 }
 
-function One({ replica, world, act }: { readonly replica: Replica } & Omit<ChosenProps, 'chosen'>) {
+function ReplicaActions({
+  replica,
+  world,
+  act,
+}: { readonly replica: Replica } & Omit<SelectionPanelProps, 'selected'>) {
   const { id, core } = replica;
-  const look = lookOf(replica);
+  const status = statusOf(replica);
   const others = world.replicas.filter((one) => one.id !== id);
   const isCutOff = others.every((one) => world.network.isCut(id, one.id));
   return (
     <>
       <h2>
-        {id}: {lookInWords[look]}, term {termOf(replica)}
+        {id}: {statusLabels[status]}, term {termOf(replica)}
       </h2>
       <div class="row">
         <button type="button" disabled={core === null} onClick={() => act({ kind: 'propose', to: id })}>
@@ -72,17 +76,17 @@ function One({ replica, world, act }: { readonly replica: Replica } & Omit<Chose
         <button type="button" onClick={() => act({ kind: isCutOff ? 'reconnect' : 'cut-off', id })}>
           {isCutOff ? 'Reconnect' : 'Isolate'}
         </button>
-        {look !== 'outside' && (
+        {status !== 'outside' && (
           <button type="button" disabled={world.leader === null} onClick={() => act({ kind: 'remove', id })}>
             Remove from the cluster
           </button>
         )}
-        {look === 'outside' && (
+        {status === 'outside' && (
           <button type="button" disabled={world.leader === null} onClick={() => act({ kind: 'add', id })}>
             Add to the cluster
           </button>
         )}
-        {look === 'follows' && (
+        {status === 'follows' && (
           <button
             type="button"
             disabled={world.leader === null}

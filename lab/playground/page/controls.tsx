@@ -3,7 +3,7 @@ import { type Player, speeds } from './player.ts';
 interface ControlsProps {
   readonly player: Player;
   /** Applies an update to the player and re-renders the page. */
-  readonly change: (how: (player: Player) => void) => void;
+  readonly change: (update: (player: Player) => void) => void;
 }
 
 /** The playback controls: run and pause, single steps, speed, and a slider to go back to any step. */
@@ -32,11 +32,11 @@ export function Controls({ player, change }: ControlsProps) {
           Step →
         </button>
         <label class="speed">
-          {speedInWords(speeds[speed] ?? 1)}
+          {describeSpeed(speeds[speed] ?? 1)}
           <input
             type="range"
             aria-label="Speed"
-            aria-valuetext={speedInWords(speeds[speed] ?? 1)}
+            aria-valuetext={describeSpeed(speeds[speed] ?? 1)}
             min="0"
             max={speeds.length - 1}
             value={speed}
@@ -62,12 +62,12 @@ export function Controls({ player, change }: ControlsProps) {
           onInput={({ currentTarget }) => change((it) => it.goTo(Number(currentTarget.value)))}
         />
       </label>
-      <p class="hint">{whereInWords(player)}</p>
-      {player.left.length > 0 && (
+      <p class="hint">{positionHint(player)}</p>
+      {player.savedHistories.length > 0 && (
         <p class="row">
           History {player.name}. Go to
-          {player.left.map(({ name, steps: length }, at) => (
-            <button key={name} type="button" onClick={() => change((it) => it.swap(at))}>
+          {player.savedHistories.map(({ name, steps: length }, at) => (
+            <button key={name} type="button" onClick={() => change((it) => it.switchHistory(at))}>
               {name} ({length} steps)
             </button>
           ))}
@@ -77,12 +77,12 @@ export function Controls({ player, change }: ControlsProps) {
   );
 }
 
-function speedInWords(speed: number): string {
+function describeSpeed(speed: number): string {
   if (speed === 1) return 'real time';
   return speed < 1 ? `${Math.round(1 / speed)} times slower` : `${speed} times faster`;
 }
 
-function whereInWords({ run }: Player): string {
+function positionHint({ run }: Player): string {
   if (run.isFull)
     return 'This history has reached its step limit. Go back to an earlier step, or start a new cluster.';
   if (run.nextAt === null) return 'No more events are scheduled.';

@@ -11,10 +11,10 @@ export const RADIUS = 50;
 const RING = 200;
 const MIDDLE: Point = { x: 265, y: 265 };
 /** The sideways offset of a message from its link, so that messages in opposite directions do not overlap. */
-const SIDE = 9;
+const LANE_OFFSET = 9;
 
 /** Returns the position of each replica on a ring, with the first at the top. */
-export function placesOf({ replicas }: World): Map<NodeId, Point> {
+export function positionsOf({ replicas }: World): Map<NodeId, Point> {
   return new Map(
     replicas.map(({ id }, at) => {
       const angle = (2 * Math.PI * at) / replicas.length - Math.PI / 2;
@@ -26,13 +26,13 @@ export function placesOf({ replicas }: World): Map<NodeId, Point> {
 /**
  * Returns the point at `fraction` (0 to 1) of the way from the edge of one replica to the edge of the other.
  */
-export function onTheWay(from: Point, to: Point, share: number): Point {
+export function pointOnLink(from: Point, to: Point, fraction: number): Point {
   const length = Math.hypot(to.x - from.x, to.y - from.y);
   const [dx, dy] = [(to.x - from.x) / length, (to.y - from.y) / length];
-  const far = RADIUS + (length - 2 * RADIUS) * share;
-  return { x: from.x + dx * far - dy * SIDE, y: from.y + dy * far + dx * SIDE };
+  const distance = RADIUS + (length - 2 * RADIUS) * fraction;
+  return { x: from.x + dx * distance - dy * LANE_OFFSET, y: from.y + dy * distance + dx * LANE_OFFSET };
 }
 
-export function between(a: Point, b: Point): Point {
+export function midpoint(a: Point, b: Point): Point {
   return { x: (a.x + b.x) / 2, y: (a.y + b.y) / 2 };
 }

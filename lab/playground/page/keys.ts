@@ -1,6 +1,6 @@
 import type { Player } from './player.ts';
 
-export const keysInWords: readonly (readonly [string, string])[] = [
+export const keyHelp: readonly (readonly [string, string])[] = [
   ['Space', 'run or pause'],
   ['← →', 'step back or forward'],
   ['1 to 7', 'select a replica'],
@@ -11,7 +11,7 @@ export const keysInWords: readonly (readonly [string, string])[] = [
 ];
 
 /** Returns the handler for a keyboard shortcut, or null if the key has none. */
-export function actOf(key: string): ((player: Player) => void) | null {
+export function keyHandler(key: string): ((player: Player) => void) | null {
   switch (key) {
     case ' ':
       return (player) => {
@@ -23,34 +23,34 @@ export function actOf(key: string): ((player: Player) => void) | null {
       return (player) => player.step();
     case 'Escape':
       return (player) => {
-        player.chosen = null;
+        player.selected = null;
       };
     case 'v':
       return (player) => {
-        const to = player.chosen ?? player.run.world.leader?.id;
+        const to = player.selected ?? player.run.world.leader?.id;
         if (to !== undefined) player.act({ kind: 'propose', to });
       };
     case 'c':
       return (player) => {
-        const replica = player.run.world.replica(player.chosen ?? '');
+        const replica = player.run.world.replica(player.selected ?? '');
         if (replica !== undefined)
           player.act({ kind: replica.core === null ? 'restart' : 'crash', id: replica.id });
       };
     case 'x':
-      return cutOrJoin;
+      return toggleIsolation;
     default:
       return /^[1-7]$/.test(key)
         ? (player) => {
-            if (player.run.world.replica(`n${key}`) !== undefined) player.chosen = `n${key}`;
+            if (player.run.world.replica(`n${key}`) !== undefined) player.selected = `n${key}`;
           }
         : null;
   }
 }
 
-function cutOrJoin(player: Player): void {
+function toggleIsolation(player: Player): void {
   const { replicas, network } = player.run.world;
-  const { chosen } = player;
-  if (chosen === null) return;
-  const isCutOff = replicas.every(({ id }) => id === chosen || network.isCut(id, chosen));
-  player.act({ kind: isCutOff ? 'reconnect' : 'cut-off', id: chosen });
+  const { selected } = player;
+  if (selected === null) return;
+  const isCutOff = replicas.every(({ id }) => id === selected || network.isCut(id, selected));
+  player.act({ kind: isCutOff ? 'reconnect' : 'cut-off', id: selected });
 }

@@ -1,5 +1,5 @@
 import type { Message } from '../../../src/raft/message.ts';
-import { MessageMark } from './messages.tsx';
+import { MessageIcon } from './messages.tsx';
 
 const votes: Message = {
   kind: 'RequestVote',
@@ -23,13 +23,13 @@ export function Legend() {
   return (
     <p class="legend hint">
       <span>
-        <MessageMark message={votes} /> votes
+        <MessageIcon message={votes} /> votes
       </span>{' '}
       <span>
-        <MessageMark message={entries} /> entries
+        <MessageIcon message={entries} /> entries
       </span>{' '}
       <span>
-        <MessageMark message={beat} /> heartbeats
+        <MessageIcon message={beat} /> heartbeats
       </span>{' '}
       <span>responses are hollow</span>
     </p>

@@ -3,9 +3,9 @@ import type { Replica } from '../replica.ts';
 /**
  * The status that a replica is shown with. Each status has its own label and outline, as well as a colour.
  */
-export type Look = 'leads' | 'follows' | 'asks' | 'campaigns' | 'down' | 'learns' | 'outside';
+export type ReplicaStatus = 'leads' | 'follows' | 'asks' | 'campaigns' | 'down' | 'learns' | 'outside';
 
-export const lookInWords: Readonly<Record<Look, string>> = {
+export const statusLabels: Readonly<Record<ReplicaStatus, string>> = {
   leads: 'leader',
   follows: 'follower',
   asks: 'pre-candidate',
@@ -15,7 +15,7 @@ export const lookInWords: Readonly<Record<Look, string>> = {
   outside: 'non-member',
 };
 
-export function lookOf({ core, id }: Replica): Look {
+export function statusOf({ core, id }: Replica): ReplicaStatus {
   if (core === null) return 'down';
   const { role, configurations } = core.state;
   if (role === 'leader') return 'leads';

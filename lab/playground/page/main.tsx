@@ -2,17 +2,17 @@ import { Component, render } from 'preact';
 import type { Action } from '../action.ts';
 import { Run } from '../run.ts';
 import { suggest } from '../suggest.ts';
-import { Chosen } from './chosen.tsx';
+import { SelectionPanel } from './chosen.tsx';
 import { Controls } from './controls.tsx';
-import { actOf, keysInWords } from './keys.ts';
+import { keyHandler, keyHelp } from './keys.ts';
 import { Legend } from './legend.tsx';
 import { Logs } from './logs.tsx';
-import { OnTheWay } from './on-the-way.tsx';
-import { Picture } from './picture.tsx';
+import { InFlightMessages } from './on-the-way.tsx';
+import { ClusterDiagram } from './picture.tsx';
 import { Player } from './player.ts';
 import { Sharing } from './sharing.tsx';
-import { Still } from './still.ts';
-import { latestNews, Now, Story, spoken } from './story.tsx';
+import { Memo } from './still.ts';
+import { CurrentStep, EventList, latestMajorStep, screenReaderText } from './story.tsx';
 import css from './style.css';
 
 /** A seed for which the first two elections are simple: a single candidate campaigns and wins. */
@@ -25,14 +25,14 @@ const FRAME_MS_MAX = 100;
 
 class Playground extends Component {
   readonly #player = new Player(new Run({ replicas: 5, seed: FIRST_SEED }));
-  readonly #calm = matchMedia('(prefers-reduced-motion: reduce)');
+  readonly #reducedMotion = matchMedia('(prefers-reduced-motion: reduce)');
   #frameAt = 0;
   #seed = FIRST_SEED;
-  #linkIsBad = false;
+  #isLinkInvalid = false;
 
   override componentDidMount(): void {
-    this.#followAddress();
-    addEventListener('hashchange', () => this.#followAddress());
+    this.#loadFromUrl();
+    addEventListener('hashchange', () => this.#loadFromUrl());
     addEventListener('keydown', (event) => this.#onKey(event));
     // Remove the focus after a mouse click, or the next Space would press the same button again. Keyboard
     // activation keeps the focus.
@@ -44,17 +44,17 @@ class Playground extends Component {
 
   #frame(now: number): void {
     if (this.#player.isPlaying) {
-      this.#player.pass(Math.min(FRAME_MS_MAX, now - this.#frameAt));
+      this.#player.advance(Math.min(FRAME_MS_MAX, now - this.#frameAt));
       this.setState({});
     }
     this.#frameAt = now;
     requestAnimationFrame((next) => this.#frame(next));
   }
 
-  #followAddress(): void {
+  #loadFromUrl(): void {
     const link = location.hash.slice(1);
     if (link === '') return;
-    this.#linkIsBad = !this.#player.follow(link);
+    this.#isLinkInvalid = !this.#player.loadLink(link);
     this.setState({});
   }
 
@@ -65,14 +65,14 @@ class Playground extends Component {
     // A focused control handles its own keys, which take precedence over the shortcuts.
     const hasFocus = target instanceof Element && target.closest('button, input, summary, a') !== null;
     if (hasFocus && /^( |Enter|Arrow.*)$/.test(key)) return;
-    const act = actOf(key);
+    const act = keyHandler(key);
     if (act === null) return;
     event.preventDefault();
     this.#change(act);
   }
 
-  readonly #change = (how: (player: Player) => void): void => {
-    how(this.#player);
+  readonly #change = (update: (player: Player) => void): void => {
+    update(this.#player);
     this.setState({});
   };
 
@@ -80,11 +80,11 @@ class Playground extends Component {
 
   override render() {
     const player = this.#player;
-    const { run, generation, isPlaying, chosen } = player;
+    const { run, generation, isPlaying, selected } = player;
     const { world } = run;
     const { steps } = world;
-    const moment = `${generation} ${steps.length} ${isPlaying} ${chosen}`;
-    const news = latestNews(steps);
+    const moment = `${generation} ${steps.length} ${isPlaying} ${selected}`;
+    const latestEvent = latestMajorStep(steps);
     return (
       <>
         <header>
@@ -93,31 +93,37 @@ class Playground extends Component {
             How <a href="https://raft.github.io">Raft</a> keeps replicas in agreement. This page runs the real
             Raft core of Kontiki; only the clock, disks and network are simulated.
           </p>
-          {this.#linkIsBad && <p role="alert">The link is invalid, so a new cluster was started.</p>}
+          {this.#isLinkInvalid && <p role="alert">The link is invalid, so a new cluster was started.</p>}
         </header>
         <main>
           <div class="seen">
-            <Still by={moment} draw={() => <Suggested run={run} act={this.#act} />} />
-            <Picture
+            <Memo cacheKey={moment} content={() => <Suggested run={run} act={this.#act} />} />
+            <ClusterDiagram
               player={player}
-              isCalm={this.#calm.matches}
-              choose={(id) =>
+              reducedMotion={this.#reducedMotion.matches}
+              select={(id) =>
                 this.#change((it) => {
-                  it.chosen = it.chosen === id ? null : id;
+                  it.selected = it.selected === id ? null : id;
                 })
               }
             />
             <Legend />
             <Controls player={player} change={this.#change} />
-            <Still by={moment} draw={() => <Now step={isPlaying ? news : (steps.at(-1) ?? null)} />} />
+            <Memo
+              cacheKey={moment}
+              content={() => <CurrentStep step={isPlaying ? latestEvent : (steps.at(-1) ?? null)} />}
+            />
           </div>
           <div class="told">
-            <Still by={moment} draw={() => <Chosen world={world} chosen={chosen} act={this.#act} />} />
-            <Still by={moment} draw={() => <Logs world={world} />} />
-            {!isPlaying && <OnTheWay world={world} act={this.#act} />}
-            <Still
-              by={moment}
-              draw={() => <Story steps={steps} goTo={(step) => this.#change((it) => it.goTo(step))} />}
+            <Memo
+              cacheKey={moment}
+              content={() => <SelectionPanel world={world} selected={selected} act={this.#act} />}
+            />
+            <Memo cacheKey={moment} content={() => <Logs world={world} />} />
+            {!isPlaying && <InFlightMessages world={world} act={this.#act} />}
+            <Memo
+              cacheKey={moment}
+              content={() => <EventList steps={steps} goTo={(step) => this.#change((it) => it.goTo(step))} />}
             />
           </div>
         </main>
@@ -139,7 +145,7 @@ class Playground extends Component {
             ))}
           </div>
           <dl class="keys">
-            {keysInWords.map(([key, does]) => (
+            {keyHelp.map(([key, does]) => (
               <div key={key}>
                 <dt>
                   <kbd>{key}</kbd>
@@ -150,7 +156,7 @@ class Playground extends Component {
           </dl>
         </footer>
         <p class="unseen" role="status">
-          {spoken(news)}
+          {screenReaderText(latestEvent)}
         </p>
       </>
     );
@@ -158,13 +164,13 @@ class Playground extends Component {
 }
 
 function Suggested({ run, act }: { readonly run: Run; readonly act: (action: Action) => void }) {
-  const { text, does } = suggest(run);
+  const { text, button } = suggest(run);
   return (
     <p class="suggested">
       {text}{' '}
-      {does !== null && (
-        <button type="button" class="main" onClick={() => act(does.action)}>
-          {does.label}
+      {button !== null && (
+        <button type="button" class="main" onClick={() => act(button.action)}>
+          {button.label}
         </button>
       )}
     </p>

@@ -1,35 +1,35 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Message } from '../../../src/raft/message.ts';
-import { progressOf, type Travelling } from '../network.ts';
-import { onTheWay, type Point } from './geometry.ts';
+import { type InFlightMessage, progressOf } from '../network.ts';
+import { type Point, pointOnLink } from './geometry.ts';
 import { lettersOf } from './letters.ts';
 import type { Player } from './player.ts';
 
 interface MessagesProps {
   readonly player: Player;
-  readonly placeOf: (id: NodeId) => Point;
-  readonly isCalm: boolean;
+  readonly positionOf: (id: NodeId) => Point;
+  readonly reducedMotion: boolean;
 }
 
 /** How far along its link a message is shown when animations are disabled. */
-const CALM_SHARE = 0.3;
+const STATIC_FRACTION = 0.3;
 
-export function Messages({ player, placeOf, isCalm }: MessagesProps) {
-  const { travelling } = player.run.world.network;
-  const inOrder = travelling.toSorted((a, b) => weightOf(a) - weightOf(b));
+export function Messages({ player, positionOf, reducedMotion }: MessagesProps) {
+  const { inFlight } = player.run.world.network;
+  const inOrder = inFlight.toSorted((a, b) => zIndexOf(a) - zIndexOf(b));
   return (
     <g>
       {inOrder.map((message) => {
         const { from, to } = message.envelope;
-        const share = isCalm ? CALM_SHARE : progressOf(message, player.shownAt);
-        const { x, y } = onTheWay(placeOf(from.id), placeOf(to.id), Math.max(0, share));
+        const fraction = reducedMotion ? STATIC_FRACTION : progressOf(message, player.shownAt);
+        const { x, y } = pointOnLink(positionOf(from.id), positionOf(to.id), Math.max(0, fraction));
         return (
           <g
             key={message.id}
-            class={`message ${markOf(message.envelope.message)}${message.heldAt === null ? '' : ' held'}`}
+            class={`message ${symbolKindOf(message.envelope.message)}${message.heldAt === null ? '' : ' held'}`}
             transform={`translate(${x.toFixed(1)} ${y.toFixed(1)})`}
           >
-            <Mark message={message.envelope.message} />
+            <MessageSymbol message={message.envelope.message} />
           </g>
         );
       })}
@@ -38,13 +38,13 @@ export function Messages({ player, placeOf, isCalm }: MessagesProps) {
 }
 
 /** Returns the stacking order of a message. Heartbeats are rendered below all other messages. */
-function weightOf({ envelope: { message } }: Travelling): number {
-  return markOf(message) === 'beat' ? 0 : 1;
+function zIndexOf({ envelope: { message } }: InFlightMessage): number {
+  return symbolKindOf(message) === 'beat' ? 0 : 1;
 }
 
-type MarkKind = 'vote' | 'entries' | 'beat' | 'other';
+type SymbolKind = 'vote' | 'entries' | 'beat' | 'other';
 
-function markOf(message: Message): MarkKind {
+function symbolKindOf(message: Message): SymbolKind {
   switch (message.kind) {
     case 'RequestPreVote':
     case 'PreVoteResponse':
@@ -63,16 +63,16 @@ function markOf(message: Message): MarkKind {
 }
 
 /** A message symbol for use in text, outside the cluster diagram. */
-export function MessageMark({ message }: { readonly message: Message }) {
+export function MessageIcon({ message }: { readonly message: Message }) {
   return (
     <svg
       viewBox="-16 -16 32 32"
       width="20"
       height="20"
       aria-hidden="true"
-      class={`message ${markOf(message)}`}
+      class={`message ${symbolKindOf(message)}`}
     >
-      <Mark message={message} />
+      <MessageSymbol message={message} />
     </svg>
   );
 }
@@ -81,19 +81,19 @@ export function MessageMark({ message }: { readonly message: Message }) {
  * The symbol for a message. Requests are filled and responses are hollow. Votes are diamonds, entries are
  * squares, and heartbeats are dots.
  */
-function Mark({ message }: { readonly message: Message }) {
+function MessageSymbol({ message }: { readonly message: Message }) {
   switch (message.kind) {
     case 'RequestPreVote':
-      return <Shape d={DIAMOND} text="?" isAnswer />;
+      return <Shape d={DIAMOND} text="?" isHollow />;
     case 'RequestVote':
       return <Shape d={DIAMOND} text="?" />;
     case 'PreVoteResponse':
     case 'VoteResponse':
-      return <Answer d={DIAMOND} isYes={message.granted} />;
+      return <ResponseShape d={DIAMOND} isYes={message.granted} />;
     case 'AppendEntries':
       return <Shape d={SQUARE} text={lettersOf(message.entries)} />;
     case 'AppendEntriesResponse':
-      return <Answer d={SQUARE} isYes={message.accepted} />;
+      return <ResponseShape d={SQUARE} isYes={message.accepted} />;
     case 'Heartbeat':
       return <circle r="5" />;
     case 'HeartbeatResponse':
@@ -109,23 +109,23 @@ const SQUARE = 'M-11 -11h22v22h-22Z';
 function Shape({
   d,
   text,
-  isAnswer = false,
+  isHollow = false,
 }: {
   readonly d: string;
   readonly text: string;
-  readonly isAnswer?: boolean;
+  readonly isHollow?: boolean;
 }) {
   return (
     <>
-      <path class={isAnswer ? 'hollow' : ''} d={d} />
-      <text class={isAnswer ? 'on-hollow' : ''} y="5">
+      <path class={isHollow ? 'hollow' : ''} d={d} />
+      <text class={isHollow ? 'on-hollow' : ''} y="5">
         {text}
       </text>
     </>
   );
 }
 
-function Answer({ d, isYes }: { readonly d: string; readonly isYes: boolean }) {
+function ResponseShape({ d, isYes }: { readonly d: string; readonly isYes: boolean }) {
   return (
     <>
       <path class="hollow" d={d} />

@@ -1,19 +1,25 @@
 import { describeMessage } from '../../../src/raft/describe.ts';
 import type { Action } from '../action.ts';
 import type { World } from '../world.ts';
-import { MessageMark } from './messages.tsx';
+import { MessageIcon } from './messages.tsx';
 
 /** Lists the messages in flight, with buttons to drop or hold each one. */
-export function OnTheWay({ world, act }: { readonly world: World; readonly act: (action: Action) => void }) {
-  const { travelling } = world.network;
+export function InFlightMessages({
+  world,
+  act,
+}: {
+  readonly world: World;
+  readonly act: (action: Action) => void;
+}) {
+  const { inFlight } = world.network;
   return (
     <section class="on-the-way">
       <h2 id="on-the-way">Messages in flight</h2>
-      {travelling.length === 0 && <p class="hint">None.</p>}
+      {inFlight.length === 0 && <p class="hint">None.</p>}
       <ul aria-labelledby="on-the-way">
-        {travelling.map(({ id, envelope: { from, to, message }, heldAt, lost }) => (
+        {inFlight.map(({ id, envelope: { from, to, message }, heldAt, lost }) => (
           <li key={id}>
-            <MessageMark message={message} />
+            <MessageIcon message={message} />
             <span>
               {from.id} to {to.id}: {describeMessage(message)}
               {lost && ' (its link is cut)'}

@@ -1,21 +1,21 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Replica } from '../replica.ts';
-import { between, type Point, placesOf, RADIUS, SIZE } from './geometry.ts';
-import { lookInWords, lookOf, termOf } from './look.ts';
+import { midpoint, type Point, positionsOf, RADIUS, SIZE } from './geometry.ts';
+import { statusLabels, statusOf, termOf } from './look.ts';
 import { Messages } from './messages.tsx';
 import type { Player } from './player.ts';
 
-interface PictureProps {
+interface ClusterDiagramProps {
   readonly player: Player;
-  readonly choose: (id: NodeId) => void;
+  readonly select: (id: NodeId) => void;
   /** If true, messages are shown at a fixed position and are not animated. */
-  readonly isCalm: boolean;
+  readonly reducedMotion: boolean;
 }
 
-export function Picture({ player, choose, isCalm }: PictureProps) {
+export function ClusterDiagram({ player, select, reducedMotion }: ClusterDiagramProps) {
   const { world } = player.run;
-  const places = placesOf(world);
-  const placeOf = (id: NodeId): Point => places.get(id) ?? { x: 0, y: 0 };
+  const positions = positionsOf(world);
+  const positionOf = (id: NodeId): Point => positions.get(id) ?? { x: 0, y: 0 };
   return (
     // biome-ignore lint/a11y/useSemanticElements: an SVG has no field sets, and a title would pop up everywhere.
     <svg class="picture" viewBox={`0 0 ${SIZE.width} ${SIZE.height}`} role="group" aria-label="The cluster">
@@ -25,21 +25,21 @@ export function Picture({ player, choose, isCalm }: PictureProps) {
           .map((b) => (
             <Link
               key={`${a.id}-${b.id}`}
-              from={placeOf(a.id)}
-              to={placeOf(b.id)}
+              from={positionOf(a.id)}
+              to={positionOf(b.id)}
               isCut={world.network.isCut(a.id, b.id)}
             />
           )),
       )}
-      <Messages player={player} placeOf={placeOf} isCalm={isCalm} />
+      <Messages player={player} positionOf={positionOf} reducedMotion={reducedMotion} />
       {world.replicas.map((replica) => (
         <Server
           key={replica.id}
           replica={replica}
-          place={placeOf(replica.id)}
+          position={positionOf(replica.id)}
           now={player.shownAt}
-          isChosen={player.chosen === replica.id}
-          choose={() => choose(replica.id)}
+          isSelected={player.selected === replica.id}
+          select={() => select(replica.id)}
         />
       ))}
     </svg>
@@ -47,7 +47,7 @@ export function Picture({ player, choose, isCalm }: PictureProps) {
 }
 
 function Link({ from, to, isCut }: { readonly from: Point; readonly to: Point; readonly isCut: boolean }) {
-  const { x, y } = between(from, to);
+  const { x, y } = midpoint(from, to);
   return (
     <g class={isCut ? 'link cut' : 'link'}>
       <line x1={from.x} y1={from.y} x2={to.x} y2={to.y} />
@@ -58,39 +58,39 @@ function Link({ from, to, isCut }: { readonly from: Point; readonly to: Point; r
 
 interface ServerProps {
   readonly replica: Replica;
-  readonly place: Point;
+  readonly position: Point;
   readonly now: number;
-  readonly isChosen: boolean;
-  readonly choose: () => void;
+  readonly isSelected: boolean;
+  readonly select: () => void;
 }
 
-function Server({ replica, place: { x, y }, now, isChosen, choose }: ServerProps) {
-  const look = lookOf(replica);
+function Server({ replica, position: { x, y }, now, isSelected, select }: ServerProps) {
+  const status = statusOf(replica);
   const term = termOf(replica);
   return (
     // biome-ignore lint/a11y/useSemanticElements: an SVG has no buttons.
     <g
-      class={`server ${look}`}
+      class={`server ${status}`}
       role="button"
       tabIndex={0}
-      aria-pressed={isChosen}
-      aria-label={`${replica.id} ${lookInWords[look]}, term ${term}`}
+      aria-pressed={isSelected}
+      aria-label={`${replica.id} ${statusLabels[status]}, term ${term}`}
       transform={`translate(${x.toFixed(1)} ${y.toFixed(1)})`}
-      onClick={choose}
+      onClick={select}
       onKeyDown={(event) => {
         if (event.key !== 'Enter' && event.key !== ' ') return;
         event.preventDefault();
-        choose();
+        select();
       }}
     >
       <circle class="halo" r={RADIUS + 11} />
       <circle class="body" r={RADIUS} />
-      {look === 'leads' && <circle class="inner" r={RADIUS - 5} />}
-      <Patience replica={replica} now={now} />
+      {status === 'leads' && <circle class="inner" r={RADIUS - 5} />}
+      <ElectionTimer replica={replica} now={now} />
       <text class="name" y="-9">
         {replica.id}
       </text>
-      <text y="10">{lookInWords[look]}</text>
+      <text y="10">{statusLabels[status]}</text>
       <text class="term" y="28">
         term {term}
       </text>
@@ -99,18 +99,18 @@ function Server({ replica, place: { x, y }, now, isChosen, choose }: ServerProps
 }
 
 /** A ring that shows the time remaining until the replica's election timeout. */
-function Patience({ replica: { core }, now }: { readonly replica: Replica; readonly now: number }) {
+function ElectionTimer({ replica: { core }, now }: { readonly replica: Replica; readonly now: number }) {
   const until = core?.state.timers.election;
   if (core == null || until == null) return null;
   const radius = RADIUS + 5;
-  const around = 2 * Math.PI * radius;
-  const share = Math.max(0, Math.min(1, (until - now) / core.state.options.electionTimeoutMaxMs));
+  const circumference = 2 * Math.PI * radius;
+  const fraction = Math.max(0, Math.min(1, (until - now) / core.state.options.electionTimeoutMaxMs));
   return (
     <circle
       class="patience"
       r={radius}
       transform="rotate(-90)"
-      stroke-dasharray={`${around * share} ${around}`}
+      stroke-dasharray={`${circumference * fraction} ${circumference}`}
     />
   );
 }

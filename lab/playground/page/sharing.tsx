@@ -2,7 +2,7 @@ import { useState } from 'preact/hooks';
 import { asScenario } from '../as-scenario.ts';
 import type { Player } from './player.ts';
 
-interface Taken {
+interface Export {
   readonly title: string;
   readonly text: string;
   /** The file name to offer for download. */
@@ -11,7 +11,7 @@ interface Taken {
 
 /** Buttons that share the current moment as a link, or export the history as a scenario for `kontiki run`. */
 export function Sharing({ player }: { readonly player: Player }) {
-  const [shown, show] = useState<Taken | null>(null);
+  const [shown, show] = useState<Export | null>(null);
   return (
     <section class="sharing" aria-label="Share">
       <div class="row">

@@ -1,21 +1,21 @@
 import { Component, type ComponentChildren } from 'preact';
 
-interface StillProps {
+interface MemoProps {
   /** The content is re-rendered only when this value changes. */
-  readonly by: string;
-  readonly draw: () => ComponentChildren;
+  readonly cacheKey: string;
+  readonly content: () => ComponentChildren;
 }
 
 /**
  * Skips re-rendering its content. The page renders 60 times per second, but most of it changes far less
  * often.
  */
-export class Still extends Component<StillProps> {
-  override shouldComponentUpdate({ by }: StillProps): boolean {
-    return by !== this.props.by;
+export class Memo extends Component<MemoProps> {
+  override shouldComponentUpdate({ cacheKey }: MemoProps): boolean {
+    return cacheKey !== this.props.cacheKey;
   }
 
-  override render({ draw }: StillProps): ComponentChildren {
-    return draw();
+  override render({ content }: MemoProps): ComponentChildren {
+    return content();
   }
 }

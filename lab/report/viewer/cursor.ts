@@ -1,9 +1,9 @@
-import { changed, type StateParts } from '../state-parts.ts';
-import type { Deed } from './operations.ts';
+import { applyChanges, type StateParts } from '../state-parts.ts';
+import type { ClientOperation } from './operations.ts';
 import type { Step } from './steps.ts';
 
 const LINES_AROUND = 7;
-const DEEDS_MAX = 12;
+const OPERATIONS_MAX = 12;
 
 export interface Moment {
   readonly atMs: number;
@@ -11,7 +11,7 @@ export interface Moment {
   readonly steps: readonly Step[] | null;
   readonly states: ReadonlyMap<string, StateParts> | null;
   /** The client operations pending at this moment. */
-  readonly deeds: readonly Deed[];
+  readonly operations: readonly ClientOperation[];
 }
 
 /**
@@ -19,81 +19,91 @@ export interface Moment {
  * operations, and the surrounding steps.
  */
 export function showMoment(
-  { atMs, steps, states, deeds }: Moment,
-  { panel, replay, go }: { panel: HTMLElement; replay: string | null; go: (atMs: number) => void },
+  { atMs, steps, states, operations }: Moment,
+  { panel, replay, goTo }: { panel: HTMLElement; replay: string | null; goTo: (atMs: number) => void },
 ): void {
-  const heading = make('h2', {}, `At ${(atMs / 1000).toFixed(6)} s`);
+  const heading = createElement('h2', {}, `At ${(atMs / 1000).toFixed(6)} s`);
   if (steps === null || states === null) {
     const from = Math.max(0, Math.floor(atMs / 1000) - 1);
-    const how = replay === null ? '' : ` To print them, run: ${replay} --from ${from}s --until ${from + 2}s`;
-    const told = make('p', {}, `The steps around this time were omitted from this page.${how}`);
-    panel.replaceChildren(heading, told, deedsOf(deeds));
+    const replayHint =
+      replay === null ? '' : ` To print them, run: ${replay} --from ${from}s --until ${from + 2}s`;
+    const content = createElement(
+      'p',
+      {},
+      `The steps around this time were omitted from this page.${replayHint}`,
+    );
+    panel.replaceChildren(heading, content, renderOperations(operations));
     return;
   }
   panel.replaceChildren(
     heading,
-    tableOf(states, newsAt(atMs, steps)),
-    deedsOf(deeds),
-    listOf(steps, atMs, go),
+    renderStates(states, changesAt(atMs, steps)),
+    renderOperations(operations),
+    renderSteps(steps, atMs, goTo),
   );
 }
 
 const endings: Readonly<Record<string, string>> = { f: ', failed', u: ', unknown outcome' };
 
-function deedsOf(deeds: readonly Deed[]): HTMLElement {
-  const told = deeds
-    .slice(0, DEEDS_MAX)
+function renderOperations(operations: readonly ClientOperation[]): HTMLElement {
+  const content = operations
+    .slice(0, OPERATIONS_MAX)
     .map(
       ({ what, calledMs, tookMs, outcome }) =>
         `${what} (from ${(calledMs / 1000).toFixed(3)} s, ${tookMs.toFixed(1)} ms${endings[outcome] ?? ''})`,
     );
-  if (deeds.length > DEEDS_MAX) told.push(`${deeds.length - DEEDS_MAX} more`);
-  return make('p', {}, `Pending operations: ${told.join('; ') || 'none'}.`);
+  if (operations.length > OPERATIONS_MAX) content.push(`${operations.length - OPERATIONS_MAX} more`);
+  return createElement('p', {}, `Pending operations: ${content.join('; ') || 'none'}.`);
 }
 
-function newsAt(atMs: number, steps: readonly Step[]): ReadonlyMap<string, StateParts> {
-  const news = new Map<string, StateParts>();
+function changesAt(atMs: number, steps: readonly Step[]): ReadonlyMap<string, StateParts> {
+  const changes = new Map<string, StateParts>();
   for (const step of steps) {
-    if (step.atMs === atMs && step.news !== null)
-      news.set(step.replica, changed(news.get(step.replica) ?? new Map(), step.news));
+    if (step.atMs === atMs && step.changes !== null)
+      changes.set(step.replica, applyChanges(changes.get(step.replica) ?? new Map(), step.changes));
   }
-  return news;
+  return changes;
 }
 
-function tableOf(
+function renderStates(
   states: ReadonlyMap<string, StateParts>,
-  news: ReadonlyMap<string, StateParts>,
+  changes: ReadonlyMap<string, StateParts>,
 ): HTMLElement {
   const rows = [...states].sort().map(([replica, parts]) => {
-    const told = [...parts].flatMap(([subject, part]) => [
-      news.get(replica)?.has(subject) ? make('mark', {}, part) : part,
+    const content = [...parts].flatMap(([key, part]) => [
+      changes.get(replica)?.has(key) ? createElement('mark', {}, part) : part,
       ' ',
     ]);
-    return make('tr', {}, make('th', { scope: 'row' }, replica), make('td', {}, ...told));
+    return createElement(
+      'tr',
+      {},
+      createElement('th', { scope: 'row' }, replica),
+      createElement('td', {}, ...content),
+    );
   });
-  return make(
+  return createElement(
     'table',
     { class: 'states' },
-    make('caption', {}, 'Replica states; changes at this moment are highlighted'),
+    createElement('caption', {}, 'Replica states; changes at this moment are highlighted'),
     ...rows,
   );
 }
 
-function listOf(steps: readonly Step[], atMs: number, go: (atMs: number) => void): HTMLElement {
+function renderSteps(steps: readonly Step[], atMs: number, goTo: (atMs: number) => void): HTMLElement {
   const first = steps.findIndex((step) => step.atMs >= atMs);
   const here = first < 0 ? steps.length : first;
   const after = steps.findIndex((step) => step.atMs > atMs);
   const end = (after < 0 ? steps.length : after) + LINES_AROUND;
   const rows = steps.slice(Math.max(0, here - LINES_AROUND), end).map((step) => {
-    const button = make('button', {}, `${(step.atMs / 1000).toFixed(6)} s  ${step.line}`);
-    button.addEventListener('click', () => go(step.atMs));
-    return make('li', step.atMs === atMs ? { 'aria-current': 'step' } : {}, button);
+    const button = createElement('button', {}, `${(step.atMs / 1000).toFixed(6)} s  ${step.line}`);
+    button.addEventListener('click', () => goTo(step.atMs));
+    return createElement('li', step.atMs === atMs ? { 'aria-current': 'step' } : {}, button);
   });
-  return make('ol', { class: 'steps' }, ...rows);
+  return createElement('ol', { class: 'steps' }, ...rows);
 }
 
 /** Creates a DOM element. Strings become text nodes, so they are never parsed as HTML. */
-function make(
+function createElement(
   name: string,
   attributes: Readonly<Record<string, string>>,
   ...content: readonly (Node | string)[]

@@ -2,19 +2,19 @@
  * The actions that a user can perform on the timeline. Positions and distances are fractions of its width.
  */
 export interface Actions {
-  move(share: number): void;
+  move(fraction: number): void;
   /** @param fraction - The position to zoom around, or null for the cursor or the centre of the view. */
-  zoom(closer: number, share: number | null): void;
+  zoom(factor: number, fraction: number | null): void;
   all(): void;
-  pick(share: number, y: number): void;
+  pick(fraction: number, y: number): void;
   step(direction: 1 | -1): void;
 }
 
 const CLICK_PX = 4;
 
 /** Connects keyboard, button, mouse and touch input to the actions. */
-export function listen(whole: HTMLElement, canvas: HTMLCanvasElement, actions: Actions): void {
-  const deeds: Readonly<Record<string, () => void>> = {
+export function listen(container: HTMLElement, canvas: HTMLCanvasElement, actions: Actions): void {
+  const handlers: Readonly<Record<string, () => void>> = {
     earlier: () => actions.move(-0.25),
     later: () => actions.move(0.25),
     'zoom in': () => actions.zoom(2, null),
@@ -33,14 +33,14 @@ export function listen(whole: HTMLElement, canvas: HTMLCanvasElement, actions: A
     ',': 'step back',
     '.': 'step',
   };
-  whole.addEventListener('keydown', (event) => {
-    const deed = deeds[keys[event.key] ?? ''];
-    if (deed === undefined || event.ctrlKey || event.metaKey || event.altKey) return;
+  container.addEventListener('keydown', (event) => {
+    const handler = handlers[keys[event.key] ?? ''];
+    if (handler === undefined || event.ctrlKey || event.metaKey || event.altKey) return;
     event.preventDefault();
-    deed();
+    handler();
   });
-  for (const button of whole.querySelectorAll<HTMLElement>('[data-do]')) {
-    button.addEventListener('click', () => deeds[button.dataset.do ?? '']?.());
+  for (const button of container.querySelectorAll<HTMLElement>('[data-do]')) {
+    button.addEventListener('click', () => handlers[button.dataset.do ?? '']?.());
   }
   listenToPointer(canvas, actions);
 }

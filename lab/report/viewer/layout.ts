@@ -1,4 +1,4 @@
-import type { Drawing, DrawnFault } from '../drawing.ts';
+import type { TimelineData, TimelineFault } from '../drawing.ts';
 
 export interface Band {
   readonly top: number;
@@ -11,7 +11,7 @@ export interface Band {
  */
 export interface Layout {
   /** The faults, arranged in rows so that overlapping faults are in different rows. */
-  readonly faultRows: readonly (readonly DrawnFault[])[];
+  readonly faultRows: readonly (readonly TimelineFault[])[];
   readonly lanes: readonly Band[];
   readonly latencies: Band;
   readonly throughput: Band;
@@ -27,7 +27,7 @@ export const FAULT_ROW = 18;
 const laneHeight = (lanes: number): number => (lanes > 5 ? 56 : 76);
 const GAP = 10;
 
-export function layoutOf({ faults, lanes }: Drawing): Layout {
+export function layoutOf({ faults, lanes }: TimelineData): Layout {
   const faultRows = rowsOf(faults);
   const lanesTop = faultRows.length * FAULT_ROW + GAP;
   const lane = laneHeight(lanes.length);
@@ -50,12 +50,12 @@ export function layoutOf({ faults, lanes }: Drawing): Layout {
  * Returns the position of a replica's role bar within its lane. When zoomed in, the bar is thinner to leave
  * space for messages.
  */
-export function barOf({ top, height }: Band, isClose: boolean): Band {
-  return isClose ? { top: top + 16, height: 18 } : { top: top + 2, height: height - 12 };
+export function barOf({ top, height }: Band, isZoomedIn: boolean): Band {
+  return isZoomedIn ? { top: top + 16, height: 18 } : { top: top + 2, height: height - 12 };
 }
 
-function rowsOf(faults: readonly DrawnFault[]): DrawnFault[][] {
-  const rows: DrawnFault[][] = [];
+function rowsOf(faults: readonly TimelineFault[]): TimelineFault[][] {
+  const rows: TimelineFault[][] = [];
   for (const fault of faults) {
     const row = rows.find((one) => (one.at(-1)?.toMs ?? 0) < fault.fromMs);
     if (row === undefined) rows.push([fault]);

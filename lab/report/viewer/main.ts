@@ -1,6 +1,6 @@
-import type { Drawing } from '../drawing.ts';
+import type { TimelineData } from '../drawing.ts';
 import { unpack } from './unpack.ts';
 import { Viewer } from './viewer.ts';
 
-const drawing = await unpack<Drawing>('timeline');
-new Viewer(drawing).start();
+const timeline = await unpack<TimelineData>('timeline');
+new Viewer(timeline).start();

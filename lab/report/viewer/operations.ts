@@ -1,10 +1,10 @@
-import type { DrawnOperations } from '../drawing.ts';
+import type { OperationColumns } from '../drawing.ts';
 import { type PackedLines, unpackLines } from '../packed-lines.ts';
 import type { Span } from './span.ts';
 import { unpack } from './unpack.ts';
 
 /** One client operation, with its description, timing and outcome. */
-export interface Deed {
+export interface ClientOperation {
   readonly what: string;
   readonly calledMs: number;
   readonly tookMs: number;
@@ -21,9 +21,9 @@ export class Operations {
   readonly acknowledgedMs: Float64Array;
   readonly #longestMs: number;
   /** The description of each operation, decoded on first use. */
-  #deeds: Promise<readonly string[]> | null = null;
+  #descriptions: Promise<readonly string[]> | null = null;
 
-  constructor({ after, took, outcomes }: DrawnOperations) {
+  constructor({ after, took, outcomes }: OperationColumns) {
     this.count = after.length;
     this.outcomes = outcomes;
     let calledUs = 0;
@@ -40,15 +40,15 @@ export class Operations {
   }
 
   /** Returns the operations that were pending at a time, in call order. */
-  async underWay(atMs: number): Promise<readonly Deed[]> {
-    this.#deeds ??= unpack<PackedLines>('operations').then(unpackLines);
-    const deeds = await this.#deeds;
-    const found: Deed[] = [];
-    for (let at = firstFrom(this.calledMs, atMs - this.#longestMs); at < this.count; at += 1) {
+  async pendingAt(atMs: number): Promise<readonly ClientOperation[]> {
+    this.#descriptions ??= unpack<PackedLines>('operations').then(unpackLines);
+    const descriptions = await this.#descriptions;
+    const found: ClientOperation[] = [];
+    for (let at = lowerBound(this.calledMs, atMs - this.#longestMs); at < this.count; at += 1) {
       const [calledMs = 0, tookMs = 0] = [this.calledMs[at], this.tookMs[at]];
       if (calledMs > atMs) break;
       if (calledMs + tookMs < atMs) continue;
-      found.push({ what: deeds[at] ?? '', calledMs, tookMs, outcome: this.outcomes[at] ?? '' });
+      found.push({ what: descriptions[at] ?? '', calledMs, tookMs, outcome: this.outcomes[at] ?? '' });
     }
     return found;
   }
@@ -58,12 +58,12 @@ export class Operations {
    * exclusive.
    */
   calledIn({ fromMs, toMs }: Span): { from: number; to: number } {
-    return { from: firstFrom(this.calledMs, fromMs), to: firstFrom(this.calledMs, toMs) };
+    return { from: lowerBound(this.calledMs, fromMs), to: lowerBound(this.calledMs, toMs) };
   }
 }
 
 /** Returns the first index in a sorted array whose element is at least `value`. */
-export function firstFrom(sorted: Float64Array, value: number): number {
+export function lowerBound(sorted: Float64Array, value: number): number {
   let low = 0;
   let high = sorted.length;
   while (low < high) {

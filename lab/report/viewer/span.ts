@@ -12,11 +12,11 @@ const WIDTH_MIN_MS = 0.02;
  */
 export function zoomed(
   { fromMs, toMs }: Span,
-  { closer, aroundMs, endMs }: { closer: number; aroundMs: number; endMs: number },
+  { factor, aroundMs, endMs }: { factor: number; aroundMs: number; endMs: number },
 ): Span {
-  const width = Math.min(endMs, Math.max(WIDTH_MIN_MS, (toMs - fromMs) / closer));
-  const share = (aroundMs - fromMs) / (toMs - fromMs);
-  return within(aroundMs - share * width, width, endMs);
+  const width = Math.min(endMs, Math.max(WIDTH_MIN_MS, (toMs - fromMs) / factor));
+  const fraction = (aroundMs - fromMs) / (toMs - fromMs);
+  return within(aroundMs - fraction * width, width, endMs);
 }
 
 export function moved({ fromMs, toMs }: Span, byMs: number, endMs: number): Span {

@@ -1,6 +1,6 @@
-import type { Drawing, PackedSteps } from '../drawing.ts';
+import type { PackedSteps, TimelineData } from '../drawing.ts';
 import { unpackLines } from '../packed-lines.ts';
-import { changed, partsOf, type StateParts } from '../state-parts.ts';
+import { applyChanges, parseStateParts, type StateParts } from '../state-parts.ts';
 import type { Span } from './span.ts';
 import { unpack } from './unpack.ts';
 
@@ -10,15 +10,15 @@ export interface Step {
   readonly replica: string;
   readonly line: string;
   /** Set if this step sends a message or starts a disk write. */
-  readonly way: Way | null;
+  readonly transit: Transit | null;
   /** The changes to the replica's state, or null if this step is not a state change. */
-  readonly news: string | null;
+  readonly changes: string | null;
 }
 
-export interface Way {
+export interface Transit {
   /** The recipient of the message. For a disk write, the writing replica itself. */
   readonly to: string;
-  readonly words: string;
+  readonly description: string;
   /** When the message arrived or the write became durable. Null if it never did. */
   readonly untilMs: number | null;
 }
@@ -29,18 +29,18 @@ interface Block {
 }
 
 /** The number of decoded step blocks to cache. Blocks are decoded on demand. */
-const BLOCKS_HELD = 6;
+const BLOCKS_CACHED = 6;
 
 /** The widening distances at which to search for steps around a time. A small distance is usually enough. */
-const REACHES_MS = [2, 20, 200, 2_000, 20_000];
+const SEARCH_RADII_MS = [2, 20, 200, 2_000, 20_000];
 const STEPS_AROUND = 40;
 
 /** Provides access by time to the steps embedded in the page. */
 export class Steps {
-  readonly #blocks: Drawing['blocks'];
-  readonly #held = new Map<number, Promise<Block>>();
+  readonly #blocks: TimelineData['blocks'];
+  readonly #cache = new Map<number, Promise<Block>>();
 
-  constructor({ blocks }: Drawing) {
+  constructor({ blocks }: TimelineData) {
     this.#blocks = blocks;
   }
 
@@ -48,12 +48,12 @@ export class Steps {
    * Returns how many blocks' worth of steps a time span covers, as a fractional number. It decreases when
    * zooming in.
    */
-  share(span: Span): number {
+  blocksCovered(span: Span): number {
     return this.#blocks
       .filter((block) => block.toMs >= span.fromMs && block.fromMs <= span.toMs)
       .reduce((sum, { fromMs, toMs }) => {
-        const seen = Math.min(toMs, span.toMs) - Math.max(fromMs, span.fromMs);
-        return sum + Math.max(0, seen) / Math.max(0.001, toMs - fromMs);
+        const overlapMs = Math.min(toMs, span.toMs) - Math.max(fromMs, span.fromMs);
+        return sum + Math.max(0, overlapMs) / Math.max(0.001, toMs - fromMs);
       }, 0);
   }
 
@@ -69,7 +69,7 @@ export class Steps {
       const block = await this.#block(at);
       if (block === null && at >= first) return null;
       for (const step of block?.steps ?? []) {
-        const endMs = step.way?.untilMs ?? step.atMs;
+        const endMs = step.transit?.untilMs ?? step.atMs;
         if (endMs >= span.fromMs && step.atMs <= span.toMs) steps.push(step);
       }
     }
@@ -82,8 +82,8 @@ export class Steps {
    */
   async around(atMs: number): Promise<readonly Step[] | null> {
     let steps: readonly Step[] | null = null;
-    for (const reachMs of REACHES_MS) {
-      steps = await this.in({ fromMs: atMs - reachMs, toMs: atMs + reachMs });
+    for (const radiusMs of SEARCH_RADII_MS) {
+      steps = await this.in({ fromMs: atMs - radiusMs, toMs: atMs + radiusMs });
       if (steps === null || steps.length >= STEPS_AROUND) break;
     }
     return steps;
@@ -91,11 +91,11 @@ export class Steps {
 
   /** Returns the time of the next or previous step, or null if there is none nearby. */
   async next(atMs: number, direction: 1 | -1): Promise<number | null> {
-    for (const reachMs of REACHES_MS) {
-      const [fromMs, toMs] = direction > 0 ? [atMs, atMs + reachMs] : [atMs - reachMs, atMs];
+    for (const radiusMs of SEARCH_RADII_MS) {
+      const [fromMs, toMs] = direction > 0 ? [atMs, atMs + radiusMs] : [atMs - radiusMs, atMs];
       const moments = ((await this.in({ fromMs, toMs })) ?? []).map((step) => step.atMs);
       const found =
-        direction > 0 ? moments.find((then) => then > atMs) : moments.findLast((then) => then < atMs);
+        direction > 0 ? moments.find((time) => time > atMs) : moments.findLast((time) => time < atMs);
       if (found !== undefined) return found;
     }
     return null;
@@ -109,9 +109,9 @@ export class Steps {
     const block = await this.#block(this.#blockAt(atMs));
     if (block === null) return null;
     const states = new Map(block.states);
-    for (const { atMs: then, replica, news } of block.steps) {
-      if (then > atMs) break;
-      if (news !== null) states.set(replica, changed(states.get(replica) ?? new Map(), news));
+    for (const { atMs: time, replica, changes } of block.steps) {
+      if (time > atMs) break;
+      if (changes !== null) states.set(replica, applyChanges(states.get(replica) ?? new Map(), changes));
     }
     return states;
   }
@@ -123,12 +123,12 @@ export class Steps {
 
   async #block(at: number): Promise<Block | null> {
     if (this.#blocks[at]?.isKept !== true) return null;
-    const held = this.#held.get(at) ?? unpack<PackedSteps>(`steps-${at}`).then(read);
-    this.#held.delete(at);
-    this.#held.set(at, held);
-    const [oldest] = this.#held.keys();
-    if (this.#held.size > BLOCKS_HELD && oldest !== undefined) this.#held.delete(oldest);
-    return held;
+    const cached = this.#cache.get(at) ?? unpack<PackedSteps>(`steps-${at}`).then(decodeBlock);
+    this.#cache.delete(at);
+    this.#cache.set(at, cached);
+    const [oldest] = this.#cache.keys();
+    if (this.#cache.size > BLOCKS_CACHED && oldest !== undefined) this.#cache.delete(oldest);
+    return cached;
   }
 }
 
@@ -143,7 +143,7 @@ function inOrder(steps: Step[]): Step[] {
 const MESSAGE = /^(\S+) -> (\S+) (.*)$/;
 const STATE = /^(\S+): (.*)$/;
 
-function read({ states, after, took, lines }: PackedSteps): Block {
+function decodeBlock({ states, after, took, lines }: PackedSteps): Block {
   let atUs = 0;
   const steps: Step[] = [];
   for (const [at, line] of unpackLines(lines).entries()) {
@@ -151,16 +151,17 @@ function read({ states, after, took, lines }: PackedSteps): Block {
     const tookUs = took[at] ?? 0;
     const atMs = atUs / 1000;
     const untilMs = tookUs > 0 ? (atUs + tookUs) / 1000 : null;
-    const [, replica = line.split(' ')[0] ?? '', news = null] = STATE.exec(line) ?? [];
-    const [, , to = replica, said = line.slice(replica.length + 1)] = MESSAGE.exec(line) ?? [];
-    const way = tookUs === 0 ? null : { to, words: said, untilMs };
-    steps.push({ atMs, replica, line, way, news });
+    const [, replica = line.split(' ')[0] ?? '', changes = null] = STATE.exec(line) ?? [];
+    const [, , to = replica, description = line.slice(replica.length + 1)] = MESSAGE.exec(line) ?? [];
+    const transit = tookUs === 0 ? null : { to, description, untilMs };
+    steps.push({ atMs, replica, line, transit, changes });
     if (untilMs === null) continue;
-    const arrived = to === replica ? `${replica} persisted: ${said}` : `${to} <- ${replica} ${said}`;
-    steps.push({ atMs: untilMs, replica: to, line: arrived, way: null, news: null });
+    const arrived =
+      to === replica ? `${replica} persisted: ${description}` : `${to} <- ${replica} ${description}`;
+    steps.push({ atMs: untilMs, replica: to, line: arrived, transit: null, changes: null });
   }
   return {
-    states: new Map(Object.entries(states).map(([replica, state]) => [replica, partsOf(state)])),
+    states: new Map(Object.entries(states).map(([replica, state]) => [replica, parseStateParts(state)])),
     steps: inOrder(steps),
   };
 }

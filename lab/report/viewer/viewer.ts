@@ -1,19 +1,19 @@
-import type { Drawing } from '../drawing.ts';
+import type { TimelineData } from '../drawing.ts';
 import { drawAxis, drawIndexes, drawLatencies, drawOutage, drawThroughput, latencyAt } from './charts.ts';
 import { showMoment } from './cursor.ts';
 import { listen } from './gestures.ts';
 import { drawFaults, drawLanes } from './lanes.ts';
 import { type Layout, layoutOf } from './layout.ts';
-import { drawWays } from './messages.ts';
+import { drawTransits } from './messages.ts';
 import { Operations } from './operations.ts';
-import { Paper } from './paper.ts';
+import { Painter } from './paper.ts';
 import { around, moved, type Span, zoomed } from './span.ts';
 import { type Step, Steps } from './steps.ts';
-import { tell } from './told.ts';
+import { summarize } from './told.ts';
 
 /** Individual messages are rendered once the view covers at most this fraction of a step block. */
-const CLOSE_SHARE = 0.12;
-const TELL_AFTER_MS = 300;
+const ZOOMED_IN_BLOCKS = 0.12;
+const SUMMARY_DELAY_MS = 300;
 const NEAR_PX = 8;
 
 /**
@@ -21,7 +21,7 @@ const NEAR_PX = 8;
  * canvas.
  */
 export class Viewer {
-  readonly #drawing: Drawing;
+  readonly #timeline: TimelineData;
   readonly #layout: Layout;
   readonly #operations: Operations;
   readonly #steps: Steps;
@@ -31,40 +31,40 @@ export class Viewer {
   /** The decoded messages and writes for a time range that contains the visible one. */
   #near: { readonly span: Span; readonly steps: readonly Step[] } | null = null;
   #frame = 0;
-  #telling = 0;
+  #summaryTimer = 0;
 
-  constructor(drawing: Drawing) {
-    this.#drawing = drawing;
-    this.#layout = layoutOf(drawing);
-    this.#operations = new Operations(drawing.operations);
-    this.#steps = new Steps(drawing);
+  constructor(timeline: TimelineData) {
+    this.#timeline = timeline;
+    this.#layout = layoutOf(timeline);
+    this.#operations = new Operations(timeline.operations);
+    this.#steps = new Steps(timeline);
     this.#canvas = find('canvas') as HTMLCanvasElement;
-    this.#span = { fromMs: 0, toMs: drawing.endMs };
+    this.#span = { fromMs: 0, toMs: timeline.endMs };
   }
 
   start(): void {
     this.#canvas.style.height = `${this.#layout.height}px`;
-    new ResizeObserver(() => this.#change()).observe(this.#canvas);
-    matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () => this.#change());
+    new ResizeObserver(() => this.#scheduleRender()).observe(this.#canvas);
+    matchMedia('(prefers-color-scheme: dark)').addEventListener('change', () => this.#scheduleRender());
     listen(find('#run'), this.#canvas, {
-      move: (share) => this.#see(moved(this.#span, share * this.#width, this.#drawing.endMs)),
-      zoom: (closer, share) => {
-        const aroundMs = share === null ? this.#middle : this.#span.fromMs + share * this.#width;
-        this.#see(zoomed(this.#span, { closer, aroundMs, endMs: this.#drawing.endMs }));
+      move: (fraction) => this.#show(moved(this.#span, fraction * this.#width, this.#timeline.endMs)),
+      zoom: (factor, fraction) => {
+        const aroundMs = fraction === null ? this.#zoomCentre : this.#span.fromMs + fraction * this.#width;
+        this.#show(zoomed(this.#span, { factor, aroundMs, endMs: this.#timeline.endMs }));
       },
-      all: () => this.#see({ fromMs: 0, toMs: this.#drawing.endMs }),
-      pick: (share, y) => void this.#pick(this.#span.fromMs + share * this.#width, y),
+      all: () => this.#show({ fromMs: 0, toMs: this.#timeline.endMs }),
+      pick: (fraction, y) => void this.#pick(this.#span.fromMs + fraction * this.#width, y),
       step: (direction) => void this.#step(direction),
     });
     for (const button of document.querySelectorAll<HTMLElement>('[data-from]')) {
       const [fromMs, toMs] = [Number(button.dataset.from), Number(button.dataset.to)];
       button.addEventListener('click', () => {
-        this.#see(around(fromMs, toMs, this.#drawing.endMs));
+        this.#show(around(fromMs, toMs, this.#timeline.endMs));
         void this.#pick(fromMs, null);
         this.#canvas.scrollIntoView({ block: 'nearest' });
       });
     }
-    this.#change();
+    this.#scheduleRender();
   }
 
   get #width(): number {
@@ -72,19 +72,19 @@ export class Viewer {
   }
 
   /** The time to zoom around: the cursor if it is visible, otherwise the centre of the view. */
-  get #middle(): number {
+  get #zoomCentre(): number {
     const { fromMs, toMs } = this.#span;
     const at = this.#cursorMs;
     return at !== null && at >= fromMs && at <= toMs ? at : (fromMs + toMs) / 2;
   }
 
-  get #isClose(): boolean {
-    return this.#steps.share(this.#span) <= CLOSE_SHARE;
+  get #isZoomedIn(): boolean {
+    return this.#steps.blocksCovered(this.#span) <= ZOOMED_IN_BLOCKS;
   }
 
-  #see(span: Span): void {
+  #show(span: Span): void {
     this.#span = span;
-    this.#change();
+    this.#scheduleRender();
   }
 
   /**
@@ -94,20 +94,20 @@ export class Viewer {
   async #pick(atMs: number, y: number | null): Promise<void> {
     const called = y === null ? null : this.#calledNear(atMs, y);
     if (called !== null) {
-      await this.#go(called);
+      await this.#goTo(called);
       return;
     }
     const steps = (await this.#steps.around(atMs)) ?? [];
     const lane =
       y === null ? -1 : this.#layout.lanes.findIndex(({ top, height }) => y >= top && y < top + height);
-    const replica = this.#isClose ? this.#drawing.lanes[lane]?.replica : undefined;
-    const own = steps.filter((step) => replica === undefined || step.replica === replica);
-    const nearest = own.reduce<Step | null>(
+    const replica = this.#isZoomedIn ? this.#timeline.lanes[lane]?.replica : undefined;
+    const candidates = steps.filter((step) => replica === undefined || step.replica === replica);
+    const nearest = candidates.reduce<Step | null>(
       (best, step) =>
         best === null || Math.abs(step.atMs - atMs) < Math.abs(best.atMs - atMs) ? step : best,
       null,
     );
-    await this.#go(nearest?.atMs ?? atMs);
+    await this.#goTo(nearest?.atMs ?? atMs);
   }
 
   /**
@@ -130,59 +130,60 @@ export class Viewer {
   }
 
   async #step(direction: 1 | -1): Promise<void> {
-    const from = this.#cursorMs ?? this.#middle;
+    const from = this.#cursorMs ?? this.#zoomCentre;
     const next = await this.#steps.next(from, direction);
-    if (next !== null) await this.#go(next);
+    if (next !== null) await this.#goTo(next);
   }
 
-  async #go(atMs: number): Promise<void> {
+  async #goTo(atMs: number): Promise<void> {
     this.#cursorMs = atMs;
     const { fromMs, toMs } = this.#span;
     if (atMs < fromMs || atMs > toMs) {
-      this.#span = moved(this.#span, atMs - (fromMs + toMs) / 2, this.#drawing.endMs);
+      this.#span = moved(this.#span, atMs - (fromMs + toMs) / 2, this.#timeline.endMs);
     }
-    this.#change();
-    const [steps, states, deeds] = await Promise.all([
+    this.#scheduleRender();
+    const [steps, states, operations] = await Promise.all([
       this.#steps.around(atMs),
       this.#steps.statesAt(atMs),
-      this.#operations.underWay(atMs),
+      this.#operations.pendingAt(atMs),
     ]);
     if (this.#cursorMs !== atMs) return;
     showMoment(
-      { atMs, steps, states, deeds },
-      { panel: find('#moment'), replay: this.#drawing.replay, go: (then) => void this.#go(then) },
+      { atMs, steps, states, operations },
+      { panel: find('#moment'), replay: this.#timeline.replay, goTo: (then) => void this.#goTo(then) },
     );
   }
 
-  #change(): void {
+  #scheduleRender(): void {
     cancelAnimationFrame(this.#frame);
     this.#frame = requestAnimationFrame(() => this.#draw());
-    clearTimeout(this.#telling);
-    this.#telling = window.setTimeout(() => {
-      find('#seen').textContent = tell(this.#drawing, this.#operations, this.#span);
-    }, TELL_AFTER_MS);
+    clearTimeout(this.#summaryTimer);
+    this.#summaryTimer = window.setTimeout(() => {
+      find('#seen').textContent = summarize(this.#timeline, this.#operations, this.#span);
+    }, SUMMARY_DELAY_MS);
   }
 
   #draw(): void {
-    const [drawing, layout, isClose] = [this.#drawing, this.#layout, this.#isClose];
-    const paper = new Paper(this.#canvas, layout.height, this.#span);
-    drawAxis(paper, layout);
-    drawFaults(paper, drawing, layout, isClose);
-    drawLanes(paper, drawing, layout, isClose);
-    if (isClose) drawWays(paper, drawing, { layout, steps: this.#nearSteps(), cursorMs: this.#cursorMs });
-    drawLatencies(paper, this.#operations, layout);
-    drawThroughput(paper, this.#operations, layout);
-    drawIndexes(paper, drawing, layout);
-    drawOutage(paper, drawing, layout);
-    const { violation } = drawing;
+    const [timeline, layout, isZoomedIn] = [this.#timeline, this.#layout, this.#isZoomedIn];
+    const painter = new Painter(this.#canvas, layout.height, this.#span);
+    drawAxis(painter, layout);
+    drawFaults(painter, timeline, layout, isZoomedIn);
+    drawLanes(painter, timeline, layout, isZoomedIn);
+    if (isZoomedIn)
+      drawTransits(painter, timeline, { layout, steps: this.#nearSteps(), cursorMs: this.#cursorMs });
+    drawLatencies(painter, this.#operations, layout);
+    drawThroughput(painter, this.#operations, layout);
+    drawIndexes(painter, timeline, layout);
+    drawOutage(painter, timeline, layout);
+    const { violation } = timeline;
     if (violation !== null) {
-      const x = paper.x(violation.atMs);
-      paper.line([x, 0], [x, layout.axis], 'bad', 3);
-      paper.text(violation.verdict, x < paper.width - 70 ? x + 5 : x - 56, layout.axis - 8, 80, 'bad');
+      const x = painter.x(violation.atMs);
+      painter.line([x, 0], [x, layout.axis], 'bad', 3);
+      painter.text(violation.verdict, x < painter.width - 70 ? x + 5 : x - 56, layout.axis - 8, 80, 'bad');
     }
     if (this.#cursorMs !== null) {
-      const x = paper.x(this.#cursorMs);
-      paper.line([x, 0], [x, layout.axis], 'text');
+      const x = painter.x(this.#cursorMs);
+      painter.line([x, 0], [x, layout.axis], 'text');
     }
   }
 
@@ -196,12 +197,12 @@ export class Viewer {
     if (near === null || near.span.fromMs > fromMs || near.span.toMs < toMs) {
       const span = { fromMs: fromMs - this.#width, toMs: toMs + this.#width };
       void this.#steps.in(span).then((steps) => {
-        this.#near = { span, steps: steps?.filter(({ way }) => way !== null) ?? [] };
-        this.#change();
+        this.#near = { span, steps: steps?.filter(({ transit }) => transit !== null) ?? [] };
+        this.#scheduleRender();
       });
     }
     return (
-      near?.steps.filter((step) => step.atMs <= toMs && (step.way?.untilMs ?? step.atMs) >= fromMs) ?? []
+      near?.steps.filter((step) => step.atMs <= toMs && (step.transit?.untilMs ?? step.atMs) >= fromMs) ?? []
     );
   }
 }

@@ -6,12 +6,12 @@ export class ClockSetter {
   readonly #file: ClockFile;
   readonly #nowMs: () => number;
   #reading: ClockReading = { trueMs: 0, localMs: 0, rate: 1, wallOffsetMs: 0 };
-  #bent: { readonly rate: number }[] = [];
+  #rateOverrides: { readonly rate: number }[] = [];
   /** The true time at which the current suspension began. */
-  #stoodStillAtMs = 0;
+  #suspendedAtMs = 0;
   readonly #suspensions = new Holds(() => {
     const nowMs = this.#nowMs();
-    const wallOffsetMs = this.#reading.wallOffsetMs + nowMs - this.#stoodStillAtMs;
+    const wallOffsetMs = this.#reading.wallOffsetMs + nowMs - this.#suspendedAtMs;
     this.#set({ ...this.#reading, trueMs: nowMs, wallOffsetMs });
   });
 
@@ -21,7 +21,7 @@ export class ClockSetter {
     this.#file.write(this.#reading);
   }
 
-  get isTrue(): boolean {
+  get runsAtTrueRate(): boolean {
     return this.#reading.rate === 1 && !this.#suspensions.held;
   }
 
@@ -33,13 +33,13 @@ export class ClockSetter {
   /**
    * Runs the clock at this rate until the returned function is called. If overrides overlap, the latest wins.
    */
-  bend(rate: number): () => void {
-    const bent = { rate };
-    this.#bent.push(bent);
+  overrideRate(rate: number): () => void {
+    const override = { rate };
+    this.#rateOverrides.push(override);
     this.#set({ ...this.#anchored(), rate });
     return () => {
-      this.#bent = this.#bent.filter((other) => other !== bent);
-      this.#set({ ...this.#anchored(), rate: this.#bent.at(-1)?.rate ?? 1 });
+      this.#rateOverrides = this.#rateOverrides.filter((other) => other !== override);
+      this.#set({ ...this.#anchored(), rate: this.#rateOverrides.at(-1)?.rate ?? 1 });
     };
   }
 
@@ -50,7 +50,7 @@ export class ClockSetter {
   suspend(): () => void {
     if (!this.#suspensions.held) {
       this.#reading = this.#anchored();
-      this.#stoodStillAtMs = this.#reading.trueMs;
+      this.#suspendedAtMs = this.#reading.trueMs;
     }
     return this.#suspensions.take();
   }

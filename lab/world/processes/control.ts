@@ -3,7 +3,7 @@ import type { NodeId } from '../../../src/raft/identity.ts';
 import type { BootstrapMember } from '../../../src/raft/message.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import type { RecordedObservation } from './observation-record.ts';
-import type { SentError } from './sent-error.ts';
+import type { SerializedError } from './sent-error.ts';
 
 /** The settings with which one replica process is started. */
 export interface ReplicaSetup {
@@ -18,7 +18,7 @@ export interface ReplicaSetup {
   readonly address: string;
   readonly routes: Routes;
   /** The seed and stream name for the process's random number generator. */
-  readonly chance: { readonly seed: number; readonly stream: string };
+  readonly random: { readonly seed: number; readonly stream: string };
   /** The start of the run, on the monotonic clock that all processes on the host share. */
   readonly startedAtNs: bigint;
   readonly paths: {
@@ -34,7 +34,7 @@ export interface ReplicaSetup {
 /** Maps each replica address to the proxy through which this machine reaches it. */
 export type Routes = Readonly<Record<string, string>>;
 
-export type TroubleName =
+export type FaultName =
   | 'failDisk'
   | 'hangDisk'
   | 'slowDisk'
@@ -52,22 +52,22 @@ export type CalledMethod =
   | 'changeMembership'
   | 'transferLeadership';
 
-export interface TroubleOrder {
+export interface FaultRequest {
   readonly id: number;
-  readonly trouble: TroubleName;
+  readonly fault: FaultName;
   readonly args: readonly unknown[];
 }
 
 /** A message from the runner to a replica process. */
-export type Order =
-  | { readonly kind: 'begin'; readonly setup: ReplicaSetup; readonly troubles: readonly TroubleOrder[] }
+export type RunnerMessage =
+  | { readonly kind: 'begin'; readonly setup: ReplicaSetup; readonly faults: readonly FaultRequest[] }
   | {
       readonly kind: 'call';
       readonly id: number;
       readonly method: CalledMethod;
       readonly args: readonly unknown[];
     }
-  | ({ readonly kind: 'trouble' } & TroubleOrder)
+  | ({ readonly kind: 'trouble' } & FaultRequest)
   | { readonly kind: 'heal'; readonly id: number }
   /** The machine's clock has jumped or changed its rate. */
   | { readonly kind: 'clock-changed' }
@@ -77,18 +77,18 @@ export type Order =
   | { readonly kind: 'close' };
 
 /** A message from a replica process to the runner. */
-export type Report =
+export type ReplicaMessage =
   /** The program has started, after using this much CPU time. */
-  | { readonly kind: 'begun'; readonly processorMs: number }
+  | { readonly kind: 'begun'; readonly cpuMs: number }
   | { readonly kind: 'opened'; readonly status: NodeStatus }
-  | { readonly kind: 'refused'; readonly error: SentError }
+  | { readonly kind: 'refused'; readonly error: SerializedError }
   | { readonly kind: 'status'; readonly status: NodeStatus }
   | { readonly kind: 'seen'; readonly observation: RecordedObservation; readonly status: NodeStatus | null }
   | {
       readonly kind: 'answer';
       readonly id: number;
       readonly status: NodeStatus;
-      readonly outcome: { readonly result: unknown } | { readonly error: SentError };
+      readonly outcome: { readonly result: unknown } | { readonly error: SerializedError };
     }
   | { readonly kind: 'judged' }
   /** An injected disk fault made one operation fail. */

@@ -7,7 +7,7 @@ import { deviceError } from '../simulated/device.ts';
 import { rangeUs } from '../simulated/machine.ts';
 import type { SimulatedRandom } from '../simulated/random.ts';
 
-export interface DiskTroublesOptions {
+export interface DiskFaultsOptions {
   readonly disk: Disk;
   /** The directory whose files count towards the disk's capacity. */
   readonly directory: string;
@@ -17,18 +17,18 @@ export interface DiskTroublesOptions {
 }
 
 /** Wraps the real disk so that it can be made to fail, hang, slow down or fill up. */
-export class DiskTroubles {
-  readonly #options: DiskTroublesOptions;
-  #slownesses: { readonly latency: DurationRange }[] = [];
+export class DiskFaults {
+  readonly #options: DiskFaultsOptions;
+  #slowdowns: { readonly latency: DurationRange }[] = [];
   #failures: { readonly operation: DiskOperation; times: number; readonly onFailure: () => void }[] = [];
   /** The capacity limits of the active faults. The smallest applies. */
   #capacities: { readonly bytes: number; readonly onFailure: () => void }[] = [];
   #waiting: (() => void)[] = [];
   readonly #hangs = new Holds(() => {
-    for (const goOn of this.#waiting.splice(0)) goOn();
+    for (const resume of this.#waiting.splice(0)) resume();
   });
 
-  constructor(options: DiskTroublesOptions) {
+  constructor(options: DiskFaultsOptions) {
     this.#options = options;
   }
 
@@ -46,10 +46,10 @@ export class DiskTroubles {
   }
 
   slow(latency: DurationRange): () => void {
-    const slowness = { latency };
-    this.#slownesses.push(slowness);
+    const slowdown = { latency };
+    this.#slowdowns.push(slowdown);
     return () => {
-      this.#slownesses = this.#slownesses.filter((other) => other !== slowness);
+      this.#slowdowns = this.#slowdowns.filter((other) => other !== slowdown);
     };
   }
 
@@ -66,17 +66,17 @@ export class DiskTroubles {
     const { disk, directory } = this.#options;
     return {
       open: async (path, options) => {
-        const file = await this.#pass('read', () => disk.open(path, options));
+        const file = await this.#intercept('read', () => disk.open(path, options));
         return this.#file(file, await file.size(), path);
       },
-      list: (path) => this.#pass('read', () => disk.list(path)),
-      makeDirectory: (path) => this.#pass(null, () => disk.makeDirectory(path)),
-      rename: (from, to) => this.#pass(null, () => disk.rename(from, to)),
-      remove: (path) => this.#pass(null, () => disk.remove(path)),
-      removeDirectory: (path) => this.#pass(null, () => disk.removeDirectory(path)),
-      syncDirectory: (path) => this.#pass('sync', () => disk.syncDirectory(path)),
+      list: (path) => this.#intercept('read', () => disk.list(path)),
+      makeDirectory: (path) => this.#intercept(null, () => disk.makeDirectory(path)),
+      rename: (from, to) => this.#intercept(null, () => disk.rename(from, to)),
+      remove: (path) => this.#intercept(null, () => disk.remove(path)),
+      removeDirectory: (path) => this.#intercept(null, () => disk.removeDirectory(path)),
+      syncDirectory: (path) => this.#intercept('sync', () => disk.syncDirectory(path)),
       space: async (path) => {
-        const space = await this.#pass(null, () => disk.space(path));
+        const space = await this.#intercept(null, () => disk.space(path));
         const totalBytes = this.#capacity;
         if (totalBytes >= space.totalBytes) return space;
         return { totalBytes, freeBytes: Math.max(0, totalBytes - bytesIn(directory)) };
@@ -101,25 +101,25 @@ export class DiskTroubles {
     };
     return {
       size: () => file.size(),
-      read: (offset, length) => this.#pass('read', () => file.read(offset, length)),
+      read: (offset, length) => this.#intercept('read', () => file.read(offset, length)),
       append: (data) =>
-        this.#pass('write', () => {
+        this.#intercept('write', () => {
           if (this.#capacities.length > 0) grow(size + data.length);
           else size += data.length;
           return file.append(data);
         }),
       write: (offset, data) =>
-        this.#pass('write', () => {
+        this.#intercept('write', () => {
           if (this.#capacities.length > 0) grow(offset + data.length);
           else size = Math.max(size, offset + data.length);
           return file.write(offset, data);
         }),
       truncate: (length) =>
-        this.#pass('write', () => {
+        this.#intercept('write', () => {
           size = length;
           return file.truncate(length);
         }),
-      sync: () => this.#pass('sync', () => file.sync()),
+      sync: () => this.#intercept('sync', () => file.sync()),
       close: () => file.close(),
     };
   }
@@ -128,15 +128,15 @@ export class DiskTroubles {
    * Runs one disk operation under the active faults. If `operation` is null, it can hang or be delayed but
    * never fails.
    */
-  async #pass<T>(operation: DiskOperation | null, act: () => Promise<T>): Promise<T> {
+  async #intercept<T>(operation: DiskOperation | null, act: () => Promise<T>): Promise<T> {
     if (this.#hangs.held) await this.#released();
-    if (operation !== null) this.#strike(operation);
-    const [result] = await Promise.all([act(), this.#takesTime(operation)]);
+    if (operation !== null) this.#failIfInjected(operation);
+    const [result] = await Promise.all([act(), this.#delay(operation)]);
     if (this.#hangs.held) await this.#released();
     return result;
   }
 
-  #strike(operation: DiskOperation): void {
+  #failIfInjected(operation: DiskOperation): void {
     const failure = this.#failures.find((one) => one.operation === operation);
     if (failure === undefined) return;
     failure.times -= 1;
@@ -149,11 +149,11 @@ export class DiskTroubles {
     return new Promise((resolve) => this.#waiting.push(resolve));
   }
 
-  #takesTime(operation: DiskOperation | null): Promise<void> | undefined {
-    const slowness = this.#slownesses.at(-1);
-    const latency = slowness?.latency ?? this.#options.latency;
+  #delay(operation: DiskOperation | null): Promise<void> | undefined {
+    const slowdown = this.#slowdowns.at(-1);
+    const latency = slowdown?.latency ?? this.#options.latency;
     // Reads have no base latency, because recently written data comes from the page cache.
-    if (latency.toMs === 0 || (operation === 'read' && slowness === undefined)) return undefined;
+    if (latency.toMs === 0 || (operation === 'read' && slowdown === undefined)) return undefined;
     const ms = this.#options.random.duration(rangeUs(latency)) / 1000;
     return new Promise((resolve) => setTimeout(resolve, ms));
   }

@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { setTimeout as passed } from 'node:timers/promises';
-import { beganAt, sameProcess } from './process-age.ts';
+import { sameProcess, startTimeOf } from './process-age.ts';
 
 /**
  * A watchdog process that outlives the runner and cleans up after it. Each line on stdin names a process to
@@ -13,24 +13,24 @@ const watched = new Map<number, string>();
 const proxies: string[] = [];
 let isDone = false;
 const LINGERS_MS = 5_000;
-const LOOK_EVERY_MS = 250;
+const POLL_INTERVAL_MS = 250;
 
 createInterface({ input: process.stdin })
   .on('line', (line) => {
     if (line === 'done') isDone = true;
     else if (line.startsWith('http')) proxies.push(line);
-    else watched.set(Number(line), beganAt(Number(line)) ?? '');
+    else watched.set(Number(line), startTimeOf(Number(line)) ?? '');
   })
   .on('close', async () => {
     if (isDone) return;
-    for (const [pid, began] of watched) if (sameProcess(pid, began)) kill(pid);
+    for (const [pid, startTime] of watched) if (sameProcess(pid, startTime)) kill(pid);
     for (const url of proxies) fetch(url, { method: 'DELETE' }).catch(() => {});
     // Keep removing the directory for a while. A process that was spawned too late to be registered exits by
     // itself, but may recreate its directory first.
     const untilMs = performance.now() + LINGERS_MS;
     while (performance.now() < untilMs) {
       remove();
-      await passed(LOOK_EVERY_MS);
+      await passed(POLL_INTERVAL_MS);
     }
   });
 

@@ -1,9 +1,9 @@
-const LOOK_EVERY_MS = 20;
+const POLL_INTERVAL_MS = 20;
 /** Delays up to this length are normal for any event loop, and are not reported. */
-const NO_MATTER_MS = 10;
+const TOLERANCE_MS = 10;
 
 /** An interval during which a process was ready to run but was not scheduled. */
-export interface Withheld {
+export interface SchedulingDelay {
   readonly fromMs: number;
   readonly toMs: number;
 }
@@ -12,19 +12,22 @@ export interface Withheld {
  * Calls `onDelay` whenever this process's event loop runs late. Does not keep the process alive. Returns a
  * function that stops watching.
  */
-export function watchLateness(nowMs: () => number, late: (withheld: Withheld) => void): () => void {
-  let dueAt = nowMs() + LOOK_EVERY_MS;
+export function watchSchedulingDelays(
+  nowMs: () => number,
+  onDelay: (delay: SchedulingDelay) => void,
+): () => void {
+  let dueAt = nowMs() + POLL_INTERVAL_MS;
   const timer = setInterval(() => {
     const now = nowMs();
-    if (now - dueAt > NO_MATTER_MS) late({ fromMs: dueAt, toMs: now });
-    dueAt = now + LOOK_EVERY_MS;
-  }, LOOK_EVERY_MS);
+    if (now - dueAt > TOLERANCE_MS) onDelay({ fromMs: dueAt, toMs: now });
+    dueAt = now + POLL_INTERVAL_MS;
+  }, POLL_INTERVAL_MS);
   timer.unref();
   return () => clearInterval(timer);
 }
 
 /** Returns how many milliseconds of the given delays fall within the interval. */
-export function withheldWithin(all: readonly Withheld[], { fromMs, toMs }: Withheld): number {
+export function totalDelayWithin(all: readonly SchedulingDelay[], { fromMs, toMs }: SchedulingDelay): number {
   return all.reduce(
     (sum, one) => sum + Math.max(0, Math.min(one.toMs, toMs) - Math.max(one.fromMs, fromMs)),
     0,

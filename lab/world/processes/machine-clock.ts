@@ -16,7 +16,7 @@ const BYTES = 4 * Float64Array.BYTES_PER_ELEMENT;
  * The clock file is read again after this long without a call: the process may have been paused, and its
  * clock changed in the meantime.
  */
-const LOOK_AFTER_MS = 2;
+const REREAD_AFTER_MS = 2;
 
 /**
  * The file that stores a machine's clock state. Using a file lets a resumed process see the correct local
@@ -59,7 +59,7 @@ export class MachineClock implements Clock {
   readonly #file: ClockFile;
   readonly #timers = new Map<TimerHandle, Timer>();
   #reading: ClockReading;
-  #lookedAt = 0;
+  #lastCalledAt = 0;
 
   /** @param trueNow - Returns the true time in milliseconds since the start of the run. */
   constructor(
@@ -72,8 +72,8 @@ export class MachineClock implements Clock {
 
   now(): number {
     const trueMs = this.trueNow();
-    if (trueMs - this.#lookedAt > LOOK_AFTER_MS) this.#reading = this.#file.read();
-    this.#lookedAt = trueMs;
+    if (trueMs - this.#lastCalledAt > REREAD_AFTER_MS) this.#reading = this.#file.read();
+    this.#lastCalledAt = trueMs;
     return localAt(this.#reading, trueMs);
   }
 

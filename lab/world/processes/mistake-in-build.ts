@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 
-const LOADED_WITHIN_MS = 30_000;
+const LOAD_TIMEOUT_MS = 30_000;
 const PROGRAM = `
 try {
   const [kontiki, storage, transport] = await Promise.all(process.argv.slice(1).map((file) => import(file)));
@@ -24,12 +24,12 @@ export function libraryFiles(build: string): string[] {
  * Returns the reason why a replica cannot run this build, or null if it can. The build is loaded in a child
  * process, because it may run arbitrary code.
  */
-export function mistakeInBuild(build: string): Promise<string | null> {
+export function checkBuildLoads(build: string): Promise<string | null> {
   return new Promise((resolve) => {
-    const words = ['--input-type=module', '-e', PROGRAM, ...libraryFiles(build)];
-    execFile(process.execPath, words, { timeout: LOADED_WITHIN_MS }, (error, said) => {
-      if (said === 'valid') resolve(null);
-      else resolve(said || (error === null ? 'it exits while loading' : 'it does not load'));
+    const args = ['--input-type=module', '-e', PROGRAM, ...libraryFiles(build)];
+    execFile(process.execPath, args, { timeout: LOAD_TIMEOUT_MS }, (error, stdout) => {
+      if (stdout === 'valid') resolve(null);
+      else resolve(stdout || (error === null ? 'it exits while loading' : 'it does not load'));
     });
   });
 }

@@ -4,10 +4,10 @@ import type { Observation } from '../../../src/node/observing/observation.ts';
  * Selects the observations that the runner needs immediately to inject faults. All others are read from the
  * record after the run.
  */
-export class News {
+export class UrgentFilter {
   #lastStep = '';
 
-  has(observation: Observation): boolean {
+  isUrgent(observation: Observation): boolean {
     switch (observation.kind) {
       case 'opened':
       case 'write-failed':

@@ -13,11 +13,11 @@ import type { Scenario } from '../../scenario/scenario.ts';
 import { SimulatedRandom } from '../simulated/random.ts';
 import { freePorts } from './free-ports.ts';
 import { Guardian } from './guardian.ts';
-import type { Withheld } from './lateness.ts';
-import { PlaceRefused } from './place-refused.ts';
+import type { SchedulingDelay } from './lateness.ts';
+import { SandboxUnavailable } from './place-refused.ts';
 import { ProxiedLinks } from './proxied-links.ts';
 
-export interface PlaceOptions {
+export interface SandboxOptions {
   readonly scenario: Scenario;
   readonly seed: number;
   /** The API URL of a running Toxiproxy server. Default: the run starts its own. */
@@ -28,18 +28,18 @@ export interface PlaceOptions {
  * The resources of one run on real processes: a temporary directory, an address for each machine, and the
  * proxies between the machines.
  */
-export class Place {
+export class Sandbox {
   readonly folder: string;
   readonly guardian: Guardian;
   readonly startedAtNs = process.hrtime.bigint();
   /** Called when the host did not schedule the proxy process in time. */
-  onLateProxies: (late: Withheld) => void = () => {};
+  onProxyDelay: (delay: SchedulingDelay) => void = () => {};
   /** The first failure of the sandbox itself. If it is set, the run's result is invalid. */
   failure: Error | null = null;
   readonly #machines: readonly NodeId[];
   readonly #addresses = new Map<NodeId, string>();
   readonly #timers = new Set<NodeJS.Timeout>();
-  #isOver = false;
+  #isClosed = false;
   #proxies: ChildProcess | null = null;
   #links: ProxiedLinks | null = null;
 
@@ -51,18 +51,18 @@ export class Place {
       mkdirSync(this.folder, { mode: 0o700 });
     } catch (error) {
       this.guardian.dismiss();
-      throw noFolder(error);
+      throw directoryError(error);
     }
     this.#machines = idsUpTo(cluster.replicas + cluster.spares);
   }
 
-  static async open(options: PlaceOptions): Promise<Place> {
-    const place = new Place(options.scenario);
+  static async open(options: SandboxOptions): Promise<Sandbox> {
+    const sandbox = new Sandbox(options.scenario);
     try {
-      await place.#prepare(options);
-      return place;
+      await sandbox.#prepare(options);
+      return sandbox;
     } catch (error) {
-      await place.close({ keep: false });
+      await sandbox.close({ keep: false });
       throw error;
     }
   }
@@ -96,7 +96,7 @@ export class Place {
         this.fail(error);
       }
     }, delayMs);
-    if (this.#isOver) clearTimeout(timer);
+    if (this.#isClosed) clearTimeout(timer);
     else this.#timers.add(timer);
     return timer;
   }
@@ -140,7 +140,7 @@ export class Place {
    * @param keep - Leaves the directory in place for inspection.
    */
   async close({ keep }: { readonly keep: boolean }): Promise<void> {
-    this.#isOver = true;
+    this.#isClosed = true;
     for (const timer of this.#timers) this.#clear(timer);
     // Remove this run's proxies, because the Toxiproxy server may be shared.
     await this.#links?.close().catch((error: unknown) => this.fail(error));
@@ -149,11 +149,11 @@ export class Place {
     this.guardian.dismiss();
   }
 
-  async #prepare({ scenario, seed, toxiproxy }: PlaceOptions): Promise<void> {
+  async #prepare({ scenario, seed, toxiproxy }: SandboxOptions): Promise<void> {
     this.#links = new ProxiedLinks({
       url: toxiproxy ?? (await this.#startProxies(seed)),
       prefix: `${basename(this.folder)}-`,
-      made: (name, url) => this.guardian.watchProxy(`${url}/proxies/${name}`),
+      beforeCreate: (name, url) => this.guardian.watchProxy(`${url}/proxies/${name}`),
       network: scenario.network,
       random: SimulatedRandom.fromSeed(seed).stream('network'),
       schedule: (delayMs, _label, callback) => this.schedule(delayMs, callback),
@@ -182,16 +182,16 @@ export class Place {
     const [url] = (await Promise.race([once(proxies, 'message'), gone])) as [string];
     gone.catch(() => {});
     const startedAtMs = Number(this.startedAtNs) / 1e6;
-    proxies.on('message', ({ fromMs, toMs }: Withheld) =>
-      this.onLateProxies({ fromMs: fromMs - startedAtMs, toMs: toMs - startedAtMs }),
+    proxies.on('message', ({ fromMs, toMs }: SchedulingDelay) =>
+      this.onProxyDelay({ fromMs: fromMs - startedAtMs, toMs: toMs - startedAtMs }),
     );
     return url;
   }
 }
 
-function noFolder(error: unknown): PlaceRefused {
+function directoryError(error: unknown): SandboxUnavailable {
   const why = error instanceof Error ? error.message : String(error);
-  return new PlaceRefused(
+  return new SandboxUnavailable(
     `cannot create the run's directory in ${tmpdir()} (${why}): set TMPDIR to a writable directory`,
     error,
   );

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
  * Returns the start time of a process, which distinguishes it from a later process with the same pid. Returns
  * null if there is no such process.
  */
-export function beganAt(pid: number): string | null {
+export function startTimeOf(pid: number): string | null {
   try {
     if (process.platform !== 'linux') {
       return execFileSync('ps', ['-o', 'lstart=', '-p', String(pid)], { encoding: 'utf8' }).trim() || null;
@@ -18,4 +18,5 @@ export function beganAt(pid: number): string | null {
   }
 }
 
-export const sameProcess = (pid: number, began: string): boolean => began !== '' && beganAt(pid) === began;
+export const sameProcess = (pid: number, startTime: string): boolean =>
+  startTime !== '' && startTimeOf(pid) === startTime;

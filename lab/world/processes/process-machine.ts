@@ -4,23 +4,23 @@ import { StateMachineFailed } from '../../../src/node/errors.ts';
 import type { Observation } from '../../../src/node/observing/observation.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { BootstrapMember } from '../../../src/raft/message.ts';
-import type { DiskOperation, DurationRange, RottenFiles, Scenario } from '../../scenario/scenario.ts';
+import type { DiskOperation, DurationRange, RotTarget, Scenario } from '../../scenario/scenario.ts';
 import type { ServingNode } from '../client-target.ts';
-import type { EntryFlags, Machine, MachineHooks, OperatedNode } from '../machine.ts';
+import type { Machine, MachineHooks, OperatedNode, StartupFlags } from '../machine.ts';
 import { SimulatedRandom } from '../simulated/random.ts';
 import type { ClosingProcess } from '../supervisor.ts';
 import { ClockSetter } from './clock-setter.ts';
-import type { ReplicaSetup, Report, Routes, TroubleName } from './control.ts';
+import type { FaultName, ReplicaMessage, ReplicaSetup, Routes } from './control.ts';
 import { bytesIn } from './disk-troubles.ts';
 import type { Guardian } from './guardian.ts';
-import type { Withheld } from './lateness.ts';
-import { observationOf } from './observation-record.ts';
+import type { SchedulingDelay } from './lateness.ts';
+import { fromRecorded } from './observation-record.ts';
 import { ownBuild } from './own-build.ts';
 import { RemoteNode } from './remote-node.ts';
 import { ReplicaProcess } from './replica-process.ts';
 import { rot } from './rot.ts';
 import { isLocked } from './second-start.ts';
-import { TroubleBook } from './trouble-book.ts';
+import { FaultRegistry } from './trouble-book.ts';
 import { loseUnsynced } from './undo-log.ts';
 
 export interface ProcessMachineOptions extends MachineHooks {
@@ -45,25 +45,25 @@ export interface ProcessMachineOptions extends MachineHooks {
    * Sets whether other machines are prevented from seeing this machine's connections close. Resolves once
    * that is in effect.
    */
-  readonly silence: (isSilent: boolean) => Promise<void>;
+  readonly hideDisconnects: (isHidden: boolean) => Promise<void>;
   readonly routes: () => Routes;
   /** Called with the path of the file in which a new process records its observations. */
-  readonly records: (path: string) => void;
+  readonly onRecordFile: (path: string) => void;
   /** Called when the host delayed this machine's process and no fault was the cause. */
-  readonly withheld: (withheld: Withheld) => void;
+  readonly schedulingDelay: (schedulingDelay: SchedulingDelay) => void;
   /** Called when the process fails in a way that no injected fault explains. */
-  readonly failed: (sentence: string) => void;
+  readonly failed: (message: string) => void;
   /**
    * Called if a second process manages to lock this machine's storage, which is attempted once. If null, no
    * attempt is made.
    */
-  readonly startedTwice: (() => void) | null;
+  readonly onDoubleOpen: (() => void) | null;
 }
 
-const LOOK_EVERY_MS = 100;
+const POLL_INTERVAL_MS = 100;
 
 /** All the node methods that the lab calls. */
-type AskedNode = Pick<OperatedNode, 'changeMembership' | 'transferLeadership'> & ServingNode;
+type CallableNode = Pick<OperatedNode, 'changeMembership' | 'transferLeadership'> & ServingNode;
 
 /** A machine that runs its replica in an operating-system process, with its own directory and address. */
 export class ProcessMachine implements Machine {
@@ -73,19 +73,19 @@ export class ProcessMachine implements Machine {
   readonly #clock: ClockSetter;
   #process: ReplicaProcess | null = null;
   /** Whether a process is running or about to start. */
-  #isWanted = false;
+  #shouldRun = false;
   #isClosing = false;
   #starts = 0;
   #closes = 0;
   #diedAtMs: number | null = null;
   /** When the process was spawned. Null once its program has started. */
-  #askedAtMs: number | null = null;
-  #giveFlags: () => EntryFlags;
-  #flags: EntryFlags | null = null;
+  #spawnedAtMs: number | null = null;
+  #getFlags: () => StartupFlags;
+  #flags: StartupFlags | null = null;
   #hasThrown = false;
-  readonly #troubles = new TroubleBook();
-  readonly #stillness: { fromMs: number; toMs: number }[] = [];
-  #judged: () => void = () => {};
+  readonly #faults = new FaultRegistry();
+  readonly #pauses: { fromMs: number; toMs: number }[] = [];
+  #onChecksDone: () => void = () => {};
   /**
    * Resolves when the next process may start: the previous one has exited, and any resulting changes to the
    * disk are done.
@@ -95,7 +95,7 @@ export class ProcessMachine implements Machine {
   constructor(options: ProcessMachineOptions) {
     this.#options = options;
     this.id = options.id;
-    this.#giveFlags = options.flags;
+    this.#getFlags = options.flags;
     this.#random = SimulatedRandom.fromSeed(options.seed).stream(`machine ${options.id}`);
     mkdirSync(this.#storage, { recursive: true });
     this.#clock = new ClockSetter(join(options.folder, 'clock'), options.nowMs);
@@ -106,7 +106,7 @@ export class ProcessMachine implements Machine {
   }
 
   get running(): boolean {
-    return this.#isWanted && this.#process?.standsStill !== true;
+    return this.#shouldRun && this.#process?.isPaused !== true;
   }
 
   get node(): Pick<OperatedNode, 'status'> | null {
@@ -114,9 +114,9 @@ export class ProcessMachine implements Machine {
     return status ? { status: () => status } : null;
   }
 
-  get soundIncarnation(): string | null {
+  get healthyIncarnation(): string | null {
     const status =
-      this.running && this.#troubles.isEmpty && this.#clock.isTrue ? this.node?.status() : undefined;
+      this.running && this.#faults.isEmpty && this.#clock.runsAtTrueRate ? this.node?.status() : undefined;
     if (status?.state !== 'running' || status.damage !== null || status.lastIndex === 0) return null;
     return status.incarnation;
   }
@@ -125,36 +125,36 @@ export class ProcessMachine implements Machine {
     return this.#hasThrown;
   }
 
-  get appliesInTime(): boolean {
-    return !this.#troubles.isAtStateMachine;
+  get appliesAtFullSpeed(): boolean {
+    return !this.#faults.delaysStateMachine;
   }
 
   livedSince(atMs: number): boolean {
-    return this.#isWanted || (this.#diedAtMs !== null && this.#diedAtMs >= atMs);
+    return this.#shouldRun || (this.#diedAtMs !== null && this.#diedAtMs >= atMs);
   }
 
   start(): void {
-    if (this.#isWanted) return;
-    this.#isWanted = true;
+    if (this.#shouldRun) return;
+    this.#shouldRun = true;
     this.#starts += 1;
     const start = this.#starts;
     this.#after(() => {
-      if (this.#isWanted && this.#starts === start) this.#begin();
+      if (this.#shouldRun && this.#starts === start) this.#begin();
     });
   }
 
   async close(): Promise<void> {
-    this.#process?.tell({ kind: 'close' });
+    this.#process?.send({ kind: 'close' });
   }
 
   crash({ power }: { readonly power: boolean }): void {
-    if (!this.#isWanted) return;
-    this.#isWanted = false;
+    if (!this.#shouldRun) return;
+    this.#shouldRun = false;
     this.#diedAtMs = this.#options.nowMs();
-    this.#noteStart(0);
+    this.#recordStartupDelay(0);
     const process = this.#process;
     this.#process = null;
-    const isSettled = this.#options.silence(power);
+    const isSettled = this.#options.hideDisconnects(power);
     // When a process dies, the kernel closes its connections. After a power loss, its peers receive nothing.
     process?.kill(power ? isSettled : undefined);
     this.#after(async () => {
@@ -170,8 +170,8 @@ export class ProcessMachine implements Machine {
     });
   }
 
-  enterBy(flags: () => EntryFlags): void {
-    this.#giveFlags = flags;
+  setStartupFlags(flags: () => StartupFlags): void {
+    this.#getFlags = flags;
     this.#flags = null;
   }
 
@@ -183,21 +183,21 @@ export class ProcessMachine implements Machine {
     const process = this.#process;
     if (process === null) return null;
     return {
-      startsAgain: false,
+      restartOnExit: false,
       begin: (close) => {
-        void this.#options.silence(false);
+        void this.#options.hideDisconnects(false);
         this.#isClosing = true;
         this.#closes += 1;
-        let patienceMs = withinMs;
+        let remainingMs = withinMs;
         // Count down only while the process runs: a paused process receives the close request later.
-        const patience = setInterval(() => {
-          if (!process.standsStill) patienceMs -= LOOK_EVERY_MS;
-          if (patienceMs > 0) return;
-          clearInterval(patience);
+        const countdown = setInterval(() => {
+          if (!process.isPaused) remainingMs -= POLL_INTERVAL_MS;
+          if (remainingMs > 0) return;
+          clearInterval(countdown);
           ended('its process has not exited');
-        }, LOOK_EVERY_MS);
+        }, POLL_INTERVAL_MS);
         process.ended.then(() => {
-          clearInterval(patience);
+          clearInterval(countdown);
           if (this.#process === process) ended(null);
         });
         close();
@@ -205,100 +205,100 @@ export class ProcessMachine implements Machine {
     };
   }
 
-  call<T>(make: (node: AskedNode) => Promise<T>): Promise<T> | null {
+  call<T>(make: (node: CallableNode) => Promise<T>): Promise<T> | null {
     const process = this.#process;
     return process?.status ? make(new RemoteNode(process)) : null;
   }
 
   failDisk(operation: DiskOperation, times: number): void {
-    this.#trouble('failDisk', [operation, times], times);
+    this.#inject('failDisk', [operation, times], times);
   }
 
   hangDisk(): () => void {
-    return this.#trouble('hangDisk');
+    return this.#inject('hangDisk');
   }
 
   slowDisk(latency: DurationRange): () => void {
-    return this.#trouble('slowDisk', [latency]);
+    return this.#inject('slowDisk', [latency]);
   }
 
   fillDisk(bytesLeft: number): () => void {
-    return this.#trouble('fillDisk', [bytesIn(this.#storage) + bytesLeft]);
+    return this.#inject('fillDisk', [bytesIn(this.#storage) + bytesLeft]);
   }
 
-  rotDisk(what: RottenFiles, places: number | 'all'): number {
+  rotDisk(what: RotTarget, places: number | 'all'): number {
     const { backend } = this.#options.scenario.cluster;
     return rot({ directory: this.#storage, backend }, what, places, this.#random);
   }
 
   hangStateMachine(): () => void {
-    return this.#trouble('hangStateMachine');
+    return this.#inject('hangStateMachine');
   }
 
   slowStateMachine(latency: DurationRange): () => void {
-    return this.#trouble('slowStateMachine', [latency]);
+    return this.#inject('slowStateMachine', [latency]);
   }
 
   failStateMachine(times: number): void {
-    this.#trouble('failStateMachine', [times], times);
+    this.#inject('failStateMachine', [times], times);
   }
 
   jumpClock(byMs: number): void {
     this.#clock.jump(byMs);
-    this.#process?.tell({ kind: 'clock-changed' });
+    this.#process?.send({ kind: 'clock-changed' });
   }
 
-  bendClock(perMille: number): () => void {
-    const end = this.#clock.bend(perMille / 1000);
-    this.#process?.tell({ kind: 'clock-changed' });
+  setClockRate(perMille: number): () => void {
+    const end = this.#clock.overrideRate(perMille / 1000);
+    this.#process?.send({ kind: 'clock-changed' });
     return () => {
       end();
-      this.#process?.tell({ kind: 'clock-changed' });
+      this.#process?.send({ kind: 'clock-changed' });
     };
   }
 
   pause(): () => void {
-    const goOn = this.#process?.holdStill();
-    if (goOn === undefined) return () => {};
-    const stillness = { fromMs: this.#options.nowMs(), toMs: Number.POSITIVE_INFINITY };
-    this.#stillness.push(stillness);
+    const resume = this.#process?.pause();
+    if (resume === undefined) return () => {};
+    const interval = { fromMs: this.#options.nowMs(), toMs: Number.POSITIVE_INFINITY };
+    this.#pauses.push(interval);
     return () => {
-      goOn();
-      stillness.toMs = this.#options.nowMs();
+      resume();
+      interval.toMs = this.#options.nowMs();
     };
   }
 
   /** Whether a fault had paused the process at any time during this interval. */
-  stoodStillIn({ fromMs, toMs }: Withheld): boolean {
-    return this.#stillness.some((one) => one.fromMs < toMs && one.toMs > fromMs);
+  wasPausedDuring({ fromMs, toMs }: SchedulingDelay): boolean {
+    return this.#pauses.some((one) => one.fromMs < toMs && one.toMs > fromMs);
   }
 
   suspend(): () => void {
     const process = this.#process;
-    const goOn = this.#clock.suspend();
+    const resume = this.#clock.suspend();
     const end = this.pause();
     return () => {
       // Update the clock before resuming the process, so that its first clock read is correct.
-      goOn();
+      resume();
       end();
-      process?.tell({ kind: 'clock-changed' });
+      process?.send({ kind: 'clock-changed' });
     };
   }
 
   /** Sends the current proxy routes to the process, after another machine has changed its address. */
-  tellRoutes(): void {
-    this.#process?.tell({ kind: 'routes', routes: this.#options.routes() });
+  sendRoutes(): void {
+    this.#process?.send({ kind: 'routes', routes: this.#options.routes() });
   }
 
   /** Makes the process run its final checks. Resolves once it has recorded any violation, or has exited. */
-  async judge(): Promise<void> {
+  async runFinalChecks(): Promise<void> {
     const process = this.#process;
     if (!process?.status) return;
-    const judged = new Promise<void>((resolve) => {
-      this.#judged = resolve;
+    const checksDone = new Promise<void>((resolve) => {
+      this.#onChecksDone = resolve;
     });
-    process.tell({ kind: 'judge' });
-    await Promise.race([judged, process.ended]);
+    process.send({ kind: 'judge' });
+    await Promise.race([checksDone, process.ended]);
   }
 
   /** Kills the process, and resolves once it has exited and all pending changes to the disk are done. */
@@ -323,19 +323,19 @@ export class ProcessMachine implements Machine {
   }
 
   #begin(): void {
-    const { guardian, records } = this.#options;
+    const { guardian, onRecordFile } = this.#options;
     const setup = this.#setup();
-    records(setup.paths.record);
+    onRecordFile(setup.paths.record);
     this.#isClosing = false;
-    const struckBefore = this.#troubles.struck;
-    this.#askedAtMs = this.#options.nowMs();
+    const failuresBefore = this.#faults.failures;
+    this.#spawnedAtMs = this.#options.nowMs();
     this.#process = new ReplicaProcess({
       setup,
-      troubles: this.#troubles.orders,
+      faults: this.#faults.requests,
       guardian,
       onReport: (report) => {
-        if (report.kind === 'opened' && this.#starts === 1) this.#tryTwice();
-        this.#onReport(report, struckBefore);
+        if (report.kind === 'opened' && this.#starts === 1) this.#probeStorageLock();
+        this.#onReport(report, failuresBefore);
       },
       onEnd: (how) => {
         if (!this.#isClosing) this.#options.failed(`the process of ${this.id} exited unexpectedly, ${how}`);
@@ -347,38 +347,39 @@ export class ProcessMachine implements Machine {
    * Reports any startup time beyond the CPU time used as a scheduling delay. This also applies if the process
    * is killed before its program starts.
    */
-  #noteStart(processorMs: number): void {
-    if (this.#askedAtMs === null) return;
-    const withheld = { fromMs: this.#askedAtMs + processorMs, toMs: this.#options.nowMs() };
-    this.#askedAtMs = null;
-    if (withheld.fromMs < withheld.toMs && !this.stoodStillIn(withheld)) this.#options.withheld(withheld);
+  #recordStartupDelay(cpuMs: number): void {
+    if (this.#spawnedAtMs === null) return;
+    const schedulingDelay = { fromMs: this.#spawnedAtMs + cpuMs, toMs: this.#options.nowMs() };
+    this.#spawnedAtMs = null;
+    if (schedulingDelay.fromMs < schedulingDelay.toMs && !this.wasPausedDuring(schedulingDelay))
+      this.#options.schedulingDelay(schedulingDelay);
   }
 
-  #tryTwice(): void {
-    const { startedTwice } = this.#options;
-    if (startedTwice === null) return;
+  #probeStorageLock(): void {
+    const { onDoubleOpen } = this.#options;
+    if (onDoubleOpen === null) return;
     const running = this.#process;
     const tried = isLocked(this.#storage).then((isRefused) => {
       // The lock is legitimately free if the first process has died in the meantime.
-      if (!isRefused && this.#process === running) startedTwice();
+      if (!isRefused && this.#process === running) onDoubleOpen();
     });
     this.#after(() => tried);
   }
 
-  #onReport(report: Exclude<Report, { readonly kind: 'answer' }>, struckBefore: number): void {
+  #onReport(report: Exclude<ReplicaMessage, { readonly kind: 'answer' }>, failuresBefore: number): void {
     switch (report.kind) {
       case 'begun':
-        this.#noteStart(report.processorMs);
+        this.#recordStartupDelay(report.cpuMs);
         break;
       case 'seen':
-        this.#onObservation(observationOf(report.observation));
+        this.#onObservation(fromRecorded(report.observation));
         break;
       case 'struck':
-        this.#troubles.countDown(report.id);
+        this.#faults.countDown(report.id);
         break;
       case 'refused': {
         const { name, message } = report.error;
-        if (this.#troubles.struck > struckBefore) this.#options.kept();
+        if (this.#faults.failures > failuresBefore) this.#options.onOpenFailed();
         else this.#options.failed(`${this.id} failed to open: ${name}: ${message}`);
         break;
       }
@@ -386,7 +387,7 @@ export class ProcessMachine implements Machine {
         this.#options.failed(`${this.id} tried to reach ${report.address}, which has no proxy`);
         break;
       case 'judged':
-        this.#judged();
+        this.#onChecksDone();
         break;
       default:
     }
@@ -394,23 +395,23 @@ export class ProcessMachine implements Machine {
 
   #onObservation(observation: Observation): void {
     if (observation.kind === 'stopped' && observation.error instanceof StateMachineFailed) {
-      this.#hasThrown = this.#troubles.hasThrown() || this.#hasThrown;
+      this.#hasThrown = this.#faults.countThrow() || this.#hasThrown;
     }
     this.#options.observe(observation);
   }
 
-  #trouble(trouble: TroubleName, args: readonly unknown[] = [], times: number | null = null): () => void {
-    const order = this.#troubles.add(trouble, args, times);
-    this.#process?.tell({ kind: 'trouble', ...order });
+  #inject(fault: FaultName, args: readonly unknown[] = [], times: number | null = null): () => void {
+    const request = this.#faults.add(fault, args, times);
+    this.#process?.send({ kind: 'trouble', ...request });
     return () => {
-      this.#troubles.end(order.id);
-      this.#process?.tell({ kind: 'heal', id: order.id });
+      this.#faults.end(request.id);
+      this.#process?.send({ kind: 'heal', id: request.id });
     };
   }
 
   #setup(): ReplicaSetup {
     const { scenario, seed, builds, folder, addressOf, routes, startedAtNs } = this.#options;
-    this.#flags ??= this.#giveFlags();
+    this.#flags ??= this.#getFlags();
     const at = (id: NodeId): BootstrapMember => ({ id, address: addressOf(id) });
     const losesPower = scenario.timeline.some(({ fault }) => fault.kind === 'crash' && fault.power);
     return {
@@ -423,7 +424,7 @@ export class ProcessMachine implements Machine {
           : { join: { seeds: this.#flags.seeds.map(at) } },
       address: this.address,
       routes: routes(),
-      chance: { seed, stream: `${this.id}#${this.#starts}` },
+      random: { seed, stream: `${this.id}#${this.#starts}` },
       startedAtNs,
       paths: {
         storage: this.#storage,

@@ -10,24 +10,24 @@ import type { Violation, WorldObservation } from '../../checkers/checker.ts';
 import { replicaCheckers } from '../../checkers/of-run.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import { KvClients } from '../../workload/kv-clients.ts';
-import { placeOf } from '../../workload/outside.ts';
+import { machineOfClient } from '../../workload/outside.ts';
 import { clientTarget } from '../client-target.ts';
 import { Cluster } from '../cluster.ts';
-import { outsideClient } from '../outside-client.ts';
+import { externalClient } from '../outside-client.ts';
 import { SimulatedRandom } from '../simulated/random.ts';
 import type { Stage, StageHooks } from '../stage.ts';
-import { watchLateness } from './lateness.ts';
+import { watchSchedulingDelays } from './lateness.ts';
 import { ownBuild } from './own-build.ts';
-import type { Place } from './place.ts';
+import type { Sandbox } from './place.ts';
 import { ProcessMachine } from './process-machine.ts';
-import { RunJudge } from './run-judge.ts';
+import { RunChecker } from './run-judge.ts';
 import { RunLog } from './run-log.ts';
 import { oneProcess } from './second-start.ts';
 
 export interface ProcessStageOptions extends StageHooks {
   readonly scenario: Scenario;
   readonly seed: number;
-  readonly place: Place;
+  readonly sandbox: Sandbox;
   /**
    * Returns the directories of the builds that a machine runs. It moves on to the next build each time its
    * replica is closed.
@@ -43,30 +43,30 @@ const SLICE_MS = 20;
 export class ProcessStage implements Stage {
   readonly cluster: Cluster<ProcessMachine>;
   readonly clients: KvClients;
-  readonly furtherGroups = [];
+  readonly otherGroups = [];
   readonly timelineRandom: Random;
-  readonly judge: RunJudge;
-  readonly #place: Place;
+  readonly checker: RunChecker;
+  readonly #sandbox: Sandbox;
   readonly #log = new RunLog();
   readonly #stopWatching: () => void;
   #violation: Violation | null = null;
   #ended: Promise<void> | null = null;
 
-  constructor({ scenario, seed, place, buildsOf, observe, checkers }: ProcessStageOptions) {
-    this.#place = place;
+  constructor({ scenario, seed, sandbox, buildsOf, observe, checkers }: ProcessStageOptions) {
+    this.#sandbox = sandbox;
     const random = SimulatedRandom.fromSeed(seed);
     this.timelineRandom = random.stream('timeline');
-    const nowMs = (): number => place.nowMs();
+    const nowMs = (): number => sandbox.nowMs();
     const schedule = (delayMs: number, _label: string, callback: () => void): void => {
-      place.schedule(delayMs, callback);
+      sandbox.schedule(delayMs, callback);
     };
     this.cluster = new Cluster<ProcessMachine>({
       scenario,
       nowMs,
       schedule,
-      links: place.links,
+      links: sandbox.links,
       build: (id, hooks) => {
-        const folder = join(place.folder, id);
+        const folder = join(sandbox.folder, id);
         mkdirSync(folder);
         return new ProcessMachine({
           id,
@@ -74,24 +74,24 @@ export class ProcessStage implements Stage {
           seed,
           builds: buildsOf(id),
           folder,
-          startedAtNs: place.startedAtNs,
+          startedAtNs: sandbox.startedAtNs,
           nowMs,
-          guardian: place.guardian,
-          addressOf: (machine) => place.addressOf(machine),
+          guardian: sandbox.guardian,
+          addressOf: (machine) => sandbox.addressOf(machine),
           moved: async (machine) => {
-            await place.move(machine);
-            for (const other of this.cluster.machines.values()) other.tellRoutes();
+            await sandbox.move(machine);
+            for (const other of this.cluster.machines.values()) other.sendRoutes();
           },
-          silence: (isSilent) => place.links.silence(id, isSilent),
-          routes: () => place.links.routesOf(id),
-          records: (path) => this.#log.begins(id, path),
-          withheld: (withheld) => this.judge.withhold(id, withheld),
-          failed: (sentence) => this.found({ checker: 'no-failure', sentence, atMs: nowMs() }),
-          startedTwice:
+          hideDisconnects: (isHidden) => sandbox.links.hideDisconnects(id, isHidden),
+          routes: () => sandbox.links.routesOf(id),
+          onRecordFile: (path) => this.#log.addRecordFile(id, path),
+          schedulingDelay: (schedulingDelay) => this.checker.recordDelay(id, schedulingDelay),
+          failed: (message) => this.found({ checker: 'no-failure', message, atMs: nowMs() }),
+          onDoubleOpen:
             id === 'n1'
               ? () => {
-                  const sentence = `two processes had the storage of ${id} open at the same time`;
-                  this.found({ checker: oneProcess.name, sentence, atMs: nowMs() });
+                  const message = `two processes had the storage of ${id} open at the same time`;
+                  this.found({ checker: oneProcess.name, message, atMs: nowMs() });
                 }
               : null,
           ...hooks,
@@ -103,51 +103,51 @@ export class ProcessStage implements Stage {
         const violation = this.cluster.unexpectedStop(replica, observation);
         if (violation !== null) this.found(violation);
       },
-      befalls: (observation) => {
-        this.#log.befalls(observation);
+      onMachineEvent: (observation) => {
+        this.#log.addMachineEvent(observation);
         observe(observation);
       },
       found: (violation) => this.found(violation),
-      failed: (error) => place.fail(error),
+      failed: (error) => sandbox.fail(error),
     });
     this.clients = new KvClients({
-      clock: place.clock,
+      clock: sandbox.clock,
       random: random.stream('clients'),
       spec: scenario.workload,
       target: clientTarget(this.cluster, scenario.workload.reads),
       connect: (client) => {
-        const { clock } = place;
-        const beside = placeOf(client, this.cluster.machineIds);
+        const { clock } = sandbox;
+        const clientMachine = machineOfClient(client, this.cluster.machineIds);
         const overTcp = tcpDial({ clock, tls: null, ...dialTiming });
         // Dial through the proxies. An address without a proxy is unreachable.
         const dial: Dial = ({ id, address }, ...rest) =>
-          overTcp({ id, address: place.links.routesOf(beside)[address] ?? 'no route' }, ...rest);
-        const chances = random.stream(`client ${client}`);
-        return outsideClient(scenario, (founder) => place.addressOf(founder), {
+          overTcp({ id, address: sandbox.links.routesOf(clientMachine)[address] ?? 'no route' }, ...rest);
+        const clientRandom = random.stream(`client ${client}`);
+        return externalClient(scenario, (member) => sandbox.addressOf(member), {
           clock,
-          random: chances,
+          random: clientRandom,
           dial,
         });
       },
     });
-    this.judge = new RunJudge({
+    this.checker = new RunChecker({
       log: this.#log,
       scenario,
       history: this.clients.history,
       checkers,
-      ofReplicas: replicaCheckers(
+      perReplica: replicaCheckers(
         scenario,
         { pendingRequests: () => 0, diskBytes: () => 0 },
         this.cluster.machineIds.some((id) => buildsOf(id).includes(ownBuild)),
       ),
-      stoodStill: (machine, then) => this.cluster.machine(machine).stoodStillIn(then),
+      wasPaused: (machine, then) => this.cluster.machine(machine).wasPausedDuring(then),
     });
-    place.onLateProxies = (late) => this.judge.withhold('the proxies', late);
-    this.#stopWatching = watchLateness(nowMs, (late) => this.judge.withhold('the runner', late));
+    sandbox.onProxyDelay = (late) => this.checker.recordDelay('the proxies', late);
+    this.#stopWatching = watchSchedulingDelays(nowMs, (late) => this.checker.recordDelay('the runner', late));
   }
 
   get nowMs(): number {
-    return this.#place.nowMs();
+    return this.#sandbox.nowMs();
   }
 
   get violation(): Violation | null {
@@ -155,20 +155,20 @@ export class ProcessStage implements Stage {
   }
 
   get results(): Stage['results'] {
-    return [...this.judge.results, { ...oneProcess, passed: this.#violation?.checker !== oneProcess.name }];
+    return [...this.checker.results, { ...oneProcess, passed: this.#violation?.checker !== oneProcess.name }];
   }
 
   schedule(delayMs: number, _label: string, callback: () => void): void {
-    this.#place.schedule(delayMs, callback);
+    this.#sandbox.schedule(delayMs, callback);
   }
 
   note(line: string): void {
     const atMs = this.nowMs;
-    this.tellCheckers(() => this.judge.note(atMs, line));
+    this.notifyCheckers(() => this.checker.note(atMs, line));
   }
 
-  tellCheckers(tell: () => void): void {
-    this.#log.tell(this.nowMs, tell);
+  notifyCheckers(notify: () => void): void {
+    this.#log.notify(this.nowMs, notify);
   }
 
   found(violation: Violation): void {
@@ -178,16 +178,16 @@ export class ProcessStage implements Stage {
   async runUntil(atMs: number, when: () => boolean, onSlice: () => void): Promise<void> {
     while (this.#violation === null && this.nowMs < atMs && !when()) {
       await sleep(Math.min(SLICE_MS, Math.max(0, atMs - this.nowMs)));
-      if (this.#place.failure !== null) throw this.#place.failure;
+      if (this.#sandbox.failure !== null) throw this.#sandbox.failure;
       onSlice();
     }
   }
 
   async finish(): Promise<Violation | null> {
     const machines = [...this.cluster.machines.values()];
-    await Promise.all(machines.map((machine) => machine.judge()));
+    await Promise.all(machines.map((machine) => machine.runFinalChecks()));
     await this.end();
-    return this.judge.read() ?? this.judge.finish(this.nowMs);
+    return this.checker.read() ?? this.checker.finish(this.nowMs);
   }
 
   /** Kills all processes, and resolves once they have exited. */
@@ -203,8 +203,8 @@ export class ProcessStage implements Stage {
    * Revises the violation after `end()`. A violation in the replicas' records takes precedence over one found
    * during the run, and a missed deadline becomes undecided if the host was overloaded.
    */
-  settle(): void {
+  finalizeViolation(): void {
     const late = this.#violation;
-    if (late !== null) this.#violation = this.judge.read() ?? this.judge.excuse(late);
+    if (late !== null) this.#violation = this.checker.read() ?? this.checker.discountIfDelayed(late);
   }
 }

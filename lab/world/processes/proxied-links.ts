@@ -4,9 +4,9 @@ import type { DurationRange, NetworkSpec } from '../../scenario/scenario.ts';
 import type { Links } from '../cluster.ts';
 import { rangeUs } from '../simulated/machine.ts';
 import type { SimulatedRandom } from '../simulated/random.ts';
-import type { Link, LinkTrouble } from '../world.ts';
+import type { Link, LinkDegradation } from '../world.ts';
 import type { Routes } from './control.ts';
-import { PlaceRefused } from './place-refused.ts';
+import { SandboxUnavailable } from './place-refused.ts';
 
 export interface ProxiedLinksOptions {
   /** The URL of a Toxiproxy API. */
@@ -14,7 +14,7 @@ export interface ProxiedLinksOptions {
   /** The prefix for proxy names, which keeps them unique on a shared server. */
   readonly prefix: string;
   /** Called before each proxy is created. */
-  readonly made: (name: string, url: string) => void;
+  readonly beforeCreate: (name: string, url: string) => void;
   readonly network: NetworkSpec;
   readonly random: SimulatedRandom;
   readonly schedule: (delayMs: number, label: string, callback: () => void) => void;
@@ -23,10 +23,10 @@ export interface ProxiedLinksOptions {
 }
 
 /** A delay that is longer than any run. */
-const FOR_GOOD_MS = 24 * 60 * 60 * 1000;
+const FOREVER_MS = 24 * 60 * 60 * 1000;
 
 /** A proxy as the Toxiproxy API reports it. */
-interface ToldProxy {
+interface ProxyStatus {
   readonly enabled: boolean;
   readonly toxics: readonly unknown[];
 }
@@ -43,7 +43,7 @@ interface ProxiedLink {
   }[];
   cuts: number;
   flaps: number;
-  troubles: { readonly degradation: LinkTrouble }[];
+  degradations: { readonly degradation: LinkDegradation }[];
   /**
    * Resolves when all queued changes have been applied to the link's proxies. Changes are applied one at a
    * time.
@@ -63,7 +63,7 @@ export class ProxiedLinks implements Links {
   readonly #links = new Map<string, ProxiedLink>();
   readonly #addresses = new Map<NodeId, string[]>();
   /** Machines whose peers must not see their connections close. */
-  readonly #silent = new Set<NodeId>();
+  readonly #hidden = new Set<NodeId>();
 
   constructor(options: ProxiedLinksOptions) {
     this.#options = options;
@@ -80,10 +80,10 @@ export class ProxiedLinks implements Links {
       if (one === machine) continue;
       const link = this.#link({ from: one, to: machine });
       const name = `${this.#options.prefix}${one}-${machine}-${addresses.length}`;
-      this.#options.made(name, this.#url);
+      this.#options.beforeCreate(name, this.#url);
       const wanted = { name, listen: '127.0.0.1:0', upstream: address };
       const proxy = await this.#server.createProxy(wanted).catch((error: unknown) => {
-        throw this.#refused(error);
+        throw this.#sandboxError(error);
       });
       link.proxies.push({ proxy, toxics: new Map() });
       this.#settle(link);
@@ -114,20 +114,20 @@ export class ProxiedLinks implements Links {
    */
   async confirm(): Promise<void> {
     await this.settled();
-    const asked = [...this.#links.values()].map((link) => ({ link, settled: link.settled }));
+    const pending = [...this.#links.values()].map((link) => ({ link, settled: link.settled }));
     try {
       const url = `${this.#url}/proxies`;
-      const { data } = await this.#server.getApi().get<Record<string, ToldProxy>>(url);
+      const { data } = await this.#server.getApi().get<Record<string, ProxyStatus>>(url);
       // Faults may still be running. Skip links that changed during the request, because the server may
       // report either state.
-      const proxies = asked.flatMap(({ link, settled }) => (link.settled === settled ? link.proxies : []));
+      const proxies = pending.flatMap(({ link, settled }) => (link.settled === settled ? link.proxies : []));
       for (const { proxy, toxics } of proxies) {
-        const told = data[proxy.name];
-        if (told?.enabled !== true || told.toxics.length !== toxics.size)
+        const status = data[proxy.name];
+        if (status?.enabled !== true || status.toxics.length !== toxics.size)
           throw new Error(`the proxy ${proxy.name} was changed unexpectedly`);
       }
     } catch (error) {
-      this.#options.failed(this.#refused(error));
+      this.#options.failed(this.#sandboxError(error));
     }
   }
 
@@ -148,29 +148,30 @@ export class ProxiedLinks implements Links {
     const end = this.#change(links, (link, by) => {
       link.flaps += by;
     });
-    let mend: (() => void) | null = null;
+    let heal: (() => void) | null = null;
     let isOver = false;
     const next = (): void => {
       if (isOver) return;
-      if (mend === null) mend = this.cut(links);
+      if (heal === null) heal = this.cut(links);
       else {
-        mend();
-        mend = null;
+        heal();
+        heal = null;
       }
       schedule(random.duration(rangeUs(turn)) / 1000, 'links flap', next);
     };
     next();
     return () => {
       isOver = true;
-      mend?.();
+      heal?.();
       end();
     };
   }
 
-  degrade(links: readonly Link[], degradation: LinkTrouble): () => void {
+  degrade(links: readonly Link[], degradation: LinkDegradation): () => void {
     const one = { degradation };
     return this.#change(links, (link, by) => {
-      link.troubles = by > 0 ? [...link.troubles, one] : link.troubles.filter((other) => other !== one);
+      link.degradations =
+        by > 0 ? [...link.degradations, one] : link.degradations.filter((other) => other !== one);
     });
   }
 
@@ -179,16 +180,16 @@ export class ProxiedLinks implements Links {
    * loss. Existing connections then stay open on the peer's side, even if a new process is already listening.
    * Resolves once the change is in effect.
    */
-  async silence(machine: NodeId, isSilent: boolean): Promise<void> {
-    if (this.#silent.has(machine) === isSilent) return;
-    if (isSilent) this.#silent.add(machine);
-    else this.#silent.delete(machine);
+  async hideDisconnects(machine: NodeId, isHidden: boolean): Promise<void> {
+    if (this.#hidden.has(machine) === isHidden) return;
+    if (isHidden) this.#hidden.add(machine);
+    else this.#hidden.delete(machine);
     const links = [...this.#links.values()].filter(({ from, to }) => from === machine || to === machine);
     for (const link of links) this.#settle(link);
     await Promise.all(links.map(({ settled }) => settled));
   }
 
-  isSound(link: Link, latencyMaxMs: number): boolean {
+  isHealthy(link: Link, latencyMaxMs: number): boolean {
     const state = this.#link(link);
     const { latency, bytesPerSecond } = this.#qualityOf(state);
     return state.cuts === 0 && state.flaps === 0 && bytesPerSecond === null && latency.toMs <= latencyMaxMs;
@@ -218,22 +219,23 @@ export class ProxiedLinks implements Links {
     const key = `${from} ${to}`;
     let link = this.#links.get(key);
     if (link === undefined) {
-      link = { from, to, proxies: [], cuts: 0, flaps: 0, troubles: [], settled: Promise.resolve() };
+      link = { from, to, proxies: [], cuts: 0, flaps: 0, degradations: [], settled: Promise.resolve() };
       this.#links.set(key, link);
     }
     return link;
   }
 
   /** Returns the link's effective latency and bandwidth. For each, the latest fault that sets it wins. */
-  #qualityOf({ troubles }: ProxiedLink): { latency: DurationRange; bytesPerSecond: number | null } {
+  #qualityOf({ degradations }: ProxiedLink): { latency: DurationRange; bytesPerSecond: number | null } {
     const { network } = this.#options;
-    const latency = troubles.findLast(({ degradation }) => degradation.latency !== null)?.degradation.latency;
-    const narrow = troubles.findLast(
+    const latency = degradations.findLast(({ degradation }) => degradation.latency !== null)?.degradation
+      .latency;
+    const limited = degradations.findLast(
       ({ degradation }) => (degradation.bytesPerSecond ?? null) !== null,
     )?.degradation;
     return {
       latency: latency ?? network.latency,
-      bytesPerSecond: narrow?.bytesPerSecond ?? network.bytesPerSecond ?? null,
+      bytesPerSecond: limited?.bytesPerSecond ?? network.bytesPerSecond ?? null,
     };
   }
 
@@ -256,8 +258,8 @@ export class ProxiedLinks implements Links {
       [link.from, 'upstream'],
       [link.to, 'downstream'],
     ] as const) {
-      if (!this.#silent.has(machine)) continue;
-      toxics.set(`silence-${stream}`, { type: 'slow_close', stream, attributes: { delay: FOR_GOOD_MS } });
+      if (!this.#hidden.has(machine)) continue;
+      toxics.set(`silence-${stream}`, { type: 'slow_close', stream, attributes: { delay: FOREVER_MS } });
     }
     if (link.cuts > 0) {
       for (const stream of ['upstream', 'downstream'] as const) {
@@ -270,12 +272,12 @@ export class ProxiedLinks implements Links {
   #settle(link: ProxiedLink): void {
     link.settled = link.settled
       .then(() => this.#apply(link))
-      .catch((error: unknown) => this.#options.failed(this.#refused(error)));
+      .catch((error: unknown) => this.#options.failed(this.#sandboxError(error)));
   }
 
-  #refused(error: unknown): PlaceRefused {
+  #sandboxError(error: unknown): SandboxUnavailable {
     const why = error instanceof Error ? error.message : String(error);
-    return new PlaceRefused(
+    return new SandboxUnavailable(
       `the Toxiproxy at ${this.#url} did not work as the run requires (${why}): check that it is still running and that ` +
         'no other client resets it',
       error,

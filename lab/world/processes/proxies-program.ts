@@ -1,6 +1,6 @@
 import { Toxiproxy } from '../../toxiproxy/server.ts';
 import { SimulatedRandom } from '../simulated/random.ts';
-import { watchLateness } from './lateness.ts';
+import { watchSchedulingDelays } from './lateness.ts';
 
 const STEPS = 2 ** 30;
 
@@ -12,7 +12,7 @@ const toxiproxy = await Toxiproxy.start({
   random: () => random.integer(0, STEPS) / STEPS,
 });
 process.send?.(toxiproxy.url);
-watchLateness(
+watchSchedulingDelays(
   () => Number(process.hrtime.bigint()) / 1e6,
   (late) => process.send?.(late),
 );

@@ -1,7 +1,7 @@
 import type { SessionToken } from '../../../src/node/sessions/session-token.ts';
 import type { ServingNode, ServingSession } from '../client-target.ts';
 import type { OperatedNode } from '../machine.ts';
-import type { Answers } from './replica-answers.ts';
+import type { CallHandlers } from './replica-answers.ts';
 import type { ReplicaProcess } from './replica-process.ts';
 
 /** An IPC stub for a node in another process, with the methods that the lab calls. */
@@ -14,39 +14,39 @@ export class RemoteNode
     this.#process = process;
   }
 
-  propose(...asked: Parameters<ServingNode['propose']>): ReturnType<ServingNode['propose']> {
-    return this.#call('propose', asked);
+  propose(...params: Parameters<ServingNode['propose']>): ReturnType<ServingNode['propose']> {
+    return this.#call('propose', params);
   }
 
-  read(...asked: Parameters<ServingNode['read']>): ReturnType<ServingNode['read']> {
-    return this.#call('read', asked);
+  read(...params: Parameters<ServingNode['read']>): ReturnType<ServingNode['read']> {
+    return this.#call('read', params);
   }
 
   async session({ resume, ...options }: Parameters<ServingNode['session']>[0]): Promise<ServingSession> {
     const token: SessionToken = resume ?? (await this.#call('openSession', [options]));
     return {
       token,
-      propose: (...asked) => this.#call('proposeInSession', [token, ...asked]),
-      retry: (...asked) => this.#call('retryInSession', [token, ...asked]),
+      propose: (...params) => this.#call('proposeInSession', [token, ...params]),
+      retry: (...params) => this.#call('retryInSession', [token, ...params]),
     };
   }
 
   changeMembership(
-    ...asked: Parameters<OperatedNode['changeMembership']>
+    ...params: Parameters<OperatedNode['changeMembership']>
   ): ReturnType<OperatedNode['changeMembership']> {
-    return this.#call('changeMembership', asked);
+    return this.#call('changeMembership', params);
   }
 
   transferLeadership(
-    ...asked: Parameters<OperatedNode['transferLeadership']>
+    ...params: Parameters<OperatedNode['transferLeadership']>
   ): ReturnType<OperatedNode['transferLeadership']> {
-    return this.#call('transferLeadership', asked);
+    return this.#call('transferLeadership', params);
   }
 
-  #call<Method extends keyof Answers>(
+  #call<Method extends keyof CallHandlers>(
     method: Method,
     args: readonly unknown[],
-  ): Promise<Awaited<ReturnType<Answers[Method]>>> {
-    return this.#process.call(method, args) as Promise<Awaited<ReturnType<Answers[Method]>>>;
+  ): Promise<Awaited<ReturnType<CallHandlers[Method]>>> {
+    return this.#process.call(method, args) as Promise<Awaited<ReturnType<CallHandlers[Method]>>>;
   }
 }

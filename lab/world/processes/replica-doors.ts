@@ -5,11 +5,11 @@ import type { KvResult } from '../../workload/history.ts';
 import { type KvCommand, type KvQuery, KvStateMachine } from '../../workload/kv.ts';
 import { rangeUs } from '../simulated/machine.ts';
 import { SimulatedRandom } from '../simulated/random.ts';
-import { StateMachineTroubles } from '../simulated/state-machine-troubles.ts';
-import type { Order, ReplicaSetup, Report } from './control.ts';
-import { DiskTroubles } from './disk-troubles.ts';
+import { StateMachineFaults } from '../simulated/state-machine-troubles.ts';
+import type { ReplicaMessage, ReplicaSetup, RunnerMessage } from './control.ts';
+import { DiskFaults } from './disk-troubles.ts';
 import { MachineClock } from './machine-clock.ts';
-import { ActiveTroubles, Troubles } from './replica-troubles.ts';
+import { ActiveFaults, ReplicaFaults } from './replica-troubles.ts';
 import { Routing } from './routed-transport.ts';
 import { UndoLog } from './undo-log.ts';
 
@@ -17,72 +17,72 @@ import { UndoLog } from './undo-log.ts';
  * The platform interfaces and state machine of a replica process, wrapped so that faults can be injected into
  * them.
  */
-export class ReplicaDoors {
+export class ReplicaPlatform {
   readonly random: SimulatedRandom;
   readonly clock: MachineClock;
   readonly kv = new KvStateMachine();
   readonly #id: string;
-  readonly #disk: DiskTroubles;
-  readonly #stateMachine: StateMachineTroubles;
-  readonly #troubles: ActiveTroubles;
+  readonly #disk: DiskFaults;
+  readonly #stateMachine: StateMachineFaults;
+  readonly #faults: ActiveFaults;
   readonly #routing: Routing;
 
   constructor(
-    { id, scenario, paths, chance, routes }: ReplicaSetup,
+    { id, scenario, paths, random, routes }: ReplicaSetup,
     trueNow: () => number,
-    tell: (report: Report) => void,
+    send: (report: ReplicaMessage) => void,
   ) {
     this.#id = id;
-    this.random = SimulatedRandom.fromSeed(chance.seed).stream(chance.stream);
+    this.random = SimulatedRandom.fromSeed(random.seed).stream(random.stream);
     this.clock = new MachineClock(paths.clock, trueNow);
-    this.#disk = new DiskTroubles({
-      disk: paths.undo === null ? nodeDisk() : new UndoLog(paths.undo).around(nodeDisk()),
+    this.#disk = new DiskFaults({
+      disk: paths.undo === null ? nodeDisk() : new UndoLog(paths.undo).wrap(nodeDisk()),
       directory: paths.storage,
       random: this.random.stream('disk'),
       latency: scenario.disk.latency,
     });
-    this.#stateMachine = new StateMachineTroubles(
+    this.#stateMachine = new StateMachineFaults(
       this.random.stream('state machine'),
       rangeUs(scenario.cluster.applyLatency ?? { fromMs: 0, toMs: 0 }),
     );
-    this.#troubles = new ActiveTroubles(new Troubles(this.#disk, this.#stateMachine), (trouble) =>
-      tell({ kind: 'struck', id: trouble }),
+    this.#faults = new ActiveFaults(new ReplicaFaults(this.#disk, this.#stateMachine), (faultId) =>
+      send({ kind: 'struck', id: faultId }),
     );
-    this.#routing = new Routing(routes, (address) => tell({ kind: 'no-route', address }));
+    this.#routing = new Routing(routes, (address) => send({ kind: 'no-route', address }));
   }
 
-  get disk(): ReturnType<DiskTroubles['door']> {
+  get disk(): ReturnType<DiskFaults['door']> {
     return this.#disk.door();
   }
 
   get stateMachine(): StateMachine<KvCommand, KvResult, KvQuery, KvResult> {
-    return this.#stateMachine.around(this.kv, {
+    return this.#stateMachine.wrap(this.kv, {
       name: this.#id,
       schedule: (delayUs, _label, _kind, callback) => setTimeout(callback, delayUs / 1000),
     });
   }
 
-  around(transport: Transport): Transport {
-    return this.#routing.around(transport);
+  wrapTransport(transport: Transport): Transport {
+    return this.#routing.wrap(transport);
   }
 
   /**
    * Handles a message about faults, the clock or routes, and returns whether it was such a message. This also
    * works while the replica is opening, which may be waiting for a fault to end.
    */
-  obey(order: Order): boolean {
-    switch (order.kind) {
+  handle(message: RunnerMessage): boolean {
+    switch (message.kind) {
       case 'trouble':
-        this.#troubles.begin(order);
+        this.#faults.begin(message);
         return true;
       case 'heal':
-        this.#troubles.end(order.id);
+        this.#faults.end(message.id);
         return true;
       case 'clock-changed':
         this.clock.changed();
         return true;
       case 'routes':
-        this.#routing.change(order.routes);
+        this.#routing.change(message.routes);
         return true;
       default:
         return false;

@@ -4,16 +4,16 @@ import { fileURLToPath } from 'node:url';
 import { OutcomeUnknown } from '../../../src/node/errors.ts';
 import type { NodeStatus } from '../../../src/node/observing/status.ts';
 import { Holds } from '../holds.ts';
-import type { CalledMethod, Order, ReplicaSetup, Report, TroubleOrder } from './control.ts';
+import type { CalledMethod, FaultRequest, ReplicaMessage, ReplicaSetup, RunnerMessage } from './control.ts';
 import type { Guardian } from './guardian.ts';
-import { arrivedError } from './sent-error.ts';
+import { deserializeError } from './sent-error.ts';
 
 export interface ReplicaProcessOptions {
   readonly setup: ReplicaSetup;
-  readonly troubles: readonly TroubleOrder[];
+  readonly faults: readonly FaultRequest[];
   readonly guardian: Guardian;
   /** Called with each message from the process that is not the response to a call. */
-  readonly onReport: (report: Exclude<Report, { readonly kind: 'answer' }>) => void;
+  readonly onReport: (report: Exclude<ReplicaMessage, { readonly kind: 'answer' }>) => void;
   /** Called when the process exits, unless it was stopped with `kill()`. */
   readonly onEnd: (how: string) => void;
 }
@@ -27,24 +27,24 @@ export class ReplicaProcess {
   readonly #process: ChildProcess;
   readonly #name: string;
   readonly #calls = new Map<number, { resolve: (value: unknown) => void; reject: (error: Error) => void }>();
-  readonly #stops = new Holds(() => {
+  readonly #pauses = new Holds(() => {
     if (!this.#isKilled) this.#process.kill('SIGCONT');
   });
   #lastCall = 0;
   #isKilled = false;
 
-  constructor({ setup, troubles, guardian, onReport, onEnd }: ReplicaProcessOptions) {
+  constructor({ setup, faults, guardian, onReport, onEnd }: ReplicaProcessOptions) {
     this.#name = setup.id;
-    const said = openSync(`${setup.paths.log}.out`, 'a');
+    const outputFile = openSync(`${setup.paths.log}.out`, 'a');
     this.#process = fork(fileURLToPath(new URL('./replica-program.js', import.meta.url)), {
       serialization: 'advanced',
       execArgv: [],
       // Ctrl-C at the terminal must reach only the runner, which then stops this process.
       detached: true,
-      stdio: ['ignore', said, said, 'ipc'],
+      stdio: ['ignore', outputFile, outputFile, 'ipc'],
     });
     if (this.#process.pid !== undefined) guardian.watch(this.#process.pid);
-    this.#process.on('message', (report: Report) => {
+    this.#process.on('message', (report: ReplicaMessage) => {
       if (this.#isKilled) return;
       if ('status' in report) this.status = report.status;
       if (report.kind === 'answer') this.#onAnswer(report);
@@ -52,17 +52,17 @@ export class ReplicaProcess {
     });
     this.ended = new Promise((resolve) => {
       this.#process.once('exit', (code, signal) => {
-        this.#breakCalls();
+        this.#rejectPendingCalls();
         resolve();
         if (!this.#isKilled) onEnd(signal === null ? `with code ${code}` : `on signal ${signal}`);
       });
     });
-    this.tell({ kind: 'begin', setup, troubles });
+    this.send({ kind: 'begin', setup, faults });
   }
 
-  tell(order: Order): void {
+  send(message: RunnerMessage): void {
     // The process may have just died. The message is then dropped.
-    if (this.#process.connected) this.#process.send(order, () => {});
+    if (this.#process.connected) this.#process.send(message, () => {});
   }
 
   call(method: CalledMethod, args: readonly unknown[]): Promise<unknown> {
@@ -70,18 +70,18 @@ export class ReplicaProcess {
     const id = this.#lastCall;
     return new Promise((resolve, reject) => {
       this.#calls.set(id, { resolve, reject });
-      this.tell({ kind: 'call', id, method, args });
+      this.send({ kind: 'call', id, method, args });
     });
   }
 
-  get standsStill(): boolean {
-    return this.#stops.held;
+  get isPaused(): boolean {
+    return this.#pauses.held;
   }
 
   /** Pauses the process until the returned function is called and no other pause is active. */
-  holdStill(): () => void {
-    if (!this.#stops.held) this.#process.kill('SIGSTOP');
-    return this.#stops.take();
+  pause(): () => void {
+    if (!this.#pauses.held) this.#process.kill('SIGSTOP');
+    return this.#pauses.take();
   }
 
   /**
@@ -94,7 +94,7 @@ export class ReplicaProcess {
     if (this.#isKilled) return;
     this.#isKilled = true;
     this.status = null;
-    this.#breakCalls();
+    this.#rejectPendingCalls();
     if (ready === undefined) this.#process.kill('SIGKILL');
     else {
       this.#process.kill('SIGSTOP');
@@ -102,14 +102,14 @@ export class ReplicaProcess {
     }
   }
 
-  #onAnswer({ id, outcome }: Extract<Report, { kind: 'answer' }>): void {
+  #onAnswer({ id, outcome }: Extract<ReplicaMessage, { kind: 'answer' }>): void {
     const call = this.#calls.get(id);
     this.#calls.delete(id);
-    if ('error' in outcome) call?.reject(arrivedError(outcome.error));
+    if ('error' in outcome) call?.reject(deserializeError(outcome.error));
     else call?.resolve(outcome.result);
   }
 
-  #breakCalls(): void {
+  #rejectPendingCalls(): void {
     for (const { reject } of this.#calls.values()) {
       reject(new OutcomeUnknown(`the connection to ${this.#name} broke: its process died`));
     }

@@ -10,19 +10,19 @@ import { CheckerSet } from '../../checkers/checker-set.ts';
 import { replicaCheckers } from '../../checkers/of-run.ts';
 import type { KvResult } from '../../workload/history.ts';
 import type { KvCommand, KvQuery } from '../../workload/kv.ts';
-import { hasOutside } from '../../workload/outside.ts';
+import { hasExternalClients } from '../../workload/outside.ts';
 import { nodeSettings, storageSettings } from '../node-settings.ts';
-import type { Order, ReplicaSetup, Report } from './control.ts';
+import type { ReplicaMessage, ReplicaSetup, RunnerMessage } from './control.ts';
 import { bytesIn } from './disk-troubles.ts';
-import { watchLateness } from './lateness.ts';
+import { watchSchedulingDelays } from './lateness.ts';
 import { libraryFiles } from './mistake-in-build.ts';
-import { News } from './news.ts';
-import { recorded } from './observation-record.ts';
+import { UrgentFilter } from './news.ts';
+import { toRecorded } from './observation-record.ts';
 import { ownBuild } from './own-build.ts';
-import { answer } from './replica-answers.ts';
-import { ReplicaDoors } from './replica-doors.ts';
+import { handleCall } from './replica-answers.ts';
+import { ReplicaPlatform } from './replica-doors.ts';
 import { RunRecorder } from './run-record.ts';
-import { sentError } from './sent-error.ts';
+import { serializeError } from './sent-error.ts';
 
 const STATUS_EVERY_MS = 50;
 const SAMPLE_EVERY_MS = 2_000;
@@ -30,7 +30,7 @@ const SAMPLE_EVERY_MS = 2_000;
  * Short reconnect and keep-alive intervals. Scenarios last only seconds, whereas a production cluster can
  * take longer to bootstrap and to notice a dead machine.
  */
-const IN_SECONDS = { reconnect: { toMs: 500 }, keepAliveMs: 1_000 };
+const FAST_TCP_TIMINGS = { reconnect: { toMs: 500 }, keepAliveMs: 1_000 };
 
 type Node = kontiki.RaftNode<KvCommand, KvResult, KvQuery, KvResult>;
 interface Library {
@@ -45,16 +45,16 @@ interface Library {
  */
 class ReplicaProgram {
   readonly #setup: ReplicaSetup;
-  readonly #doors: ReplicaDoors;
+  readonly #platform: ReplicaPlatform;
   readonly #recorder: RunRecorder;
   readonly #checkers: CheckerSet;
-  readonly #news = new News();
+  readonly #urgent = new UrgentFilter();
   #node: Node | null = null;
 
   constructor(setup: ReplicaSetup) {
     this.#setup = setup;
     const now = (): number => this.#now();
-    this.#doors = new ReplicaDoors(setup, now, tell);
+    this.#platform = new ReplicaPlatform(setup, now, send);
     this.#recorder = new RunRecorder(setup.paths.record, now);
     this.#checkers = new CheckerSet(
       replicaCheckers(
@@ -66,18 +66,20 @@ class ReplicaProgram {
         setup.build === ownBuild,
       ),
     );
-    watchLateness(now, ({ fromMs, toMs }) => this.#recorder.write({ kind: 'late', atMs: toMs, fromMs }));
+    watchSchedulingDelays(now, ({ fromMs, toMs }) =>
+      this.#recorder.write({ kind: 'late', atMs: toMs, fromMs }),
+    );
   }
 
-  obey(order: Order): void {
+  handle(message: RunnerMessage): void {
     const node = this.#node;
-    if (this.#doors.obey(order)) return;
-    if (order.kind === 'judge') {
+    if (this.#platform.handle(message)) return;
+    if (message.kind === 'judge') {
       const violation = this.#checkers.finish(this.#now());
       if (violation !== null) this.#recorder.write({ kind: 'found', atMs: this.#now(), violation });
-      tell({ kind: 'judged' });
-    } else if (node !== null && order.kind === 'call') answer(node, order).then(tell);
-    else if (node !== null && order.kind === 'close') {
+      send({ kind: 'judged' });
+    } else if (node !== null && message.kind === 'call') handleCall(node, message).then(send);
+    else if (node !== null && message.kind === 'close') {
       // After the node has closed, the process must exit by itself, which shows that nothing keeps it alive.
       process.removeAllListeners('disconnect');
       node.close().then(() => process.disconnect());
@@ -87,18 +89,18 @@ class ReplicaProgram {
   async open(): Promise<void> {
     const { id, flags, scenario, address, paths } = this.#setup;
     const { kontiki, storage, transport } = await libraryIn(this.#setup.build);
-    const { clock, random, disk, stateMachine } = this.#doors;
+    const { clock, random, disk, stateMachine } = this.#platform;
     const node = await kontiki.RaftNode.open<KvCommand, KvResult, KvQuery, KvResult>({
       id,
       ...flags,
       ...nodeSettings(scenario.cluster),
       // Pass this option only when it is needed, because older builds do not support it.
-      ...(hasOutside(scenario.workload) ? { serveClients: true } : {}),
-      doors: { clock, random: random.stream('node') },
+      ...(hasExternalClients(scenario.workload) ? { serveClients: true } : {}),
+      platform: { clock, random: random.stream('node') },
       storage: storage.fileStorage({
         directory: paths.storage,
         ...storageSettings(scenario.cluster),
-        doors: {
+        platform: {
           clock,
           random: random.stream('storage'),
           disk,
@@ -106,11 +108,11 @@ class ReplicaProgram {
           openDatabase: nodeOpenDatabase(),
         },
       }),
-      transport: this.#doors.around(
+      transport: this.#platform.wrapTransport(
         transport.tcpTransport({
           listen: address,
-          ...IN_SECONDS,
-          doors: { clock, random: random.stream('transport') },
+          ...FAST_TCP_TIMINGS,
+          platform: { clock, random: random.stream('transport') },
         }),
       ),
       stateMachine,
@@ -118,8 +120,8 @@ class ReplicaProgram {
       observer: (observation) => this.#observe(observation),
     });
     this.#node = node;
-    tell({ kind: 'opened', status: node.status() });
-    setInterval(() => tell({ kind: 'status', status: node.status() }), STATUS_EVERY_MS).unref();
+    send({ kind: 'opened', status: node.status() });
+    setInterval(() => send({ kind: 'status', status: node.status() }), STATUS_EVERY_MS).unref();
     setInterval(() => this.#sample(), SAMPLE_EVERY_MS).unref();
   }
 
@@ -133,13 +135,13 @@ class ReplicaProgram {
 
   #observe(observation: Observation): void {
     const changesState = observation.kind === 'applied' || observation.kind === 'restored';
-    const { appliedIndex, digest, content } = this.#doors.kv;
-    this.#recorder.see(observation, changesState ? { appliedIndex, digest, content } : null);
+    const { appliedIndex, digest, content } = this.#platform.kv;
+    this.#recorder.record(observation, changesState ? { appliedIndex, digest, content } : null);
     const atMs = this.#now();
     const violation = this.#checkers.observe({ atMs, replica: this.#setup.id, kind: 'replica', observation });
     if (violation !== null) this.#recorder.write({ kind: 'found', atMs, violation });
-    if (this.#news.has(observation)) {
-      tell({ kind: 'seen', observation: recorded(observation), status: this.#node?.status() ?? null });
+    if (this.#urgent.isUrgent(observation)) {
+      send({ kind: 'seen', observation: toRecorded(observation), status: this.#node?.status() ?? null });
     }
   }
 
@@ -160,21 +162,21 @@ async function libraryIn(folder: string): Promise<Library> {
   return { kontiki, storage, transport } as Library;
 }
 
-function tell(report: Report): void {
+function send(report: ReplicaMessage): void {
   if (process.connected) process.send?.(report);
 }
 
 let program: ReplicaProgram | null = null;
-process.on('message', (order: Order) => {
-  if (order.kind !== 'begin') {
-    program?.obey(order);
+process.on('message', (message: RunnerMessage) => {
+  if (message.kind !== 'begin') {
+    program?.handle(message);
     return;
   }
   const { user, system } = process.cpuUsage();
-  tell({ kind: 'begun', processorMs: (user + system) / 1000 });
-  program = new ReplicaProgram(order.setup);
-  for (const trouble of order.troubles) program.obey({ kind: 'trouble', ...trouble });
-  program.open().catch((error: unknown) => tell({ kind: 'refused', error: sentError(error) }));
+  send({ kind: 'begun', cpuMs: (user + system) / 1000 });
+  program = new ReplicaProgram(message.setup);
+  for (const fault of message.faults) program.handle({ kind: 'trouble', ...fault });
+  program.open().catch((error: unknown) => send({ kind: 'refused', error: serializeError(error) }));
 });
 // The runner has exited.
 process.once('disconnect', () => process.exit(1));

@@ -1,7 +1,7 @@
 import { closeSync, openSync, readdirSync, readSync, statSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ClusterSpec, RottenFiles } from '../../scenario/scenario.ts';
-import { rottenPath } from '../rotten-path.ts';
+import type { ClusterSpec, RotTarget } from '../../scenario/scenario.ts';
+import { isRotTarget } from '../rotten-path.ts';
 import type { SimulatedRandom } from '../simulated/random.ts';
 
 /** Matches LevelDB's data files. */
@@ -13,30 +13,30 @@ const DATABASE = /\/(\d+\.(log|ldb)|MANIFEST-\d+)$/;
  */
 export function rot(
   { directory, backend }: { readonly directory: string; readonly backend: ClusterSpec['backend'] },
-  what: RottenFiles,
+  what: RotTarget,
   places: number | 'all',
   random: SimulatedRandom,
 ): number {
-  const isRotten = (path: string): boolean =>
+  const isTarget = (path: string): boolean =>
     what === 'blocks' && backend === 'level'
       ? DATABASE.test(path) && !/^\/(lock|damaged-)/.test(path)
-      : rottenPath(what, path);
+      : isRotTarget(what, path);
   const files = readdirSync(directory, { recursive: true, encoding: 'utf8' })
-    .filter((name) => isRotten(`/${name}`))
+    .filter((name) => isTarget(`/${name}`))
     .map((name) => join(directory, name))
     .map((path) => ({ path, size: statSync(path).size }))
     .filter(({ size }) => size > 0);
   const total = files.reduce((sum, { size }) => sum + size, 0);
   if (total === 0) return 0;
   if (places === 'all') {
-    for (const { path, size } of files) change(path, 0, size);
+    for (const { path, size } of files) invertBytes(path, 0, size);
     return total;
   }
-  for (let place = 0; place < places; place += 1) {
+  for (let count = 0; count < places; count += 1) {
     let at = random.integer(0, total);
     for (const { path, size } of files) {
       if (at < size) {
-        change(path, at, 1);
+        invertBytes(path, at, 1);
         break;
       }
       at -= size;
@@ -45,7 +45,7 @@ export function rot(
   return places;
 }
 
-function change(path: string, offset: number, length: number): void {
+function invertBytes(path: string, offset: number, length: number): void {
   const file = openSync(path, 'r+');
   const bytes = Buffer.alloc(length);
   readSync(file, bytes, 0, length, offset);

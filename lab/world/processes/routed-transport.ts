@@ -8,7 +8,7 @@ import type { Routes } from './control.ts';
 export class Routing {
   #routes: Routes;
   readonly #noRoute: (address: string) => void;
-  #again: () => void = () => {};
+  #reapply: () => void = () => {};
 
   constructor(routes: Routes, noRoute: (address: string) => void) {
     this.#routes = routes;
@@ -17,19 +17,19 @@ export class Routing {
 
   change(routes: Routes): void {
     this.#routes = routes;
-    this.#again();
+    this.#reapply();
   }
 
   /** Patches the transport so that it reaches its peers through the proxies, and returns it. */
-  around(transport: Transport): Transport {
+  wrap(transport: Transport): Transport {
     const setPeers = transport.setPeers.bind(transport);
     const foundBy = transport.foundBy?.bind(transport);
     let peers: readonly Peer[] = [];
     const route = (address: string): string[] => {
       if (address === transport.address) return [address];
-      const way = this.#routes[address];
-      if (way === undefined) this.#noRoute(address);
-      return way === undefined ? [] : [way];
+      const proxy = this.#routes[address];
+      if (proxy === undefined) this.#noRoute(address);
+      return proxy === undefined ? [] : [proxy];
     };
     const set = (): void =>
       setPeers(
@@ -38,18 +38,18 @@ export class Routing {
           return address === undefined ? [] : { ...peer, address, otherAddresses };
         }),
       );
-    this.#again = set;
+    this.#reapply = set;
     return Object.assign(transport, {
-      setPeers: (told: readonly Peer[]) => {
-        peers = told;
+      setPeers: (newPeers: readonly Peer[]) => {
+        peers = newPeers;
         set();
       },
       ...(foundBy === undefined
         ? {}
         : {
             foundBy: async (address: string) => {
-              const [way] = route(address);
-              return way === undefined ? 'nobody' : foundBy(way);
+              const [proxy] = route(address);
+              return proxy === undefined ? 'nobody' : foundBy(proxy);
             },
           }),
     });

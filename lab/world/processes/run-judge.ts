@@ -7,61 +7,61 @@ import type { ResourceSample } from '../../report/run-result.ts';
 import { StepTrace } from '../../report/step-trace.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import type { History } from '../../workload/history.ts';
-import { type Withheld, withheldWithin } from './lateness.ts';
-import { observationOf } from './observation-record.ts';
-import type { Logged, RunLog } from './run-log.ts';
+import { type SchedulingDelay, totalDelayWithin } from './lateness.ts';
+import { fromRecorded } from './observation-record.ts';
+import type { RunLog, RunLogEntry } from './run-log.ts';
 
 const TRACE_LINES = 60;
 /**
  * A missed deadline is inconclusive if the host delayed a process for more than this fraction of the time
  * limit.
  */
-const WITHHELD_MAX = 0.2;
+const DELAYED_FRACTION_MAX = 0.2;
 
-export interface RunJudgeOptions {
+export interface RunCheckerOptions {
   readonly log: RunLog;
   readonly scenario: Scenario;
   readonly history: History;
   /** Checkers to run in addition to the standard ones. */
   readonly checkers: readonly Checker[];
   /** The checkers that run inside each replica's process. They are used here only to list their results. */
-  readonly ofReplicas: readonly Checker[];
+  readonly perReplica: readonly Checker[];
   /** Whether a fault had paused the machine's process at any time during this interval. */
-  readonly stoodStill: (machine: NodeId, then: Withheld) => boolean;
+  readonly wasPaused: (machine: NodeId, interval: SchedulingDelay) => boolean;
 }
 
 /** Replays the records of a run's processes through the checkers, after the processes have exited. */
-export class RunJudge {
+export class RunChecker {
   /** Periodic samples of each process's resource use. */
   readonly resources: ResourceSample[] = [];
   readonly #log: RunLog;
-  readonly #stoodStill: RunJudgeOptions['stoodStill'];
+  readonly #wasPaused: RunCheckerOptions['wasPaused'];
   readonly #trace = new StepTrace(TRACE_LINES);
   readonly #checkers: CheckerSet;
   readonly #digests = new Map<NodeId, StateDigest>();
-  readonly #withheld = new Map<string, Withheld[]>();
-  readonly #ofReplicas: readonly Checker[];
+  readonly #delays = new Map<string, SchedulingDelay[]>();
+  readonly #perReplica: readonly Checker[];
   /** The first violation that a replica's own checkers found. */
   #foundByReplica: Violation | null = null;
   #events = 0;
   #isRead = false;
 
-  constructor({ log, scenario, history, checkers, ofReplicas, stoodStill }: RunJudgeOptions) {
+  constructor({ log, scenario, history, checkers, perReplica, wasPaused }: RunCheckerOptions) {
     this.#log = log;
-    this.#ofReplicas = ofReplicas;
-    this.#stoodStill = stoodStill;
+    this.#perReplica = perReplica;
+    this.#wasPaused = wasPaused;
     const digestOf = (machine: NodeId): StateDigest | null => this.#digests.get(machine) ?? null;
     this.#checkers = new CheckerSet([...clusterCheckers(scenario, history, digestOf), ...checkers]);
   }
 
   get results(): ReturnType<CheckerSet['results']> {
     const found = this.#foundByReplica?.checker;
-    const ofReplicas = this.#ofReplicas.map(({ name, property }) => ({
+    const perReplica = this.#perReplica.map(({ name, property }) => ({
       name,
       property,
       passed: name !== found,
     }));
-    return [...this.#checkers.results(), ...ofReplicas];
+    return [...this.#checkers.results(), ...perReplica];
   }
 
   /** The last trace lines before the violation. */
@@ -79,9 +79,9 @@ export class RunJudge {
   }
 
   /** Records that the host did not schedule this process during the given interval. */
-  withhold(process: string, withheld: Withheld): void {
-    const all = this.#withheld.get(process) ?? [];
-    this.#withheld.set(process, [...all, withheld]);
+  recordDelay(process: string, withheld: SchedulingDelay): void {
+    const all = this.#delays.get(process) ?? [];
+    this.#delays.set(process, [...all, withheld]);
   }
 
   /**
@@ -92,7 +92,7 @@ export class RunJudge {
     this.#isRead = true;
     for (const logged of this.#log.read()) {
       this.#events += 1;
-      const violation = this.#judge(logged);
+      const violation = this.#check(logged);
       if (violation !== null) return violation;
     }
     return null;
@@ -106,21 +106,21 @@ export class RunJudge {
    * Marks a missed deadline as undecided if the host was too busy to run one of the processes during the time
    * limit.
    */
-  excuse(violation: Violation): Violation {
-    const { withinMs, atMs, sentence } = violation;
+  discountIfDelayed(violation: Violation): Violation {
+    const { withinMs, atMs, message } = violation;
     if (withinMs === undefined) return violation;
-    for (const [process, all] of this.#withheld) {
-      const ms = withheldWithin(all, { fromMs: atMs - withinMs, toMs: atMs });
-      if (ms <= WITHHELD_MAX * withinMs) continue;
+    for (const [process, all] of this.#delays) {
+      const ms = totalDelayWithin(all, { fromMs: atMs - withinMs, toMs: atMs });
+      if (ms <= DELAYED_FRACTION_MAX * withinMs) continue;
       const why = `the host did not schedule the process of ${process} for ${Math.round(ms)} ms of that time`;
-      return { ...violation, sentence: `${sentence}; ${why}`, undecided: true, withheld: true };
+      return { ...violation, message: `${message}; ${why}`, undecided: true, withheld: true };
     }
     return violation;
   }
 
-  #judge(logged: Logged): Violation | null {
+  #check(logged: RunLogEntry): Violation | null {
     if (logged.by === 'runner') {
-      logged.tell();
+      logged.notify();
       return null;
     }
     if (logged.by === 'world') return this.#observe(logged.observation);
@@ -136,12 +136,12 @@ export class RunJudge {
       }
       case 'late': {
         const withheld = { fromMs: record.fromMs, toMs: record.atMs };
-        if (!this.#stoodStill(machine, withheld)) this.withhold(machine, withheld);
+        if (!this.#wasPaused(machine, withheld)) this.recordDelay(machine, withheld);
         return null;
       }
       case 'seen': {
         if (record.digest !== undefined) this.#digests.set(machine, record.digest);
-        const observation = observationOf(record.observation);
+        const observation = fromRecorded(record.observation);
         return this.#observe({ atMs, replica: machine, kind: 'replica', observation });
       }
     }

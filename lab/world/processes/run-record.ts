@@ -5,7 +5,7 @@ import type { Violation } from '../../checkers/checker.ts';
 import type { StateDigest } from '../../checkers/replica-equality.ts';
 import type { ResourceSample } from '../../report/run-result.ts';
 import { appendFrame, readFrames } from './frames.ts';
-import { type RecordedObservation, recorded } from './observation-record.ts';
+import { type RecordedObservation, toRecorded } from './observation-record.ts';
 
 /**
  * One record that a process writes. Times are milliseconds since the start of the run, on the clock that all
@@ -27,7 +27,7 @@ export type RunRecord =
   | { readonly kind: 'late'; readonly atMs: number; readonly fromMs: number };
 
 /** The minimum interval between recorded steps of a leader whose state has not changed. */
-const SAME_STEP_MS = 50;
+const UNCHANGED_STEP_INTERVAL_MS = 50;
 
 /**
  * Records one process's observations in a file. Each record is written synchronously, so anything that other
@@ -36,19 +36,19 @@ const SAME_STEP_MS = 50;
 export class RunRecorder {
   readonly #file: number;
   readonly #nowMs: () => number;
-  #lastStep: { readonly atMs: number; readonly says: readonly unknown[] } = { atMs: 0, says: [] };
+  #lastStep: { readonly atMs: number; readonly fields: readonly unknown[] } = { atMs: 0, fields: [] };
 
   constructor(path: string, nowMs: () => number) {
     this.#file = openSync(path, 'a');
     this.#nowMs = nowMs;
   }
 
-  see(observation: Observation, digest: StateDigest | null): void {
-    if (observation.kind === 'step' && !this.#isNews(observation.state)) return;
+  record(observation: Observation, digest: StateDigest | null): void {
+    if (observation.kind === 'step' && !this.#shouldRecord(observation.state)) return;
     this.write({
       kind: 'seen',
       atMs: this.#nowMs(),
-      observation: recorded(observation),
+      observation: toRecorded(observation),
       ...(digest === null ? {} : { digest }),
     });
   }
@@ -58,9 +58,9 @@ export class RunRecorder {
   }
 
   /** Whether to record this step. Most steps change nothing that a checker reads, and are skipped. */
-  #isNews(state: RaftState): boolean {
+  #shouldRecord(state: RaftState): boolean {
     const { role, hardState, commitIndex, appliedIndex, configurations, clockAnomalies, stall } = state;
-    const says = [
+    const fields = [
       role,
       hardState,
       commitIndex,
@@ -72,9 +72,9 @@ export class RunRecorder {
       state.leaseForfeited,
     ];
     const atMs = this.#nowMs();
-    const isDue = role === 'leader' && atMs - this.#lastStep.atMs >= SAME_STEP_MS;
-    if (!isDue && says.every((one, at) => one === this.#lastStep.says[at])) return false;
-    this.#lastStep = { atMs, says };
+    const isDue = role === 'leader' && atMs - this.#lastStep.atMs >= UNCHANGED_STEP_INTERVAL_MS;
+    if (!isDue && fields.every((one, at) => one === this.#lastStep.fields[at])) return false;
+    this.#lastStep = { atMs, fields };
     return true;
   }
 }

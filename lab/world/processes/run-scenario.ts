@@ -7,14 +7,14 @@ import type { Operation } from '../../workload/history.ts';
 import { type PlayOptions, ScenarioRun } from '../scenario-run.ts';
 import { notExpressed } from './not-expressed.ts';
 import { ownBuild } from './own-build.ts';
-import { Place } from './place.ts';
+import { Sandbox } from './place.ts';
 import { ProcessStage } from './process-stage.ts';
 
 export interface ProcessRunOptions extends PlayOptions {
   /** The seed for random choices. Two runs with the same seed are similar but never identical. */
   readonly seed: number;
   /** Whether to keep the run's directory if the run finds a violation. Default: true. */
-  readonly keeps?: boolean | undefined;
+  readonly keepOnViolation?: boolean | undefined;
   /** The API URL of a running Toxiproxy server. Default: the run starts its own. */
   readonly toxiproxy?: string | undefined;
   /**
@@ -26,9 +26,9 @@ export interface ProcessRunOptions extends PlayOptions {
 
 /** Runs one scenario on real processes, disks and sockets on this host, and checks the result. */
 export async function runOnProcesses(scenario: Scenario, options: ProcessRunOptions): Promise<RunResult> {
-  const { seed, toxiproxy, builds, keeps = true } = options;
-  const place = await Place.open({ scenario, seed, toxiproxy });
-  let isOver = false;
+  const { seed, toxiproxy, builds, keepOnViolation = true } = options;
+  const sandbox = await Sandbox.open({ scenario, seed, toxiproxy });
+  let isClosed = false;
   try {
     const run = new ScenarioRun(
       scenario,
@@ -37,7 +37,7 @@ export async function runOnProcesses(scenario: Scenario, options: ProcessRunOpti
         new ProcessStage({
           scenario,
           seed,
-          place,
+          sandbox,
           buildsOf: (machine) => builds?.get(machine) ?? [ownBuild],
           ...hooks,
         }),
@@ -45,32 +45,32 @@ export async function runOnProcesses(scenario: Scenario, options: ProcessRunOpti
     const { stage } = run;
     try {
       await run.play();
-      await place.confirm();
+      await sandbox.confirm();
     } finally {
       await stage.end();
     }
     const virtualMs = Math.round(stage.nowMs);
-    stage.settle();
+    stage.finalizeViolation();
     const { outcome } = run;
-    const keep = keeps && outcome.violation !== null;
-    if (keep) keepHistory(join(place.folder, 'history.json'), stage.clients.history.operations);
-    await place.close({ keep });
-    isOver = true;
+    const keep = keepOnViolation && outcome.violation !== null;
+    if (keep) keepHistory(join(sandbox.folder, 'history.json'), stage.clients.history.operations);
+    await sandbox.close({ keep });
+    isClosed = true;
     return {
       ...outcome,
       seed,
       world: 'processes',
-      notExpressed: [...notExpressed(scenario), ...othersAccounts(builds)],
-      kept: keep ? place.folder : null,
+      notExpressed: [...notExpressed(scenario), ...checksSkippedForOtherBuilds(builds)],
+      kept: keep ? sandbox.folder : null,
       digest: '',
-      resources: stage.judge.resources,
-      events: stage.judge.events,
+      resources: stage.checker.resources,
+      events: stage.checker.events,
       virtualMs,
       wallMs: virtualMs,
-      trace: outcome.violation === null ? [] : stage.judge.steps,
+      trace: outcome.violation === null ? [] : stage.checker.steps,
     };
   } finally {
-    if (!isOver) await place.close({ keep: false });
+    if (!isClosed) await sandbox.close({ keep: false });
   }
 }
 
@@ -91,8 +91,10 @@ function keepHistory(path: string, operations: readonly Operation[]): void {
 }
 
 /** Describes the checks that are skipped for replicas that run another build (see `replicaCheckers`). */
-function othersAccounts(builds: ProcessRunOptions['builds'] = new Map()): string[] {
-  const others = [...builds].filter(([, own]) => own.some((build) => build !== ownBuild)).map(([id]) => id);
+function checksSkippedForOtherBuilds(builds: ProcessRunOptions['builds'] = new Map()): string[] {
+  const others = [...builds]
+    .filter(([, machineBuilds]) => machineBuilds.some((build) => build !== ownBuild))
+    .map(([id]) => id);
   return others.length === 0
     ? []
     : [

@@ -1,6 +1,6 @@
-import type { TroubleName, TroubleOrder } from './control.ts';
+import type { FaultName, FaultRequest } from './control.ts';
 
-interface Trouble extends TroubleOrder {
+interface RegisteredFault extends FaultRequest {
   /** How many more times the fault fires before it expires. Null if it lasts until it is ended. */
   times: number | null;
 }
@@ -9,31 +9,31 @@ interface Trouble extends TroubleOrder {
  * The faults that are active on one machine. They outlive its processes, so each new process is sent the
  * list.
  */
-export class TroubleBook {
-  readonly #troubles = new Map<number, Trouble>();
-  #last = 0;
-  #struck = 0;
+export class FaultRegistry {
+  readonly #faults = new Map<number, RegisteredFault>();
+  #lastId = 0;
+  #failures = 0;
 
   get isEmpty(): boolean {
-    return this.#troubles.size === 0;
+    return this.#faults.size === 0;
   }
 
   /** How many times a fault has made an operation fail on this machine. */
-  get struck(): number {
-    return this.#struck;
+  get failures(): number {
+    return this.#failures;
   }
 
   /** Whether a fault is hanging or slowing the state machine. */
-  get isAtStateMachine(): boolean {
-    return [...this.#troubles.values()].some(
-      ({ trouble }) => trouble === 'hangStateMachine' || trouble === 'slowStateMachine',
+  get delaysStateMachine(): boolean {
+    return [...this.#faults.values()].some(
+      ({ fault }) => fault === 'hangStateMachine' || fault === 'slowStateMachine',
     );
   }
 
   /** The active faults with their remaining counts, in order, to send to a new process. */
-  get orders(): TroubleOrder[] {
-    return [...this.#troubles.values()].map(({ times, ...order }) =>
-      times === null ? order : { ...order, args: [...order.args.slice(0, -1), times] },
+  get requests(): FaultRequest[] {
+    return [...this.#faults.values()].map(({ times, ...request }) =>
+      times === null ? request : { ...request, args: [...request.args.slice(0, -1), times] },
     );
   }
 
@@ -43,29 +43,29 @@ export class TroubleBook {
    * @param times - For a fault that expires after a number of failures, that number, which must also be the
    *   last of `args`.
    */
-  add(trouble: TroubleName, args: readonly unknown[], times: number | null): TroubleOrder {
-    this.#last += 1;
-    const order: TroubleOrder = { id: this.#last, trouble, args };
-    this.#troubles.set(order.id, { ...order, times });
-    return order;
+  add(fault: FaultName, args: readonly unknown[], times: number | null): FaultRequest {
+    this.#lastId += 1;
+    const request: FaultRequest = { id: this.#lastId, fault, args };
+    this.#faults.set(request.id, { ...request, times });
+    return request;
   }
 
   end(id: number): void {
-    this.#troubles.delete(id);
+    this.#faults.delete(id);
   }
 
   /** Records that the fault made one operation fail, and removes the fault when its count reaches zero. */
   countDown(id: number): void {
-    this.#struck += 1;
-    const trouble = this.#troubles.get(id);
-    if (!trouble?.times) return;
-    trouble.times -= 1;
-    if (trouble.times === 0) this.end(id);
+    this.#failures += 1;
+    const fault = this.#faults.get(id);
+    if (!fault?.times) return;
+    fault.times -= 1;
+    if (fault.times === 0) this.end(id);
   }
 
   /** Records that the state machine threw, and returns whether an active fault caused that. */
-  hasThrown(): boolean {
-    const thrown = [...this.#troubles.values()].find(({ trouble }) => trouble === 'failStateMachine');
+  countThrow(): boolean {
+    const thrown = [...this.#faults.values()].find(({ fault }) => fault === 'failStateMachine');
     if (thrown !== undefined) this.countDown(thrown.id);
     return thrown !== undefined;
   }

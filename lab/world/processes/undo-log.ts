@@ -59,7 +59,7 @@ export class UndoLog {
     for (const _ of readFrames(lines(folder))) this.#lines += 1;
   }
 
-  around(disk: Disk): Disk {
+  wrap(disk: Disk): Disk {
     return {
       ...disk,
       open: async (path, options) => {
@@ -69,11 +69,11 @@ export class UndoLog {
         return this.#watch(file, path);
       },
       rename: (from, to) => {
-        for (const path of [to, from]) this.#keepName(path);
+        for (const path of [to, from]) this.#saveName(path);
         return disk.rename(from, to);
       },
       remove: (path) => {
-        this.#keepName(path);
+        this.#saveName(path);
         return disk.remove(path);
       },
       syncDirectory: (directory) => this.#sync(resolve(directory), () => disk.syncDirectory(directory)),
@@ -81,38 +81,38 @@ export class UndoLog {
   }
 
   #watch(file: DiskFile, path: string): DiskFile {
-    const own = openSync(path, 'r');
-    const { ino } = fstatSync(own);
-    const keepBytes = (offset: number, length: number): void => {
-      const { size } = fstatSync(own);
+    const descriptor = openSync(path, 'r');
+    const { ino } = fstatSync(descriptor);
+    const saveBytes = (offset: number, length: number): void => {
+      const { size } = fstatSync(descriptor);
       const before = Buffer.alloc(Math.max(0, Math.min(length, size - offset)));
-      readSync(own, before, 0, before.length, offset);
+      readSync(descriptor, before, 0, before.length, offset);
       this.#add({ kind: 'bytes', file: ino, offset, before, size });
     };
     return {
       size: () => file.size(),
       read: (offset, length) => file.read(offset, length),
       append: (data) => {
-        keepBytes(fstatSync(own).size, data.length);
+        saveBytes(fstatSync(descriptor).size, data.length);
         return file.append(data);
       },
       write: (offset, data) => {
-        keepBytes(offset, data.length);
+        saveBytes(offset, data.length);
         return file.write(offset, data);
       },
       truncate: (length) => {
-        keepBytes(length, Number.POSITIVE_INFINITY);
+        saveBytes(length, Number.POSITIVE_INFINITY);
         return file.truncate(length);
       },
       sync: () => this.#sync(ino, () => file.sync()),
       close: () => {
-        closeSync(own);
+        closeSync(descriptor);
         return file.close();
       },
     };
   }
 
-  #keepName(path: string): void {
+  #saveName(path: string): void {
     const now = statSync(path, { throwIfNoEntry: false });
     if (now?.isDirectory() === true) return;
     const kept = now === undefined ? null : join(this.#folder, String(this.#lines));
@@ -140,15 +140,15 @@ export function loseUnsynced(directory: string, folder: string): void {
   // Nothing has been written since the last power loss.
   if (!existsSync(lines(folder))) return;
   const written = [...readFrames(lines(folder))] as (Change | Sync)[];
-  const lasts = new Map<number | string, number>();
+  const syncedUpTo = new Map<number | string, number>();
   for (const line of written) {
     // Two syncs of the same file can complete in either order.
-    if (line.kind === 'sync') lasts.set(line.of, Math.max(line.upTo, lasts.get(line.of) ?? 0));
+    if (line.kind === 'sync') syncedUpTo.set(line.of, Math.max(line.upTo, syncedUpTo.get(line.of) ?? 0));
   }
   for (const [at, line] of [...written.entries()].reverse()) {
     if (line.kind === 'sync') continue;
-    const place = line.kind === 'bytes' ? line.file : dirname(line.path);
-    if (at >= (lasts.get(place) ?? 0)) undo(line, directory);
+    const target = line.kind === 'bytes' ? line.file : dirname(line.path);
+    if (at >= (syncedUpTo.get(target) ?? 0)) undo(line, directory);
   }
   rmSync(folder, { recursive: true, force: true });
 }
@@ -168,9 +168,9 @@ function undo(change: Change, directory: string): void {
 }
 
 /** Returns the path of the file with this inode number, or null if it has been unlinked. */
-function pathOf(number: number, directory: string): string | null {
+function pathOf(inode: number, directory: string): string | null {
   const paths = readdirSync(directory, { recursive: true, withFileTypes: true }).map((entry) =>
     join(entry.parentPath, entry.name),
   );
-  return paths.find((path) => statSync(path).ino === number) ?? null;
+  return paths.find((path) => statSync(path).ino === inode) ?? null;
 }

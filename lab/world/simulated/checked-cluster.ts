@@ -9,7 +9,7 @@ import type { KvResult } from '../../workload/history.ts';
 import type { KvCommand, KvQuery } from '../../workload/kv.ts';
 import type { KvClients } from '../../workload/kv-clients.ts';
 import type { ServingCluster } from '../client-target.ts';
-import type { JudgedReplicas } from '../judged-group.ts';
+import type { ObservedReplicas } from '../judged-group.ts';
 import type { Stage } from '../stage.ts';
 import { CheckedGroup, type KvCluster } from './checked-group.ts';
 import { SimulatedCluster } from './cluster.ts';
@@ -29,7 +29,7 @@ export interface CheckedClusterOptions {
   readonly observe?: (observation: WorldObservation) => void;
 }
 
-type FurtherGroup = CheckedGroup<HostedGroup<KvCommand, KvResult, KvQuery, KvResult>>;
+type OtherGroup = CheckedGroup<HostedGroup<KvCommand, KvResult, KvQuery, KvResult>>;
 
 const SLICE_US = 50_000;
 
@@ -37,7 +37,7 @@ const SLICE_US = 50_000;
 export class CheckedCluster implements Stage {
   readonly simulation: Simulation;
   readonly cluster: KvCluster;
-  readonly furtherGroups: readonly FurtherGroup[];
+  readonly otherGroups: readonly OtherGroup[];
   readonly #first: CheckedGroup<KvCluster>;
   readonly #observer: ((observation: WorldObservation) => void) | null;
   readonly #endsAtMs: number;
@@ -51,24 +51,25 @@ export class CheckedCluster implements Stage {
     this.#endsAtMs = endsAtMs ?? Number.POSITIVE_INFINITY;
     const simulation = new Simulation({ seed });
     this.simulation = simulation;
-    const further = Array.from({ length: (scenario.cluster.groups ?? 1) - 1 }, (_, at) => `g${at + 2}`);
+    const others = Array.from({ length: (scenario.cluster.groups ?? 1) - 1 }, (_, at) => `g${at + 2}`);
     this.cluster = new SimulatedCluster({
       simulation,
       scenario,
       stateMachine: (machine) => this.#first.newStateMachine(machine),
-      groups: further.map((name, at) => ({
+      groups: others.map((name, at) => ({
         name,
-        stateMachine: (machine) => this.#further(at).newStateMachine(machine),
-        observe: (machine, observation) => this.#observeFurther(this.#further(at), machine, observation),
+        stateMachine: (machine) => this.#otherGroup(at).newStateMachine(machine),
+        observe: (machine, observation) =>
+          this.#observeOtherGroup(this.#otherGroup(at), machine, observation),
       })),
       observe: (observation) => this.#observe(observation),
       found: (violation) => this.found(violation),
     });
     const { cluster } = this;
-    const found = (violation: Violation, group: GroupId): void => this.#found(violation, group);
+    const found = (violation: Violation, group: GroupId): void => this.#recordViolation(violation, group);
     const shared = { simulation, cluster, found };
     this.#first = new CheckedGroup({ ...shared, name: firstGroup, scenario, replicas: cluster, checkers });
-    this.furtherGroups = further.map(
+    this.otherGroups = others.map(
       (name, at) =>
         new CheckedGroup({
           ...shared,
@@ -117,9 +118,9 @@ export class CheckedCluster implements Stage {
   }
 
   get results(): readonly CheckerResult[] {
-    const [first, ...further] = this.#groups.map(({ checkers }) => checkers.results());
+    const [first, ...others] = this.#groups.map(({ checkers }) => checkers.results());
     const hasPassed = (name: string): boolean =>
-      further.every((results) => results.every((one) => one.name !== name || one.passed));
+      others.every((results) => results.every((one) => one.name !== name || one.passed));
     return (first ?? []).map((one) => ({ ...one, passed: one.passed && hasPassed(one.name) }));
   }
 
@@ -131,12 +132,12 @@ export class CheckedCluster implements Stage {
     for (const { trace } of this.#groups) trace.note(this.nowMs, line);
   }
 
-  tellCheckers(tell: () => void): void {
-    tell();
+  notifyCheckers(notify: () => void): void {
+    notify();
   }
 
   found(violation: Violation): void {
-    this.#found(violation, firstGroup);
+    this.#recordViolation(violation, firstGroup);
   }
 
   /**
@@ -153,7 +154,7 @@ export class CheckedCluster implements Stage {
         await this.simulation.run({ atUs: sliceEndUs, when: isOver });
       } catch (error) {
         if (!(error instanceof SimulationFailed)) throw error;
-        this.found({ checker: 'no-failure', sentence: error.message, atMs: error.atUs / 1000 });
+        this.found({ checker: 'no-failure', message: error.message, atMs: error.atUs / 1000 });
       }
       onSlice();
     }
@@ -161,22 +162,22 @@ export class CheckedCluster implements Stage {
 
   /** Runs the checks that need the complete run, and returns the first group's violation, if any. */
   finish(): Violation | null {
-    for (const group of this.furtherGroups) {
+    for (const group of this.otherGroups) {
       const violation = group.checkers.finish(this.nowMs);
       if (violation !== null) group.found(violation);
     }
     return this.#first.checkers.finish(this.nowMs);
   }
 
-  get #groups(): readonly CheckedGroup<JudgedReplicas & ServingCluster>[] {
-    return [this.#first, ...this.furtherGroups];
+  get #groups(): readonly CheckedGroup<ObservedReplicas & ServingCluster>[] {
+    return [this.#first, ...this.otherGroups];
   }
 
-  #group(name: GroupId): CheckedGroup<JudgedReplicas & ServingCluster> {
-    return this.furtherGroups.find((group) => group.name === name) ?? this.#first;
+  #group(name: GroupId): CheckedGroup<ObservedReplicas & ServingCluster> {
+    return this.otherGroups.find((group) => group.name === name) ?? this.#first;
   }
 
-  #found(violation: Violation, group: GroupId): void {
+  #recordViolation(violation: Violation, group: GroupId): void {
     if (this.#violation !== null) return;
     this.#violation = violation;
     this.#foundAtMs = this.nowMs;
@@ -190,40 +191,40 @@ export class CheckedCluster implements Stage {
     this.#observer?.(observation);
     const violation = this.#first.checkers.observe(observation);
     if (violation !== null) this.found(violation);
-    if (observation.kind === 'replica') this.#lookForStop(observation.replica, observation.observation);
-    else this.#tellFurther(observation);
+    if (observation.kind === 'replica') this.#checkForStop(observation.replica, observation.observation);
+    else this.#notifyOtherGroups(observation);
   }
 
   /**
    * Passes a machine event, such as a crash, to the other groups, because it affects every replica on that
    * machine.
    */
-  #tellFurther(befallen: WorldObservation): void {
-    for (const group of this.furtherGroups) {
-      group.trace.observe(befallen);
-      if (endsProcess(befallen)) group.replicas.ended(befallen.replica);
-      const violation = group.checkers.observe(befallen);
+  #notifyOtherGroups(event: WorldObservation): void {
+    for (const group of this.otherGroups) {
+      group.trace.observe(event);
+      if (endsProcess(event)) group.replicas.ended(event.replica);
+      const violation = group.checkers.observe(event);
       if (violation !== null) group.found(violation);
     }
   }
 
-  #further(at: number): FurtherGroup {
-    const group = this.furtherGroups[at];
+  #otherGroup(at: number): OtherGroup {
+    const group = this.otherGroups[at];
     if (group === undefined) throw new RangeError(`there is no additional group ${at}`);
     return group;
   }
 
-  #observeFurther(group: FurtherGroup, machine: NodeId, observation: Observation): void {
+  #observeOtherGroup(group: OtherGroup, machine: NodeId, observation: Observation): void {
     const seen = { atMs: this.nowMs, replica: machine, kind: 'replica', observation } as const;
     group.replicas.observe(machine, observation);
     group.trace.observe(seen);
     if (this.#violation !== null) return;
     const violation = group.checkers.observe(seen);
     if (violation !== null) group.found(violation);
-    this.#lookForStop(machine, observation);
+    this.#checkForStop(machine, observation);
   }
 
-  #lookForStop(machine: NodeId, observation: Observation): void {
+  #checkForStop(machine: NodeId, observation: Observation): void {
     const stop = this.cluster.unexpectedStop(machine, observation);
     if (stop !== null) this.found(stop);
   }

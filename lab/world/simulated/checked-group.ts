@@ -7,10 +7,10 @@ import type { Scenario } from '../../scenario/scenario.ts';
 import type { KvResult } from '../../workload/history.ts';
 import { type KvCommand, type KvQuery, KvStateMachine } from '../../workload/kv.ts';
 import { KvClients } from '../../workload/kv-clients.ts';
-import { type OutsideClient, placeOf } from '../../workload/outside.ts';
+import { type ExternalClient, machineOfClient } from '../../workload/outside.ts';
 import { clientTarget, type ServingCluster } from '../client-target.ts';
-import type { JudgedGroup, JudgedReplicas } from '../judged-group.ts';
-import { outsideClient } from '../outside-client.ts';
+import type { GroupUnderTest, ObservedReplicas } from '../judged-group.ts';
+import { externalClient } from '../outside-client.ts';
 import { SimulatedClock } from './clock.ts';
 import type { SimulatedCluster } from './cluster.ts';
 import { simulatedDial } from './dial.ts';
@@ -39,7 +39,7 @@ const TRACE_LINES = 60;
  * A replicated key-value map (one Raft group) with its clients and the checkers that verify each step of its
  * replicas.
  */
-export class CheckedGroup<Replicas extends JudgedReplicas & ServingCluster> implements JudgedGroup {
+export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> implements GroupUnderTest {
   readonly name: GroupId;
   readonly scenario: Scenario;
   readonly replicas: Replicas;
@@ -56,7 +56,7 @@ export class CheckedGroup<Replicas extends JudgedReplicas & ServingCluster> impl
     this.name = name;
     this.scenario = scenario;
     this.replicas = replicas;
-    const clients = this.#named('clients');
+    const clients = this.#withGroupPrefix('clients');
     const process = new SimulatedProcess(simulation, clients);
     this.clients = new KvClients({
       // Start the clients' clock at zero, like the world's, because operation times are compared with fault
@@ -90,23 +90,23 @@ export class CheckedGroup<Replicas extends JudgedReplicas & ServingCluster> impl
   }
 
   found(violation: Violation): void {
-    const sentence = this.#named(violation.sentence);
-    this.#options.found({ ...violation, sentence }, this.name);
+    const message = this.#withGroupPrefix(violation.message);
+    this.#options.found({ ...violation, message }, this.name);
   }
 
   /**
    * Prefixes the text with the group's name, except for the first group, which is the only one in most
    * scenarios.
    */
-  #named(what: string): string {
+  #withGroupPrefix(what: string): string {
     return this.name === firstGroup ? what : `${this.name}: ${what}`;
   }
 
   /** Creates an external client with its own simulated process, clock and random stream. */
-  #connect(client: number): OutsideClient {
+  #connect(client: number): ExternalClient {
     const { simulation, scenario, cluster } = this.#options;
     const { network, machineIds } = cluster;
-    const name = this.#named(`client ${client}`);
+    const name = this.#withGroupPrefix(`client ${client}`);
     const process = new SimulatedProcess(simulation, name);
     const clock = new SimulatedClock({ simulation, name }).door(process);
     const random = simulation.random.stream(name);
@@ -114,10 +114,10 @@ export class CheckedGroup<Replicas extends JudgedReplicas & ServingCluster> impl
       network,
       process,
       clock,
-      beside: placeOf(client, machineIds),
+      sharesLinksOf: machineOfClient(client, machineIds),
       random: random.stream('connections'),
       breaksPerMille: scenario.workload.lostAnswersPerMille,
     });
-    return outsideClient(scenario, (founder) => founder, { clock, random, dial }, this.name);
+    return externalClient(scenario, (member) => member, { clock, random, dial }, this.name);
   }
 }

@@ -29,7 +29,7 @@ export class SimulatedClock {
   #anchorTrueUs: number;
   #anchorLocalUs: number;
   #ratePerMille = 1000;
-  #bent: { readonly perMille: number }[] = [];
+  #rateOverrides: { readonly perMille: number }[] = [];
   #wallOffsetUs = 0;
   #suspendedAtUs = 0;
   readonly #suspensions = new Holds(() => {
@@ -61,7 +61,7 @@ export class SimulatedClock {
   }
 
   /** Whether the clock runs at the true rate and is not suspended. */
-  get isTrue(): boolean {
+  get runsAtTrueRate(): boolean {
     return this.#ratePerMille === 1000 && !this.#suspensions.held;
   }
 
@@ -121,13 +121,13 @@ export class SimulatedClock {
   /**
    * Runs the clock at this rate until the returned function is called. If overrides overlap, the latest wins.
    */
-  bend(perMille: number): () => void {
-    const bent = { perMille };
-    this.#bent.push(bent);
+  overrideRate(perMille: number): () => void {
+    const override = { perMille };
+    this.#rateOverrides.push(override);
     this.setRate(perMille);
     return () => {
-      this.#bent = this.#bent.filter((other) => other !== bent);
-      const rate = this.#bent.at(-1)?.perMille ?? 1000;
+      this.#rateOverrides = this.#rateOverrides.filter((other) => other !== override);
+      const rate = this.#rateOverrides.at(-1)?.perMille ?? 1000;
       if (rate !== this.#ratePerMille) this.setRate(rate);
     };
   }

@@ -1,7 +1,7 @@
 import type { SimulatedClock } from './clock.ts';
 import type { SimulatedProcess } from './process.ts';
 
-const LOOK_EVERY_MS = 100;
+const POLL_INTERVAL_MS = 100;
 
 /**
  * Watches a replica that was asked to close. Its process must exit by itself once `close()` has settled and
@@ -9,12 +9,12 @@ const LOOK_EVERY_MS = 100;
  */
 export class Closing {
   /** Whether to restart the process as soon as it has exited. */
-  startsAgain = false;
+  restartOnExit = false;
   readonly #process: SimulatedProcess;
   readonly #clock: SimulatedClock;
-  readonly #ended: (lingers: string | null) => void;
+  readonly #ended: (reason: string | null) => void;
   #isSettled = false;
-  #patienceMs: number;
+  #remainingMs: number;
 
   /**
    * @param withinMs - The time limit. It counts only while the process runs, by the slower of the machine's
@@ -25,11 +25,11 @@ export class Closing {
   constructor(
     { process, clock }: { readonly process: SimulatedProcess; readonly clock: SimulatedClock },
     withinMs: number,
-    ended: (lingers: string | null) => void,
+    ended: (reason: string | null) => void,
   ) {
     this.#process = process;
     this.#clock = clock;
-    this.#patienceMs = withinMs;
+    this.#remainingMs = withinMs;
     this.#ended = ended;
   }
 
@@ -40,30 +40,30 @@ export class Closing {
         this.#isSettled = true;
       });
     });
-    this.#lookLater();
+    this.#schedulePoll();
   }
 
-  #lookLater(): void {
+  #schedulePoll(): void {
     const { simulation, name } = this.#process;
     const localUs = this.#clock.localUs;
-    simulation.schedule(LOOK_EVERY_MS * 1000, `${name} is closing`, () => {
+    simulation.schedule(POLL_INTERVAL_MS * 1000, `${name} is closing`, () => {
       const passedMs = (this.#clock.localUs - localUs) / 1000;
       if (this.#process.state === 'running')
-        this.#patienceMs -= Math.min(LOOK_EVERY_MS, Math.max(0, passedMs));
+        this.#remainingMs -= Math.min(POLL_INTERVAL_MS, Math.max(0, passedMs));
       // Poll one microsecond later: a timer that has just fired may set another one at the end of its
       // event-loop turn, which has the same timestamp.
-      simulation.schedule(1, `${name} is closing`, () => this.#look());
+      simulation.schedule(1, `${name} is closing`, () => this.#poll());
     });
   }
 
-  #look(): void {
+  #poll(): void {
     if (!this.#process.alive) return;
-    const lingers = this.#lingers();
-    if (lingers !== null && this.#patienceMs > 0) this.#lookLater();
-    else this.#ended(lingers);
+    const reason = this.#whyStillAlive();
+    if (reason !== null && this.#remainingMs > 0) this.#schedulePoll();
+    else this.#ended(reason);
   }
 
-  #lingers(): string | null {
+  #whyStillAlive(): string | null {
     if (!this.#isSettled) return 'close() has not settled';
     const timers = this.#clock.timersOf(this.#process);
     return timers === 0

@@ -5,11 +5,11 @@ import type { Envelope } from '../../../src/raft/message.ts';
 import { StorageRefused } from '../../../src/storage/errors.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../src/transport/wire.ts';
 import type { Violation, WorldObservation } from '../../checkers/checker.ts';
-import type { RottenFiles, Scenario } from '../../scenario/scenario.ts';
-import { hasOutside } from '../../workload/outside.ts';
+import type { RotTarget, Scenario } from '../../scenario/scenario.ts';
+import { hasExternalClients } from '../../workload/outside.ts';
 import { Cluster, type Links } from '../cluster.ts';
-import type { EntryFlags, MachineHooks } from '../machine.ts';
-import type { LinkTrouble } from '../world.ts';
+import type { MachineHooks, StartupFlags } from '../machine.ts';
+import type { LinkDegradation } from '../world.ts';
 import { type DiskCopy, type GroupOnMachines, rangeUs, SimulatedMachine } from './machine.ts';
 import { type EnvelopeCodec, type LinkQuality, SimulatedNetwork } from './network.ts';
 import type { Simulation } from './simulation.ts';
@@ -32,11 +32,11 @@ export interface SimulatedClusterOptions<Command, Result, Query, Answer> {
 }
 
 type Build<Command, Result, Query, Answer> = (
-  place: { readonly id: NodeId; readonly name: NodeId; readonly refused?: (error: unknown) => void },
+  identity: { readonly id: NodeId; readonly name: NodeId; readonly refused?: (error: unknown) => void },
   hooks: MachineHooks,
 ) => SimulatedMachine<Command, Result, Query, Answer>;
 
-const EMPTIED_WITHIN_US = 1_000_000;
+const RESTART_AFTER_WIPE_US = 1_000_000;
 
 /**
  * A cluster that runs in virtual time. Its disks can be copied, in order to roll a replica back or to start a
@@ -48,18 +48,18 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
   readonly network: SimulatedNetwork;
   readonly #observe: (observation: WorldObservation) => void;
   readonly #build: Build<Command, Result, Query, Answer>;
-  readonly #doubles = new Map<NodeId, SimulatedMachine<Command, Result, Query, Answer>>();
+  readonly #duplicates = new Map<NodeId, SimulatedMachine<Command, Result, Query, Answer>>();
   readonly #simulation: Simulation;
   readonly #isHost: boolean;
   readonly #rotted = new Set<NodeId>();
   /** Machines whose disk has ever been rolled back. */
-  readonly #setBack = new Set<NodeId>();
+  readonly #rolledBack = new Set<NodeId>();
 
   constructor(options: SimulatedClusterOptions<Command, Result, Query, Answer>) {
     const { simulation, scenario, stateMachine, codec, groups, observe, found } = options;
     const network = networkOf(simulation, scenario);
     const nowMs = (): number => simulation.nowUs / 1000;
-    const build: Build<Command, Result, Query, Answer> = (place, hooks) =>
+    const build: Build<Command, Result, Query, Answer> = (identity, hooks) =>
       new SimulatedMachine({
         simulation,
         network,
@@ -68,8 +68,8 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
         stateMachine,
         codec,
         groups,
-        servesClients: hasOutside(scenario.workload),
-        ...place,
+        servesClients: hasExternalClients(scenario.workload),
+        ...identity,
         ...hooks,
       });
     super({
@@ -81,7 +81,7 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
       links: linksOf(network),
       build: (id, hooks) => build({ id, name: id, refused: (error) => this.#onRefusal(id, error) }, hooks),
       observe: (replica, observation) => observe({ atMs: nowMs(), replica, kind: 'replica', observation }),
-      befalls: observe,
+      onMachineEvent: observe,
       found,
       failed: (error, what) => simulation.fail(error, what),
     });
@@ -93,15 +93,15 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
   }
 
   override machine(id: NodeId): SimulatedMachine<Command, Result, Query, Answer> {
-    return this.#doubles.get(id) ?? super.machine(id);
+    return this.#duplicates.get(id) ?? super.machine(id);
   }
 
-  override rotDisk(replica: NodeId, what: RottenFiles, places: number | 'all'): void {
+  override rotDisk(replica: NodeId, what: RotTarget, places: number | 'all'): void {
     super.rotDisk(replica, what, places);
     this.#rotted.add(replica);
   }
 
-  #isLost(replica: NodeId, error: unknown): boolean {
+  #needsWipe(replica: NodeId, error: unknown): boolean {
     const isDamaged = error instanceof StorageRefused && error.reason === 'damaged';
     return isDamaged && this.#isHost && this.#rotted.has(replica);
   }
@@ -112,28 +112,28 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
    * other error fails the simulation.
    */
   #onRefusal(replica: NodeId, error: unknown): void {
-    if (!this.#isLost(replica, error)) {
+    if (!this.#needsWipe(replica, error)) {
       this.#simulation.fail(error, `the start of ${replica}`);
       return;
     }
     this.wipe(replica);
-    this.#simulation.schedule(EMPTIED_WITHIN_US, `${replica} was emptied`, () => this.restart(replica));
+    this.#simulation.schedule(RESTART_AFTER_WIPE_US, `${replica} was emptied`, () => this.restart(replica));
   }
 
   /** Also allows a replica to stop if its disk was rolled back or must be wiped, or if it is a duplicate. */
   override mayStop(machine: NodeId, error: unknown): boolean {
-    if (super.mayStop(machine, error) || this.#isLost(machine, error)) return true;
-    const isDouble = this.#doubles.has(machine);
+    if (super.mayStop(machine, error) || this.#needsWipe(machine, error)) return true;
+    const isDuplicate = this.#duplicates.has(machine);
     return error instanceof Retired
-      ? isDouble || this.#setBack.has(machine)
-      : isDouble && error instanceof Removed;
+      ? isDuplicate || this.#rolledBack.has(machine)
+      : isDuplicate && error instanceof Removed;
   }
 
   /** Kills the process and restores its disk from an earlier copy. */
   rollBack(replica: NodeId, disk: DiskCopy): void {
     this.crash(replica, { power: false });
     this.machine(replica).replaceDisk(disk);
-    this.#setBack.add(replica);
+    this.#rolledBack.add(replica);
     this.#observe({ atMs: this.nowMs, replica, kind: 'rolled-back' });
   }
 
@@ -141,20 +141,20 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
    * Starts an extra machine, with its own name and address, that runs a replica with an existing id. Its disk
    * is a copy or is empty. The cluster and its clients do not count it as one of their machines.
    */
-  startDouble(double: {
+  startDuplicate(duplicate: {
     readonly name: NodeId;
     readonly of: NodeId;
     readonly disk: DiskCopy | null;
-    readonly flags: EntryFlags;
+    readonly flags: StartupFlags;
     readonly refused?: (error: unknown) => void;
   }): SimulatedMachine<Command, Result, Query, Answer> {
-    const { name, of, disk, flags, refused } = double;
-    const place = { id: of, name, ...(refused === undefined ? {} : { refused }) };
+    const { name, of, disk, flags, refused } = duplicate;
+    const identity = { id: of, name, ...(refused === undefined ? {} : { refused }) };
     const machine = this.#build(
-      place,
+      identity,
       this.hooksOf(name, () => flags),
     );
-    this.#doubles.set(name, machine);
+    this.#duplicates.set(name, machine);
     if (disk !== null) machine.replaceDisk(disk);
     machine.start();
     return machine;
@@ -166,7 +166,7 @@ function networkOf(simulation: Simulation, { network }: Scenario): SimulatedNetw
   return new SimulatedNetwork({
     simulation,
     random: simulation.random.stream('network'),
-    codec: decodes ? { encode: encodeEnvelope, decode: decodeEnvelope } : codecThatRemembers(),
+    codec: decodes ? { encode: encodeEnvelope, decode: decodeEnvelope } : cachingCodec(),
     quality: {
       latency: rangeUs(network.latency),
       lossPerMille: network.lossPerMille,
@@ -186,14 +186,14 @@ const DECODES_PER_MILLE = 125;
  * A codec that skips decoding by attaching the envelope to its bytes. This is safe because the network never
  * alters bytes and messages are immutable.
  */
-function codecThatRemembers(): EnvelopeCodec {
+function cachingCodec(): EnvelopeCodec {
   return {
     encode: (envelope) => {
-      const bytes: Remembering = encodeEnvelope(envelope);
+      const bytes: BytesWithEnvelope = encodeEnvelope(envelope);
       bytes.envelope = envelope;
       return bytes;
     },
-    decode: (bytes: Remembering) => bytes.envelope ?? decodeEnvelope(bytes),
+    decode: (bytes: BytesWithEnvelope) => bytes.envelope ?? decodeEnvelope(bytes),
   };
 }
 
@@ -201,14 +201,14 @@ function codecThatRemembers(): EnvelopeCodec {
  * Encoded bytes that carry their source envelope. A `WeakMap` would be slower, because each key adds work to
  * every garbage collection.
  */
-type Remembering = Uint8Array & { envelope?: Envelope };
+type BytesWithEnvelope = Uint8Array & { envelope?: Envelope };
 
 function linksOf(network: SimulatedNetwork): Links {
   return {
     cut: (links) => network.cut(links),
     flap: (links, turn) => network.flap(links, rangeUs(turn)),
-    degrade: (links, trouble) => network.override(links, qualityOf(trouble)),
-    isSound: (link, latencyMaxMs) => network.isSound(link, latencyMaxMs * 1000),
+    degrade: (links, degradation) => network.override(links, qualityOf(degradation)),
+    isHealthy: (link, latencyMaxMs) => network.isHealthy(link, latencyMaxMs * 1000),
   };
 }
 
@@ -216,7 +216,7 @@ function linksOf(network: SimulatedNetwork): Links {
  * Converts a network fault to link settings. Null fields are omitted, so the link keeps its current values
  * for them.
  */
-function qualityOf(given: LinkTrouble): Partial<LinkQuality> {
+function qualityOf(given: LinkDegradation): Partial<LinkQuality> {
   const { latency, lossPerMille, duplicatePerMille, bytesPerSecond = null } = given;
   return {
     ...(latency === null ? {} : { latency: rangeUs(latency) }),

@@ -37,7 +37,7 @@ export class DatabaseContent {
   write(batch: readonly TableChange[], sync: boolean): void {
     applyBatch(this.table, batch);
     this.#logged.push(batch);
-    if (sync) this.#settle(this.#logged.length);
+    if (sync) this.#makeDurable(this.#logged.length);
   }
 
   /**
@@ -49,13 +49,13 @@ export class DatabaseContent {
 
   /** Replays the log and makes its contents durable, as LevelDB does when it opens. */
   reopen(): void {
-    this.#settle(this.#logged.length);
+    this.#makeDurable(this.#logged.length);
     this.#journal = [];
     this.table = this.#durable.copy();
   }
 
   losePower(random: SimulatedRandom): void {
-    this.#settle(random.integer(0, this.#logged.length + 1));
+    this.#makeDurable(random.integer(0, this.#logged.length + 1));
     this.#logged = [];
     this.table = this.#durable.copy();
   }
@@ -70,9 +70,10 @@ export class DatabaseContent {
    */
   rot(random: SimulatedRandom): boolean {
     if (this.#durable.size === 0) return false;
-    const way = random.integer(0, 8);
-    if (way === 0) this.#openEmpty();
-    else if (way > 5 || !(way > 3 ? this.#bringBack(random) : this.#loseRun(random))) this.#alter(random);
+    const variant = random.integer(0, 8);
+    if (variant === 0) this.#openEmpty();
+    else if (variant > 5 || !(variant > 3 ? this.#restoreOldValue(random) : this.#loseBatches(random)))
+      this.#flipBit(random);
     return true;
   }
 
@@ -93,7 +94,7 @@ export class DatabaseContent {
   }
 
   /** Makes the first `count` unsynced batches durable. */
-  #settle(count: number): void {
+  #makeDurable(count: number): void {
     for (const batch of this.#logged.splice(0, count)) {
       this.#journal.push(batch.map(({ key }) => ({ key, before: this.#durable.get(key) ?? null })));
       applyBatch(this.#durable, batch);
@@ -107,7 +108,7 @@ export class DatabaseContent {
   }
 
   /** Drops a range of consecutive batches from the log, as if their puts and deletes had never happened. */
-  #loseRun(random: SimulatedRandom): boolean {
+  #loseBatches(random: SimulatedRandom): boolean {
     const last = this.#journal.length - 1;
     if (last < 1) return false;
     const from = random.integer(0, last);
@@ -122,7 +123,7 @@ export class DatabaseContent {
   }
 
   /** Restores the value that a random key had before it was overwritten or deleted. */
-  #bringBack(random: SimulatedRandom): boolean {
+  #restoreOldValue(random: SimulatedRandom): boolean {
     const older = this.#journal.flat().filter(({ before }) => before !== null);
     const one = older[random.integer(0, Math.max(1, older.length))];
     if (one === undefined) return false;
@@ -130,7 +131,7 @@ export class DatabaseContent {
     return true;
   }
 
-  #alter(random: SimulatedRandom): void {
+  #flipBit(random: SimulatedRandom): void {
     const view = this.#durable.view();
     const key = view.keys[random.integer(0, view.keys.length)] ?? '';
     view.release();

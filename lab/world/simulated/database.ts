@@ -37,7 +37,7 @@ export interface DatabaseHost {
  */
 export class SimulatedDatabase extends AbstractLevel<string | Buffer | Uint8Array, Uint8Array, Uint8Array> {
   readonly #host: DatabaseHost;
-  readonly #underWay = new Set<Promise<unknown>>();
+  readonly #pendingWrites = new Set<Promise<unknown>>();
   #content: DatabaseContent | null = null;
   /** The error of the first failed write. LevelDB rejects all later writes until it is reopened. */
   #writeFailure: Error | null = null;
@@ -63,7 +63,7 @@ export class SimulatedDatabase extends AbstractLevel<string | Buffer | Uint8Arra
 
   /** Waits for pending writes before closing, as the real LevelDB does. */
   async _close(): Promise<void> {
-    await Promise.allSettled([...this.#underWay]);
+    await Promise.allSettled([...this.#pendingWrites]);
     // Closing has no operation kind, so it releases the lock even when the disk is failing.
     await this.submit('close', [], () => {
       this.#content = null;
@@ -166,11 +166,11 @@ export class SimulatedDatabase extends AbstractLevel<string | Buffer | Uint8Arra
         if (random.chance(500)) content.logOnly(batch);
       },
     );
-    this.#underWay.add(writing);
+    this.#pendingWrites.add(writing);
     try {
       await writing;
     } finally {
-      this.#underWay.delete(writing);
+      this.#pendingWrites.delete(writing);
     }
   }
 

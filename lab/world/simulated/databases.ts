@@ -21,14 +21,14 @@ export class SimulatedDatabases {
   /** @param disk - The file system that contains the databases' directories. */
   constructor(device: SimulatedDevice, disk: Pick<SimulatedDisk, 'onRename'>) {
     this.#device = device;
-    disk.onRename = (from, to) => this.#follow(from, to);
-    device.holds(() => this.size);
+    disk.onRename = (from, to) => this.#onRename(from, to);
+    device.registerUsage(() => this.size);
   }
 
   /** Returns the `OpenDatabase` function for one process. */
   door(process: SimulatedProcess): OpenDatabase {
     this.#processes.add(process);
-    process.onKill(() => this.#bury(process));
+    process.onKill(() => this.#onProcessDeath(process));
     return (given) => {
       const directory = normalizePath(given);
       return new SimulatedDatabase({
@@ -121,18 +121,18 @@ export class SimulatedDatabases {
       for (const content of contents) content.opens = false;
       return contents.length;
     }
-    let hit = 0;
-    for (let place = 0; place < places && contents.length > 0; place += 1) {
-      if (contents[random.integer(0, contents.length)]?.rot(random)) hit += 1;
+    let damagedCount = 0;
+    for (let count = 0; count < places && contents.length > 0; count += 1) {
+      if (contents[random.integer(0, contents.length)]?.rot(random)) damagedCount += 1;
     }
-    return hit;
+    return damagedCount;
   }
 
   /**
    * Moves databases along with a renamed directory. The move is durable immediately: if a power loss undoes
    * the rename, the old directory reappears empty.
    */
-  #follow(from: string, to: string): void {
+  #onRename(from: string, to: string): void {
     for (const [directory, content] of [...this.#databases]) {
       if (directory !== from && !directory.startsWith(`${from}/`)) continue;
       this.#databases.delete(directory);
@@ -170,7 +170,7 @@ export class SimulatedDatabases {
     return content;
   }
 
-  #bury(process: SimulatedProcess): void {
+  #onProcessDeath(process: SimulatedProcess): void {
     this.#device.abandon(process);
     for (const [directory, holder] of [...this.#holders]) {
       if (holder === process) this.#holders.delete(directory);

@@ -61,16 +61,16 @@ export class SimulatedDevice {
   readonly random: SimulatedRandom;
   readonly #latencyRandom: SimulatedRandom;
   #latency: DeviceLatency;
-  #slownesses: { readonly latency: DeviceLatency }[] = [];
-  readonly #underWay = new Set<UnderWay>();
+  #slowdowns: { readonly latency: DeviceLatency }[] = [];
+  readonly #inFlight = new Set<InFlightOperation>();
   #faults: { readonly kind: DeviceOperationKind; readonly code: string; times: number }[] = [];
   readonly #stalls = new Holds(() => {
-    for (const one of this.#underWay) {
+    for (const one of this.#inFlight) {
       if (one.event === null) one.event = this.simulation.schedule(0, one.label, one.finish);
     }
   });
   #failed = 0;
-  readonly #holders: (() => number)[] = [];
+  readonly #usages: (() => number)[] = [];
   /** The capacity limits of the active faults. The smallest applies. */
   #capacities: { readonly bytes: number }[] = [];
 
@@ -97,10 +97,10 @@ export class SimulatedDevice {
    * overlap, the latest wins.
    */
   slow(latency: DeviceLatency): () => void {
-    const slowness = { latency: checkLatency(latency) };
-    this.#slownesses.push(slowness);
+    const slowdown = { latency: checkLatency(latency) };
+    this.#slowdowns.push(slowdown);
     return () => {
-      this.#slownesses = this.#slownesses.filter((other) => other !== slowness);
+      this.#slowdowns = this.#slowdowns.filter((other) => other !== slowdown);
     };
   }
 
@@ -123,8 +123,8 @@ export class SimulatedDevice {
   }
 
   /** Registers a function that returns how many bytes one user of this device (files or databases) stores. */
-  holds(bytes: () => number): void {
-    this.#holders.push(bytes);
+  registerUsage(bytes: () => number): void {
+    this.#usages.push(bytes);
   }
 
   /** Leaves only `bytesLeft` bytes free until the returned function is called. Deleting data frees space. */
@@ -137,12 +137,12 @@ export class SimulatedDevice {
   }
 
   /** The number of free bytes. */
-  get room(): number {
+  get freeBytes(): number {
     return this.space.freeBytes;
   }
 
   get space(): DiskSpace {
-    if (this.#capacities.length === 0) return boundless;
+    if (this.#capacities.length === 0) return unlimitedSpace;
     const totalBytes = Math.min(...this.#capacities.map(({ bytes }) => bytes));
     return { freeBytes: Math.max(0, totalBytes - this.#used()), totalBytes };
   }
@@ -152,15 +152,15 @@ export class SimulatedDevice {
    * fail.
    */
   fits(bytes: number): boolean {
-    if (bytes <= this.room) return true;
+    if (bytes <= this.freeBytes) return true;
     this.#failed += 1;
     return false;
   }
 
   /** Whether no fault is active or pending on the device. */
-  get isSound(): boolean {
-    const troubles = [this.#slownesses, this.#faults, this.#capacities];
-    return !this.#stalls.held && troubles.every(({ length }) => length === 0);
+  get isHealthy(): boolean {
+    const faultLists = [this.#slowdowns, this.#faults, this.#capacities];
+    return !this.#stalls.held && faultLists.every(({ length }) => length === 0);
   }
 
   /**
@@ -183,22 +183,22 @@ export class SimulatedDevice {
     return new Promise((resolve, reject) => {
       if (!process.alive) return;
       const code = this.#takeFault(operation.kinds);
-      const one: UnderWay = {
+      const one: InFlightOperation = {
         process,
         label: operation.label,
         event: null,
         finish: () => {
           one.event = null;
           if (this.#stalls.held) return;
-          this.#underWay.delete(one);
+          this.#inFlight.delete(one);
           const settle =
-            code === null ? attempt(operation, resolve, reject) : this.#strike(operation, code, reject);
+            code === null ? attempt(operation, resolve, reject) : this.#fail(operation, code, reject);
           process.deliver(operation.label, 'input', settle);
         },
         interrupt: () => operation.interrupt?.('killed', this.random),
       };
-      this.#underWay.add(one);
-      one.event = this.simulation.schedule(this.#drawLatency(operation.kinds), operation.label, one.finish);
+      this.#inFlight.add(one);
+      one.event = this.simulation.schedule(this.#sampleLatency(operation.kinds), operation.label, one.finish);
     });
   }
 
@@ -207,27 +207,27 @@ export class SimulatedDevice {
    * at all.
    */
   abandon(process: SimulatedProcess): void {
-    for (const one of [...this.#underWay]) {
+    for (const one of [...this.#inFlight]) {
       if (one.process !== process) continue;
-      this.#underWay.delete(one);
+      this.#inFlight.delete(one);
       if (one.event !== null) this.simulation.cancel(one.event);
       one.interrupt();
     }
   }
 
   #used(): number {
-    return this.#holders.reduce((sum, bytes) => sum + bytes(), 0);
+    return this.#usages.reduce((sum, bytes) => sum + bytes(), 0);
   }
 
-  #strike<T>(operation: DeviceOperation<T>, code: string, reject: (error: Error) => void): () => void {
+  #fail<T>(operation: DeviceOperation<T>, code: string, reject: (error: Error) => void): () => void {
     this.#failed += 1;
     operation.interrupt?.('failed', this.random);
     const error = operation.failure?.(code) ?? deviceError(code, operation.label);
     return () => reject(error);
   }
 
-  #drawLatency(kinds: readonly DeviceOperationKind[]): number {
-    const latency = this.#slownesses.at(-1)?.latency ?? this.#latency;
+  #sampleLatency(kinds: readonly DeviceOperationKind[]): number {
+    const latency = this.#slowdowns.at(-1)?.latency ?? this.#latency;
     let latencyUs = 0;
     for (const kind of kinds) {
       latencyUs += this.#latencyRandom.duration(kind === 'name' ? latency.write : latency[kind]);
@@ -249,12 +249,12 @@ export class SimulatedDevice {
   }
 }
 
-const boundless: DiskSpace = {
+const unlimitedSpace: DiskSpace = {
   freeBytes: Number.POSITIVE_INFINITY,
   totalBytes: Number.POSITIVE_INFINITY,
 };
 
-interface UnderWay {
+interface InFlightOperation {
   readonly process: SimulatedProcess;
   readonly label: string;
   /** The completion event. Null while the operation is hung on a stalled device. */

@@ -1,7 +1,7 @@
 import { dialTiming } from '../../../src/client/options.ts';
 import type { Clock, TimerHandle } from '../../../src/doors/clock.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
-import { connectPair, type Reached } from '../../../src/transport/channel-pair.ts';
+import { type ConnectResult, connectPair } from '../../../src/transport/channel-pair.ts';
 import type {
   ClientChannel,
   ClientHello,
@@ -10,7 +10,7 @@ import type {
   DialledReplica,
   DialOwner,
 } from '../../../src/transport/client-channel.ts';
-import { LifeWatch, type Use } from '../../../src/transport/life-watch.ts';
+import { type Activity, KeepAlive } from '../../../src/transport/life-watch.ts';
 import type { Endpoint, SimulatedNetwork } from './network.ts';
 import type { SimulatedProcess } from './process.ts';
 import type { SimulatedRandom } from './random.ts';
@@ -22,7 +22,7 @@ export interface DiallingClient {
   readonly process: SimulatedProcess;
   readonly clock: Clock;
   /** The machine whose network links the client shares, so that both are affected by the same partitions. */
-  readonly beside: NodeId;
+  readonly sharesLinksOf: NodeId;
   readonly random: SimulatedRandom;
   /**
    * The probability, per thousand, that a connection breaks just before a message reaches the client. An
@@ -37,7 +37,7 @@ export interface DiallingClient {
  */
 export function simulatedDial(client: DiallingClient): Dial {
   const use = { sends: 0 };
-  return (to, hello, owner) => new Dialled(client, use, { to, hello, owner });
+  return (to, hello, owner) => new SimulatedConnection(client, use, { to, hello, owner });
 }
 
 interface Call {
@@ -46,13 +46,13 @@ interface Call {
   readonly owner: DialOwner;
 }
 
-class Dialled implements DialledChannel {
+class SimulatedConnection implements DialledChannel {
   readonly #client: DiallingClient;
   readonly #call: Call;
   readonly #up: SimulatedStream;
   readonly #down: SimulatedStream;
   readonly #channel: ClientChannel;
-  readonly #life: LifeWatch;
+  readonly #keepAlive: KeepAlive;
   readonly #timer: TimerHandle;
   /**
    * The server that this connection reached. Null until the first data arrives, and undefined if no server
@@ -60,20 +60,20 @@ class Dialled implements DialledChannel {
    */
   #server: Endpoint['server'] | null = null;
 
-  constructor(client: DiallingClient, use: Use, call: Call) {
+  constructor(client: DiallingClient, use: Activity, call: Call) {
     this.#client = client;
     this.#call = call;
-    const { network, process, clock, beside } = client;
+    const { network, process, clock, sharesLinksOf } = client;
     const { address } = call.to;
     const machine = network.endpoint(address)?.machine ?? address;
     const { name } = process;
-    this.#up = new SimulatedStream(network, { from: beside, to: machine }, `${name} -> ${machine}`);
-    this.#down = new SimulatedStream(network, { from: machine, to: beside }, `${machine} -> ${name}`);
-    this.#life = new LifeWatch(
+    this.#up = new SimulatedStream(network, { from: sharesLinksOf, to: machine }, `${name} -> ${machine}`);
+    this.#down = new SimulatedStream(network, { from: machine, to: sharesLinksOf }, `${machine} -> ${name}`);
+    this.#keepAlive = new KeepAlive(
       {
         queuedBytes: 0,
-        takenBytes: 0,
-        write: (frame) => this.#askForLife(frame),
+        flushedBytes: 0,
+        write: (frame) => this.#sendKeepAlive(frame),
         destroy: (reason) => this.close(reason),
       },
       { clock, keepAliveMs: dialTiming.keepAliveMs },
@@ -98,12 +98,12 @@ class Dialled implements DialledChannel {
   }
 
   send(message: Uint8Array): void {
-    this.#life.noteSent();
+    this.#keepAlive.noteSent();
     this.#channel.send(message);
   }
 
   expectNews(): void {
-    this.#life.noteSent();
+    this.#keepAlive.noteSent();
   }
 
   close(reason: string): void {
@@ -115,25 +115,25 @@ class Dialled implements DialledChannel {
     return {
       opened: (welcome) => {
         clock.clearTimer(this.#timer);
-        this.#life.begin();
+        this.#keepAlive.start();
         owner.opened(welcome);
       },
       receive: (message) => {
-        this.#life.noteHeard();
+        this.#keepAlive.noteReceived();
         if (random.chance(breaksPerMille)) this.close('the connection broke');
         else owner.receive(message);
       },
       closed: (reason) => {
         clock.clearTimer(this.#timer);
-        this.#life.end();
+        this.#keepAlive.stop();
         owner.closed(reason);
       },
     };
   }
 
-  #askForLife(frame: Uint8Array): void {
-    const heard = (): void => this.#atClient(() => this.#life.noteHeard());
-    this.#up.send(frame, () => this.#atReplica(() => this.#down.send(frame, heard)));
+  #sendKeepAlive(frame: Uint8Array): void {
+    const onReply = (): void => this.#atClient(() => this.#keepAlive.noteReceived());
+    this.#up.send(frame, () => this.#atReplica(() => this.#down.send(frame, onReply)));
   }
 
   /**
@@ -155,7 +155,7 @@ class Dialled implements DialledChannel {
     process.deliver(`${process.name} receive`, 'input', deliver);
   }
 
-  #reach(): Reached {
+  #reach(): ConnectResult {
     const { id, address } = this.#call.to;
     const server = this.#server;
     if (!server) return `no replica is listening at ${address}`;

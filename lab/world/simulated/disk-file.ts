@@ -1,6 +1,6 @@
 import type { DiskFile } from '../../../src/doors/disk.ts';
 import { type DeviceOperation, deviceError, READ, type SimulatedDevice, SYNC, WRITE } from './device.ts';
-import { type FileContent, wholeSectors } from './file-content.ts';
+import { type FileContent, roundDownToSector } from './file-content.ts';
 import type { SimulatedProcess } from './process.ts';
 import type { SimulatedRandom } from './random.ts';
 
@@ -24,7 +24,7 @@ export function openFile(
     open ? device.submit(process, operation) : Promise.reject(deviceError('EBADF', operation.label));
   /** Returns how many bytes of a write fit on the device. Overwriting existing bytes needs no free space. */
   const bytesThatFit = (offset: number, length: number): number =>
-    Math.min(length, Math.max(0, content.size - offset) + device.room);
+    Math.min(length, Math.max(0, content.size - offset) + device.freeBytes);
   /**
    * Submits a write. `at` is evaluated on completion, so concurrent appends land in the order they complete.
    */
@@ -36,16 +36,16 @@ export function openFile(
         device.simulation.recordBytes(data);
         const offset = at();
         const fits = bytesThatFit(offset, data.length);
-        const hasRoom = device.fits(data.length - Math.max(0, content.size - offset));
+        const hasSpace = device.fits(data.length - Math.max(0, content.size - offset));
         // Copy into a Buffer, which uses a shared pool. A separate allocation would cost more than the rest
         // of a small write.
         content.write(offset, Buffer.from(data.subarray(0, fits)));
-        if (!hasRoom) throw deviceError('ENOSPC', labels.write);
+        if (!hasSpace) throw deviceError('ENOSPC', labels.write);
       },
       interrupt: (_by, random) => {
         const offset = at();
         const written = Math.min(interruptedLength(data.length, random), bytesThatFit(offset, data.length));
-        const length = wholeSectors({ offset, length: written }, content.size);
+        const length = roundDownToSector({ offset, length: written }, content.size);
         if (length > 0) content.write(offset, Buffer.from(data.subarray(0, length)));
       },
     });
@@ -99,9 +99,9 @@ export function openFile(
 
 /** Chooses how many bytes of an interrupted write are applied: all, none, or a prefix. */
 function interruptedLength(length: number, random: SimulatedRandom): number {
-  const way = random.integer(0, 3);
-  if (way === 0) return 0;
-  return way === 1 ? length : random.integer(0, length + 1);
+  const variant = random.integer(0, 3);
+  if (variant === 0) return 0;
+  return variant === 1 ? length : random.integer(0, length + 1);
 }
 
 function checkPosition(value: number, what: string): void {

@@ -20,13 +20,13 @@ export class SimulatedDisk {
 
   constructor(device: SimulatedDevice) {
     this.#device = device;
-    device.holds(() => this.size);
+    device.registerUsage(() => this.size);
   }
 
   /** Returns the `Disk` interface for one process. */
   door(process: SimulatedProcess): Disk {
     this.#processes.add(process);
-    process.onKill(() => this.#bury(process));
+    process.onKill(() => this.#onProcessDeath(process));
     const device = this.#device;
     const tree = this.#tree;
     const label = (operation: string, path: string): string => `${process.name} ${operation} '${path}'`;
@@ -184,17 +184,17 @@ export class SimulatedDisk {
       return files.reduce((sum, [, content]) => sum + content.rotAll(), 0);
     }
     const bytes = files.reduce((sum, [, { durableSize }]) => sum + durableSize, 0);
-    let hit = 0;
-    for (let place = 0; place < places && bytes > 0; place += 1) {
+    let damagedCount = 0;
+    for (let count = 0; count < places && bytes > 0; count += 1) {
       let offset = random.integer(0, bytes);
       const file = files.find(([, { durableSize }]) => {
         if (offset < durableSize) return true;
         offset -= durableSize;
         return false;
       });
-      if (file?.[1].rot(offset, random)) hit += 1;
+      if (file?.[1].rot(offset, random)) damagedCount += 1;
     }
-    return hit;
+    return damagedCount;
   }
 
   #requireDead(): void {
@@ -223,7 +223,7 @@ export class SimulatedDisk {
     };
   }
 
-  #bury(process: SimulatedProcess): void {
+  #onProcessDeath(process: SimulatedProcess): void {
     this.#device.abandon(process);
     for (const [path, holder] of [...this.#locks]) {
       if (holder === process) this.#locks.delete(path);

@@ -1,4 +1,4 @@
-import { drawFates } from './fate.ts';
+import { sampleFates } from './fate.ts';
 import { GrowingBytes } from './growing-bytes.ts';
 import type { SimulatedRandom } from './random.ts';
 
@@ -13,7 +13,7 @@ export class FileContent {
   #unsynced: NumberedChange[] = [];
   #lastChange = 0;
   /** Whether a failed sync dropped changes that the page cache still shows. */
-  #cacheLies = false;
+  #cacheHasDroppedChanges = false;
   /** The byte range that the last sync made durable. */
   #lastSynced: ByteRange = { from: 0, to: 0 };
 
@@ -51,7 +51,7 @@ export class FileContent {
         continue;
       }
       applyChange(this.#durable, one.change);
-      synced = around(synced, rangeOf(one.change));
+      synced = unionOf(synced, rangeOf(one.change));
     }
     this.#unsynced = later;
     if (synced !== null) this.#lastSynced = synced;
@@ -68,29 +68,29 @@ export class FileContent {
       const outcome = one.number <= upToChange ? random.integer(0, 3) : 0;
       if (outcome === 0) left.push(one);
       else if (outcome === 1) applyChange(this.#durable, one.change);
-      else this.#cacheLies = true;
+      else this.#cacheHasDroppedChanges = true;
     }
     this.#unsynced = left;
   }
 
   /** Randomly evicts the page cache, so that changes dropped by a failed sync disappear from reads. */
   maybeEvict(random: SimulatedRandom): void {
-    if (!this.#cacheLies || !random.chance(500)) return;
+    if (!this.#cacheHasDroppedChanges || !random.chance(500)) return;
     this.#cached.copyFrom(this.#durable);
     for (const { change } of this.#unsynced) applyChange(this.#cached, change);
-    this.#cacheLies = false;
+    this.#cacheHasDroppedChanges = false;
   }
 
   /** Simulates a power loss: each unsynced change is kept, lost or torn, and the page cache is discarded. */
   losePower(random: SimulatedRandom): void {
-    const fates = drawFates(this.#unsynced.length, random);
+    const fates = sampleFates(this.#unsynced.length, random);
     this.#unsynced.forEach(({ change }, i) => {
       if (fates[i] === 'kept') applyChange(this.#durable, change);
       else if (fates[i] === 'torn') tear(this.#durable, change, random);
     });
     this.#unsynced = [];
     this.#cached.copyFrom(this.#durable);
-    this.#cacheLies = false;
+    this.#cacheHasDroppedChanges = false;
   }
 
   /**
@@ -125,9 +125,9 @@ export class FileContent {
     sector.to = Math.min(sector.from + SECTOR_BYTES, this.#durable.length);
     if (this.#unsynced.some(({ change }) => overlap(rangeOf(change), { from: offset, to: offset + 1 })))
       return false;
-    const isOurs = !this.#unsynced.some(({ change }) => overlap(rangeOf(change), sector));
+    const isSectorClean = !this.#unsynced.some(({ change }) => overlap(rangeOf(change), sector));
     const bytes = this.#durable.slice(sector.from, sector.to);
-    if (isZeroed && isOurs && !overlap(this.#lastSynced, sector) && bytes.some((byte) => byte !== 0)) {
+    if (isZeroed && isSectorClean && !overlap(this.#lastSynced, sector) && bytes.some((byte) => byte !== 0)) {
       for (const content of [this.#cached, this.#durable])
         content.write(sector.from, new Uint8Array(bytes.length));
     } else this.damage(offset, xor);
@@ -168,7 +168,7 @@ function rangeOf(change: Change): ByteRange {
   return { from: change.offset, to: change.offset + change.data.length };
 }
 
-function around(one: ByteRange | null, other: ByteRange): ByteRange {
+function unionOf(one: ByteRange | null, other: ByteRange): ByteRange {
   if (one === null) return other;
   return { from: Math.min(one.from, other.from), to: Math.max(one.to, other.to) };
 }
@@ -189,11 +189,11 @@ function applyChange(bytes: GrowingBytes, change: Change): void {
 function tear(bytes: GrowingBytes, change: Change, random: SimulatedRandom): void {
   if (change.kind === 'resize') return;
   const { offset, data } = change;
-  const way = random.integer(0, 3);
-  if (way === 0) {
-    const length = wholeSectors({ offset, length: random.integer(0, data.length + 1) }, bytes.length);
+  const variant = random.integer(0, 3);
+  if (variant === 0) {
+    const length = roundDownToSector({ offset, length: random.integer(0, data.length + 1) }, bytes.length);
     bytes.write(offset, data.subarray(0, length));
-  } else if (way === 1) {
+  } else if (variant === 1) {
     for (let from = 0; from < data.length; ) {
       const to = Math.min(data.length, from + SECTOR_BYTES - ((offset + from) % SECTOR_BYTES));
       if (random.chance(500)) bytes.write(offset + from, data.subarray(from, to));
@@ -211,7 +211,7 @@ const SECTOR_BYTES = 512;
  * Returns how many bytes of an interrupted write are applied. A file can end at any byte, but inside the file
  * a sector is written completely or not at all.
  */
-export function wholeSectors(
+export function roundDownToSector(
   { offset, length }: { readonly offset: number; readonly length: number },
   fileBytes: number,
 ): number {

@@ -1,5 +1,5 @@
 import { deviceError } from './device.ts';
-import { drawFates } from './fate.ts';
+import { sampleFates } from './fate.ts';
 import { FileContent } from './file-content.ts';
 import type { SimulatedRandom } from './random.ts';
 
@@ -30,7 +30,7 @@ export class FileTree {
   }
 
   has(path: string): boolean {
-    const { folder, name } = this.#place(path);
+    const { folder, name } = this.#parentAndName(path);
     return name === '' || folder.names.has(name);
   }
 
@@ -40,7 +40,7 @@ export class FileTree {
    * @throws EEXIST if the path exists.
    */
   create(path: string): FileContent {
-    const { folder, name } = this.#place(path);
+    const { folder, name } = this.#parentAndName(path);
     if (name === '' || folder.names.has(name)) throw deviceError('EEXIST', `open '${path}'`);
     const content = new FileContent();
     this.#change([{ folder, name, node: content }]);
@@ -74,9 +74,9 @@ export class FileTree {
    * @throws ENOENT, EISDIR, ENOTDIR, ENOTEMPTY, EINVAL.
    */
   rename(from: string, to: string): void {
-    const source = this.#place(from);
+    const source = this.#parentAndName(from);
     const node = this.#find(from);
-    const target = this.#place(to);
+    const target = this.#parentAndName(to);
     const what = `rename '${from}' -> '${to}'`;
     if (target.name === '') throw deviceError('EISDIR', what);
     const replaced = target.folder.names.get(target.name);
@@ -96,7 +96,7 @@ export class FileTree {
 
   remove(path: string): void {
     this.file(path);
-    const { folder, name } = this.#place(path);
+    const { folder, name } = this.#parentAndName(path);
     this.#change([{ folder, name, node: null }]);
   }
 
@@ -106,10 +106,10 @@ export class FileTree {
    * @throws ENOENT, ENOTDIR, ENOTEMPTY, or EBUSY for the root.
    */
   removeFolder(path: string): void {
-    const { folder, name } = this.#place(path);
-    const there = this.folder(path);
+    const { folder, name } = this.#parentAndName(path);
+    const target = this.folder(path);
     if (name === '') throw deviceError('EBUSY', `rmdir '${path}'`);
-    if (there.names.size > 0) throw deviceError('ENOTEMPTY', `rmdir '${path}'`);
+    if (target.names.size > 0) throw deviceError('ENOTEMPTY', `rmdir '${path}'`);
     this.#change([{ folder, name, node: null }]);
   }
 
@@ -197,7 +197,7 @@ export class FileTree {
    * writes.
    */
   losePower(random: SimulatedRandom): void {
-    const fates = drawFates(this.#unsynced.length, random);
+    const fates = sampleFates(this.#unsynced.length, random);
     this.#unsynced.forEach((change, i) => {
       if (fates[i] === 'kept') applySteps(change, 'durable');
     });
@@ -223,7 +223,7 @@ export class FileTree {
     return node;
   }
 
-  #place(path: string): { folder: Folder; name: string } {
+  #parentAndName(path: string): { folder: Folder; name: string } {
     const names = segments(path);
     const name = names.pop() ?? '';
     return { folder: this.folder(`/${names.join('/')}`), name };

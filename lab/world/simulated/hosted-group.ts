@@ -1,7 +1,7 @@
 import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
 import type { Configuration, Member } from '../../../src/raft/membership/configuration.ts';
 import { GroupView } from '../group-view.ts';
-import type { JudgedReplicas } from '../judged-group.ts';
+import type { ObservedReplicas } from '../judged-group.ts';
 import { settledConfiguration } from '../operate.ts';
 import type { SimulatedCluster } from './cluster.ts';
 import type { SimulatedMachine } from './machine.ts';
@@ -10,7 +10,7 @@ import type { SimulatedMachine } from './machine.ts';
  * An additional Raft group on the machines of a cluster. A fault on a machine affects this group's replica
  * there too.
  */
-export class HostedGroup<Command, Result, Query, Answer> extends GroupView implements JudgedReplicas {
+export class HostedGroup<Command, Result, Query, Answer> extends GroupView implements ObservedReplicas {
   readonly name: GroupId;
   readonly machineIds: readonly NodeId[];
   readonly #cluster: SimulatedCluster<Command, Result, Query, Answer>;
@@ -19,7 +19,7 @@ export class HostedGroup<Command, Result, Query, Answer> extends GroupView imple
     const { machineIds } = cluster;
     super({
       machineIds,
-      founders: machineIds,
+      bootstrapIds: machineIds,
       nowMs: () => cluster.nowMs,
       isRunning: (id) => cluster.machine(id).running,
     });
@@ -30,7 +30,7 @@ export class HostedGroup<Command, Result, Query, Answer> extends GroupView imple
 
   get leaderAppliesSlowly(): boolean {
     const leader = this.leader();
-    return leader !== null && !this.#cluster.machine(leader).appliesInTime;
+    return leader !== null && !this.#cluster.machine(leader).appliesAtFullSpeed;
   }
 
   settled(): Configuration | null {
@@ -38,13 +38,13 @@ export class HostedGroup<Command, Result, Query, Answer> extends GroupView imple
     return leader === null ? null : settledConfiguration(this.machine(leader));
   }
 
-  isSound({ id, incarnation, address }: Member): boolean {
+  isHealthy({ id, incarnation, address }: Member): boolean {
     const machine = this.#cluster.machine(id);
-    return machine.address === address && machine.soundIncarnationIn(this.name) === incarnation;
+    return machine.address === address && machine.healthyIncarnationIn(this.name) === incarnation;
   }
 
-  connects(one: NodeId, other: NodeId): boolean {
-    return this.#cluster.connects(one, other);
+  areConnected(one: NodeId, other: NodeId): boolean {
+    return this.#cluster.areConnected(one, other);
   }
 
   /** Returns a view of the machine that exposes this group's replica. */

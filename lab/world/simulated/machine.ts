@@ -11,11 +11,11 @@ import type {
   DiskOperation,
   DiskSpec,
   DurationRange,
-  RottenFiles,
+  RotTarget,
 } from '../../scenario/scenario.ts';
-import type { EntryFlags, Machine, MachineHooks } from '../machine.ts';
+import type { Machine, MachineHooks, StartupFlags } from '../machine.ts';
 import { nodeSettings, storageSettings } from '../node-settings.ts';
-import { rottenPath } from '../rotten-path.ts';
+import { isRotTarget } from '../rotten-path.ts';
 import { SimulatedClock } from './clock.ts';
 import { Closing } from './closing.ts';
 import { type DatabasesCopy, SimulatedDatabases } from './databases.ts';
@@ -27,7 +27,7 @@ import { SimulatedProcess } from './process.ts';
 import { firstGroup, Program } from './program.ts';
 import type { RangeUs, SimulatedRandom } from './random.ts';
 import type { Simulation } from './simulation.ts';
-import { StateMachineTroubles } from './state-machine-troubles.ts';
+import { StateMachineFaults } from './state-machine-troubles.ts';
 import { simulatedTransport } from './transport.ts';
 import { simulatedWork } from './work.ts';
 
@@ -73,7 +73,7 @@ const ENDS_BOOT: ReadonlySet<Observation['kind']> = new Set(['write-failed', 'op
 
 const DIRECTORY = '/data';
 /** The path prefix of quarantined storage. */
-const ASIDE = `${DIRECTORY}/damaged-`;
+const QUARANTINE_PREFIX = `${DIRECTORY}/damaged-`;
 /**
  * One machine of a simulated cluster. Its clock and disk outlive the successive processes that run its
  * replica. The replica is the production `RaftNode` on the production storage.
@@ -83,7 +83,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
   readonly name: NodeId;
   readonly clock: SimulatedClock;
   readonly device: SimulatedDevice;
-  readonly troubles: StateMachineTroubles;
+  readonly stateMachineFaults: StateMachineFaults;
   readonly #options: MachineOptions<Command, Result, Query, Answer>;
   readonly #rotRandom: SimulatedRandom;
   readonly #disk: SimulatedDisk;
@@ -95,27 +95,27 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
   #moves = 0;
   /** When the last process died, in microseconds. Null if none has died yet. */
   #lastDiedAtUs: number | null = null;
-  #giveFlags: () => EntryFlags;
-  #flags: EntryFlags | null = null;
+  #getFlags: () => StartupFlags;
+  #flags: StartupFlags | null = null;
   /** The reject functions of pending calls, which fail if the process dies. */
   readonly #calls = new Set<(error: Error) => void>();
   /**
    * Caches the incarnation of each group's replica once its log is non-empty and undamaged. An entry stays
    * valid while the storage remains open.
    */
-  readonly #wholeBoots = new Map<GroupId, Incarnation>();
+  readonly #intactIncarnations = new Map<GroupId, Incarnation>();
 
   constructor(options: MachineOptions<Command, Result, Query, Answer>) {
     this.#options = options;
-    this.#giveFlags = options.flags;
+    this.#getFlags = options.flags;
     const { simulation, id, name = id, disk } = options;
     this.id = id;
     this.name = name;
     this.clock = new SimulatedClock({ simulation, name });
     const operation = rangeUs(disk.latency);
-    const applies = simulation.random.stream(`state machine of ${name}`);
-    this.troubles = new StateMachineTroubles(
-      applies,
+    const applyRandom = simulation.random.stream(`state machine of ${name}`);
+    this.stateMachineFaults = new StateMachineFaults(
+      applyRandom,
       rangeUs(options.cluster.applyLatency ?? { fromMs: 0, toMs: 0 }),
     );
     const random = simulation.random.stream(`disk of ${name}`);
@@ -147,27 +147,28 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
    * The incarnation of the running replica, if no fault is active on the machine and the replica's log is
    * non-empty and undamaged. Null otherwise.
    */
-  get soundIncarnation(): string | null {
-    return this.soundIncarnationIn(firstGroup);
+  get healthyIncarnation(): string | null {
+    return this.healthyIncarnationIn(firstGroup);
   }
 
-  soundIncarnationIn(group: GroupId): string | null {
-    const isSound = this.running && this.device.isSound && this.clock.isTrue && this.troubles.isSound;
-    if (!isSound) return null;
-    const known = this.#wholeBoots.get(group);
+  healthyIncarnationIn(group: GroupId): string | null {
+    const isHealthy =
+      this.running && this.device.isHealthy && this.clock.runsAtTrueRate && this.stateMachineFaults.isHealthy;
+    if (!isHealthy) return null;
+    const known = this.#intactIncarnations.get(group);
     if (known !== undefined) return known;
     const status = this.nodeOf(group)?.status();
     if (status?.state !== 'running' || status.damage !== null || status.lastIndex === 0) return null;
-    this.#wholeBoots.set(group, status.incarnation);
+    this.#intactIncarnations.set(group, status.incarnation);
     return status.incarnation;
   }
 
   get hasThrown(): boolean {
-    return this.troubles.thrown > 0;
+    return this.stateMachineFaults.thrown > 0;
   }
 
-  get appliesInTime(): boolean {
-    return this.troubles.isSound;
+  get appliesAtFullSpeed(): boolean {
+    return this.stateMachineFaults.isHealthy;
   }
 
   livedSince(atMs: number): boolean {
@@ -185,14 +186,14 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
     this.#starts += 1;
     const process = new SimulatedProcess(simulation, `${this.name}#${this.#starts}`);
     this.#process = process;
-    const struckBefore = this.#struck;
+    const failuresBefore = this.#injectedFailures;
     this.#program = new Program({
       shared: this.#sharedOptions(process),
       groups: this.#groupOptions(process),
       failed: (error) => {
         // With several groups, another group may already have reported the failure and ended this process.
         if (this.#process !== process) return;
-        if (this.#struck > struckBefore) this.#options.kept();
+        if (this.#injectedFailures > failuresBefore) this.#options.onOpenFailed();
         else if (this.#options.refused) this.#options.refused(error);
         else simulation.fail(error, `the start of ${this.name}`);
       },
@@ -200,13 +201,13 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
   }
 
   /** How many times a fault has failed an operation or caused bit rot on this machine. */
-  get #struck(): number {
-    return this.device.failedOperations + this.troubles.thrown + this.#rots;
+  get #injectedFailures(): number {
+    return this.device.failedOperations + this.stateMachineFaults.thrown + this.#rots;
   }
 
   /** Sets how the replica bootstraps or joins from its next start on. `flags` is evaluated at that start. */
-  enterBy(flags: () => EntryFlags): void {
-    this.#giveFlags = flags;
+  setStartupFlags(flags: () => StartupFlags): void {
+    this.#getFlags = flags;
     this.#flags = null;
   }
 
@@ -237,7 +238,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
     this.#lastDiedAtUs = this.#options.simulation.nowUs;
     this.#process = null;
     this.#program = null;
-    this.#wholeBoots.clear();
+    this.#intactIncarnations.clear();
     this.#disk.crash(options);
     this.#databases.crash(options);
     for (const reject of [...this.#calls]) {
@@ -275,13 +276,13 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
    * Causes bit rot in the durable data of the given files, excluding quarantined ones. Returns the number of
    * locations damaged, which is 0 if nothing is durable.
    */
-  rotDisk(what: RottenFiles, places: number | 'all'): number {
+  rotDisk(what: RotTarget, places: number | 'all'): number {
     this.#rots += 1;
     if (what === 'blocks' && this.#options.cluster.backend === 'level') {
-      return this.#databases.rot(places, this.#rotRandom, (path) => !path.startsWith(ASIDE));
+      return this.#databases.rot(places, this.#rotRandom, (path) => !path.startsWith(QUARANTINE_PREFIX));
     }
-    const isOne = (path: string): boolean => rottenPath(what, path.slice(DIRECTORY.length));
-    return this.#disk.rot(isOne, places, this.#rotRandom);
+    const isTarget = (path: string): boolean => isRotTarget(what, path.slice(DIRECTORY.length));
+    return this.#disk.rot(isTarget, places, this.#rotRandom);
   }
 
   /** The number of bytes stored on the disk. */
@@ -294,7 +295,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
    * the process is down.
    */
   pause(): () => void {
-    return this.#process?.holdStill() ?? (() => {});
+    return this.#process?.holdPaused() ?? (() => {});
   }
 
   suspend(): () => void {
@@ -319,23 +320,23 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
   }
 
   hangStateMachine(): () => void {
-    return this.troubles.hang();
+    return this.stateMachineFaults.hang();
   }
 
   slowStateMachine(latency: DurationRange): () => void {
-    return this.troubles.slow(rangeUs(latency));
+    return this.stateMachineFaults.slow(rangeUs(latency));
   }
 
   failStateMachine(times: number): void {
-    this.troubles.throwNext(times);
+    this.stateMachineFaults.throwNext(times);
   }
 
   jumpClock(byMs: number): void {
     this.clock.jump(byMs * 1000);
   }
 
-  bendClock(perMille: number): () => void {
-    return this.clock.bend(perMille);
+  setClockRate(perMille: number): () => void {
+    return this.clock.overrideRate(perMille);
   }
 
   /**
@@ -365,15 +366,17 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
    * @param bootstrapPosition - The position of the member that bootstraps the group. The other members wait
    *   for it.
    */
-  #entry(founder: number): Pick<GroupOptions<Command, Result, Query, Answer>, 'bootstrap' | 'join'> {
-    this.#flags ??= this.#giveFlags();
+  #startupOptions(
+    bootstrapPosition: number,
+  ): Pick<GroupOptions<Command, Result, Query, Answer>, 'bootstrap' | 'join'> {
+    this.#flags ??= this.#getFlags();
     const at = (id: NodeId): { id: NodeId; address: string } => ({
       id,
       address: id === this.id ? this.address : id,
     });
     if (!('members' in this.#flags)) return { join: { seeds: this.#flags.seeds.map(at) } };
     const members = this.#flags.members.map(at);
-    const first = founder % members.length;
+    const first = bootstrapPosition % members.length;
     return { bootstrap: { members: [...members.slice(first), ...members.slice(0, first)] } };
   }
 
@@ -383,11 +386,11 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
     const clock = this.clock.door(process);
     return {
       id,
-      doors: { clock, random: random.stream('node') },
+      platform: { clock, random: random.stream('node') },
       storage: fileStorage({
         directory: DIRECTORY,
         ...storageSettings(cluster),
-        doors: {
+        platform: {
           clock,
           random: random.stream('storage'),
           disk: this.#disk.door(process),
@@ -408,16 +411,16 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
   ): ReadonlyMap<GroupId, () => GroupOptions<Command, Result, Query, Answer>> {
     const { cluster, codec, servesClients, stateMachine, observe, groups = [] } = this.#options;
     const optionsOf =
-      (name: GroupId, founder: number, make: typeof stateMachine, observer: Observer) =>
+      (name: GroupId, bootstrapPosition: number, make: typeof stateMachine, observer: Observer) =>
       (): GroupOptions<Command, Result, Query, Answer> => ({
-        stateMachine: this.troubles.around(make(this.name), process),
+        stateMachine: this.stateMachineFaults.wrap(make(this.name), process),
         codec,
-        ...this.#entry(founder),
+        ...this.#startupOptions(bootstrapPosition),
         serveClients: servesClients,
         ...nodeSettings(cluster),
         observer: (observation) => {
           if (!process.alive) return;
-          if (ENDS_BOOT.has(observation.kind)) this.#wholeBoots.delete(name);
+          if (ENDS_BOOT.has(observation.kind)) this.#intactIncarnations.delete(name);
           observer(observation);
         },
       });

@@ -1,6 +1,6 @@
 import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
 import type { Envelope } from '../../../src/raft/message.ts';
-import type { Reached } from '../../../src/transport/channel-pair.ts';
+import type { ConnectResult } from '../../../src/transport/channel-pair.ts';
 import type { TransportIdentity } from '../../../src/transport/contract.ts';
 import type { Lane } from '../../../src/transport/lane.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../src/transport/wire.ts';
@@ -61,12 +61,12 @@ export interface Endpoint {
   /** False once the endpoint is closed or its process has died. */
   readonly listening: boolean;
   /** Whether this endpoint is trying to reach a peer with this id at this address. */
-  looksFor(id: NodeId, address: string): boolean;
+  isDialing(id: NodeId, address: string): boolean;
   arrive(frame: Uint8Array): void;
   /** Accepts connections from external clients. If omitted, the endpoint accepts none. */
   readonly server?: {
     readonly process: SimulatedProcess;
-    reachedBy(group: GroupId): Reached;
+    reachedBy(group: GroupId): ConnectResult;
   };
 }
 
@@ -119,21 +119,21 @@ export class SimulatedNetwork {
   flap(links: readonly Link[], turnUs: RangeUs): () => void {
     const states = links.map((link) => this.#link(link));
     for (const state of states) state.flaps += 1;
-    let mend: (() => void) | null = null;
+    let heal: (() => void) | null = null;
     let isOver = false;
     const turn = (): void => {
       if (isOver) return;
-      if (mend === null) mend = this.cut(links);
+      if (heal === null) heal = this.cut(links);
       else {
-        mend();
-        mend = null;
+        heal();
+        heal = null;
       }
       this.simulation.schedule(this.#random.duration(turnUs), 'links flap', turn);
     };
     turn();
     return once(() => {
       isOver = true;
-      mend?.();
+      heal?.();
       for (const state of states) state.flaps -= 1;
     });
   }
@@ -168,11 +168,11 @@ export class SimulatedNetwork {
   }
 
   /** Whether the link delivers nearly all messages, within the given latency. */
-  isSound(link: Link, latencyMaxUs: number): boolean {
+  isHealthy(link: Link, latencyMaxUs: number): boolean {
     const { cuts, flaps, quality } = this.#link(link);
     const { latency, lossPerMille, bytesPerSecond = null } = quality;
-    const isWhole = cuts === 0 && flaps === 0 && bytesPerSecond === null;
-    return isWhole && lossPerMille <= LOSS_PER_MILLE_MAX && latency.toUs <= latencyMaxUs;
+    const isUnrestricted = cuts === 0 && flaps === 0 && bytesPerSecond === null;
+    return isUnrestricted && lossPerMille <= LOSS_PER_MILLE_MAX && latency.toUs <= latencyMaxUs;
   }
 
   stats(): NetworkStats {
@@ -188,7 +188,7 @@ export class SimulatedNetwork {
    * needs both directions. Faults apply to machines, so a partitioned peer cannot be reached at any of its
    * addresses.
    */
-  answersAt({ from, address }: Route): TransportIdentity | null {
+  identityAt({ from, address }: Route): TransportIdentity | null {
     const endpoint = this.#endpoints.get(address);
     return endpoint !== undefined && this.#connects(from, endpoint) ? endpoint.identity : null;
   }
@@ -199,7 +199,7 @@ export class SimulatedNetwork {
    */
   callersOf(id: NodeId, { from, address }: Route): TransportIdentity[] {
     const callers = [...this.#endpoints.values()].filter(
-      (endpoint) => endpoint.looksFor(id, address) && this.#connects(from, endpoint),
+      (endpoint) => endpoint.isDialing(id, address) && this.#connects(from, endpoint),
     );
     return callers.flatMap(({ identity }) => identity ?? []);
   }
@@ -220,16 +220,16 @@ export class SimulatedNetwork {
     if (state.cuts > 0) this.#stats.cut += 1;
     else if (lost) this.#stats.lost += 1;
     else {
-      this.#fly(state, address, frame, lane);
+      this.#scheduleDelivery(state, address, frame, lane);
       if (duplicated) {
         this.#stats.duplicated += 1;
-        this.#fly(state, address, frame, lane);
+        this.#scheduleDelivery(state, address, frame, lane);
       }
     }
   }
 
   /** Samples the transit time of one segment of a stream. Returns null if the segment is lost. */
-  flightUs(link: Link, bytes: number): number | null {
+  transitUs(link: Link, bytes: number): number | null {
     const state = this.#link(link);
     const isLost = this.#random.chance(state.quality.lossPerMille);
     const latencyUs = this.#random.duration(state.quality.latency);
@@ -252,7 +252,7 @@ export class SimulatedNetwork {
     return leavesUs;
   }
 
-  #fly(state: LinkState, address: string, frame: Uint8Array, lane: Lane): void {
+  #scheduleDelivery(state: LinkState, address: string, frame: Uint8Array, lane: Lane): void {
     const latencyUs = this.#random.duration(state.quality.latency);
     const leavesUs = this.#queue(state, frame.length, lane);
     if (leavesUs === null) {

@@ -19,7 +19,7 @@ export class SimulatedProcess {
   #state: 'running' | 'paused' | 'dead' = 'running';
   #held: { readonly label: string; readonly kind: DeliveryKind; readonly callback: () => void }[] = [];
   readonly #onKill: ((power: boolean) => void)[] = [];
-  readonly #stops = new Holds(() => {
+  readonly #pauses = new Holds(() => {
     if (this.alive) this.resume();
   });
 
@@ -87,9 +87,9 @@ export class SimulatedProcess {
    * Pauses the process until the returned function is called and no other such hold remains. Does nothing to
    * a dead process.
    */
-  holdStill(): () => void {
+  holdPaused(): () => void {
     if (this.alive) this.pause();
-    return this.#stops.take();
+    return this.#pauses.take();
   }
 
   /**

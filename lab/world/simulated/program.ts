@@ -27,9 +27,9 @@ export class Program<Command, Result, Query, Answer> {
   constructor(options: ProgramOptions<Command, Result, Query, Answer>) {
     this.#options = options;
     const { shared, groups, failed } = options;
-    const alone = groups.size === 1 ? groups.get(firstGroup) : undefined;
-    if (alone !== undefined) {
-      RaftNode.open({ ...alone(), ...shared }).then((node) => this.#nodes.set(firstGroup, node), failed);
+    const onlyGroup = groups.size === 1 ? groups.get(firstGroup) : undefined;
+    if (onlyGroup !== undefined) {
+      RaftNode.open({ ...onlyGroup(), ...shared }).then((node) => this.#nodes.set(firstGroup, node), failed);
       return;
     }
     RaftHost.open(shared).then((host) => {
@@ -51,13 +51,13 @@ export class Program<Command, Result, Query, Answer> {
   #open(host: RaftHost, group: GroupId, optionsOf: () => GroupOptions<Command, Result, Query, Answer>): void {
     const { failed, shared } = this.#options;
     const options = optionsOf();
-    const again = (): void => {
+    const reopen = (): void => {
       if (!this.#isClosing) this.#open(host, group, optionsOf);
     };
-    const observer: Observer = (seen) => {
-      options.observer?.(seen);
-      if (seen.kind === 'stopped' && seen.error !== null)
-        shared.doors?.clock.setTimer(OPENS_AGAIN_AFTER_MS, again);
+    const observer: Observer = (observation) => {
+      options.observer?.(observation);
+      if (observation.kind === 'stopped' && observation.error !== null)
+        shared.platform?.clock.setTimer(REOPEN_DELAY_MS, reopen);
     };
     host.open(group, { ...options, observer }).then((node) => this.#nodes.set(group, node), failed);
   }
@@ -67,4 +67,4 @@ export class Program<Command, Result, Query, Answer> {
  * The delay before a host reopens a replica that stopped with an error. The replicas of other groups keep
  * running.
  */
-const OPENS_AGAIN_AFTER_MS = 1_000;
+const REOPEN_DELAY_MS = 1_000;

@@ -7,8 +7,8 @@ import { createHash, type Hash } from 'node:crypto';
  */
 export class RunDigest {
   readonly #hash: Hash = createHash('sha256');
-  readonly #gathered = Buffer.allocUnsafe(GATHERED_BYTES);
-  readonly #view = new DataView(this.#gathered.buffer, this.#gathered.byteOffset, GATHERED_BYTES);
+  readonly #buffer = Buffer.allocUnsafe(BUFFER_BYTES);
+  readonly #view = new DataView(this.#buffer.buffer, this.#buffer.byteOffset, BUFFER_BYTES);
   #length = 0;
   /**
    * The number assigned to each event label. There are a few dozen labels but thousands of events per second,
@@ -19,30 +19,30 @@ export class RunDigest {
   /** Adds one event's time and label to the digest. */
   event(atUs: number, label: string): void {
     const number = this.#labels.get(label) ?? this.#newLabel(label);
-    this.#room(12);
+    this.#reserve(12);
     this.#view.setFloat64(this.#length, atUs, true);
     this.#view.setUint32(this.#length + 8, number, true);
     this.#length += 12;
   }
 
   line(text: string): void {
-    if (text.length > LONG) this.bytes(Buffer.from(text, 'utf8'));
+    if (text.length > BUFFERED_LENGTH_MAX) this.bytes(Buffer.from(text, 'utf8'));
     else {
-      this.#room(text.length * 3 + 1);
+      this.#reserve(text.length * 3 + 1);
       this.#write(text);
     }
   }
 
   bytes(data: Uint8Array): void {
-    this.#room(8);
-    this.#length = this.#gathered.writeDoubleLE(data.length, this.#length);
-    if (data.length > LONG) {
+    this.#reserve(8);
+    this.#length = this.#buffer.writeDoubleLE(data.length, this.#length);
+    if (data.length > BUFFERED_LENGTH_MAX) {
       this.#flush();
       this.#hash.update(data);
       return;
     }
-    this.#room(data.length);
-    this.#gathered.set(data, this.#length);
+    this.#reserve(data.length);
+    this.#buffer.set(data, this.#length);
     this.#length += data.length;
   }
 
@@ -60,25 +60,25 @@ export class RunDigest {
   }
 
   #write(text: string): void {
-    this.#length += this.#gathered.write(text, this.#length, 'utf8');
-    this.#gathered[this.#length] = NEWLINE;
+    this.#length += this.#buffer.write(text, this.#length, 'utf8');
+    this.#buffer[this.#length] = NEWLINE;
     this.#length += 1;
   }
 
-  #room(bytes: number): void {
-    if (this.#length + bytes > GATHERED_BYTES) this.#flush();
+  #reserve(bytes: number): void {
+    if (this.#length + bytes > BUFFER_BYTES) this.#flush();
   }
 
   #flush(): void {
-    this.#hash.update(this.#gathered.subarray(0, this.#length));
+    this.#hash.update(this.#buffer.subarray(0, this.#length));
     this.#length = 0;
   }
 }
 
-const GATHERED_BYTES = 64 * 1024;
+const BUFFER_BYTES = 64 * 1024;
 /**
  * The longest input that is buffered, in characters or bytes. A character takes at most three bytes, so such
  * input always fits the buffer.
  */
-const LONG = 8 * 1024;
+const BUFFERED_LENGTH_MAX = 8 * 1024;
 const NEWLINE = 10;

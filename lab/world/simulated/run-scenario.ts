@@ -64,6 +64,6 @@ async function stepsBefore(
 ): Promise<readonly string[]> {
   const { foundIn } = stage;
   if (atMs >= (stage.foundAtMs ?? stage.nowMs)) return stage.lastSteps(foundIn);
-  const again = await play(scenario, { seed, signal }, atMs);
-  return again.stage.lastSteps(foundIn);
+  const replay = await play(scenario, { seed, signal }, atMs);
+  return replay.stage.lastSteps(foundIn);
 }

@@ -2,7 +2,7 @@ import { setImmediate } from 'node:timers';
 import { EventQueue, type ScheduledEvent } from './event-queue.ts';
 import { SimulatedRandom } from './random.ts';
 import { RunDigest } from './run-digest.ts';
-import { blame, listenForStrayErrors, type StrayErrorListener } from './stray-errors.ts';
+import { attributeErrorsTo, listenForUncaughtErrors, type UncaughtErrorListener } from './stray-errors.ts';
 import { seconds, Trace } from './trace.ts';
 
 export interface SimulationOptions {
@@ -146,11 +146,11 @@ export class Simulation {
     }
     this.#running = true;
     return new Promise((resolve, reject) => {
-      const onStray: StrayErrorListener = (error, origin) => this.fail(error, origin);
-      const stopListening = listenForStrayErrors(onStray);
+      const onUncaught: UncaughtErrorListener = (error, origin) => this.fail(error, origin);
+      const stopListening = listenForUncaughtErrors(onUncaught);
       const eventsMax = stop.eventsMax === undefined ? Infinity : this.#events + stop.eventsMax;
       this.#takeTurn = () => {
-        blame(onStray);
+        attributeErrorsTo(onUncaught);
         const reason = this.#turn(stop, eventsMax);
         if (reason === null) return;
         this.#takeTurn = null;
@@ -224,8 +224,8 @@ export class SimulationFailed extends Error {
   readonly during: string;
   readonly atUs: number;
   constructor(cause: unknown, during: string, atUs: number) {
-    const said = cause instanceof Error ? `${cause.name}: ${cause.message}` : String(cause);
-    super(`the simulation failed at ${seconds(atUs)} during '${during}': ${said}`, { cause });
+    const description = cause instanceof Error ? `${cause.name}: ${cause.message}` : String(cause);
+    super(`the simulation failed at ${seconds(atUs)} during '${during}': ${description}`, { cause });
     this.name = 'SimulationFailed';
     this.during = during;
     this.atUs = atUs;

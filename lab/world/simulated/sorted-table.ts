@@ -22,7 +22,7 @@ export class SortedTable {
   }
 
   put(key: string, value: Uint8Array): void {
-    this.#own();
+    this.#copyOnWrite();
     const before = this.#values.get(key);
     if (before === undefined) {
       const last = this.#keys.at(-1);
@@ -38,7 +38,7 @@ export class SortedTable {
   delete(key: string): void {
     const before = this.#values.get(key);
     if (before === undefined) return;
-    this.#own();
+    this.#copyOnWrite();
     this.#keys.splice(this.firstAtOrAfter(key), 1);
     this.#values.delete(key);
     this.#bytes -= key.length + before.length;
@@ -81,7 +81,7 @@ export class SortedTable {
    * Called before each change. If views are open, they keep the current data and the table continues with a
    * copy.
    */
-  #own(): void {
+  #copyOnWrite(): void {
     if (this.#readers === 0) return;
     this.#keys = [...this.#keys];
     this.#values = new Map(this.#values);

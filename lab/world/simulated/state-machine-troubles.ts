@@ -9,15 +9,15 @@ export interface ApplyingProcess {
 }
 
 /** Injects faults into the state machines on one machine. The faults persist across process restarts. */
-export class StateMachineTroubles {
+export class StateMachineFaults {
   readonly #random: SimulatedRandom;
   readonly #latency: RangeUs;
-  #slownesses: { readonly latency: RangeUs }[] = [];
-  #throws = 0;
+  #slowdowns: { readonly latency: RangeUs }[] = [];
+  #pendingThrows = 0;
   #thrown = 0;
   #waiting: (() => void)[] = [];
   readonly #hangs = new Holds(() => {
-    for (const goOn of this.#waiting.splice(0)) goOn();
+    for (const resume of this.#waiting.splice(0)) resume();
   });
 
   /** @param latency - The time to apply each command while no slowdown is active. */
@@ -31,8 +31,8 @@ export class StateMachineTroubles {
     return this.#thrown;
   }
 
-  get isSound(): boolean {
-    return !this.#hangs.held && this.#slownesses.length === 0 && this.#throws === 0;
+  get isHealthy(): boolean {
+    return !this.#hangs.held && this.#slowdowns.length === 0 && this.#pendingThrows === 0;
   }
 
   /**
@@ -40,10 +40,10 @@ export class StateMachineTroubles {
    * wins.
    */
   slow(latency: RangeUs): () => void {
-    const slowness = { latency };
-    this.#slownesses.push(slowness);
+    const slowdown = { latency };
+    this.#slowdowns.push(slowdown);
     return () => {
-      this.#slownesses = this.#slownesses.filter((other) => other !== slowness);
+      this.#slowdowns = this.#slowdowns.filter((other) => other !== slowdown);
     };
   }
 
@@ -57,17 +57,17 @@ export class StateMachineTroubles {
    * restart.
    */
   throwNext(times: number): void {
-    this.#throws += times;
+    this.#pendingThrows += times;
   }
 
   /** Wraps a state machine so that the active faults apply before each command. */
-  around<Command, Result, Query, Answer>(
+  wrap<Command, Result, Query, Answer>(
     inner: StateMachine<Command, Result, Query, Answer>,
     process: ApplyingProcess,
   ): StateMachine<Command, Result, Query, Answer> {
     return {
       apply: (command, meta) => {
-        const wait = this.#before(process);
+        const wait = this.#beforeApply(process);
         return wait === null ? inner.apply(command, meta) : wait.then(() => inner.apply(command, meta));
       },
       query: (query) => inner.query(query),
@@ -80,14 +80,14 @@ export class StateMachineTroubles {
    * Applies the active faults to one command. Returns a promise to wait for, or null if the command can be
    * applied immediately.
    */
-  #before(process: ApplyingProcess): Promise<void> | null {
-    if (this.#throws > 0) {
-      this.#throws -= 1;
+  #beforeApply(process: ApplyingProcess): Promise<void> | null {
+    if (this.#pendingThrows > 0) {
+      this.#pendingThrows -= 1;
       this.#thrown += 1;
       throw new Error('the lab makes this state machine throw');
     }
     const label = `${process.name} applies`;
-    const latency = this.#slownesses.at(-1)?.latency ?? this.#latency;
+    const latency = this.#slowdowns.at(-1)?.latency ?? this.#latency;
     if (this.#hangs.held) {
       return new Promise((resolve) => {
         this.#waiting.push(() => process.schedule(0, label, 'timer', resolve));

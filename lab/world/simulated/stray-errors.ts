@@ -1,6 +1,6 @@
 /** Receives the unhandled rejections and uncaught exceptions of one simulation run. */
-export type StrayErrorListener = (error: unknown, origin: StrayOrigin) => void;
-export type StrayOrigin = 'unhandled rejection' | 'uncaught exception';
+export type UncaughtErrorListener = (error: unknown, origin: UncaughtOrigin) => void;
+export type UncaughtOrigin = 'unhandled rejection' | 'uncaught exception';
 
 /**
  * The listeners of the running simulations. An unhandled rejection or uncaught exception is attributed to the
@@ -10,44 +10,44 @@ export type StrayOrigin = 'unhandled rejection' | 'uncaught exception';
  * The process's other listeners, such as a test runner's, are removed in the meantime. Otherwise a run that
  * is expected to fail, as when a property test shrinks, would also fail the entire test process.
  */
-const active: StrayErrorListener[] = [];
-let blamed: StrayErrorListener | null = null;
-let setAside: { event: StrayEvent; listeners: Listener[] }[] = [];
+const active: UncaughtErrorListener[] = [];
+let current: UncaughtErrorListener | null = null;
+let savedListeners: { event: UncaughtEvent; listeners: Listener[] }[] = [];
 
 /** Registers a listener until the returned function is called. */
-export function listenForStrayErrors(listener: StrayErrorListener): () => void {
-  if (active.length === 0) takeOver();
+export function listenForUncaughtErrors(listener: UncaughtErrorListener): () => void {
+  if (active.length === 0) replaceProcessListeners();
   active.push(listener);
   return () => {
     const at = active.indexOf(listener);
     if (at < 0) return;
     active.splice(at, 1);
-    if (blamed === listener) blamed = null;
-    if (active.length === 0) giveBack();
+    if (current === listener) current = null;
+    if (active.length === 0) restoreProcessListeners();
   };
 }
 
 /** Attributes the uncaught errors of the step that starts now to this listener. */
-export function blame(listener: StrayErrorListener): void {
-  blamed = listener;
+export function attributeErrorsTo(listener: UncaughtErrorListener): void {
+  current = listener;
 }
 
-function takeOver(): void {
-  for (const event of STRAY_EVENTS) {
-    setAside.push({ event, listeners: process.rawListeners(event) as Listener[] });
+function replaceProcessListeners(): void {
+  for (const event of UNCAUGHT_EVENTS) {
+    savedListeners.push({ event, listeners: process.rawListeners(event) as Listener[] });
     process.removeAllListeners(event);
   }
   process.on('unhandledRejection', onRejection);
   process.on('uncaughtException', onException);
 }
 
-function giveBack(): void {
+function restoreProcessListeners(): void {
   process.off('unhandledRejection', onRejection);
   process.off('uncaughtException', onException);
-  for (const { event, listeners } of setAside) {
+  for (const { event, listeners } of savedListeners) {
     for (const listener of listeners) process.on(event, listener);
   }
-  setAside = [];
+  savedListeners = [];
 }
 
 function onRejection(error: unknown): void {
@@ -58,11 +58,11 @@ function onException(error: unknown): void {
   report(error, 'uncaught exception');
 }
 
-function report(error: unknown, origin: StrayOrigin): void {
-  const listener = blamed ?? active[0];
+function report(error: unknown, origin: UncaughtOrigin): void {
+  const listener = current ?? active[0];
   listener?.(error, origin);
 }
 
-type StrayEvent = 'unhandledRejection' | 'uncaughtException';
+type UncaughtEvent = 'unhandledRejection' | 'uncaughtException';
 type Listener = (...args: unknown[]) => void;
-const STRAY_EVENTS: readonly StrayEvent[] = ['unhandledRejection', 'uncaughtException'];
+const UNCAUGHT_EVENTS: readonly UncaughtEvent[] = ['unhandledRejection', 'uncaughtException'];

@@ -9,7 +9,7 @@ export class SimulatedStream {
   readonly #link: Link;
   /** The event label, which is part of the run digest. */
   readonly #label: string;
-  readonly #underWay: Piece[] = [];
+  readonly #inFlight: Segment[] = [];
 
   constructor(network: SimulatedNetwork, link: Link, label: string) {
     this.#network = network;
@@ -19,35 +19,35 @@ export class SimulatedStream {
 
   /** Sends one segment. The caller must not modify the bytes afterwards. */
   send(bytes: Uint8Array, deliver: () => void): void {
-    const piece: Piece = { bytes: bytes.length, deliver, hasArrived: false };
+    const segment: Segment = { bytes: bytes.length, deliver, hasArrived: false };
     this.#network.simulation.recordBytes(bytes);
-    this.#underWay.push(piece);
-    this.#attempt(piece, 0);
+    this.#inFlight.push(segment);
+    this.#attempt(segment, 0);
   }
 
-  #attempt(piece: Piece, failures: number): void {
+  #attempt(segment: Segment, failures: number): void {
     const { simulation } = this.#network;
-    const again = (): void => {
-      const pauseUs = FIRST_PAUSE_US * 2 ** Math.min(failures, DOUBLED_MAX);
-      simulation.schedule(pauseUs, `${this.#label} again`, () => this.#attempt(piece, failures + 1));
+    const retransmit = (): void => {
+      const backoffUs = INITIAL_BACKOFF_US * 2 ** Math.min(failures, DOUBLINGS_MAX);
+      simulation.schedule(backoffUs, `${this.#label} again`, () => this.#attempt(segment, failures + 1));
     };
-    const flightUs = this.#network.flightUs(this.#link, piece.bytes);
-    if (flightUs === null) again();
+    const transitUs = this.#network.transitUs(this.#link, segment.bytes);
+    if (transitUs === null) retransmit();
     else {
-      simulation.schedule(flightUs, this.#label, () => {
-        if (this.#network.isCut(this.#link)) again();
-        else this.#arrive(piece);
+      simulation.schedule(transitUs, this.#label, () => {
+        if (this.#network.isCut(this.#link)) retransmit();
+        else this.#arrive(segment);
       });
     }
   }
 
-  #arrive(piece: Piece): void {
-    piece.hasArrived = true;
-    while (this.#underWay[0]?.hasArrived === true) this.#underWay.shift()?.deliver();
+  #arrive(segment: Segment): void {
+    segment.hasArrived = true;
+    while (this.#inFlight[0]?.hasArrived === true) this.#inFlight.shift()?.deliver();
   }
 }
 
-interface Piece {
+interface Segment {
   readonly bytes: number;
   readonly deliver: () => void;
   /**
@@ -57,5 +57,5 @@ interface Piece {
 }
 
 /** The first retransmission timeout, equal to Linux's minimum. */
-const FIRST_PAUSE_US = 200_000;
-const DOUBLED_MAX = 5;
+const INITIAL_BACKOFF_US = 200_000;
+const DOUBLINGS_MAX = 5;

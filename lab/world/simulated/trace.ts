@@ -1,31 +1,31 @@
 /** A ring buffer of the most recent steps of a run, for diagnosing a failure. */
 export class Trace {
   readonly #lines: string[] = [];
-  readonly #moments: number[] = [];
-  readonly #kept: number;
+  readonly #timesUs: number[] = [];
+  readonly #capacity: number;
   #recorded = 0;
 
-  constructor(kept: number) {
-    if (!Number.isSafeInteger(kept) || kept < 1) {
-      throw new RangeError(`a trace must keep at least one line, got ${kept}`);
+  constructor(capacity: number) {
+    if (!Number.isSafeInteger(capacity) || capacity < 1) {
+      throw new RangeError(`a trace must keep at least one line, got ${capacity}`);
     }
-    this.#kept = kept;
+    this.#capacity = capacity;
   }
 
   record(atUs: number, line: string): void {
-    const slot = this.#recorded % this.#kept;
+    const slot = this.#recorded % this.#capacity;
     this.#lines[slot] = line;
-    this.#moments[slot] = atUs;
+    this.#timesUs[slot] = atUs;
     this.#recorded += 1;
   }
 
   /** Returns the lines oldest first, each prefixed with its time in seconds. */
   lines(): string[] {
-    const first = this.#recorded > this.#kept ? this.#recorded - this.#kept : 0;
+    const first = this.#recorded > this.#capacity ? this.#recorded - this.#capacity : 0;
     const lines: string[] = [];
     for (let i = first; i < this.#recorded; i++) {
-      const slot = i % this.#kept;
-      lines.push(`${seconds(this.#moments[slot] ?? 0)} ${this.#lines[slot] ?? ''}`);
+      const slot = i % this.#capacity;
+      lines.push(`${seconds(this.#timesUs[slot] ?? 0)} ${this.#lines[slot] ?? ''}`);
     }
     return lines;
   }
@@ -33,6 +33,6 @@ export class Trace {
 
 /** Formats microseconds as seconds with six decimals, using integer arithmetic. */
 export function seconds(us: number): string {
-  const whole = (us - (us % 1_000_000)) / 1_000_000;
-  return `${whole}.${String(us % 1_000_000).padStart(6, '0')}s`;
+  const wholeSeconds = (us - (us % 1_000_000)) / 1_000_000;
+  return `${wholeSeconds}.${String(us % 1_000_000).padStart(6, '0')}s`;
 }

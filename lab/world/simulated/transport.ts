@@ -10,7 +10,7 @@ import type {
 } from '../../../src/transport/contract.ts';
 import { TransportFailed } from '../../../src/transport/errors.ts';
 import { laneOf } from '../../../src/transport/lane.ts';
-import { PeerTable, whereToFind } from '../../../src/transport/peer-table.ts';
+import { chooseAddress, PeerTable } from '../../../src/transport/peer-table.ts';
 import { ServedClients } from '../../../src/transport/served-clients.ts';
 import type { SimulatedNetwork } from './network.ts';
 import type { SimulatedProcess } from './process.ts';
@@ -73,11 +73,12 @@ class SimulatedTransport implements Transport {
       get listening() {
         return !transport.#closed && transport.#process.alive;
       },
-      looksFor: (id, address) => this.#process.state === 'running' && this.#peers.looksFor(id, address),
+      isDialing: (id, address) => this.#process.state === 'running' && this.#peers.listsAddress(id, address),
       arrive: (frame) => this.#process.deliver(label, 'input', () => this.#receive(frame)),
       server: {
         process: this.#process,
-        reachedBy: (group) => this.#clients.reach(group, { address: this.address, identity: this.#identity }),
+        reachedBy: (group) =>
+          this.#clients.connect(group, { address: this.address, identity: this.#identity }),
       },
     });
   }
@@ -106,7 +107,7 @@ class SimulatedTransport implements Transport {
       return;
     }
     const from = this.#machine;
-    const address = whereToFind(peer, (at) => this.#network.answersAt({ from, address: at }));
+    const address = chooseAddress(peer, (at) => this.#network.identityAt({ from, address: at }));
     const frame = this.#network.codec.encode(envelope);
     this.#counters.messagesSent += 1;
     this.#counters.bytesSent += frame.length;

@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'acknowledge-before-sync',
   story: 'A block is acknowledged while its sync is still under way.',
   source: 'NATS 2.12.1; fsyncgate',

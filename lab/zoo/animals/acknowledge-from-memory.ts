@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'acknowledge-from-memory',
   story: 'A follower acknowledges entries that its disk does not have yet.',
   source: 'NATS 2.12.1; liferaft 1.4.0; paper, figure 2',

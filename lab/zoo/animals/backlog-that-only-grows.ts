@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'backlog-that-only-grows',
   story: 'What reached the disk still counts as waiting for it, until nothing more is taken.',
   source: 'etcd raft e419ba5; hashicorp/raft 612',

@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'change-called-done-too-early',
   story: 'A change of the membership is called done at its first step.',
   source: 'found by review of Kontiki',

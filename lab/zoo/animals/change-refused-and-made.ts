@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'change-refused-and-made',
   story: 'A change of the membership is refused, and made nevertheless.',
   source: 'found by review of Kontiki',

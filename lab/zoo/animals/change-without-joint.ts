@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'change-without-joint',
   story: 'Several voters change in one step.',
   source: 'Ongaro, raft-dev 2015; dissertation 4.1, figure 4.2',

@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'clock-back-and-the-lease-stays',
   story: 'A clock that is not to be trusted any more leaves the lease as it was.',
   source: 'tikv 964; etcd 6005',

@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'commit-beyond-what-was-compared',
   story: 'A follower commits up to the end of its log, whatever stands behind what its leader compared.',
   source: 'WRaft 118; async-raft 9540c904',

@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'commit-goes-back',
   story: 'A commit index is replaced by a smaller one.',
   source: 'PySyncObj 166',

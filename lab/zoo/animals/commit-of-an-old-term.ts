@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'commit-of-an-old-term',
   story: 'A leader commits entries of older terms by counting replicas.',
   source: 'PySyncObj 169; liferaft 1.4.0; paper 5.4.2, figure 8',

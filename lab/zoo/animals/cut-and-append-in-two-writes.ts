@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'cut-and-append-in-two-writes',
   story: 'What is replaced is deleted first, and what replaces it is written afterwards.',
   source: 'async-raft 9540c904',

@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'damage-taken-for-a-torn-tail',
   story: 'The log is cut at the first block that is not whole, though it was acknowledged.',
   source: 'Protocol-aware recovery, FAST 2018; NATS 2.12.1',

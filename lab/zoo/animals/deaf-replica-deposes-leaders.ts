@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'deaf-replica-deposes-leaders',
   story: 'Whoever hears no leader campaigns, and all follow in its term.',
   source: 'etcd 9241; dissertation 4.2.3 and 9.6',

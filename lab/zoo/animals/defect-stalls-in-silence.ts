@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'defect-stalls-in-silence',
   story: 'A state machine that throws is applied to no more, and nobody is told.',
   source: 'sofa-jraft 1246',

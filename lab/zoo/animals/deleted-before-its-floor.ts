@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'deleted-before-its-floor',
   story: 'What a snapshot made useless is deleted before the disk knows that the log begins later.',
   source: 'found by review of Kontiki',
@@ -8,9 +8,9 @@ export const animal: Animal = {
   file: 'src/storage/disk/file-storage-instance.js',
   edits: [
     {
-      find: '        const { directory, doors } = this.#settings;\n        await writeFloor(',
+      find: '        const { directory, platform } = this.#settings;\n        await writeFloor(',
       plant:
-        '        const { directory, doors } = this.#settings;\n        for (const { shard } of this.#shards)\n            await shard.backend.dropBelow(group, floor.lowestNumber);\n        await writeFloor(',
+        '        const { directory, platform } = this.#settings;\n        for (const { shard } of this.#shards)\n            await shard.backend.dropBelow(group, floor.lowestNumber);\n        await writeFloor(',
     },
   ],
 };

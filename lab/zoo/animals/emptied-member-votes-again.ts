@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'emptied-member-votes-again',
   story: 'A member whose disk was emptied counts as the one that it was.',
   source: 'RethinkDB 2.2.3; etcd 20269',

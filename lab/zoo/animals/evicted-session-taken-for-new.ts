@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'evicted-session-taken-for-new',
   story: 'A retry in a session that was evicted runs as if it were the first attempt.',
   source: 'dissertation 6.3',

@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'half-is-a-majority',
   story: 'Two of four decide.',
   source: 'hashicorp/raft 163a55f; async-raft d60f1e85',

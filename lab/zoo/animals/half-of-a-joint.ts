@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'half-of-a-joint',
   story: 'Of a joint configuration only the incoming half is asked.',
   source: 'async-raft 6c0ccaf3; dissertation 4.3',

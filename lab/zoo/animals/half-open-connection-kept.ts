@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'half-open-connection-kept',
   story:
     'A connection whose other side is gone without a word is kept for good, and all that is sent goes there.',

@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'hand-over-without-an-end',
   story: 'A leader waits for ever for the successor that it asked, and takes no proposals.',
   source: 'openraft 1805; dissertation 3.10',

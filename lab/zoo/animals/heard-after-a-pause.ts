@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'heard-after-a-pause',
   story: 'Whoever stood still takes everybody for there, also the dead.',
   source: 'found by review of Kontiki',

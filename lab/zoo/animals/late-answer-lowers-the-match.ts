@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'late-answer-lowers-the-match',
   story: 'An answer that was overtaken takes back what a follower holds.',
   source: 'RaftOS 25; PySyncObj 167',

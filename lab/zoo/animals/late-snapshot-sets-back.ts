@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'late-snapshot-sets-back',
   story: 'A snapshot that comes late takes the place of a later state.',
   source: 'hashicorp/raft, installSnapshot; async-raft eed681d5',

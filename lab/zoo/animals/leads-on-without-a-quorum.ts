@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'leads-on-without-a-quorum',
   story: 'A leader that no quorum answers leads on.',
   source: 'consul 54; dissertation 6.2',

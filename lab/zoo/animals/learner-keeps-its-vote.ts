@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'learner-keeps-its-vote',
   story: 'A learner refuses to vote, though the others made it a voter already.',
   source: 'etcd 10998',

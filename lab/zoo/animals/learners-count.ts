@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'learners-count',
   story: 'Learners decide with the voters.',
   source: 'async-raft beb0302b and d882e743',

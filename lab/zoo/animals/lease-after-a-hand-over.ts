@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'lease-after-a-hand-over',
   story: 'A leader that asked its successor to campaign goes on answering by its lease.',
   source: 'dissertation 3.10 and 6.4.1',

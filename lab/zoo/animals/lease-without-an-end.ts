@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'lease-without-an-end',
   story: 'A lease counts from the answer, not from the question.',
   source: 'etcd 6005; nebula 2723',

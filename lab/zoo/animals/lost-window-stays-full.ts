@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'lost-window-stays-full',
   story: 'What was lost on its way is never sent again, and holds back all that follows.',
   source: 'etcd 14633',

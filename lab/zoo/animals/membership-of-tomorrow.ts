@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'membership-of-tomorrow',
   story: 'A snapshot carries the latest membership, committed or not, and not the one at its index.',
   source: 'openraft 1808; async-raft 133',

@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'moved-member-never-corrected',
   story: 'A member says where it moved to, and its leader goes on looking at the old place.',
   source: 'found by review of Kontiki',

@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'newcomer-called-removed',
   story: 'Whoever is not listed any more takes itself for removed, without a leader that says so.',
   source: 'found by review of Kontiki',

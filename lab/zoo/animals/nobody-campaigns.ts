@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'nobody-campaigns',
   story: 'Whoever has had a leader waits for it as good as for ever.',
   source: 'paper 5.2',

@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'old-append-truncates',
   story: 'An old message cuts off what was appended and acknowledged after it.',
   source: 'RaftOS 26; liferaft 1.4.0',

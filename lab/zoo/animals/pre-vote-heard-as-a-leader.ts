@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'pre-vote-heard-as-a-leader',
   story: 'Granting a pre-vote counts as hearing a leader, so the vote itself is refused.',
   source: 'hashicorp/raft 609',

@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'previous-entry-not-compared',
   story: 'Entries are taken whatever stands before them.',
   source: 'WRaft 118; liferaft 1.4.0; paper 5.3',

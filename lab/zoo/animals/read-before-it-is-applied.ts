@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'read-before-it-is-applied',
   story: 'A read is answered once leadership is proven, whatever is applied by then.',
   source: 'hashicorp/raft 603; dissertation 6.4',

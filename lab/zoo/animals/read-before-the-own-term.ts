@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'read-before-the-own-term',
   story: 'A new leader answers reads before an entry of its own term is committed.',
   source: 'etcd raft f9382a4; tikv 6340; redisraft 22',

@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'read-without-a-round',
   story: 'A leader answers reads without asking whether it still leads.',
   source: 'd-engine 381; Xraft-KV 1; dissertation 6.4',

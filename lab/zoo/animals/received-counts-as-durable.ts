@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'received-counts-as-durable',
   story: 'A leader counts what a follower received, and not what its disk has.',
   source: 'etcd 14370; NATS 2.12.1',

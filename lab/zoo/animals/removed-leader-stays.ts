@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'removed-leader-stays',
   story: 'A leader that was removed leads on.',
   source: 'etcd 11038; raft-rs 584',

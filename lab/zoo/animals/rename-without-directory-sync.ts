@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'rename-without-directory-sync',
   story: 'A renamed file is taken for durable though its folder was not synced.',
   source: 'sofa-jraft 480 and 481',

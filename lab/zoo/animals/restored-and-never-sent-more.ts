@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'restored-and-never-sent-more',
   story: 'After its snapshot a follower gets no entries.',
   source: 'dgraph 2707; nebula 1769',

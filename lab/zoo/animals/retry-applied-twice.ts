@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'retry-applied-twice',
   story: 'The result of a command is kept, and its retry is applied nevertheless.',
   source: 'fluree 1839; curvine 676; dissertation 6.3',

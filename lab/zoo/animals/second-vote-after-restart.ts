@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'second-vote-after-restart',
   story: 'A vote is kept in memory only: after a restart a replica votes again in the same term.',
   source: 'liferaft 1.4.0; paper, figure 2',

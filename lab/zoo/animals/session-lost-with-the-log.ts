@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'session-lost-with-the-log',
   story: 'A snapshot does not hold what clients were answered, so a retry is refused.',
   source: 'dissertation 6.3',

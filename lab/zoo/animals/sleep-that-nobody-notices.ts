@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'sleep-that-nobody-notices',
   story: 'A machine slept, and its leader counts by a clock that stood still meanwhile.',
   source: 'found by review of Kontiki',

@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'snapshot-without-a-key',
   story: 'A state machine comes out of a snapshot without one of its keys.',
   source: 'what users get wrong most',

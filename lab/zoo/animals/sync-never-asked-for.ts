@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'sync-never-asked-for',
   story:
     'Blocks are acknowledged once they are written, and nobody asks for a sync: the next power cut takes them.',

@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'sync-tried-again',
   story: 'A sync that failed is tried again, and what was lost with the first is taken for durable.',
   source: 'fsyncgate; sofa-jraft 1241',

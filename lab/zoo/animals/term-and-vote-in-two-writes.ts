@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'term-and-vote-in-two-writes',
   story: 'The term becomes durable first, and the vote in it afterwards.',
   source: 'hashicorp/raft, persistVote',

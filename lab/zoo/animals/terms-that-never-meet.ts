@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'terms-that-never-meet',
   story:
     'A refused pre-vote does not tell the own term, so the best log and the highest term refuse each other for ever.',

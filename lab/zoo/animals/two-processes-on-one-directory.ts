@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'two-processes-on-one-directory',
   story: 'Nothing keeps a second process from a directory that is in use: both write, and each is right.',
   source: 'a program that its supervisor starts twice',

@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'vote-before-durable',
   story: 'A vote is told to its candidate before the disk has it.',
   source: 'sofa-jraft 1245; paper, figure 2',

@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'vote-for-a-shorter-log',
   story: 'Whoever asks first gets the vote, whatever its log lacks.',
   source: 'paper 5.4.1',

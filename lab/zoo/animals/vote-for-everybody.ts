@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'vote-for-everybody',
   story: 'Who voted in a term votes for the next candidate of it too.',
   source: 'liferaft 1.4.0; paper 5.2',

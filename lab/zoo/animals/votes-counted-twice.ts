@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'votes-counted-twice',
   story: 'One voter that answers twice is counted as two.',
   source: 'liferaft 1.4.0',

@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'votes-of-another-term',
   story: 'Answers to an earlier campaign count for this one.',
   source: 'Xraft 33',

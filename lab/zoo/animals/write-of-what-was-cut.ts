@@ -1,6 +1,6 @@
-import type { Animal } from '../animal.ts';
+import type { Mutant } from '../animal.ts';
 
-export const animal: Animal = {
+export const mutant: Mutant = {
   name: 'write-of-what-was-cut',
   story: 'A write that ends late vouches for entries that were replaced since.',
   source: 'etcd, the ABA race of asynchronous writes; openraft 1960',

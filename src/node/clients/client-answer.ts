@@ -13,7 +13,7 @@ import { type Failure, failureOf, readFailure, writeFailure } from './client-fai
  * by the result bytes, if any.
  */
 export type ClientAnswer =
-  | (ClusterNews & { readonly kind: 'news' })
+  | (TopologyUpdate & { readonly kind: 'news' })
   /** The outcome of the request with this `id`. */
   | ({ readonly id: number } & RequestOutcome);
 
@@ -21,7 +21,7 @@ export type ClientAnswer =
  * A replica's view of the leader and the members. The replica sends it when a client connects, and whenever
  * it changes.
  */
-export interface ClusterNews {
+export interface TopologyUpdate {
   readonly term: Term;
   /** The leader, or null if the replica knows none. */
   readonly leader: BootstrapMember | null;
@@ -89,8 +89,8 @@ export function decodeClientAnswer(message: Uint8Array): ClientAnswer {
   const reader = new HeaderReader(message);
   const count = reader.arrayLength('answer');
   const kind = reader.text('kind');
-  const answer = kind === 'news' ? readNews(reader) : readOutcome(reader, kind, message);
-  if (count !== VALUES[answer.kind])
+  const answer = kind === 'news' ? readTopologyUpdate(reader) : readOutcome(reader, kind, message);
+  if (count !== FIELD_COUNTS[answer.kind])
     throw new MalformedFrame(`an answer of kind ${kind} has the wrong number of fields: ${count}`);
   const rest = 'payload' in answer ? 0 : message.length - reader.position;
   if (rest !== 0) throw new MalformedFrame(`${rest} unexpected bytes follow the answer`);
@@ -98,7 +98,7 @@ export function decodeClientAnswer(message: Uint8Array): ClientAnswer {
 }
 
 /** The number of fields in each kind of answer, including the kind itself. */
-const VALUES: Readonly<Record<ClientAnswer['kind'], number>> = {
+const FIELD_COUNTS: Readonly<Record<ClientAnswer['kind'], number>> = {
   news: 5,
   'session-opened': 5,
   'session-closed': 2,
@@ -108,9 +108,9 @@ const VALUES: Readonly<Record<ClientAnswer['kind'], number>> = {
   failed: 6,
 };
 
-function readNews(reader: HeaderReader): ClientAnswer {
+function readTopologyUpdate(reader: HeaderReader): ClientAnswer {
   const term = reader.integer('term');
-  const leaders = reader.nothing() ? null : readMembers(reader);
+  const leaders = reader.skipNull() ? null : readMembers(reader);
   if (leaders !== null && leaders.length !== 1)
     throw new MalformedFrame(`a topology update lists ${leaders.length} leaders instead of one`);
   const members = readMembers(reader);

@@ -25,7 +25,7 @@ export interface Failure {
 }
 
 /** Factories for the errors that can be sent to a client, keyed by error code. */
-const errors: ReadonlyMap<string, (failure: Failure) => KontikiError> = new Map([
+const errorFactories: ReadonlyMap<string, (failure: Failure) => KontikiError> = new Map([
   [new NotLeader(null).code, () => new NotLeader(null)],
   [new Closed().code, () => new Closed()],
   [new ProposalDropped('').code, ({ message }) => new ProposalDropped(message)],
@@ -40,15 +40,15 @@ const errors: ReadonlyMap<string, (failure: Failure) => KontikiError> = new Map(
 ] as [string, (failure: Failure) => KontikiError][]);
 
 /** Returns whether the error can be sent to a client with its class preserved. */
-export function travels(error: unknown): error is KontikiError {
-  return error instanceof KontikiError && errors.has(error.code);
+export function isSerializableError(error: unknown): error is KontikiError {
+  return error instanceof KontikiError && errorFactories.has(error.code);
 }
 
 /**
  * Converts an error for sending to a client. An error of any unsupported class is sent as `OutcomeUnknown`.
  */
 export function failureOf(error: unknown): Failure {
-  const isKnown = travels(error);
+  const isKnown = isSerializableError(error);
   return {
     code: isKnown ? error.code : new OutcomeUnknown('').code,
     message: error instanceof Error ? error.message : String(error),
@@ -59,7 +59,7 @@ export function failureOf(error: unknown): Failure {
 
 /** Recreates the replica's error on the client. */
 export function errorOf(failure: Failure): KontikiError {
-  const error = errors.get(failure.code)?.(failure) ?? new ReadFailed(failure.message);
+  const error = errorFactories.get(failure.code)?.(failure) ?? new ReadFailed(failure.message);
   // Some constructors build their own message from data that is not transmitted, so restore the original
   // message.
   error.message = failure.message;
@@ -74,16 +74,16 @@ export function writeFailure(
     .checkedText(code)
     .checkedText(message.slice(0, MESSAGE_CHARACTERS_MAX).toWellFormed())
     .checkedText(reason);
-  return provenMs === null ? writer.nothing() : writer.duration('provenMs', provenMs);
+  return provenMs === null ? writer.nullValue() : writer.duration('provenMs', provenMs);
 }
 
 export function readFailure(reader: HeaderReader): Failure {
   const code = reader.text('code');
-  if (!errors.has(code))
+  if (!errorFactories.has(code))
     throw new MalformedFrame(`unknown error code ${JSON.stringify(code)} in a failure answer`);
   const message = reader.unicode('message');
   const reason = reader.text('reason');
-  return { code, message, reason, provenMs: reader.nothing() ? null : reader.duration('provenMs') };
+  return { code, message, reason, provenMs: reader.skipNull() ? null : reader.duration('provenMs') };
 }
 
 const MESSAGE_CHARACTERS_MAX = 4096;

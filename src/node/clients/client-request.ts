@@ -53,9 +53,9 @@ export function encodeClientRequest({ id, timeoutMs }: RequestHead, request: Cli
         .pack([request.command]);
     case 'read': {
       const { consistency, maxStalenessMs, query } = request;
-      if (consistency === null) writer.nothing();
+      if (consistency === null) writer.nullValue();
       else writer.checkedText(consistency);
-      if (maxStalenessMs === null) writer.nothing();
+      if (maxStalenessMs === null) writer.nullValue();
       else writer.duration('maxStalenessMs', maxStalenessMs);
       return writer.pack([query]);
     }
@@ -72,12 +72,13 @@ export function decodeClientRequest(message: Uint8Array): { head: RequestHead; r
   const count = reader.arrayLength('request');
   const head = { id: reader.integer('id'), timeoutMs: reader.integer('timeoutMs', 1) };
   const kind = reader.text('kind');
-  if (count !== VALUES.get(kind)) {
+  if (count !== FIELD_COUNTS.get(kind)) {
     throw new MalformedFrame(`invalid request: kind ${JSON.stringify(kind)} with ${count} fields`);
   }
   const request = readRequest(reader, kind, message);
-  const isWhole = request.kind === 'command' || request.kind === 'read' || reader.position === message.length;
-  if (!isWhole)
+  const isComplete =
+    request.kind === 'command' || request.kind === 'read' || reader.position === message.length;
+  if (!isComplete)
     throw new MalformedFrame(`${message.length - reader.position} unexpected bytes follow the request`);
   return { head, request };
 }
@@ -100,15 +101,15 @@ function readRequest(reader: HeaderReader, kind: string, message: Uint8Array): C
       return { kind, session, sequence, lowestUnanswered, command: message.subarray(reader.position) };
     }
     default: {
-      const consistency = reader.nothing() ? null : readConsistency(reader);
-      const maxStalenessMs = reader.nothing() ? null : reader.duration('maxStalenessMs');
+      const consistency = reader.skipNull() ? null : readConsistency(reader);
+      const maxStalenessMs = reader.skipNull() ? null : reader.duration('maxStalenessMs');
       return { kind: 'read', consistency, maxStalenessMs, query: message.subarray(reader.position) };
     }
   }
 }
 
 /** The number of fields in each kind of request, including the id, the timeout and the kind. */
-const VALUES: ReadonlyMap<string, number> = new Map([
+const FIELD_COUNTS: ReadonlyMap<string, number> = new Map([
   ['open-session', 3],
   ['close-session', 5],
   ['command', 7],

@@ -17,8 +17,14 @@ export class ClientService {
   readonly #node: ServingNode;
   readonly #channels = new Set<ClientChannel>();
   readonly #load = { requestBytes: 0 };
-  #seen: Seen | null = null;
-  #news = encodeClientAnswer({ kind: 'news', term: 0, leader: null, members: [], membersSince: 0 });
+  #lastSent: TopologyKey | null = null;
+  #topologyMessage = encodeClientAnswer({
+    kind: 'news',
+    term: 0,
+    leader: null,
+    members: [],
+    membersSince: 0,
+  });
 
   constructor(node: ServingNode) {
     this.#node = node;
@@ -26,7 +32,7 @@ export class ClientService {
 
   accept(channel: ClientChannel): ChannelOwner {
     this.#channels.add(channel);
-    channel.send(this.#news);
+    channel.send(this.#topologyMessage);
     return new ServedClient({
       node: this.#node,
       channel,
@@ -39,19 +45,19 @@ export class ClientService {
    * Sends a topology update to all clients if the term, leader or configuration has changed. Called on every
    * node event.
    */
-  look(state: RaftState | null): void {
-    if (state === null || isAsSeen(this.#seen, state)) return;
+  updateTopology(state: RaftState | null): void {
+    if (state === null || isUnchanged(this.#lastSent, state)) return;
     const { term } = state.hardState;
     const { index: membersSince, configuration } = latestConfiguration(state);
-    this.#seen = { term, leader: state.leader, configuration };
+    this.#lastSent = { term, leader: state.leader, configuration };
     const listed = members(configuration).map(({ id, address }) => ({ id, address }));
-    const news = { term, leader: leaderOf(state), members: listed, membersSince };
-    this.#news = encodeClientAnswer({ kind: 'news', ...news });
-    for (const channel of this.#channels) channel.send(this.#news);
+    const topology = { term, leader: leaderOf(state), members: listed, membersSince };
+    this.#topologyMessage = encodeClientAnswer({ kind: 'news', ...topology });
+    for (const channel of this.#channels) channel.send(this.#topologyMessage);
   }
 }
 
-interface Seen {
+interface TopologyKey {
   readonly term: number;
   readonly leader: MemberId | null;
   readonly configuration: Configuration;
@@ -61,12 +67,12 @@ interface Seen {
  * Compares by object identity, which is enough because the core replaces these objects and never mutates
  * them.
  */
-function isAsSeen(seen: Seen | null, state: RaftState): boolean {
+function isUnchanged(lastSent: TopologyKey | null, state: RaftState): boolean {
   return (
-    seen !== null &&
-    seen.term === state.hardState.term &&
-    seen.leader === state.leader &&
-    seen.configuration === latestConfiguration(state).configuration
+    lastSent !== null &&
+    lastSent.term === state.hardState.term &&
+    lastSent.leader === state.leader &&
+    lastSent.configuration === latestConfiguration(state).configuration
   );
 }
 

@@ -8,9 +8,9 @@ import type { SessionId } from '../sessions/session-record.ts';
 import type { SessionOutcome } from '../sessions/session-table.ts';
 import { parseSessionToken } from '../sessions/session-token.ts';
 import { encodeOutcome, failed, type RequestOutcome } from './client-answer.ts';
-import { travels } from './client-failure.ts';
+import { isSerializableError } from './client-failure.ts';
 import { type ClientRequest, decodeClientRequest } from './client-request.ts';
-import { ServedCommand, type TakenRequest } from './served-command.ts';
+import { type AcceptedRequest, ServedCommand } from './served-command.ts';
 import type { ServingNode } from './serving-node.ts';
 
 /** The maximum number of in-flight requests per client. */
@@ -41,10 +41,10 @@ type Finish = (outcome: RequestOutcome) => void;
 export class ServedClient implements ChannelOwner {
   readonly #parts: ServedClientParts;
   /** Aborted when the connection closes, which ends the client's pending requests. */
-  readonly #gone = new AbortController();
-  readonly #signal = this.#gone.signal;
-  #isGone = false;
-  #underWay = 0;
+  readonly #disconnect = new AbortController();
+  readonly #signal = this.#disconnect.signal;
+  #isDisconnected = false;
+  #inFlight = 0;
 
   constructor(parts: ServedClientParts) {
     this.#parts = parts;
@@ -52,7 +52,7 @@ export class ServedClient implements ChannelOwner {
     // signal's listener installed, instead of adding and removing it with each request.
     SignalWatchers.of(this.#signal).add({
       onAborted: () => {
-        this.#isGone = true;
+        this.#isDisconnected = true;
       },
     });
   }
@@ -61,32 +61,32 @@ export class ServedClient implements ChannelOwner {
     const { head, request } = decodeClientRequest(message);
     const refused = this.#overload(message.length);
     if (refused !== null) {
-      this.#tell(head.id, request.kind, failed(refused));
+      this.#sendOutcome(head.id, request.kind, failed(refused));
       return;
     }
-    this.#underWay += 1;
+    this.#inFlight += 1;
     this.#parts.load.requestBytes += message.length;
     const options = { timeoutMs: head.timeoutMs, signal: this.#signal };
-    const taken = { id: head.id, kind: request.kind, bytes: message.length };
-    if (request.kind === 'command') this.#propose(request, options, taken);
-    else this.#carryOut(request, options, (outcome) => this.finish(taken, outcome));
+    const accepted = { id: head.id, kind: request.kind, bytes: message.length };
+    if (request.kind === 'command') this.#propose(request, options, accepted);
+    else this.#handle(request, options, (outcome) => this.finish(accepted, outcome));
   }
 
   /** Sends the outcome of a request to the client. Must be called exactly once per accepted request. */
-  finish({ id, kind, bytes }: TakenRequest, outcome: RequestOutcome): void {
-    this.#underWay -= 1;
+  finish({ id, kind, bytes }: AcceptedRequest, outcome: RequestOutcome): void {
+    this.#inFlight -= 1;
     this.#parts.load.requestBytes -= bytes;
-    if (!this.#isGone) this.#tell(id, kind, outcome);
+    if (!this.#isDisconnected) this.#sendOutcome(id, kind, outcome);
   }
 
   closed(reason: string): void {
-    this.#gone.abort(reason);
+    this.#disconnect.abort(reason);
     this.#parts.onClosed();
   }
 
   #overload(bytes: number): Overloaded | null {
     const { requestBytes } = this.#parts.load;
-    if (this.#underWay >= REQUESTS_MAX) {
+    if (this.#inFlight >= REQUESTS_MAX) {
       return new Overloaded('pending-requests', `this client already has ${REQUESTS_MAX} requests in flight`);
     }
     if (requestBytes === 0 || requestBytes + bytes <= REQUEST_BYTES_MAX) return null;
@@ -100,7 +100,7 @@ export class ServedClient implements ChannelOwner {
    * Handles any request except a command. A read uses only the promise that the node returns, because extra
    * promises are costly at high request rates.
    */
-  #carryOut(
+  #handle(
     request: Exclude<ClientRequest, RequestOf<'command'>>,
     options: RequestOptions,
     finish: Finish,
@@ -130,7 +130,7 @@ export class ServedClient implements ChannelOwner {
       consistency: consistency ?? undefined,
       maxStalenessMs: maxStalenessMs ?? undefined,
     };
-    const onFailed = (error: unknown): void => finish(unanswered(error));
+    const onFailed = (error: unknown): void => finish(readFailure(error));
     try {
       this.#parts.node.read(query, options).then((answer) => finish(this.#answered(answer)), onFailed);
     } catch (error) {
@@ -142,25 +142,25 @@ export class ServedClient implements ChannelOwner {
     try {
       return { kind: 'answered', payload: this.#parts.node.encodeAnswer(answer) };
     } catch (error) {
-      return unanswered(error);
+      return readFailure(error);
     }
   }
 
-  #propose(request: RequestOf<'command'>, options: RequestOptions, taken: TakenRequest): void {
+  #propose(request: RequestOf<'command'>, options: RequestOptions, accepted: AcceptedRequest): void {
     const { session: id, sequence, lowestUnanswered } = request;
     const { node } = this.#parts;
     let command: Uint8Array;
     try {
       command = node.admit(request.command);
     } catch (error) {
-      this.finish(taken, failed(new ProposalDropped(`the command was not proposed: ${messageOf(error)}`)));
+      this.finish(accepted, failed(new ProposalDropped(`the command was not proposed: ${messageOf(error)}`)));
       return;
     }
     const record = { kind: 'command', id, sequence, lowestUnanswered, command } as const;
-    node.propose(record, options, new ServedCommand({ client: this, node, record, taken }));
+    node.propose(record, options, new ServedCommand({ client: this, node, record, accepted }));
   }
 
-  #tell(id: number, kind: ClientRequest['kind'], outcome: RequestOutcome): void {
+  #sendOutcome(id: number, kind: ClientRequest['kind'], outcome: RequestOutcome): void {
     const { channel } = this.#parts;
     const message = encodeOutcome(id, outcome);
     const waiting = channel.queuedBytes;
@@ -175,7 +175,7 @@ export class ServedClient implements ChannelOwner {
   }
 }
 
-const unanswered = (error: unknown): RequestOutcome =>
-  failed(travels(error) ? error : new ReadFailed(`the query failed: ${messageOf(error)}`));
+const readFailure = (error: unknown): RequestOutcome =>
+  failed(isSerializableError(error) ? error : new ReadFailed(`the query failed: ${messageOf(error)}`));
 
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));

@@ -7,7 +7,7 @@ import type { ClientRequest } from './client-request.ts';
 import type { ServingNode } from './serving-node.ts';
 
 /** A client request that the replica has accepted and not yet answered. */
-export interface TakenRequest {
+export interface AcceptedRequest {
   readonly id: number;
   readonly kind: ClientRequest['kind'];
   /** The size of the request message, in bytes. */
@@ -15,10 +15,10 @@ export interface TakenRequest {
 }
 
 interface ServedCommandParts {
-  readonly client: { finish(taken: TakenRequest, outcome: RequestOutcome): void };
+  readonly client: { finish(accepted: AcceptedRequest, outcome: RequestOutcome): void };
   readonly node: Pick<ServingNode, 'checked'>;
   readonly record: Unstamped;
-  readonly taken: TakenRequest;
+  readonly accepted: AcceptedRequest;
 }
 
 /** Waits for a command on a client's behalf, and converts its outcome to an answer in the client protocol. */
@@ -26,13 +26,13 @@ export class ServedCommand implements Caller<SessionOutcome> {
   readonly #client: ServedCommandParts['client'];
   readonly #node: ServedCommandParts['node'];
   readonly #record: Unstamped;
-  readonly #taken: TakenRequest;
+  readonly #accepted: AcceptedRequest;
 
-  constructor({ client, node, record, taken }: ServedCommandParts) {
+  constructor({ client, node, record, accepted }: ServedCommandParts) {
     this.#client = client;
     this.#node = node;
     this.#record = record;
-    this.#taken = taken;
+    this.#accepted = accepted;
   }
 
   resolve(outcome: SessionOutcome): void {
@@ -55,7 +55,7 @@ export class ServedCommand implements Caller<SessionOutcome> {
   }
 
   #finish(outcome: RequestOutcome): void {
-    this.#client.finish(this.#taken, outcome);
+    this.#client.finish(this.#accepted, outcome);
   }
 }
 

@@ -1,4 +1,4 @@
-import { foreignMsgpackCodec, userCodec } from '../command-codec.ts';
+import { untrustedMsgpackCodec, userCodec } from '../command-codec.ts';
 import type { RaftNodeOptions } from '../options.ts';
 import type { Caller } from '../requests/caller.ts';
 import type { ReadOptions } from '../requests/read-options.ts';
@@ -54,7 +54,7 @@ export interface ServingParts<Command, Query, Answer> extends Pick<ServingNode, 
    *
    * @throws ProposalDropped if it is too large.
    */
-  fitting(payload: Uint8Array): Uint8Array;
+  checkSize(payload: Uint8Array): Uint8Array;
   attempt(record: Unstamped, options: ProposeOptions, caller: Caller<SessionOutcome>): void;
 }
 
@@ -62,11 +62,11 @@ export function servingNode<Command, Result, Query, Answer>(
   { codec, queryCodec, answerCodec }: RaftNodeOptions<Command, Result, Query, Answer>,
   parts: ServingParts<Command, Query, Answer>,
 ): ServingNode {
-  const commands = codec === undefined ? foreignMsgpackCodec<Command>() : userCodec('codec', codec);
+  const commands = codec === undefined ? untrustedMsgpackCodec<Command>() : userCodec('codec', codec);
   const queries =
-    queryCodec === undefined ? foreignMsgpackCodec<Query>() : userCodec('queryCodec', queryCodec);
+    queryCodec === undefined ? untrustedMsgpackCodec<Query>() : userCodec('queryCodec', queryCodec);
   const answers =
-    answerCodec === undefined ? foreignMsgpackCodec<Answer>() : userCodec('answerCodec', answerCodec);
+    answerCodec === undefined ? untrustedMsgpackCodec<Answer>() : userCodec('answerCodec', answerCodec);
   return {
     // Always forward: a client contacts the leader directly if it can, and uses another replica only if it
     // cannot.
@@ -75,7 +75,7 @@ export function servingNode<Command, Result, Query, Answer>(
     // produce.
     admit: (command) =>
       codec === undefined && isPackedBytes(command)
-        ? parts.fitting(command)
+        ? parts.checkSize(command)
         : parts.encode(commands.decode(command)),
     propose: (record, { timeoutMs, signal }, caller) =>
       parts.attempt(record, { timeoutMs, signal, forward: true }, caller),

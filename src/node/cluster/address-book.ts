@@ -16,9 +16,9 @@ import type { Peer, Transport } from '../../transport/contract.ts';
 export class AddressBook {
   readonly #transport: Pick<Transport, 'setPeers'>;
   readonly #ownAddress: (state: RaftState) => string | null;
-  readonly #given: readonly BootstrapMember[];
+  readonly #seeds: readonly BootstrapMember[];
   #configuration: Configuration | null = null;
-  #before: Configuration | null = null;
+  #previous: Configuration | null = null;
   /**
    * The last known configuration of a log whose beginning was lost. Until the log is repaired, the core knows
    * of no members.
@@ -26,7 +26,7 @@ export class AddressBook {
   #lastKnown: Configuration | null = null;
   #newcomers: readonly Newcomer[] = [];
   #hints: readonly Peer[] = [];
-  #told = '[]';
+  #lastPeersJson = '[]';
 
   /**
    * @param ownAddress - Returns the address at which this replica can be reached.
@@ -39,7 +39,7 @@ export class AddressBook {
   ) {
     this.#transport = transport;
     this.#ownAddress = ownAddress;
-    this.#given = given;
+    this.#seeds = given;
   }
 
   /**
@@ -61,30 +61,30 @@ export class AddressBook {
    */
   follow(state: RaftState, hints: readonly Peer[]): Configuration | null {
     const configuration = currentConfiguration(state);
-    const before = configurationBefore(state);
-    const isNews = configuration !== this.#configuration;
-    const isOther = isNews || before !== this.#before;
-    if (!isOther && state.newcomers === this.#newcomers && hints === this.#hints) return null;
+    const before = previousConfiguration(state);
+    const isNewConfiguration = configuration !== this.#configuration;
+    const hasChanged = isNewConfiguration || before !== this.#previous;
+    if (!hasChanged && state.newcomers === this.#newcomers && hints === this.#hints) return null;
     this.#configuration = configuration;
-    this.#before = before;
+    this.#previous = before;
     this.#newcomers = state.newcomers;
     this.#hints = hints;
-    this.#tell(state, configuration);
-    return isNews && configuration.voters.length > 0 ? configuration : null;
+    this.#updatePeers(state, configuration);
+    return isNewConfiguration && configuration.voters.length > 0 ? configuration : null;
   }
 
-  #tell(state: RaftState, configuration: Configuration): void {
-    const own = { id: state.self.id, address: this.#ownAddress(state) };
-    const others = [this.#before, configuration.voters.length === 0 ? this.#lastKnown : null];
+  #updatePeers(state: RaftState, configuration: Configuration): void {
+    const local = { id: state.self.id, address: this.#ownAddress(state) };
+    const others = [this.#previous, configuration.voters.length === 0 ? this.#lastKnown : null];
     const listed = [configuration, ...others.filter((one) => one !== null)].flatMap(members);
     // A peer with this replica's id is another server only if it has another address. At this replica's own
     // address it is this replica or a predecessor.
-    const peers = peersOf(state, listed, this.#hints, this.#given).filter(
-      ({ id, address }) => id !== own.id || address !== own.address,
+    const peers = peersOf(state, listed, this.#hints, this.#seeds).filter(
+      ({ id, address }) => id !== local.id || address !== local.address,
     );
     const text = JSON.stringify(peers);
-    if (text !== this.#told) this.#transport.setPeers(peers);
-    this.#told = text;
+    if (text !== this.#lastPeersJson) this.#transport.setPeers(peers);
+    this.#lastPeersJson = text;
   }
 }
 
@@ -93,7 +93,7 @@ export class AddressBook {
  * null. A leader that removes itself needs the other members' responses until the change is committed, and a
  * leader notifies the members that it removed.
  */
-function configurationBefore({ configurations, commitIndex, progress }: RaftState): Configuration | null {
+function previousConfiguration({ configurations, commitIndex, progress }: RaftState): Configuration | null {
   const latest = configurations.at(-1);
   const before = configurations.at(-2);
   if (latest === undefined || before === undefined) return null;
@@ -121,14 +121,14 @@ function peersOf(
   const newcomers = state.newcomers.filter(
     ({ member, isSilent }) => !isSilent && !listed.some((one) => sameMember(one, member)),
   );
-  const asksItself = ({ id, incarnation }: Peer): boolean =>
+  const isNewcomer = ({ id, incarnation }: Peer): boolean =>
     newcomers.some(({ member }) => member.id === id && member.incarnation === incarnation);
-  const known = [...hints.filter((hint) => !asksItself(hint)), ...listed];
-  const places = [...known, ...given];
+  const known = [...hints.filter((hint) => !isNewcomer(hint)), ...listed];
+  const candidates = [...known, ...given];
   const all: Peer[] = [
     ...known.map(({ id, incarnation, address }) => {
-      const others = places.filter((place) => place.id === id && place.address !== address);
-      const otherAddresses = [...new Set(others.map((place) => place.address))];
+      const others = candidates.filter((candidate) => candidate.id === id && candidate.address !== address);
+      const otherAddresses = [...new Set(others.map((candidate) => candidate.address))];
       return { id, incarnation, address, ...(otherAddresses.length === 0 ? {} : { otherAddresses }) };
     }),
     ...newcomers.map(({ member: { id, incarnation }, address }) => ({ id, incarnation, address })),

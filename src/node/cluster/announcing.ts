@@ -4,15 +4,15 @@ import type { Configuration, Metadata } from '../../raft/membership/configuratio
 import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type { JoinRequest } from '../../raft/message.ts';
 import type { RaftState } from '../../raft/state.ts';
-import { configuredAddress, type OwnAddress, type RightAddress } from './own-address.ts';
+import { configuredAddress, type OwnAddress, type ProbeResult } from './own-address.ts';
 
-export interface AnnouncingSettings {
+export interface AddressAnnouncerSettings {
   readonly clock: Clock;
   readonly metadata: Metadata;
   readonly ownAddress: OwnAddress;
 }
 
-export interface AnnouncingActions {
+export interface AddressAnnouncerActions {
   send(to: MemberId, message: JoinRequest): void;
   /** Called when this replica is the leader and its configuration lists it at an outdated address. */
   moved(address: string): void;
@@ -29,108 +29,108 @@ export interface AnnouncingActions {
  *   announces itself to the leader, which corrects the configuration. Nodes that arrive later without an
  *   up-to-date list rely on the configuration alone.
  */
-export class Announcing {
+export class AddressAnnouncer {
   readonly #state: RaftState;
-  readonly #settings: AnnouncingSettings;
-  readonly #actions: AnnouncingActions;
+  readonly #settings: AddressAnnouncerSettings;
+  readonly #actions: AddressAnnouncerActions;
   /**
    * This replica's address in the configuration at startup. If the configuration changes it later, that
    * change is newer than the startup options and takes precedence.
    */
-  readonly #addressBefore: string | null;
+  readonly #addressAtStart: string | null;
   #configuration: Configuration | null = null;
-  #isMisplaced = false;
+  #hasMoved = false;
   /** True while a probe of the configured address is running or the next one is scheduled. */
-  #isLooking = false;
+  #isProbing = false;
   /**
    * A configured address at which a probe reached this replica. It is not corrected during this boot, because
    * a later probe may fail on a brief DNS outage.
    */
-  #found: string | null = null;
+  #confirmedAddress: string | null = null;
   /**
    * A configured address at which a probe failed to reach this replica, while the address from the startup
    * options worked.
    */
-  #wrong: string | null = null;
+  #staleAddress: string | null = null;
   #timer: TimerHandle | null = null;
-  #lookAgain: TimerHandle | null = null;
+  #probeTimer: TimerHandle | null = null;
   #stopped = false;
 
-  constructor(state: RaftState, settings: AnnouncingSettings, actions: AnnouncingActions) {
+  constructor(state: RaftState, settings: AddressAnnouncerSettings, actions: AddressAnnouncerActions) {
     this.#state = state;
     this.#settings = settings;
     this.#actions = actions;
-    this.#addressBefore = configuredAddress(state);
+    this.#addressAtStart = configuredAddress(state);
   }
 
   /** Schedules an announcement if one is needed. Called after every drain of the core's effects. */
-  look(): void {
+  afterDrain(): void {
     const configuration = currentConfiguration(this.#state);
     if (configuration !== this.#configuration) {
       this.#configuration = configuration;
-      this.#isMisplaced = this.#differs();
-      this.#lookForItself();
+      this.#hasMoved = this.#isConfiguredAddressStale();
+      this.#probeAddresses();
     }
-    if (this.#timer !== null || this.#stopped || !this.#hasToTell()) return;
+    if (this.#timer !== null || this.#stopped || !this.#needsAnnouncement()) return;
     const { electionTimeoutMinMs } = this.#state.options;
-    this.#timer = this.#settings.clock.setTimer(electionTimeoutMinMs, () => this.#tell());
+    this.#timer = this.#settings.clock.setTimer(electionTimeoutMinMs, () => this.#announce());
   }
 
   stop(): void {
     this.#stopped = true;
-    for (const timer of [this.#timer, this.#lookAgain]) {
+    for (const timer of [this.#timer, this.#probeTimer]) {
       if (timer !== null) this.#settings.clock.clearTimer(timer);
     }
     this.#timer = null;
-    this.#lookAgain = null;
+    this.#probeTimer = null;
   }
 
   /**
    * Periodically probes which address reaches this replica, for as long as the configuration and the startup
    * options disagree.
    */
-  #lookForItself(): void {
+  #probeAddresses(): void {
     const { ownAddress, clock } = this.#settings;
-    const disputed = ownAddress.disputed(this.#state);
-    if (this.#isLooking || this.#stopped || disputed === null) return;
-    this.#isLooking = true;
-    const onSettled = (right: RightAddress): void => {
+    const conflicting = ownAddress.conflicting(this.#state);
+    if (this.#isProbing || this.#stopped || conflicting === null) return;
+    this.#isProbing = true;
+    const onProbed = (result: ProbeResult): void => {
       if (this.#stopped) return;
-      if (right === 'configured') this.#found = disputed;
-      this.#wrong = right === 'given' && this.#found !== disputed ? disputed : null;
-      this.#isMisplaced = this.#differs();
-      this.#lookAgain = clock.setTimer(LOOK_AGAIN_MS, () => {
-        this.#isLooking = false;
-        this.#lookForItself();
+      if (result === 'configured') this.#confirmedAddress = conflicting;
+      this.#staleAddress = result === 'given' && this.#confirmedAddress !== conflicting ? conflicting : null;
+      this.#hasMoved = this.#isConfiguredAddressStale();
+      this.#probeTimer = clock.setTimer(PROBE_INTERVAL_MS, () => {
+        this.#isProbing = false;
+        this.#probeAddresses();
       });
-      this.look();
+      this.afterDrain();
     };
-    const isWell = this.#found === disputed && this.#state.leader !== null;
-    if (isWell) onSettled('configured');
-    else ownAddress.settle(this.#state).then(onSettled, () => onSettled('unknown'));
+    const isConfirmed = this.#confirmedAddress === conflicting && this.#state.leader !== null;
+    if (isConfirmed) onProbed('configured');
+    else ownAddress.probe(this.#state).then(onProbed, () => onProbed('unknown'));
   }
 
-  #tell(): void {
+  #announce(): void {
     this.#timer = null;
     const { role, leader, progress, log } = this.#state;
     const { ownAddress, metadata } = this.#settings;
     const address = ownAddress.in(this.#state);
-    if (address === null || !this.#hasToTell()) return;
+    if (address === null || !this.#needsAnnouncement()) return;
     const request: JoinRequest = { kind: 'JoinRequest', address, metadata, lastLogIndex: log.lastIndex };
     if (role === 'leader') {
-      for (const one of progress) if (this.#isSilent(one)) this.#actions.send(one.member, request);
-      if (this.#isMisplaced) this.#actions.moved(address);
+      for (const one of progress) if (this.#isUnresponsive(one)) this.#actions.send(one.member, request);
+      if (this.#hasMoved) this.#actions.moved(address);
     } else if (leader !== null) this.#actions.send(leader, request);
-    this.look();
+    this.afterDrain();
   }
 
-  #hasToTell(): boolean {
+  #needsAnnouncement(): boolean {
     const { role, leader, progress } = this.#state;
-    if (role === 'leader') return this.#isMisplaced || progress.some((one) => this.#isSilent(one));
-    return this.#isMisplaced && leader !== null;
+    if (role === 'leader') return this.#hasMoved || progress.some((one) => this.#isUnresponsive(one));
+    return this.#hasMoved && leader !== null;
   }
 
-  #isSilent({ contactAt }: RaftState['progress'][number]): boolean {
+  #isUnresponsive({ contactAt }: RaftState['progress'][number]): boolean {
     const { now, options } = this.#state;
     return contactAt === null || now - contactAt > options.electionTimeoutMinMs;
   }
@@ -139,12 +139,12 @@ export class Announcing {
    * Whether the address in the configuration must be corrected. Only an address that the operator specified
    * counts, because a listening address can differ from the name by which peers reach the same socket.
    */
-  #differs(): boolean {
-    const { said } = this.#settings.ownAddress;
+  #isConfiguredAddressStale(): boolean {
+    const { specified } = this.#settings.ownAddress;
     const configured = configuredAddress(this.#state);
-    if (said === null || configured === null || configured !== this.#addressBefore) return false;
-    return said !== configured && configured === this.#wrong;
+    if (specified === null || configured === null || configured !== this.#addressAtStart) return false;
+    return specified !== configured && configured === this.#staleAddress;
   }
 }
 
-const LOOK_AGAIN_MS = 10_000;
+const PROBE_INTERVAL_MS = 10_000;

@@ -10,8 +10,8 @@ import type {
 } from '../../raft/message.ts';
 import type { RaftOptions } from '../../raft/options.ts';
 import type { Transport } from '../../transport/contract.ts';
-import { type BootstrapWaiting, type DifferingList, Founding, sameList } from './founding.ts';
-import { Recognition, saysThatItHoldsNothing } from './recognition.ts';
+import { BootstrapCoordinator, type BootstrapWaiting, type DifferingList, sameList } from './founding.ts';
+import { ExistingClusterDetector, reportsEmptyLog } from './recognition.ts';
 
 export interface BootstrappingSettings {
   readonly self: ReplicaId;
@@ -27,8 +27,8 @@ export interface BootstrappingSettings {
 export interface BootstrappingActions {
   send(to: Envelope['to'], message: Message): void;
   /** Whether this replica belongs to no cluster and may become a member of a new one. */
-  mayTakePart(): boolean;
-  found(configuration: Configuration): void;
+  mayParticipate(): boolean;
+  bootstrap(configuration: Configuration): void;
   /** Called when the members that bootstrap is waiting for, or the reasons, may have changed. */
   changed(): void;
 }
@@ -42,15 +42,15 @@ const LISTS_MAX = 32;
 export class Bootstrapping {
   readonly #settings: BootstrappingSettings;
   readonly #actions: BootstrappingActions;
-  readonly #recognition: Recognition;
-  #founding: Founding | null = null;
+  readonly #detector: ExistingClusterDetector;
+  #coordinator: BootstrapCoordinator | null = null;
   #differing: DifferingList[] = [];
-  #isOver = false;
+  #stopped = false;
 
   constructor(settings: BootstrappingSettings, actions: BootstrappingActions) {
     this.#settings = settings;
     this.#actions = actions;
-    this.#recognition = new Recognition(settings.transport, settings.clock, settings.raft);
+    this.#detector = new ExistingClusterDetector(settings.transport, settings.clock, settings.raft);
   }
 
   /**
@@ -59,64 +59,64 @@ export class Bootstrapping {
    */
   get waiting(): BootstrapWaiting | null {
     const { listed } = this.#settings;
-    if (this.#isOver || listed === null) return null;
-    const knownBy = this.#actions.mayTakePart() ? this.#recognition.knownBy : [];
-    const isHeldUp = this.#founding !== null || this.#differing.length > 0 || knownBy.length > 0;
-    if (!isHeldUp) return null;
+    if (this.#stopped || listed === null) return null;
+    const knownBy = this.#actions.mayParticipate() ? this.#detector.knownBy : [];
+    const isBlocked = this.#coordinator !== null || this.#differing.length > 0 || knownBy.length > 0;
+    if (!isBlocked) return null;
     return {
       members: listed,
-      ...(this.#founding?.waitingFor(this.#differing) ?? { unanswered: [], notEmpty: [] }),
+      ...(this.#coordinator?.waitingFor(this.#differing) ?? { unanswered: [], notEmpty: [] }),
       differing: this.#differing,
       ...(knownBy.length === 0 ? {} : { knownBy }),
     };
   }
 
-  get isFounding(): boolean {
-    return this.#founding !== null;
+  get isCoordinating(): boolean {
+    return this.#coordinator !== null;
   }
 
   /** Starts coordinating the bootstrap if this replica is the first in the list. */
   start(): void {
     const { self, listed, metadata, clock } = this.#settings;
     if (listed === null || listed[0]?.id !== self.id) return;
-    this.#founding = new Founding(listed, { ...self, metadata }, clock, {
+    this.#coordinator = new BootstrapCoordinator(listed, { ...self, metadata }, clock, {
       send: (to, message) => this.#actions.send({ id: to, incarnation: null }, message),
-      found: (configuration) => this.#actions.found(configuration),
-      mayFound: () => this.#differing.length === 0 && this.#recognition.isUnknown(),
+      bootstrap: (configuration) => this.#actions.bootstrap(configuration),
+      mayBootstrap: () => this.#differing.length === 0 && this.#detector.isUnknown(),
       // Every release takes this answer as an instruction to give up its incarnation.
-      release: (who) =>
-        this.#actions.send(who, {
+      release: (replica) =>
+        this.#actions.send(replica, {
           kind: 'JoinAnswer',
           answer: 'boot-went-back',
-          boot: who.boot,
+          boot: replica.boot,
           leader: null,
         }),
       changed: () => this.#actions.changed(),
     });
-    this.#founding.start();
+    this.#coordinator.start();
   }
 
   /** Called when the replica has joined a cluster or its storage is being closed. */
   stop(): void {
-    this.#isOver = true;
-    this.#founding?.stop();
-    this.#founding = null;
+    this.#stopped = true;
+    this.#coordinator?.stop();
+    this.#coordinator = null;
   }
 
   onQuery(envelope: Envelope, { members }: BootstrapQuery): void {
     const { from } = envelope;
     const { listed } = this.#settings;
-    this.#recognition.hear(envelope);
-    const differs = !this.#isOver && listed !== null && !sameList(listed, members);
-    if (differs) this.#noteList({ id: from.id, members });
-    else this.#forgetList(from.id);
+    this.#detector.observe(envelope);
+    const differs = !this.#stopped && listed !== null && !sameList(listed, members);
+    if (differs) this.#recordList({ id: from.id, members });
+    else this.#removeList(from.id);
     // A replica that coordinates a bootstrap is not available for another. Two lists with different first
     // members therefore both wait.
-    const isFree = this.#actions.mayTakePart() && this.#founding === null;
+    const isFree = this.#actions.mayParticipate() && this.#coordinator === null;
     // The coordinator repeats its query. This replica responds once it is sure that no existing cluster lists
     // it.
-    if (isFree && !differs && !this.#recognition.isUnknown()) return;
-    if (isFree) this.#describeItself(from, members);
+    if (isFree && !differs && !this.#detector.isUnknown()) return;
+    if (isFree) this.#sendMetadata(from, members);
     this.#actions.send(from, {
       kind: 'BootstrapAnswer',
       empty: isFree,
@@ -128,37 +128,37 @@ export class Bootstrapping {
    * Sends this replica's metadata in a `JoinRequest`, because `BootstrapAnswer` has no field for it. A
    * coordinator of an earlier release ignores the request.
    */
-  #describeItself(founder: ReplicaId, listed: readonly BootstrapMember[]): void {
+  #sendMetadata(coordinator: ReplicaId, listed: readonly BootstrapMember[]): void {
     const { self, metadata } = this.#settings;
     const address = listed.find(({ id }) => id === self.id)?.address;
     if (address === undefined || Object.keys(metadata).length === 0) return;
-    this.#actions.send(founder, { kind: 'JoinRequest', address, metadata, lastLogIndex: 0 });
+    this.#actions.send(coordinator, { kind: 'JoinRequest', address, metadata, lastLogIndex: 0 });
   }
 
   onAnswer(envelope: Envelope, answer: BootstrapAnswer): void {
     const { id } = envelope.from;
-    if (answer.otherMembers === null) this.#forgetList(id);
-    else this.#noteList({ id, members: answer.otherMembers });
-    this.#founding?.onAnswer(envelope, answer);
+    if (answer.otherMembers === null) this.#removeList(id);
+    else this.#recordList({ id, members: answer.otherMembers });
+    this.#coordinator?.onAnswer(envelope, answer);
   }
 
   /** Inspects a message whose sender may belong to an existing cluster. */
-  hear(envelope: Envelope): void {
-    if (this.#isOver) return;
-    this.#recognition.hear(envelope);
-    this.#founding?.onDescribed(envelope);
+  observe(envelope: Envelope): void {
+    if (this.#stopped) return;
+    this.#detector.observe(envelope);
+    this.#coordinator?.onMetadata(envelope);
     if (envelope.clusterId === null) return;
-    if (saysThatItHoldsNothing(envelope.message)) this.#founding?.onHollow(envelope.from);
+    if (reportsEmptyLog(envelope.message)) this.#coordinator?.onEmptyLog(envelope.from);
     this.#actions.changed();
   }
 
-  #noteList(list: DifferingList): void {
-    if (this.#isOver) return;
+  #recordList(list: DifferingList): void {
+    if (this.#stopped) return;
     this.#differing = [...this.#differing.filter(({ id }) => id !== list.id), list].slice(-LISTS_MAX);
     this.#actions.changed();
   }
 
-  #forgetList(id: NodeId): void {
+  #removeList(id: NodeId): void {
     if (!this.#differing.some((list) => list.id === id)) return;
     this.#differing = this.#differing.filter((list) => list.id !== id);
     this.#actions.changed();

@@ -14,15 +14,15 @@ export function describeWaiting({ knownBy = [], differing, unanswered, notEmpty 
   if (differing.length > 0) {
     return `cluster not bootstrapped: ${namesOf(differing)} and this replica were given different bootstrap lists`;
   }
-  const waits = [
+  const reasons = [
     ...(unanswered.length === 0 ? [] : [`no response yet from ${unanswered.join(', ')}`]),
     ...(notEmpty.length === 0
       ? []
       : [`${notEmpty.join(', ')} already belong to a cluster, or are configured to join one`]),
   ];
-  return waits.length > 0
-    ? `cluster not bootstrapped yet: ${waits.join('; ')}`
+  return reasons.length > 0
+    ? `cluster not bootstrapped yet: ${reasons.join('; ')}`
     : 'cluster not bootstrapped yet: this replica is first waiting to see whether an existing cluster already lists it as a member';
 }
 
-const namesOf = (some: readonly { readonly id: string }[]): string => some.map(({ id }) => id).join(', ');
+const namesOf = (nodes: readonly { readonly id: string }[]): string => nodes.map(({ id }) => id).join(', ');

@@ -20,15 +20,15 @@ import { bootOf } from '../../raft/replication/boots.ts';
 import type { PutAside } from '../../storage/contract.ts';
 import type { Peer, Transport } from '../../transport/contract.ts';
 import type { Boot } from '../boot.ts';
-import { Announcing } from './announcing.ts';
+import { AddressAnnouncer } from './announcing.ts';
 import { Bootstrapping } from './bootstrapping.ts';
 import type { BootstrapWaiting } from './founding.ts';
 import { Joining } from './joining.ts';
 import type { OwnAddress } from './own-address.ts';
-import { isFoundedBy, newClusterId } from './own-cluster-id.ts';
-import { OwnMetadata } from './own-metadata.ts';
+import { isCreatedBy, newClusterId } from './own-cluster-id.ts';
+import { MetadataAnnouncer } from './own-metadata.ts';
 
-export interface EnteringSettings {
+export interface ClusterStartupSettings {
   readonly group: GroupId;
   readonly bootstrap: readonly BootstrapMember[] | null;
   /**
@@ -45,16 +45,16 @@ export interface EnteringSettings {
 }
 
 /** The callbacks that the replica's event loop provides to `ClusterStartup`. */
-export interface EnteringActions {
-  input(give: (now: number) => void): void;
+export interface ClusterStartupActions {
+  input(feedCore: (now: number) => void): void;
   send(envelope: Envelope): void;
   waiting(waiting: BootstrapWaiting): void;
   joining(from: NodeId, answer: JoinAnswer): void;
   retired(): void;
-  bootWentBack(): void;
+  bootRolledBack(): void;
   removed(): void;
   /** Called once if the previous storage was quarantined and the replica has not been readmitted yet. */
-  putAside(aside: PutAside): void;
+  putAside(quarantine: PutAside): void;
   /**
    * Schedules a pass of the replica's loop at the end of this event-loop turn, because there is a new peer to
    * contact or an event to emit.
@@ -69,7 +69,7 @@ export interface OtherGroup {
   readonly name: GroupId;
 }
 
-export interface EnteringAnswer {
+export interface LastJoinAnswer {
   readonly from: NodeId;
   readonly answer: JoinOutcome;
 }
@@ -82,16 +82,16 @@ const CONTACTS_MAX = 32;
  * the moment it starts to, it no longer reports itself as empty; otherwise two bootstrapping nodes could each
  * count the other as a member.
  */
-export class Entering {
+export class ClusterStartup {
   readonly #boot: Boot;
-  readonly #settings: EnteringSettings;
-  readonly #actions: EnteringActions;
+  readonly #settings: ClusterStartupSettings;
+  readonly #actions: ClusterStartupActions;
   readonly #joining: Joining;
-  readonly #announcing: Announcing;
-  readonly #ownMetadata: OwnMetadata;
+  readonly #addressAnnouncer: AddressAnnouncer;
+  readonly #metadataAnnouncer: MetadataAnnouncer;
   readonly #bootstrapping: Bootstrapping;
-  #answer: EnteringAnswer | null = null;
-  #told = '';
+  #answer: LastJoinAnswer | null = null;
+  #lastWaitingJson = '';
   /**
    * Peers that sent their own address and must get responses there, although no local configuration lists
    * that address. Before the first configuration these are bootstrap coordinators, at the addresses in their
@@ -101,11 +101,11 @@ export class Entering {
   #hints: readonly Peer[] = [];
   #begun = false;
   #invitedAt: number | null = null;
-  #putAsideTold = false;
+  #quarantineReported = false;
   #otherGroup: OtherGroup | null = null;
   #stopped = false;
 
-  constructor(boot: Boot, settings: EnteringSettings, actions: EnteringActions) {
+  constructor(boot: Boot, settings: ClusterStartupSettings, actions: ClusterStartupActions) {
     this.#boot = boot;
     this.#settings = settings;
     this.#actions = actions;
@@ -124,7 +124,7 @@ export class Entering {
           actions.joining(from, answer);
         },
         retired: () => actions.retired(),
-        bootWentBack: () => actions.bootWentBack(),
+        bootRolledBack: () => actions.bootRolledBack(),
         removed: () => actions.removed(),
         hintsChanged: () => this.#setHints(),
       },
@@ -133,20 +133,20 @@ export class Entering {
       { self: boot.self, listed: settings.bootstrap, ...settings },
       {
         send: (to, message) => this.#send(to, message),
-        mayTakePart: () => this.#mayTakePart(),
-        found: (configuration) => this.#found(configuration),
+        mayParticipate: () => this.#mayParticipate(),
+        bootstrap: (configuration) => this.#bootstrap(configuration),
         changed: () => actions.wake(),
       },
     );
-    this.#announcing = new Announcing(boot.core.state, settings, {
+    this.#addressAnnouncer = new AddressAnnouncer(boot.core.state, settings, {
       send: (to, message) => this.#send(to, message),
       moved: (address) =>
         actions.input((now) => boot.core.proposeMembership(now, this.#movedTo(address), null)),
     });
     const { clock, metadata } = settings;
-    this.#ownMetadata = new OwnMetadata(boot.core.state, clock, metadata, {
+    this.#metadataAnnouncer = new MetadataAnnouncer(boot.core.state, clock, metadata, {
       send: (to, message) => this.#send(to, message),
-      describe: () => {
+      proposeMetadata: () => {
         const { id, incarnation } = boot.self;
         const change = { update: [{ id, incarnation, metadata }] };
         actions.input((now) => boot.core.proposeMembership(now, change, null, true));
@@ -163,7 +163,7 @@ export class Entering {
   }
 
   /** A leader's latest answer to this replica's join request, or null if there has been none. */
-  get answer(): EnteringAnswer | null {
+  get answer(): LastJoinAnswer | null {
     return this.#answer;
   }
 
@@ -186,27 +186,27 @@ export class Entering {
   }
 
   start(): void {
-    this.#joining.look();
+    this.#joining.afterDrain();
     // The cluster id may be durable although the first entry is not.
-    const mayFound = this.#settings.join === null && !this.#isReplacement() && this.#logIsEmpty();
+    const mayBootstrap = this.#settings.join === null && !this.#isReplacement() && this.#logIsEmpty();
     // A replica that adopted a cluster's id needs the other members to confirm that the cluster never got
     // started. If it is alone in the list, there are none to ask.
-    const isSure = !this.#wasInvited() || (this.#settings.bootstrap ?? []).length > 1;
-    if (mayFound && isSure) this.#bootstrapping.start();
-    else if (!this.#belongsNowhere()) this.#bootstrapping.stop();
+    const canVerify = !this.#wasInvited() || (this.#settings.bootstrap ?? []).length > 1;
+    if (mayBootstrap && canVerify) this.#bootstrapping.start();
+    else if (!this.#hasNoCluster()) this.#bootstrapping.stop();
   }
 
   /** Advances bootstrap, joining and announcements. Called after every drain of the core's effects. */
-  look(): void {
-    if (!this.#putAsideTold) this.#tellPutAside();
+  afterDrain(): void {
+    if (!this.#quarantineReported) this.#reportQuarantine();
     // The replica was admitted after all, to the cluster whose id it had stored before the restart.
-    if (this.#bootstrapping.isFounding && !this.#logIsEmpty()) this.#bootstrapping.stop();
-    this.#noteInvitation();
-    this.#tellIfChanged();
-    this.#forgetContacts();
-    this.#joining.look();
-    this.#announcing.look();
-    this.#ownMetadata.look();
+    if (this.#bootstrapping.isCoordinating && !this.#logIsEmpty()) this.#bootstrapping.stop();
+    this.#trackInvitation();
+    this.#reportWaitingIfChanged();
+    this.#pruneContacts();
+    this.#joining.afterDrain();
+    this.#addressAnnouncer.afterDrain();
+    this.#metadataAnnouncer.afterDrain();
   }
 
   /**
@@ -217,8 +217,8 @@ export class Entering {
     this.#stopped = true;
     this.#bootstrapping.stop();
     this.#joining.stop();
-    this.#announcing.stop();
-    this.#ownMetadata.stop();
+    this.#addressAnnouncer.stop();
+    this.#metadataAnnouncer.stop();
   }
 
   /**
@@ -242,9 +242,9 @@ export class Entering {
       case 'JoinRequest':
         return this.#onJoinRequest(envelope, message);
       default:
-        if (envelope.clusterId === null || !this.#belongsNowhere()) return false;
+        if (envelope.clusterId === null || !this.#hasNoCluster()) return false;
         if (!this.#isInvitation(envelope)) {
-          this.#bootstrapping.hear(envelope);
+          this.#bootstrapping.observe(envelope);
           return false;
         }
         this.#adopt(envelope.clusterId);
@@ -252,13 +252,13 @@ export class Entering {
     }
   }
 
-  #tellPutAside(): void {
+  #reportQuarantine(): void {
     const { putAside } = this.#boot.instance.identity;
     if (putAside !== undefined && this.#logIsEmpty()) this.#actions.putAside(putAside);
-    this.#putAsideTold = true;
+    this.#quarantineReported = true;
   }
 
-  #noteInvitation(): void {
+  #trackInvitation(): void {
     const isInvited = this.#boot.core.state.clusterId !== null && this.#logIsEmpty();
     if (!isInvited) this.#invitedAt = null;
     else this.#invitedAt ??= this.#settings.clock.now();
@@ -267,7 +267,7 @@ export class Entering {
   #onQuery(envelope: Envelope, query: BootstrapQuery): void {
     const { id, incarnation } = envelope.from;
     const address = query.members.find((member) => member.id === id)?.address;
-    if (address !== undefined && !this.#hasConfiguration()) this.#noteContact({ id, incarnation, address });
+    if (address !== undefined && !this.#hasConfiguration()) this.#recordContact({ id, incarnation, address });
     this.#bootstrapping.onQuery(envelope, query);
   }
 
@@ -279,8 +279,8 @@ export class Entering {
     if (state.clusterId === null || this.#logIsEmpty()) {
       // A replica without data admits no other node. Instead it asks to join the cluster of a sender that has
       // data.
-      this.#bootstrapping.hear(envelope);
-      if (clusterId !== null && lastLogIndex > 0) this.#joining.meet(contact);
+      this.#bootstrapping.observe(envelope);
+      if (clusterId !== null && lastLogIndex > 0) this.#joining.addSeed(contact);
       return true;
     }
     // The current leader announces its address when it gets no responses. Only the known boot of that leader
@@ -288,7 +288,7 @@ export class Entering {
     // could win votes.
     const isLeader = state.leader !== null && sameMember(state.leader, from) && clusterId === state.clusterId;
     if (!isLeader || bootOf(state, from) !== from.boot) return false;
-    this.#noteContact(contact);
+    this.#recordContact(contact);
     return true;
   }
 
@@ -308,15 +308,15 @@ export class Entering {
    */
   #wasInvited(): boolean {
     const { clusterId, self } = this.#boot.core.state;
-    return clusterId !== null && !isFoundedBy(self.incarnation, clusterId);
+    return clusterId !== null && !isCreatedBy(self.incarnation, clusterId);
   }
 
   /**
    * Whether this replica may take part in a bootstrap. One that was configured with `join` never does,
    * because the operator wants it to wait for an existing cluster.
    */
-  #mayTakePart(): boolean {
-    return this.#settings.join === null && !this.#isReplacement() && !this.#begun && this.#belongsNowhere();
+  #mayParticipate(): boolean {
+    return this.#settings.join === null && !this.#isReplacement() && !this.#begun && this.#hasNoCluster();
   }
 
   /**
@@ -331,13 +331,13 @@ export class Entering {
     );
   }
 
-  #found(configuration: Configuration): void {
+  #bootstrap(configuration: Configuration): void {
     this.#begun = true;
     this.#bootstrapping.stop();
     if (this.#wasInvited()) {
       // A cluster may exist under the adopted id after all. The replica therefore takes a new incarnation,
       // which has no cluster id, and bootstraps as that server.
-      this.#actions.bootWentBack();
+      this.#actions.bootRolledBack();
       return;
     }
     const { core, instance } = this.#boot;
@@ -363,12 +363,12 @@ export class Entering {
     this.#enter(instance.adoptCluster(clusterId), clusterId, (now) => core.adoptCluster(now, clusterId));
   }
 
-  #enter(durable: Promise<void>, clusterId: ClusterId, give: (now: number) => void): void {
+  #enter(durable: Promise<void>, clusterId: ClusterId, feedCore: (now: number) => void): void {
     durable.then(
       () => {
         if (this.#stopped) return;
         this.#settings.transport.setIdentity({ ...this.#boot.self, clusterId });
-        this.#actions.input(give);
+        this.#actions.input(feedCore);
       },
       (error: unknown) => this.#actions.storageFailed(error),
     );
@@ -378,7 +378,7 @@ export class Entering {
     this.#actions.send(envelopeOf(this.#boot.core.state, to, message));
   }
 
-  #noteContact(contact: Peer): void {
+  #recordContact(contact: Peer): void {
     const { id, incarnation, address } = contact;
     const known = this.#contacts.find((one) => one.id === id);
     if (known?.incarnation === incarnation && known.address === address) return;
@@ -387,14 +387,14 @@ export class Entering {
     this.#setHints();
   }
 
-  #forgetContacts(): void {
+  #pruneContacts(): void {
     const { state } = this.#boot.core;
     if (this.#contacts.length === 0 || !this.#hasConfiguration()) return;
     const { leader } = state;
-    const leads = ({ id, incarnation }: Peer): boolean =>
+    const isLeader = ({ id, incarnation }: Peer): boolean =>
       id === leader?.id && incarnation === leader.incarnation;
-    if (this.#contacts.every(leads)) return;
-    this.#contacts = this.#contacts.filter(leads);
+    if (this.#contacts.every(isLeader)) return;
+    this.#contacts = this.#contacts.filter(isLeader);
     this.#setHints();
   }
 
@@ -412,18 +412,18 @@ export class Entering {
    * Reports the bootstrap's waiting state if it has changed. Call this only from the replica's loop, which
    * first runs after the caller of `open` could attach listeners.
    */
-  #tellIfChanged(): void {
+  #reportWaitingIfChanged(): void {
     const { waiting } = this;
     const text = waiting === null ? '' : JSON.stringify(waiting);
-    if (waiting !== null && text !== this.#told) this.#actions.waiting(waiting);
-    this.#told = text;
+    if (waiting !== null && text !== this.#lastWaitingJson) this.#actions.waiting(waiting);
+    this.#lastWaitingJson = text;
   }
 
   #hasConfiguration(): boolean {
     return currentConfiguration(this.#boot.core.state).voters.length > 0;
   }
 
-  #belongsNowhere(): boolean {
+  #hasNoCluster(): boolean {
     return this.#boot.core.state.clusterId === null && this.#logIsEmpty();
   }
 

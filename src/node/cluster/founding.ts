@@ -5,12 +5,12 @@ import { MEMBER_BYTES_MAX, memberBytes } from '../../raft/membership/membership-
 import type { BootstrapAnswer, BootstrapMember, Envelope, Message } from '../../raft/message.ts';
 import type { KnownBy } from './recognition.ts';
 
-const ASK_EVERY_MS = 200;
+const QUERY_INTERVAL_MS = 200;
 /**
  * How long a member's report of an empty log stays valid. A member with a cluster id and an empty log sends
  * several join requests in this time.
  */
-const HOLLOW_FOR_MS = 1_000;
+const EMPTY_LOG_REPORT_VALID_MS = 1_000;
 
 /** The reasons why a cluster cannot be bootstrapped yet. */
 export interface BootstrapWaiting {
@@ -60,24 +60,24 @@ export function sameList(a: readonly BootstrapMember[], b: readonly BootstrapMem
  * bootstrap. The lost cluster can never commit anything afterwards, even if the coordinator's disk turns up
  * again, because the member identities in its only configuration never send another message.
  */
-export class Founding {
+export class BootstrapCoordinator {
   readonly #members: readonly BootstrapMember[];
   readonly #self: ReplicaId & { readonly metadata: Metadata };
   /** The metadata that the other members sent, keyed by incarnation. */
   readonly #metadata = new Map<Incarnation, Metadata>();
   readonly #clock: Clock;
-  readonly #actions: FoundingActions;
+  readonly #actions: BootstrapCoordinatorActions;
   readonly #empty = new Map<NodeId, Incarnation>();
   readonly #notEmpty = new Set<NodeId>();
   /** The time at which each member last reported that it has a cluster id but an empty log. */
-  readonly #hollowAt = new Map<NodeId, number>();
+  readonly #emptyLogReportedAt = new Map<NodeId, number>();
   #timer: TimerHandle | null = null;
 
   constructor(
     members: readonly BootstrapMember[],
     self: ReplicaId & { readonly metadata: Metadata },
     clock: Clock,
-    actions: FoundingActions,
+    actions: BootstrapCoordinatorActions,
   ) {
     this.#members = members;
     this.#self = self;
@@ -86,12 +86,12 @@ export class Founding {
   }
 
   start(): void {
-    if (this.#foundIfAllAgree()) return;
+    if (this.#bootstrapIfAllAgree()) return;
     this.#actions.changed();
     for (const { id } of this.#others()) {
       if (!this.#empty.has(id)) this.#actions.send(id, { kind: 'BootstrapQuery', members: this.#members });
     }
-    this.#timer = this.#clock.setTimer(ASK_EVERY_MS, () => this.start());
+    this.#timer = this.#clock.setTimer(QUERY_INTERVAL_MS, () => this.start());
   }
 
   stop(): void {
@@ -106,25 +106,26 @@ export class Founding {
     this.#notEmpty.delete(id);
     if (!empty) this.#notEmpty.add(id);
     else if (otherMembers === null) this.#empty.set(id, incarnation);
-    if (this.#foundIfAllAgree()) this.stop();
+    if (this.#bootstrapIfAllAgree()) this.stop();
   }
 
   /**
    * Records a member's metadata, which arrives just before its `BootstrapAnswer`. If the message is lost,
    * `MetadataAnnouncer` supplies the metadata once there is a leader.
    */
-  onDescribed({ from, message }: Envelope): void {
+  onMetadata({ from, message }: Envelope): void {
     if (message.kind !== 'JoinRequest' || !this.#others().some(({ id }) => id === from.id)) return;
     this.#metadata.set(from.incarnation, message.metadata);
   }
 
-  onHollow(who: ReplicaId): void {
+  onEmptyLog(replica: ReplicaId): void {
     const now = this.#clock.now();
-    this.#hollowAt.set(who.id, now);
-    const holdsNothing = ({ id }: BootstrapMember): boolean =>
-      this.#empty.has(id) || now - (this.#hollowAt.get(id) ?? Number.NEGATIVE_INFINITY) <= HOLLOW_FOR_MS;
+    this.#emptyLogReportedAt.set(replica.id, now);
+    const hasNoData = ({ id }: BootstrapMember): boolean =>
+      this.#empty.has(id) ||
+      now - (this.#emptyLogReportedAt.get(id) ?? Number.NEGATIVE_INFINITY) <= EMPTY_LOG_REPORT_VALID_MS;
     const others = this.#others();
-    if (others.some(({ id }) => id === who.id) && others.every(holdsNothing)) this.#actions.release(who);
+    if (others.some(({ id }) => id === replica.id) && others.every(hasNoData)) this.#actions.release(replica);
   }
 
   /**
@@ -141,17 +142,17 @@ export class Founding {
     };
   }
 
-  #foundIfAllAgree(): boolean {
-    if (!this.#actions.mayFound() || this.#others().some(({ id }) => !this.#empty.has(id))) return false;
+  #bootstrapIfAllAgree(): boolean {
+    if (!this.#actions.mayBootstrap() || this.#others().some(({ id }) => !this.#empty.has(id))) return false;
     const voters = this.#members.map(({ id, address }): Member => {
       const isSelf = id === this.#self.id;
       const incarnation = isSelf ? this.#self.incarnation : (this.#empty.get(id) ?? '');
       const metadata = (isSelf ? this.#self.metadata : this.#metadata.get(incarnation)) ?? {};
-      const isSaid =
+      const includeMetadata =
         Object.keys(metadata).length > 0 && memberBytes({ address, metadata }) <= MEMBER_BYTES_MAX;
-      return { id, address, incarnation, ...(isSaid ? { metadata } : {}) };
+      return { id, address, incarnation, ...(includeMetadata ? { metadata } : {}) };
     });
-    this.#actions.found({ id: '1.1', voters, outgoing: [], learners: [], retired: [] });
+    this.#actions.bootstrap({ id: '1.1', voters, outgoing: [], learners: [], retired: [] });
     return true;
   }
 
@@ -160,16 +161,16 @@ export class Founding {
   }
 }
 
-export interface FoundingActions {
+export interface BootstrapCoordinatorActions {
   send(to: NodeId, message: Message): void;
-  found(configuration: Configuration): void;
+  bootstrap(configuration: Configuration): void;
   /**
    * False while any member has a different list, and until it is certain that no existing cluster lists this
    * replica.
    */
-  mayFound(): boolean;
+  mayBootstrap(): boolean;
   /** Instructs a replica with an empty log to give up the cluster id that it adopted. */
-  release(who: ReplicaId): void;
+  release(replica: ReplicaId): void;
   /** Called when the reasons for waiting may have changed. */
   changed(): void;
 }

@@ -7,14 +7,14 @@ import type { BootstrapMember, Envelope, JoinAnswer, JoinRequest } from '../../r
 import type { RaftState } from '../../raft/state.ts';
 import type { Peer } from '../../transport/contract.ts';
 
-const ASK_EVERY_MS = 300;
+const REQUEST_INTERVAL_MS = 300;
 /**
  * The time without a leader, in maximum election timeouts, after which an election is no longer a likely
  * explanation.
  */
 const LEADERLESS_AFTER = 2;
 const TARGETS_MAX = 32;
-const nobody: readonly Peer[] = [];
+const NO_HINTS: readonly Peer[] = [];
 
 export interface JoiningSettings {
   readonly clock: Clock;
@@ -37,7 +37,7 @@ export interface JoiningActions {
    * Called when this incarnation was copied or rolled back. The storage must be wiped and take a new
    * incarnation.
    */
-  bootWentBack(): void;
+  bootRolledBack(): void;
   /** Called when this replica learns that it has been removed from the cluster. */
   removed(): void;
   /** Called when the list of peers to contact has changed. */
@@ -59,15 +59,15 @@ export class Joining {
    * The time since which this replica has had no leader that it can respond to. It is reset when the replica
    * adopts a cluster id.
    */
-  #since: number | null = null;
+  #leaderlessSince: number | null = null;
   #clusterId: ClusterId | null = null;
-  #asking = false;
+  #requesting = false;
   /**
    * Cluster members that contacted this replica although its seed list does not have them at that address.
    */
-  #met: readonly BootstrapMember[] = [];
+  #discovered: readonly BootstrapMember[] = [];
   #leader: BootstrapMember | null = null;
-  #hints: readonly Peer[] = nobody;
+  #hints: readonly Peer[] = NO_HINTS;
   #stopped = false;
 
   constructor(state: RaftState, settings: JoiningSettings, actions: JoiningActions) {
@@ -85,30 +85,32 @@ export class Joining {
   }
 
   /** Starts or stops sending join requests as needed. Called after every drain of the core's effects. */
-  look(): void {
+  afterDrain(): void {
     const dueAt = this.#dueAt();
     if (dueAt === null) {
-      this.#end();
+      this.#stopRequesting();
     } else if (this.#timer === null) {
-      if (holdsNothing(this.#state)) this.#setHints();
+      if (hasEmptyLog(this.#state)) this.#setHints();
       const { clock } = this.#settings;
-      this.#timer = clock.setTimer(Math.max(0, dueAt - clock.now()), () => this.#ask());
+      this.#timer = clock.setTimer(Math.max(0, dueAt - clock.now()), () => this.#sendRequests());
     }
   }
 
   stop(): void {
     this.#stopped = true;
-    this.#end();
+    this.#stopRequesting();
   }
 
   /**
    * Adds a node to send join requests to. Called when a cluster member contacts this replica while it has no
    * data.
    */
-  meet({ id, address }: BootstrapMember): void {
+  addSeed({ id, address }: BootstrapMember): void {
     const known = this.#seeds().find((one) => one.id === id);
     if (known?.address === address) return;
-    this.#met = [...this.#met.filter((one) => one.id !== id), { id, address }].slice(-TARGETS_MAX);
+    this.#discovered = [...this.#discovered.filter((one) => one.id !== id), { id, address }].slice(
+      -TARGETS_MAX,
+    );
     this.#setHints();
   }
 
@@ -121,58 +123,59 @@ export class Joining {
     if (this.#stopped || envelope.to.id !== self.id) return;
     // Without a pending request only `boot-went-back` is accepted. A leader sends it unprompted in reply to a
     // heartbeat response, when this replica has no reason to ask.
-    if (!this.#asking && message.answer !== 'boot-went-back') return;
+    if (!this.#requesting && message.answer !== 'boot-went-back') return;
     // A bootstrap coordinator, which has no cluster id, may release only replicas with an empty log from a
     // cluster that never started (see `BootstrapCoordinator`).
-    if (message.answer === 'boot-went-back' && envelope.clusterId === null && !holdsNothing(this.#state))
+    if (message.answer === 'boot-went-back' && envelope.clusterId === null && !hasEmptyLog(this.#state))
       return;
     this.#actions.answered(envelope.from.id, message);
     const { leader } = message;
-    const isNews = leader?.id !== this.#leader?.id || leader?.address !== this.#leader?.address;
-    if (leader !== null && leader.id !== self.id && isNews) {
+    const isNewLeader = leader?.id !== this.#leader?.id || leader?.address !== this.#leader?.address;
+    if (leader !== null && leader.id !== self.id && isNewLeader) {
       this.#leader = leader;
-      if (this.#hints !== nobody) this.#setHints();
+      if (this.#hints !== NO_HINTS) this.#setHints();
     }
     if (message.answer === 'retired') this.#actions.retired();
-    else if (message.answer === 'boot-went-back') this.#actions.bootWentBack();
-    else if (message.answer === 'waiting-for-operator' && isOut(this.#state)) this.#actions.removed();
+    else if (message.answer === 'boot-went-back') this.#actions.bootRolledBack();
+    else if (message.answer === 'waiting-for-operator' && wasRemoved(this.#state)) this.#actions.removed();
   }
 
   /** Returns the time at which to send the next join request, or null if none is needed. */
   #dueAt(): number | null {
     const state = this.#state;
     if (this.#stopped || state.removed || leaderIsListed(state) || this.#settings.address() === null) {
-      this.#since = null;
+      this.#leaderlessSince = null;
       return null;
     }
-    if (this.#since === null || this.#clusterId !== state.clusterId) this.#since = this.#settings.clock.now();
+    if (this.#leaderlessSince === null || this.#clusterId !== state.clusterId)
+      this.#leaderlessSince = this.#settings.clock.now();
     this.#clusterId = state.clusterId;
-    if (holdsNothing(state)) {
+    if (hasEmptyLog(state)) {
       if (this.#seeds().length === 0) return null;
       // A replica that has adopted a cluster id is already known to the future leader, so it need not ask
       // while the cluster is bootstrapping.
-      if (state.clusterId === null) return this.#since + ASK_EVERY_MS;
+      if (state.clusterId === null) return this.#leaderlessSince + REQUEST_INTERVAL_MS;
     }
     // The leader joined after the end of this log, so its address must be learned before it can get a
     // response.
-    if (state.leader !== null) return this.#since + ASK_EVERY_MS;
+    if (state.leader !== null) return this.#leaderlessSince + REQUEST_INTERVAL_MS;
     if (selfIsSoleVoter(state)) return null;
     // A replica that appears to be removed asks for confirmation at once, because it has no election to wait
     // for.
     const seemsRemoved = state.wasMember && !isMember(currentConfiguration(state), state.self);
-    return this.#since + (seemsRemoved ? 0 : LEADERLESS_AFTER * state.options.electionTimeoutMaxMs);
+    return this.#leaderlessSince + (seemsRemoved ? 0 : LEADERLESS_AFTER * state.options.electionTimeoutMaxMs);
   }
 
-  #ask(): void {
+  #sendRequests(): void {
     this.#timer = null;
     const dueAt = this.#dueAt();
     const address = this.#settings.address();
     if (dueAt === null || address === null || dueAt > this.#settings.clock.now()) {
-      this.look();
+      this.afterDrain();
       return;
     }
-    this.#asking = true;
-    if (this.#hints === nobody) this.#setHints();
+    this.#requesting = true;
+    if (this.#hints === NO_HINTS) this.#setHints();
     const request: JoinRequest = {
       kind: 'JoinRequest',
       address,
@@ -180,7 +183,7 @@ export class Joining {
       lastLogIndex: this.#state.log.lastIndex,
     };
     for (const id of this.#targets()) this.#actions.send(id, request);
-    this.#timer = this.#settings.clock.setTimer(ASK_EVERY_MS, () => this.#ask());
+    this.#timer = this.#settings.clock.setTimer(REQUEST_INTERVAL_MS, () => this.#sendRequests());
   }
 
   #targets(): string[] {
@@ -193,20 +196,20 @@ export class Joining {
   }
 
   #seeds(): readonly BootstrapMember[] {
-    const others = this.#settings.seeds.filter((seed) => !this.#met.some(({ id }) => id === seed.id));
-    return [...this.#met, ...others];
+    const others = this.#settings.seeds.filter((seed) => !this.#discovered.some(({ id }) => id === seed.id));
+    return [...this.#discovered, ...others];
   }
 
-  #end(): void {
+  #stopRequesting(): void {
     if (this.#timer !== null) this.#settings.clock.clearTimer(this.#timer);
     this.#timer = null;
-    if (!this.#asking && this.#hints === nobody) return;
-    this.#asking = false;
+    if (!this.#requesting && this.#hints === NO_HINTS) return;
+    this.#requesting = false;
     // Keep the hints until a configuration supplies addresses. They are the only way to respond to the leader
     // that sends it.
     if (!this.#stopped && currentConfiguration(this.#state).voters.length === 0) return;
     this.#leader = null;
-    this.#hints = nobody;
+    this.#hints = NO_HINTS;
     if (!this.#stopped) this.#actions.hintsChanged();
   }
 
@@ -227,7 +230,7 @@ function leaderIsListed(state: RaftState): boolean {
   return state.leader !== null && isMember(currentConfiguration(state), state.leader);
 }
 
-function holdsNothing({ log }: RaftState): boolean {
+function hasEmptyLog({ log }: RaftState): boolean {
   return log.lastIndex === 0 && log.floorIndex === 0;
 }
 
@@ -235,6 +238,6 @@ function holdsNothing({ log }: RaftState): boolean {
  * Whether a `waiting-for-operator` answer means that this replica was removed. It does not if the replica was
  * never a member, or if it now has a leader: then it was added again and the answer is stale.
  */
-function isOut({ wasMember, leader }: RaftState): boolean {
+function wasRemoved({ wasMember, leader }: RaftState): boolean {
   return wasMember && leader === null;
 }

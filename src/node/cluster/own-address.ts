@@ -34,10 +34,10 @@ export class OwnAddress {
   }
 
   /** The address that the operator specified in the startup options, or null if there is none. */
-  get said(): string | null {
+  get specified(): string | null {
     const { id, address, bootstrap, join, transport } = this.#settings;
-    const isNowhere = transport.listensEverywhere === true && address === transport.address;
-    if (address !== null && !isNowhere) return address;
+    const isWildcard = transport.listensEverywhere === true && address === transport.address;
+    if (address !== null && !isWildcard) return address;
     return (bootstrap ?? join ?? []).find((one) => one.id === id)?.address ?? null;
   }
 
@@ -53,40 +53,43 @@ export class OwnAddress {
    * transport can probe it, otherwise null. Either may be the newer one: an operator may have changed the
    * configuration since the options were written, or the reverse.
    */
-  disputed(state: RaftState): string | null {
+  conflicting(state: RaftState): string | null {
     const configured = configuredAddress(state);
-    const isSettled = this.#settings.transport.foundBy === undefined || configured === this.#given(state);
-    return isSettled ? null : configured;
+    const needsNoProbe = this.#settings.transport.foundBy === undefined || configured === this.#given(state);
+    return needsNoProbe ? null : configured;
   }
 
   /**
    * Probes both the configured address and the one from the startup options. The configured address wins if
    * it reaches this replica, unless the other is reachable more widely.
    */
-  async settle(state: RaftState): Promise<RightAddress> {
+  async probe(state: RaftState): Promise<ProbeResult> {
     const { transport } = this.#settings;
     const configured = configuredAddress(state);
-    const findersAt = async (address: string | null): Promise<number> =>
-      address === null ? 0 : finders.indexOf((await transport.foundBy?.(address)) ?? 'nobody');
-    const [there, here] = await Promise.all([findersAt(configured), findersAt(this.#given(state))]);
-    const isRight = there > 0 && there >= here;
-    this.#confirmed = isRight ? configured : null;
-    if (isRight) return 'configured';
-    return here > there ? 'given' : 'unknown';
+    const reachabilityOf = async (address: string | null): Promise<number> =>
+      address === null ? 0 : reachabilityOrder.indexOf((await transport.foundBy?.(address)) ?? 'nobody');
+    const [atConfigured, atGiven] = await Promise.all([
+      reachabilityOf(configured),
+      reachabilityOf(this.#given(state)),
+    ]);
+    const preferConfigured = atConfigured > 0 && atConfigured >= atGiven;
+    this.#confirmed = preferConfigured ? configured : null;
+    if (preferConfigured) return 'configured';
+    return atGiven > atConfigured ? 'given' : 'unknown';
   }
 
   #given(state: RaftState): string | null {
     const { address, transport } = this.#settings;
-    if (transport.listensEverywhere === true) return this.said ?? lastAddress(state);
+    if (transport.listensEverywhere === true) return this.specified ?? lastAddress(state);
     return address ?? transport.address;
   }
 }
 
 /** The address that a probe found to be correct. `given` is the one from the startup options. */
-export type RightAddress = 'configured' | 'given' | 'unknown';
+export type ProbeResult = 'configured' | 'given' | 'unknown';
 
 /** The probe results, ordered from least to most widely reachable. */
-const finders: readonly FoundBy[] = ['nobody', 'this-machine', 'others'];
+const reachabilityOrder: readonly FoundBy[] = ['nobody', 'this-machine', 'others'];
 
 /** Returns this replica's address in the current configuration, or null if it is not listed. */
 export function configuredAddress(state: RaftState): string | null {

@@ -10,9 +10,9 @@ import type { ClusterId, Incarnation } from '../../raft/identity.ts';
  *
  * Incarnations are random, so ids from two creators are no more likely to collide than fully random ids.
  */
-export function newClusterId(founder: Incarnation, random: Random): ClusterId {
+export function newClusterId(creator: Incarnation, random: Random): ClusterId {
   const bytes = Buffer.from(random.bytes(2 * HALF_BYTES));
-  mix(bytes.subarray(0, HALF_BYTES), founder).copy(bytes, HALF_BYTES);
+  mix(bytes.subarray(0, HALF_BYTES), creator).copy(bytes, HALF_BYTES);
   return bytes.toString('hex');
 }
 
@@ -20,14 +20,14 @@ export function newClusterId(founder: Incarnation, random: Random): ClusterId {
  * Whether this incarnation created the cluster id. False for ids from earlier releases, which are fully
  * random.
  */
-export function isFoundedBy(founder: Incarnation, clusterId: ClusterId): boolean {
+export function isCreatedBy(creator: Incarnation, clusterId: ClusterId): boolean {
   const bytes = Buffer.from(clusterId, 'hex');
-  return mix(bytes.subarray(0, HALF_BYTES), founder).equals(bytes.subarray(HALF_BYTES));
+  return mix(bytes.subarray(0, HALF_BYTES), creator).equals(bytes.subarray(HALF_BYTES));
 }
 
 const HALF_BYTES = 4;
 
-function mix(half: Uint8Array, founder: Incarnation): Buffer {
-  const by = Buffer.from(founder, 'hex');
-  return Buffer.from(half.map((byte, at) => byte ^ (by[at] ?? 0)));
+function mix(half: Uint8Array, creator: Incarnation): Buffer {
+  const mask = Buffer.from(creator, 'hex');
+  return Buffer.from(half.map((byte, at) => byte ^ (mask[at] ?? 0)));
 }

@@ -7,12 +7,12 @@ import type { JoinRequest } from '../../raft/message.ts';
 import type { RaftState } from '../../raft/state.ts';
 
 /** The interval between repeated announcements. A leader of an earlier release ignores them. */
-const TELL_AGAIN_MS = 10_000;
+const RETRY_INTERVAL_MS = 10_000;
 
-export interface OwnMetadataActions {
+export interface MetadataAnnouncerActions {
   send(to: MemberId, message: JoinRequest): void;
   /** Called when this replica is the leader and the configuration lacks its own metadata. */
-  describe(): void;
+  proposeMetadata(): void;
 }
 
 /**
@@ -22,18 +22,18 @@ export interface OwnMetadataActions {
  * `JoinRequest`, which every release understands. Existing metadata is never overwritten, because there is no
  * way to know whether it or the startup options are newer, and an operator can change it.
  */
-export class OwnMetadata {
+export class MetadataAnnouncer {
   readonly #state: RaftState;
   readonly #clock: Clock;
   readonly #metadata: Metadata;
-  readonly #actions: OwnMetadataActions;
+  readonly #actions: MetadataAnnouncerActions;
   #configuration: Configuration | null = null;
   /** This replica's record in the configuration if that record has no metadata, otherwise null. */
-  #undescribed: Member | null = null;
+  #memberWithoutMetadata: Member | null = null;
   #timer: TimerHandle | null = null;
   #stopped = false;
 
-  constructor(state: RaftState, clock: Clock, metadata: Metadata, actions: OwnMetadataActions) {
+  constructor(state: RaftState, clock: Clock, metadata: Metadata, actions: MetadataAnnouncerActions) {
     this.#state = state;
     this.#clock = clock;
     this.#metadata = metadata;
@@ -45,47 +45,47 @@ export class OwnMetadata {
    * Schedules an announcement if the configuration lacks this replica's metadata. Called after every drain of
    * the core's effects.
    */
-  look(): void {
+  afterDrain(): void {
     if (this.#stopped) return;
     const configuration = currentConfiguration(this.#state);
     if (configuration !== this.#configuration) {
       this.#configuration = configuration;
-      const own = members(configuration).find((member) => sameMember(member, this.#state.self));
-      this.#undescribed = own !== undefined && own.metadata === undefined ? own : null;
+      const local = members(configuration).find((member) => sameMember(member, this.#state.self));
+      this.#memberWithoutMetadata = local !== undefined && local.metadata === undefined ? local : null;
       // The leader makes one change at a time, so when several replicas announce together, all but one must
       // retry. Each new configuration restarts the timer.
-      this.#disarm();
+      this.#clearTimer();
     }
-    if (this.#undescribed === null || this.#state.leader === null || this.#timer !== null) return;
-    this.#tellAfter(this.#state.options.electionTimeoutMinMs);
+    if (this.#memberWithoutMetadata === null || this.#state.leader === null || this.#timer !== null) return;
+    this.#announceAfter(this.#state.options.electionTimeoutMinMs);
   }
 
   stop(): void {
     this.#stopped = true;
-    this.#disarm();
+    this.#clearTimer();
   }
 
-  #disarm(): void {
+  #clearTimer(): void {
     if (this.#timer !== null) this.#clock.clearTimer(this.#timer);
     this.#timer = null;
   }
 
-  #tellAfter(delayMs: number): void {
+  #announceAfter(delayMs: number): void {
     this.#timer = this.#clock.setTimer(delayMs, () => {
       this.#timer = null;
-      this.#tell();
+      this.#announce();
     });
   }
 
-  #tell(): void {
+  #announce(): void {
     const { role, leader, log } = this.#state;
-    if (this.#undescribed === null || leader === null) return;
+    if (this.#memberWithoutMetadata === null || leader === null) return;
     // Send the address that is already in the configuration, so that the leader does not take the request for
     // an address change.
-    const { address } = this.#undescribed;
+    const { address } = this.#memberWithoutMetadata;
     const metadata = this.#metadata;
-    if (role === 'leader') this.#actions.describe();
+    if (role === 'leader') this.#actions.proposeMetadata();
     else this.#actions.send(leader, { kind: 'JoinRequest', address, metadata, lastLogIndex: log.lastIndex });
-    this.#tellAfter(TELL_AGAIN_MS);
+    this.#announceAfter(RETRY_INTERVAL_MS);
   }
 }

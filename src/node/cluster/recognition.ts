@@ -10,10 +10,10 @@ export interface KnownBy {
   readonly clusterId: ClusterId;
 }
 
-type Surroundings = Pick<Transport, 'callers' | 'callsAgainWithinMs'>;
+type CallerSource = Pick<Transport, 'callers' | 'callsAgainWithinMs'>;
 
 /** The kinds of message that a node sends only to members of its configuration. */
-const saidToMembers: readonly Message['kind'][] = [
+const memberOnlyKinds: readonly Message['kind'][] = [
   'RequestPreVote',
   'RequestVote',
   'AppendEntries',
@@ -26,7 +26,7 @@ const saidToMembers: readonly Message['kind'][] = [
  * Whether the message shows that its sender has an empty log. A `BootstrapQuery` does: a coordinator that was
  * killed after persisting the cluster id, but before the first entry, sends its queries again.
  */
-export function saysThatItHoldsNothing(message: Message): boolean {
+export function reportsEmptyLog(message: Message): boolean {
   return message.kind === 'BootstrapQuery' || (message.kind === 'JoinRequest' && message.lastLogIndex === 0);
 }
 
@@ -41,20 +41,20 @@ export function saysThatItHoldsNothing(message: Message): boolean {
  * once another server without a cluster has taken its id. That peer's data is gone, and if it had any, it or
  * its leader would have sent this replica a message within an election timeout.
  */
-export class Recognition {
-  readonly #transport: Surroundings;
+export class ExistingClusterDetector {
+  readonly #transport: CallerSource;
   readonly #clock: Clock;
-  readonly #until: number;
-  readonly #known = new Map<NodeId, Acquaintance>();
-  readonly #hollow = new Map<NodeId, ReplicaId>();
+  readonly #waitUntil: number;
+  readonly #known = new Map<NodeId, KnownPeer>();
+  readonly #emptyPeers = new Map<NodeId, ReplicaId>();
 
-  constructor(transport: Surroundings, clock: Clock, { electionTimeoutMaxMs }: RaftOptions) {
+  constructor(transport: CallerSource, clock: Clock, { electionTimeoutMaxMs }: RaftOptions) {
     this.#transport = transport;
     this.#clock = clock;
     // If the transport does not report incoming connections, wait for messages instead. A node without a
     // leader campaigns within this time, and a leader sends more often.
-    const speaksWithinMs = transport.callers === undefined ? 2 * electionTimeoutMaxMs : 0;
-    this.#until = clock.now() + (transport.callsAgainWithinMs ?? 0) + speaksWithinMs;
+    const messageWithinMs = transport.callers === undefined ? 2 * electionTimeoutMaxMs : 0;
+    this.#waitUntil = clock.now() + (transport.callsAgainWithinMs ?? 0) + messageWithinMs;
   }
 
   /**
@@ -70,46 +70,47 @@ export class Recognition {
    */
   isUnknown(): boolean {
     for (const caller of this.#transport.callers?.() ?? []) {
-      if (caller.clusterId === null) this.#forgetCaller(caller);
-      else this.#note(caller, caller.clusterId, false);
+      if (caller.clusterId === null) this.#removeCaller(caller);
+      else this.#record(caller, caller.clusterId, false);
     }
-    return this.#known.size === 0 && this.#clock.now() >= this.#until;
+    return this.#known.size === 0 && this.#clock.now() >= this.#waitUntil;
   }
 
   /**
    * Records what a message reveals about its sender. A sender with a cluster id but an empty log does not
    * count, because it knows this replica only from its operator's list.
    */
-  hear({ from, clusterId, message }: Envelope): void {
-    if (clusterId === null) this.#forgetCaller(from);
-    else if (saysThatItHoldsNothing(message)) {
-      this.#hollow.set(from.id, from);
+  observe({ from, clusterId, message }: Envelope): void {
+    if (clusterId === null) this.#removeCaller(from);
+    else if (reportsEmptyLog(message)) {
+      this.#emptyPeers.set(from.id, from);
       this.#known.delete(from.id);
-    } else if (message.kind === 'JoinRequest' || saidToMembers.includes(message.kind)) {
-      this.#hollow.delete(from.id);
-      this.#note(from, clusterId, true);
+    } else if (message.kind === 'JoinRequest' || memberOnlyKinds.includes(message.kind)) {
+      this.#emptyPeers.delete(from.id);
+      this.#record(from, clusterId, true);
     }
   }
 
-  #note(member: ReplicaId, clusterId: ClusterId, hasSpoken: boolean): void {
-    const hollow = this.#hollow.get(member.id);
-    if (hollow !== undefined && sameMember(hollow, member)) return;
-    const spokeBefore = this.#known.get(member.id)?.hasSpoken === true;
-    this.#known.set(member.id, { clusterId, member, hasSpoken: hasSpoken || spokeBefore });
+  #record(member: ReplicaId, clusterId: ClusterId, sentMessage: boolean): void {
+    const emptyPeer = this.#emptyPeers.get(member.id);
+    if (emptyPeer !== undefined && sameMember(emptyPeer, member)) return;
+    const sentBefore = this.#known.get(member.id)?.sentMessage === true;
+    this.#known.set(member.id, { clusterId, member, sentMessage: sentMessage || sentBefore });
   }
 
-  #forgetCaller(successor: ReplicaId): void {
+  #removeCaller(successor: ReplicaId): void {
     const known = this.#known.get(successor.id);
-    if (known?.hasSpoken === false && !sameMember(known.member, successor)) this.#known.delete(successor.id);
+    if (known?.sentMessage === false && !sameMember(known.member, successor))
+      this.#known.delete(successor.id);
   }
 }
 
-interface Acquaintance {
+interface KnownPeer {
   readonly clusterId: ClusterId;
   readonly member: ReplicaId;
   /**
    * True if the peer sent a message that only a cluster member sends. False if it has only opened a
    * connection.
    */
-  readonly hasSpoken: boolean;
+  readonly sentMessage: boolean;
 }

@@ -8,8 +8,8 @@ import type { ProposeResult } from '../../raft/raft.ts';
 import type { RaftState } from '../../raft/state.ts';
 
 /** A member that forwards proposals, and the answer to its latest request. */
-interface Answered {
-  readonly asker: ReplicaId;
+interface LastAnswer {
+  readonly sender: ReplicaId;
   readonly answer: ProposeAnswer;
 }
 
@@ -18,7 +18,7 @@ export interface ForwardedProposalsActions {
    * Passes forwarded proposals to the Raft core, which applies the same limits as for local ones. Returns
    * null if the core has stopped.
    */
-  propose(proposals: readonly CommandProposal[], handedBy: ReplicaId): ProposeResult | null;
+  propose(proposals: readonly CommandProposal[], forwardedBy: ReplicaId): ProposeResult | null;
   send(to: ReplicaId, answer: ProposeAnswer): void;
 }
 
@@ -43,7 +43,7 @@ export class ForwardedProposals {
   readonly #actions: ForwardedProposalsActions;
   /** The latest term in which this replica was the leader since its storage was last opened. */
   #term: Term = 0;
-  #answered: Answered[] = [];
+  #lastAnswers: LastAnswer[] = [];
 
   constructor(state: RaftState, actions: ForwardedProposalsActions) {
     this.#state = state;
@@ -54,24 +54,24 @@ export class ForwardedProposals {
    * Clears the cached answers when this replica becomes the leader of a new term. Called after every drain of
    * the core's effects, so that no such term is missed.
    */
-  look(): void {
+  trackTerm(): void {
     const { role, hardState } = this.#state;
     if (role !== 'leader' || hardState.term === this.#term) return;
     this.#term = hardState.term;
-    this.#answered = [];
+    this.#lastAnswers = [];
   }
 
   receive(from: ReplicaId, request: ProposeRequest): void {
-    this.look();
+    this.trackTerm();
     if (request.leaderTerm !== this.#term || !isMember(currentConfiguration(this.#state), from)) return;
-    const last = this.#answered.find(({ asker }) => sameMember(asker, from));
+    const last = this.#lastAnswers.find(({ sender }) => sameMember(sender, from));
     const age = last === undefined ? 1 : compare(request.requestId, last.answer.requestId);
     if (age < 0) return;
     const answer = age === 0 && last !== undefined ? last.answer : this.#answerTo(from, request);
     if (answer === null) return;
-    if (answer !== last?.answer && !isOpen(answer)) {
-      this.#answered = this.#answered.filter((one) => one !== last);
-      this.#answered.push({ asker: from, answer });
+    if (answer !== last?.answer && !isProvisional(answer)) {
+      this.#lastAnswers = this.#lastAnswers.filter((one) => one !== last);
+      this.#lastAnswers.push({ sender: from, answer });
     }
     this.#actions.send(from, answer);
   }
@@ -94,7 +94,7 @@ export class ForwardedProposals {
  * Returns true for a `not-received` answer, which must not be cached because the request itself may still
  * arrive.
  */
-function isOpen(answer: ProposeAnswer): boolean {
+function isProvisional(answer: ProposeAnswer): boolean {
   return !answer.accepted && answer.reason === 'not-received';
 }
 

@@ -8,10 +8,10 @@ import { leaderOf } from '../observing/status.ts';
 import type { OutgoingProposals } from '../requests/outgoing-proposals.ts';
 import { overloadedAt } from '../requests/proposal-refusal.ts';
 import type { QueuedProposal } from '../requests/queued-proposal.ts';
-import { askWhetherItTakesProposals, whatItSaid } from './understanding.ts';
+import { forwardingProbe, parseProbeAnswer } from './understanding.ts';
 
 /** A forwarding request that the leader has not answered yet. */
-interface Handed {
+interface InFlightRequest {
   readonly requestId: RequestId;
   readonly to: ReplicaId;
   readonly term: Term;
@@ -54,14 +54,14 @@ export class Forwarder {
   readonly #clock: Clock;
   readonly #outgoing: OutgoingProposals;
   readonly #actions: ForwarderActions;
-  #handed: Handed | null = null;
+  #inFlight: InFlightRequest | null = null;
   #lastSequence = 0;
   /**
    * The known state of the leader of `term`. `takes` says whether it accepts forwarded proposals, and is null
    * until it has answered the capability probe.
    */
   #leader: { readonly term: Term; readonly takes: boolean | null; readonly isDeposed: boolean } =
-    unknownIn(0);
+    unprobedLeader(0);
   /**
    * The retry timer. It is set while the forwarder waits for an answer from the leader, or pauses before
    * resending.
@@ -78,37 +78,41 @@ export class Forwarder {
   /**
    * Reacts to leader changes and forwards waiting proposals. Called after every drain of the core's effects.
    */
-  look(): void {
-    if (this.#handed === null && this.#outgoing.isEmpty) return;
+  afterDrain(): void {
+    if (this.#inFlight === null && this.#outgoing.isEmpty) return;
     const { term } = this.#state.hardState;
     const leader = leaderOf(this.#state);
-    if (this.#handed !== null && this.#handed.term !== term && leader !== null) {
-      this.#leaveInDoubt(`${this.#handed.to.id} leads no more, and has not said whether it took it`);
+    if (this.#inFlight !== null && this.#inFlight.term !== term && leader !== null) {
+      this.#failAsUnknown(`${this.#inFlight.to.id} leads no more, and has not said whether it took it`);
     }
     if (this.#outgoing.isEmpty) return;
     if (leader === null || this.#state.role === 'leader') {
-      this.#outgoing.giveBack();
+      this.#outgoing.returnToQueue();
       return;
     }
     if (this.#leader.term !== term) {
-      this.#leader = unknownIn(term);
-      if (this.#handed === null) this.#disarm();
+      this.#leader = unprobedLeader(term);
+      if (this.#inFlight === null) this.#disarm();
     }
-    if (this.#timer === null && !this.#leader.isDeposed) this.#handNext();
+    if (this.#timer === null && !this.#leader.isDeposed) this.#forwardNext();
   }
 
   onAnswer(from: ReplicaId, answer: ProposeAnswer): void {
-    const handed = this.#handed;
-    if (handed === null || !isSame(handed.requestId, answer.requestId) || !sameMember(handed.to, from))
+    const inFlight = this.#inFlight;
+    if (
+      inFlight === null ||
+      !isSameRequestId(inFlight.requestId, answer.requestId) ||
+      !sameMember(inFlight.to, from)
+    )
       return;
     if (!answer.accepted && answer.reason === 'not-received') {
-      handed.isLost = true;
+      inFlight.isLost = true;
       return;
     }
-    this.#handed = null;
+    this.#inFlight = null;
     this.#disarm();
-    if (answer.accepted) this.#outgoing.appended(handed.proposals, answer.first);
-    else this.#onRefused(handed, answer);
+    if (answer.accepted) this.#outgoing.appended(inFlight.proposals, answer.first);
+    else this.#onRefused(inFlight, answer);
     this.#outgoing.settled();
     this.#actions.wake();
   }
@@ -119,13 +123,13 @@ export class Forwarder {
    * @returns false if the message is an ordinary repair answer.
    */
   onRepairAnswer(from: ReplicaId, answer: RepairAnswer): boolean {
-    const said = whatItSaid(answer);
-    if (said === null) return false;
+    const probeResult = parseProbeAnswer(answer);
+    if (probeResult === null) return false;
     const { hardState, leader } = this.#state;
-    const isOfLeader = leader !== null && sameMember(leader, from) && said.term === hardState.term;
-    if (isOfLeader && this.#leader.term === said.term && this.#leader.takes === null) {
-      this.#leader = { ...this.#leader, takes: said.takes };
-      if (this.#handed === null) this.#disarm();
+    const isOfLeader = leader !== null && sameMember(leader, from) && probeResult.term === hardState.term;
+    if (isOfLeader && this.#leader.term === probeResult.term && this.#leader.takes === null) {
+      this.#leader = { ...this.#leader, takes: probeResult.takes };
+      if (this.#inFlight === null) this.#disarm();
       this.#actions.wake();
     }
     return true;
@@ -136,15 +140,15 @@ export class Forwarder {
    */
   stop(): void {
     this.#disarm();
-    if (this.#handed !== null) {
-      this.#leaveInDoubt(
-        `this replica stopped or reopened its storage before ${this.#handed.to.id} confirmed the forwarded command`,
+    if (this.#inFlight !== null) {
+      this.#failAsUnknown(
+        `this replica stopped or reopened its storage before ${this.#inFlight.to.id} confirmed the forwarded command`,
       );
     }
-    this.#outgoing.giveBack();
+    this.#outgoing.returnToQueue();
   }
 
-  #handNext(): void {
+  #forwardNext(): void {
     const { hardState, owed, stall, self } = this.#state;
     const to = owed.acknowledgement?.leader;
     if (to === undefined) return;
@@ -158,40 +162,42 @@ export class Forwarder {
       return;
     }
     if (this.#leader.takes === null) {
-      this.#actions.send(to, askWhetherItTakesProposals(hardState.term));
+      this.#actions.send(to, forwardingProbe(hardState.term));
     } else {
       const proposals = this.#outgoing.next();
       if (proposals.length === 0) return;
       this.#lastSequence += 1;
       const requestId = { boot: self.boot, sequence: this.#lastSequence };
-      this.#handed = { requestId, to, term: hardState.term, proposals, isLost: true };
-      this.#sendHanded(this.#handed);
+      this.#inFlight = { requestId, to, term: hardState.term, proposals, isLost: true };
+      this.#sendInFlight(this.#inFlight);
     }
     this.#arm();
   }
 
-  #sendHanded(handed: Handed): void {
-    const { requestId, to, term } = handed;
-    const proposals = handed.isLost ? handed.proposals.map(({ kind, payload }) => ({ kind, payload })) : [];
-    handed.isLost = false;
+  #sendInFlight(inFlight: InFlightRequest): void {
+    const { requestId, to, term } = inFlight;
+    const proposals = inFlight.isLost
+      ? inFlight.proposals.map(({ kind, payload }) => ({ kind, payload }))
+      : [];
+    inFlight.isLost = false;
     this.#actions.send(to, { kind: 'ProposeRequest', requestId, leaderTerm: term, proposals });
   }
 
-  #onRefused({ to, proposals }: Handed, { reason }: ProposalsRefused): void {
+  #onRefused({ to, proposals }: InFlightRequest, { reason }: ProposalsRefused): void {
     if (reason === 'not-leader') {
       this.#leader = { ...this.#leader, isDeposed: true };
-      this.#outgoing.putBack(proposals);
+      this.#outgoing.requeue(proposals);
     } else if (reason === 'transferring-leadership') {
-      this.#outgoing.putBack(proposals);
+      this.#outgoing.requeue(proposals);
       this.#arm();
     } else if (reason !== 'not-received') {
       for (const { request } of proposals) request.fail(overloadedAt(to.id, reason));
     }
   }
 
-  #leaveInDoubt(why: string): void {
-    const proposals = this.#handed?.proposals ?? [];
-    this.#handed = null;
+  #failAsUnknown(why: string): void {
+    const proposals = this.#inFlight?.proposals ?? [];
+    this.#inFlight = null;
     this.#disarm();
     this.#outgoing.settled();
     for (const { request } of proposals) {
@@ -202,11 +208,11 @@ export class Forwarder {
   #arm(): void {
     this.#timer = this.#clock.setTimer(this.#state.options.heartbeatIntervalMs, () => {
       this.#timer = null;
-      if (this.#handed === null) {
+      if (this.#inFlight === null) {
         this.#actions.wake();
         return;
       }
-      this.#sendHanded(this.#handed);
+      this.#sendInFlight(this.#inFlight);
       this.#arm();
     });
   }
@@ -217,6 +223,7 @@ export class Forwarder {
   }
 }
 
-const unknownIn = (term: Term) => ({ term, takes: null, isDeposed: false });
+const unprobedLeader = (term: Term) => ({ term, takes: null, isDeposed: false });
 
-const isSame = (a: RequestId, b: RequestId): boolean => a.boot === b.boot && a.sequence === b.sequence;
+const isSameRequestId = (a: RequestId, b: RequestId): boolean =>
+  a.boot === b.boot && a.sequence === b.sequence;

@@ -8,11 +8,11 @@ import type { Instruments } from '../observing/instruments.ts';
 import type { OutgoingProposals } from '../requests/outgoing-proposals.ts';
 import { ForwardedProposals } from './forwarded-proposals.ts';
 import { Forwarder } from './forwarder.ts';
-import { sayThatProposalsAreTaken } from './understanding.ts';
+import { answerForwardingProbe } from './understanding.ts';
 
 /** Callbacks from proposal forwarding into the replica's event loop. */
 export interface ForwardingActions {
-  input(give: (now: number, core: Raft) => void): void;
+  input(feed: (now: number, core: Raft) => void): void;
   send(envelope: Envelope): void;
   /** Schedules a drain of the core's effects at the end of this event-loop turn. */
   wake(): void;
@@ -42,10 +42,10 @@ export class Forwarding {
     this.#forwarder = new Forwarder(state, clock, outgoing, { send, wake: () => actions.wake() });
     this.#forwarded = new ForwardedProposals(state, {
       send,
-      propose: (proposals, handedBy) => {
+      propose: (proposals, forwardedBy) => {
         let result: ReturnType<Raft['propose']> | null = null;
         actions.input((now, core) => {
-          result = core.propose(now, proposals, handedBy);
+          result = core.propose(now, proposals, forwardedBy);
           if (result.accepted) instruments.appended(proposals.length, result);
         });
         return result;
@@ -57,9 +57,9 @@ export class Forwarding {
    * Lets both sides of forwarding react to the core's new state. Called after every drain of the core's
    * effects.
    */
-  look(): void {
-    this.#forwarded.look();
-    this.#forwarder.look();
+  afterDrain(): void {
+    this.#forwarded.trackTerm();
+    this.#forwarder.afterDrain();
   }
 
   stop(): void {
@@ -75,24 +75,24 @@ export class Forwarding {
     const { from, message } = envelope;
     switch (message.kind) {
       case 'ProposeRequest':
-        if (this.#isForThis(envelope)) this.#forwarded.receive(from, message);
+        if (this.#isForThisReplica(envelope)) this.#forwarded.receive(from, message);
         return true;
       case 'ProposeAnswer':
-        if (this.#isForThis(envelope)) this.#forwarder.onAnswer(from, message);
+        if (this.#isForThisReplica(envelope)) this.#forwarder.onAnswer(from, message);
         return true;
       case 'RepairRequest': {
-        const answer = sayThatProposalsAreTaken(message);
-        if (answer !== null && this.#isForThis(envelope)) this.#send(from, answer);
+        const answer = answerForwardingProbe(message);
+        if (answer !== null && this.#isForThisReplica(envelope)) this.#send(from, answer);
         return answer !== null;
       }
       case 'RepairAnswer':
-        return this.#isForThis(envelope) && this.#forwarder.onRepairAnswer(from, message);
+        return this.#isForThisReplica(envelope) && this.#forwarder.onRepairAnswer(from, message);
       default:
         return false;
     }
   }
 
-  #isForThis({ clusterId, group, to }: Envelope): boolean {
+  #isForThisReplica({ clusterId, group, to }: Envelope): boolean {
     const { state } = this.#boot.core;
     const { self } = state;
     const isOfCluster = clusterId !== null && clusterId === state.clusterId && group === state.group;

@@ -12,17 +12,17 @@ import type { RepairAnswer, RepairRequest } from '../../raft/message.ts';
  * restart ends its leadership. If the leader is restarted as an older release, the transport detects this per
  * connection (`TcpOutbound.takesProposals`) until the other replicas notice the restart.
  */
-const ENTRY = Number.MAX_SAFE_INTEGER;
+const PROBE_INDEX = Number.MAX_SAFE_INTEGER;
 /** A boot number that no replica ever has, so a probe cannot be confused with a real repair request. */
 const NO_BOOT = 0;
 
-export function askWhetherItTakesProposals(term: number): RepairRequest {
+export function forwardingProbe(term: number): RepairRequest {
   return {
     kind: 'RepairRequest',
     requestId: { boot: NO_BOOT, sequence: term },
-    from: ENTRY,
-    to: ENTRY,
-    anchor: { index: ENTRY, term },
+    from: PROBE_INDEX,
+    to: PROBE_INDEX,
+    anchor: { index: PROBE_INDEX, term },
     bytesMax: 1,
   };
 }
@@ -31,14 +31,16 @@ export function askWhetherItTakesProposals(term: number): RepairRequest {
  * Answers that this replica accepts forwarded proposals. Returns null if the request is not a capability
  * probe.
  */
-export function sayThatProposalsAreTaken({ requestId, from }: RepairRequest): RepairAnswer | null {
-  return requestId.boot === NO_BOOT && from === ENTRY
+export function answerForwardingProbe({ requestId, from }: RepairRequest): RepairAnswer | null {
+  return requestId.boot === NO_BOOT && from === PROBE_INDEX
     ? { kind: 'RepairAnswer', requestId, held: false, reason: 'compacted' }
     : null;
 }
 
 /** Parses the answer to a capability probe. Returns null for an ordinary repair answer. */
-export function whatItSaid(answer: RepairAnswer): { readonly term: number; readonly takes: boolean } | null {
+export function parseProbeAnswer(
+  answer: RepairAnswer,
+): { readonly term: number; readonly takes: boolean } | null {
   const { requestId, held } = answer;
   if (requestId.boot !== NO_BOOT || held) return null;
   return { term: requestId.sequence, takes: answer.reason === 'compacted' };

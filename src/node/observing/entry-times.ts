@@ -42,7 +42,7 @@ export class EntryTimes {
    */
   begin(batch: Slot): void {
     while (this.#size > 0 && this.#at(this.#size - 1).to >= batch.from) this.#size -= 1;
-    if (this.#size === SLOTS) this.#shareSlots();
+    if (this.#size === SLOTS) this.#mergeSlots();
     if (this.#size === 0) this.#head = 0;
     this.#slots[(this.#head + this.#size) % SLOTS] = batch;
     this.#size += 1;
@@ -70,26 +70,26 @@ export class EntryTimes {
   }
 
   /** Merges neighbouring slots of the same term in twos. If no slots can be merged, the oldest is dropped. */
-  #shareSlots(): void {
-    const shared: Slot[] = [];
-    let isShared = true;
+  #mergeSlots(): void {
+    const merged: Slot[] = [];
+    let lastIsMerged = true;
     for (let position = 0; position < this.#size; position += 1) {
       const slot = this.#at(position);
-      const last = shared.at(-1);
-      if (!isShared && last?.term === slot.term) {
+      const last = merged.at(-1);
+      if (!lastIsMerged && last?.term === slot.term) {
         const count = last.count + slot.count;
         const since = (last.since * last.count + slot.since * slot.count) / count;
-        shared[shared.length - 1] = { from: last.from, to: slot.to, term: slot.term, count, since };
-        isShared = true;
+        merged[merged.length - 1] = { from: last.from, to: slot.to, term: slot.term, count, since };
+        lastIsMerged = true;
       } else {
-        shared.push(slot);
-        isShared = false;
+        merged.push(slot);
+        lastIsMerged = false;
       }
     }
-    if (shared.length === SLOTS) shared.shift();
+    if (merged.length === SLOTS) merged.shift();
     this.#head = 0;
-    this.#size = shared.length;
-    this.#slots = shared;
+    this.#size = merged.length;
+    this.#slots = merged;
   }
 
   #at(position: number): Slot {

@@ -10,7 +10,10 @@ import type { BootstrapWaiting } from '../cluster/founding.ts';
 import type { LogRepaired } from '../storage/log-repair.ts';
 
 /** The payload of a core event: the event without its `kind`. */
-type Told<Kind extends RaftEvent['kind']> = Omit<Extract<RaftEvent, { readonly kind: Kind }>, 'kind'>;
+type CoreEventPayload<Kind extends RaftEvent['kind']> = Omit<
+  Extract<RaftEvent, { readonly kind: Kind }>,
+  'kind'
+>;
 
 /** The events that a `RaftNode` emits, mapping each name to its listener's arguments. */
 export interface RaftNodeEvents {
@@ -36,10 +39,10 @@ export interface RaftNodeEvents {
     },
   ];
   /** Another node asked this replica to admit it to the cluster. Emitted again when the answer changes. */
-  newcomer: [Told<'newcomer'>];
+  newcomer: [CoreEventPayload<'newcomer'>];
   /** A membership change made progress. Emitted on the leader. */
-  'membership-progress': [Told<'membership-progress'>];
-  'membership-ended': [Told<'membership-ended'>];
+  'membership-progress': [CoreEventPayload<'membership-progress'>];
+  'membership-ended': [CoreEventPayload<'membership-ended'>];
   /** This replica was removed from the cluster, and stops. */
   removed: [{ readonly configuration: Configuration }];
   /** A snapshot of the state machine is durable. */
@@ -60,16 +63,16 @@ export interface RaftNodeEvents {
     { readonly index: Index; readonly term: Term; readonly error: unknown; readonly isReplaced: boolean },
   ];
   /** A snapshot from the leader replaced the log up to `index`. */
-  'snapshot-installed': [Told<'snapshot-installed'>];
+  'snapshot-installed': [CoreEventPayload<'snapshot-installed'>];
   /** Reports the progress of sending a snapshot to a peer. Emitted on the leader. */
-  'snapshot-transfer': [Told<'snapshot-transfer'>];
-  'log-compacted': [Told<'log-compacted'>];
+  'snapshot-transfer': [CoreEventPayload<'snapshot-transfer'>];
+  'log-compacted': [CoreEventPayload<'log-compacted'>];
   /** This leader began to transfer leadership to `to`, and accepts no proposals in the meantime. */
-  'leadership-transfer-begun': [Told<'leadership-transfer-begun'>];
+  'leadership-transfer-begun': [CoreEventPayload<'leadership-transfer-begun'>];
   /**
    * A leadership transfer ended. This replica either stepped down (`stepped-down`) or is still the leader.
    */
-  'leadership-transfer-ended': [Told<'leadership-transfer-ended'>];
+  'leadership-transfer-ended': [CoreEventPayload<'leadership-transfer-ended'>];
   /**
    * The storage or the state machine is stalled: no pending write, or no command being applied, has finished
    * for `forMs`. A leader transfers leadership if it can.
@@ -81,7 +84,7 @@ export interface RaftNodeEvents {
    * This leader should transfer leadership for the reason in `stalled`, but no voter is fit to take over, so
    * it remains the leader.
    */
-  'no-transfer-target': [Told<'no-transfer-target'>];
+  'no-transfer-target': [CoreEventPayload<'no-transfer-target'>];
   /** A write, sync or read failed; the storage is being reopened. */
   'storage-failed': [{ readonly error: unknown }];
   /** An attempt to reopen the storage failed. The next attempt follows after `retryInMs`. */

@@ -19,10 +19,10 @@ export interface RequestTally {
 type Drops = RaftState['drops'];
 
 /** The part of the core's state that `Instruments` reads. */
-type Looked = Pick<RaftState, 'commitIndex' | 'durable' | 'log' | 'drops'>;
+type ObservedState = Pick<RaftState, 'commitIndex' | 'durable' | 'log' | 'drops'>;
 
-interface Seen {
-  readonly state: Looked;
+interface Observed {
+  readonly state: ObservedState;
   durableIndex: Index;
   commitIndex: Index;
 }
@@ -56,7 +56,7 @@ export class Instruments {
   readonly #applying = new EntryTimes(this.latencies.apply);
   readonly #dropsBefore: Drops = {};
   /** The core state that was last observed, with its durable and commit indexes at that time. */
-  #seen: Seen | null = null;
+  #observed: Observed | null = null;
 
   constructor(node: NodeMessage, clock: Clock) {
     this.node = node;
@@ -111,16 +111,16 @@ export class Instruments {
    * Records which entries have become durable or committed. Called once per drain, before any of the core's
    * effects are executed.
    */
-  look(state: Looked): void {
+  observe(state: ObservedState): void {
     const { commitIndex, durable, log } = state;
-    const seen = this.#see(state);
-    const hasNews =
-      commitIndex > seen.commitIndex ||
-      durable.index !== seen.durableIndex ||
+    const observed = this.#track(state);
+    const hasChanges =
+      commitIndex > observed.commitIndex ||
+      durable.index !== observed.durableIndex ||
       this.#appending.hasReached(durable.index) ||
       this.#committing.hasReached(commitIndex) ||
       this.#applying.hasReached(log.floorIndex);
-    if (!hasNews) return;
+    if (!hasChanges) return;
     const now = this.clock.now();
     const term = (index: Index): Term | null => termAt(log, index);
     this.#appending.reach(durable.index, now, term);
@@ -128,13 +128,14 @@ export class Instruments {
     // Entries still waiting at or below the floor (compaction point) were replaced by a snapshot and will
     // never be applied, so they are dropped unmeasured.
     this.#applying.reach(log.floorIndex, now, () => null);
-    if (durable.index > seen.durableIndex) this.#tell('persist', state, seen.durableIndex + 1, durable.index);
-    if (commitIndex > seen.commitIndex) {
-      this.#waitForApply(state, seen.commitIndex + 1, now);
-      this.#tell('commit', state, seen.commitIndex + 1, commitIndex);
+    if (durable.index > observed.durableIndex)
+      this.#publish('persist', state, observed.durableIndex + 1, durable.index);
+    if (commitIndex > observed.commitIndex) {
+      this.#waitForApply(state, observed.commitIndex + 1, now);
+      this.#publish('commit', state, observed.commitIndex + 1, commitIndex);
     }
-    seen.durableIndex = durable.index;
-    seen.commitIndex = commitIndex;
+    observed.durableIndex = durable.index;
+    observed.commitIndex = commitIndex;
   }
 
   /** Records that the state machine finished applying this entry. */
@@ -152,18 +153,18 @@ export class Instruments {
    */
   drops(): Drops {
     const drops = { ...this.#dropsBefore };
-    addDrops(drops, this.#seen?.state.drops ?? {});
+    addDrops(drops, this.#observed?.state.drops ?? {});
     return drops;
   }
 
-  #see(state: Looked): Seen {
-    if (this.#seen?.state === state) return this.#seen;
-    addDrops(this.#dropsBefore, this.#seen?.state.drops ?? {});
-    this.#seen = { state, durableIndex: state.durable.index, commitIndex: state.commitIndex };
-    return this.#seen;
+  #track(state: ObservedState): Observed {
+    if (this.#observed?.state === state) return this.#observed;
+    addDrops(this.#dropsBefore, this.#observed?.state.drops ?? {});
+    this.#observed = { state, durableIndex: state.durable.index, commitIndex: state.commitIndex };
+    return this.#observed;
   }
 
-  #waitForApply({ log, commitIndex }: Looked, firstIndex: Index, now: number): void {
+  #waitForApply({ log, commitIndex }: ObservedState, firstIndex: Index, now: number): void {
     const from = Math.max(firstIndex, log.floorIndex + 1);
     const term = termAt(log, commitIndex);
     if (from > commitIndex || term === null) return;
@@ -174,7 +175,7 @@ export class Instruments {
    * Publishes one message per term in the range, so that a subscriber can distinguish an entry from one that
    * overwrote it.
    */
-  #tell(stage: 'persist' | 'commit', { log }: Looked, from: Index, to: Index): void {
+  #publish(stage: 'persist' | 'commit', { log }: ObservedState, from: Index, to: Index): void {
     if (!channels[stage].hasSubscribers) return;
     for (const [position, { term, firstIndex }] of log.runs.entries()) {
       const lastIndex = (log.runs[position + 1]?.firstIndex ?? log.lastIndex + 1) - 1;

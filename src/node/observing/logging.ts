@@ -1,6 +1,6 @@
 import type { EventEmitter } from 'node:events';
 import type { Logger } from 'pino';
-import { describeHandicap } from '../../raft/election/stall.ts';
+import { describeImpairment } from '../../raft/election/stall.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { JoinOutcome } from '../../raft/message.ts';
 import type { TransportEvent } from '../../transport/contract.ts';
@@ -32,8 +32,8 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger): v
     ),
   );
   node.on('bootstrap-waiting', (event) => {
-    const isAmiss = event.differing.length > 0 || event.knownBy !== undefined;
-    logger[isAmiss ? 'warn' : 'info'](event, describeWaiting(event));
+    const needsAttention = event.differing.length > 0 || event.knownBy !== undefined;
+    logger[needsAttention ? 'warn' : 'info'](event, describeWaiting(event));
   });
   // Join requests are sent and answered several times a second, so log an answer only when it changes.
   const answers = new Map<NodeId, JoinOutcome>();
@@ -86,7 +86,7 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger): v
   node.on('no-transfer-target', (event) =>
     logger.error(
       event,
-      `${describeHandicap(event.stalled)}, and no other voter is fit to take over as leader`,
+      `${describeImpairment(event.stalled)}, and no other voter is fit to take over as leader`,
     ),
   );
   node.on('storage-failed', ({ error }) => logger.error({ err: error }, 'the storage failed; reopening it'));

@@ -125,17 +125,17 @@ export function metricsOf(sources: MetricSources): Metrics {
     storage_write_latency_seconds: latencies.storageWrite.value(),
     storage_sync_latency_seconds: storage.syncLatency,
 
-    raft_peer_match_lag: ofPeers(progress, ({ matchIndex }) => Math.max(0, state.log.lastIndex - matchIndex)),
-    raft_peer_inflight_messages: ofPeers(progress, ({ inflight }) => inflight.length),
-    raft_peer_inflight_bytes: ofPeers(progress, ({ inflightBytes }) => inflightBytes),
+    raft_peer_match_lag: perPeer(progress, ({ matchIndex }) => Math.max(0, state.log.lastIndex - matchIndex)),
+    raft_peer_inflight_messages: perPeer(progress, ({ inflight }) => inflight.length),
+    raft_peer_inflight_bytes: perPeer(progress, ({ inflightBytes }) => inflightBytes),
     raft_peer_mode: progress.map((peer) => ({ labels: { ...labelsOf(peer), mode: peer.mode }, value: 1 })),
-    raft_peer_contact_age_seconds: ofPeers(progress, ({ contactAt }) =>
+    raft_peer_contact_age_seconds: perPeer(progress, ({ contactAt }) =>
       contactAt === null ? null : secondsBetween(contactAt, state.rests ? state.now : now),
     ),
-    raft_peer_snapshot_acknowledged_bytes: ofPeers(progress, ({ transfer }) =>
+    raft_peer_snapshot_acknowledged_bytes: perPeer(progress, ({ transfer }) =>
       transfer === null ? null : (transfer.acknowledgedOffset ?? 0),
     ),
-    raft_peer_snapshot_size_bytes: ofPeers(progress, ({ transfer }) => transfer?.snapshot.size ?? null),
+    raft_peer_snapshot_size_bytes: perPeer(progress, ({ transfer }) => transfer?.snapshot.size ?? null),
 
     raft_snapshot_index: state.snapshot?.index ?? 0,
     raft_snapshot_bytes: state.snapshot?.size ?? 0,
@@ -182,7 +182,7 @@ export function metricsOf(sources: MetricSources): Metrics {
   };
 }
 
-const bit = (truth: boolean): number => (truth ? 1 : 0);
+const bit = (flag: boolean): number => (flag ? 1 : 0);
 
 function secondsBetween(fromMs: number, toMs: number): number {
   return Math.max(0, toMs - fromMs) / 1000;
@@ -207,12 +207,12 @@ function labelsOf({ member }: Progress): PeerLabels {
 }
 
 /** Returns one sample per peer, omitting the peers for which `value` returns null. */
-function ofPeers(
+function perPeer(
   peers: readonly Progress[],
   value: (peer: Progress) => number | null,
 ): MetricSample<keyof PeerLabels>[] {
   return peers.flatMap((peer) => {
-    const found = value(peer);
-    return found === null ? [] : [{ labels: labelsOf(peer), value: found }];
+    const sample = value(peer);
+    return sample === null ? [] : [{ labels: labelsOf(peer), value: sample }];
   });
 }

@@ -26,7 +26,7 @@ export const noQuorum: QuorumStatus = { reachable: false, missing: [] };
  * How long contact counts as recent, in maximum election timeouts. Within this time a replica that campaigns
  * gets a message from every live voter, and a follower gets one from its leader.
  */
-const HEARD_WITHIN = 2;
+const CONTACT_WITHIN_TIMEOUTS = 2;
 
 /**
  * Computes the quorum status from recent contact. A follower receives messages only from its leader, so
@@ -37,10 +37,10 @@ const HEARD_WITHIN = 2;
 export function quorumOf(state: RaftState): QuorumStatus {
   const configuration = currentConfiguration(state);
   const { now, options, self, role, leader, leaderHeardAt, rests } = state;
-  const within = HEARD_WITHIN * options.electionTimeoutMaxMs;
-  const isHeard = rests || (leaderHeardAt !== null && now - leaderHeardAt <= within);
-  const hearsLeader = leader !== null && isHeard;
-  if (role === 'follower' && hearsLeader) return { reachable: true, missing: [] };
+  const within = CONTACT_WITHIN_TIMEOUTS * options.electionTimeoutMaxMs;
+  const isRecent = rests || (leaderHeardAt !== null && now - leaderHeardAt <= within);
+  const hasLeaderContact = leader !== null && isRecent;
+  if (role === 'follower' && hasLeaderContact) return { reachable: true, missing: [] };
   const heardAt = new Map(
     members(configuration)
       .filter((member) => isVoter(configuration, member))
@@ -49,9 +49,9 @@ export function quorumOf(state: RaftState): QuorumStatus {
         sameMember(member, self) ? now : (knownBoot(state, member)?.heardAt ?? null),
       ]),
   );
-  const silent = [...heardAt].filter(([, at]) => at === null || now - at > within);
+  const unreachable = [...heardAt].filter(([, at]) => at === null || now - at > within);
   return {
-    reachable: isQuorum(configuration, (member) => !silent.some(([one]) => sameMember(one, member))),
-    missing: silent.map(([{ id }, at]) => ({ id, sinceMs: at === null ? null : now - at })),
+    reachable: isQuorum(configuration, (member) => !unreachable.some(([one]) => sameMember(one, member))),
+    missing: unreachable.map(([{ id }, at]) => ({ id, sinceMs: at === null ? null : now - at })),
   };
 }

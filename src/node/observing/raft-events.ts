@@ -5,7 +5,7 @@ import type { RaftNodeEvents } from './events.ts';
  * Emits a core event to the node's listeners. Per-message events are omitted. So are configuration changes,
  * which the node emits itself because opening a log also changes the configuration.
  */
-export function tellRaftEvent(
+export function emitRaftEvent(
   event: RaftEvent,
   emit: <Name extends keyof RaftNodeEvents>(name: Name, ...args: RaftNodeEvents[Name]) => void,
 ): void {

@@ -1,7 +1,7 @@
 import { sameMember } from '../../raft/identity.ts';
 import { isMember, members } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
-import { isUnproven } from '../../raft/rest.ts';
+import { isFreshnessSuspended } from '../../raft/rest.ts';
 import type { RaftState } from '../../raft/state.ts';
 import type { DamageStatus } from '../storage/log-repair.ts';
 
@@ -35,9 +35,9 @@ export function whyNotReady(sources: ReadinessSources): string | null {
   if (damage !== null) return 'the log is being repaired';
   // Freshness is not proven while a group is quiescent or has just woken, but the other replicas confirmed
   // moments ago that there are no new entries.
-  if (isUnproven(state)) return null;
-  const mostMs = 2 * state.options.electionTimeoutMaxMs;
-  if (stalenessMs !== null && stalenessMs <= mostMs) return null;
+  if (isFreshnessSuspended(state)) return null;
+  const stalenessMaxMs = 2 * state.options.electionTimeoutMaxMs;
+  if (stalenessMs !== null && stalenessMs <= stalenessMaxMs) return null;
   if (state.stall.diskNearlyFull)
     return 'the disk is nearly full, so the replica accepts no entries and may be missing some';
   if (stalenessMs === null)

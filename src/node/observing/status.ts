@@ -182,8 +182,8 @@ function peersOf(state: RaftState, now: number): PeerStatus[] {
 /** Returns the nodes that asked to join, omitting those that have since become members. */
 function newcomersOf(state: RaftState): NewcomerStatus[] {
   const configuration = latestConfiguration(state);
-  const strangers = state.newcomers.filter(({ member }) => !isMember(configuration, member));
-  return strangers.map(({ member, address, metadata, answer, heardAt }) => ({
+  const nonMembers = state.newcomers.filter(({ member }) => !isMember(configuration, member));
+  return nonMembers.map(({ member, address, metadata, answer, heardAt }) => ({
     id: member.id,
     incarnation: member.incarnation,
     address,

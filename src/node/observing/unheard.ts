@@ -6,18 +6,18 @@ import type { EventMessage } from './channels.ts';
  * unless a logger already records them. If the replica stopped on a failure, the process's exit code is set
  * to 1 so that its supervisor notices.
  */
-export function onUnheard({ id, name, event }: EventMessage, hasLogger: boolean): void {
-  const say = (what: string, error: unknown): void => {
+export function onUnhandledEvent({ id, name, event }: EventMessage, hasLogger: boolean): void {
+  const warn = (summary: string, error: unknown): void => {
     if (hasLogger) return;
     // User code can throw any value, not only an Error.
     const { code, message = String(error) } = Object(error) as { code?: string; message?: string };
-    process.emitWarning(`replica ${id} ${what}: ${message}`, { type: 'KontikiWarning', code });
+    process.emitWarning(`replica ${id} ${summary}: ${message}`, { type: 'KontikiWarning', code });
   };
   if (name === 'result-not-kept') {
     const { index, error } = event;
-    say(`cannot store the result of entry ${index} in its session, so a retry will not return it`, error);
+    warn(`cannot store the result of entry ${index} in its session, so a retry will not return it`, error);
   } else if (name === 'snapshot-failed' && event.origin === 'taken') {
-    say(
+    warn(
       `failed to take a snapshot at entry ${event.index}, and will not compact its log until a snapshot succeeds`,
       event.error,
     );
@@ -26,6 +26,6 @@ export function onUnheard({ id, name, event }: EventMessage, hasLogger: boolean)
     // Removal from the cluster is a normal way for a replica to stop, not a failure.
     if (error === null || error instanceof Removed) return;
     process.exitCode ??= 1;
-    say('stopped', error);
+    warn('stopped', error);
   }
 }

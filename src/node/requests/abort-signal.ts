@@ -1,5 +1,5 @@
-import { shown } from '../../raft/option-mistakes.ts';
-import { type Place, Row } from '../row.ts';
+import { formatValue } from '../../raft/option-mistakes.ts';
+import { LinkedList, type ListNode } from '../row.ts';
 
 export interface SignalWatcher {
   onAborted(reason: unknown): void;
@@ -12,11 +12,11 @@ export interface SignalWatcher {
 export class SignalWatchers {
   static readonly #all = new WeakMap<AbortSignal, SignalWatchers>();
   readonly #signal: AbortSignal;
-  readonly #row = new Row<SignalWatcher>();
+  readonly #watchers = new LinkedList<SignalWatcher>();
   readonly #onAbort = (): void => {
-    for (let place = this.#row.first; place !== null; place = this.#row.first) {
-      this.delete(place);
-      place.value.onAborted(this.#signal.reason);
+    for (let node = this.#watchers.first; node !== null; node = this.#watchers.first) {
+      this.delete(node);
+      node.value.onAborted(this.#signal.reason);
     }
   };
 
@@ -25,20 +25,20 @@ export class SignalWatchers {
   }
 
   static of(signal: AbortSignal): SignalWatchers {
-    const known = SignalWatchers.#all.get(signal);
-    const watchers = known ?? new SignalWatchers(signal);
-    if (known === undefined) SignalWatchers.#all.set(signal, watchers);
+    const existing = SignalWatchers.#all.get(signal);
+    const watchers = existing ?? new SignalWatchers(signal);
+    if (existing === undefined) SignalWatchers.#all.set(signal, watchers);
     return watchers;
   }
 
-  add(watcher: SignalWatcher): Place<SignalWatcher> {
-    if (this.#row.first === null) this.#signal.addEventListener('abort', this.#onAbort);
-    return this.#row.join(watcher);
+  add(watcher: SignalWatcher): ListNode<SignalWatcher> {
+    if (this.#watchers.first === null) this.#signal.addEventListener('abort', this.#onAbort);
+    return this.#watchers.append(watcher);
   }
 
-  delete(place: Place<SignalWatcher>): void {
-    this.#row.leave(place);
-    if (this.#row.first === null) this.#signal.removeEventListener('abort', this.#onAbort);
+  delete(node: ListNode<SignalWatcher>): void {
+    this.#watchers.remove(node);
+    if (this.#watchers.first === null) this.#signal.removeEventListener('abort', this.#onAbort);
   }
 }
 
@@ -46,10 +46,11 @@ export class SignalWatchers {
  * Returns an error if `signal` is not an `AbortSignal`. This must be checked before a request starts: failing
  * later would leave its timer behind, and the timer would crash the process when it fired.
  */
-export function signalMistake(signal: unknown): TypeError | null {
+export function validateSignal(signal: unknown): TypeError | null {
   if (signal === undefined || signal === null) return null;
   const { aborted, addEventListener } = signal as Partial<AbortSignal>;
   if (typeof aborted === 'boolean' && typeof addEventListener === 'function') return null;
-  const found = signal instanceof AbortController ? 'an AbortController: pass its `signal`' : shown(signal);
+  const found =
+    signal instanceof AbortController ? 'an AbortController: pass its `signal`' : formatValue(signal);
   return new TypeError(`signal: expected an AbortSignal, found ${found}`);
 }

@@ -1,6 +1,6 @@
 import type { Clock } from '../../doors/clock.ts';
 import { AwaitingCaller } from './caller.ts';
-import { ownTimers } from './common-timer.ts';
+import { dedicatedTimers } from './common-timer.ts';
 import { type GiveUp, Request, type RequestLimits } from './request.ts';
 
 /** A request with its own promise and timer, for infrequent operations such as membership changes. */
@@ -9,7 +9,7 @@ export class AwaitedRequest<T> extends Request<T> {
 
   constructor(clock: Clock, limits: RequestLimits, giveUp: GiveUp, onSettled: () => void) {
     const caller = new AwaitingCaller<T>();
-    super(ownTimers(clock), limits, {
+    super(dedicatedTimers(clock), limits, {
       giveUp,
       onSucceeded(value) {
         onSettled();

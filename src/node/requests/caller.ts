@@ -9,8 +9,8 @@ export interface Caller<T> {
 
 /** A `Caller` that exposes the outcome as a promise. */
 export class AwaitingCaller<T> implements Caller<T> {
-  resolve: (value: T) => void = notYet;
-  reject: (error: unknown) => void = notYet;
+  resolve: (value: T) => void = noop;
+  reject: (error: unknown) => void = noop;
   readonly promise = new Promise<T>((resolve, reject) => {
     this.resolve = resolve;
     this.reject = reject;
@@ -18,11 +18,11 @@ export class AwaitingCaller<T> implements Caller<T> {
 }
 
 /** Passes the outcome of a promise to `caller` once the promise settles. */
-export function tell<T>(caller: Caller<T>, outcome: Promise<T>): void {
+export function settleFromPromise<T>(caller: Caller<T>, outcome: Promise<T>): void {
   outcome.then(
     (value) => caller.resolve(value),
     (error: unknown) => caller.reject(error),
   );
 }
 
-const notYet = (): void => {};
+const noop = (): void => {};

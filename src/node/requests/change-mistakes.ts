@@ -1,12 +1,12 @@
 import { isDeepStrictEqual } from 'node:util';
-import { isOptions, shown, unknownOptions } from '../../raft/option-mistakes.ts';
+import { formatValue, isOptions, unknownOptions } from '../../raft/option-mistakes.ts';
 import type { RequestedChange } from './requested-change.ts';
 
 const ID = /^[A-Za-z0-9._-]{1,64}$/;
 const INCARNATION = /^[0-9a-f]{16}$/;
 
 /** All fields of a membership change. The type makes an omission a compile error. */
-const KNOWN: Readonly<Record<keyof RequestedChange, true>> = {
+const KNOWN_FIELDS: Readonly<Record<keyof RequestedChange, true>> = {
   add: true,
   remove: true,
   replace: true,
@@ -16,24 +16,24 @@ const KNOWN: Readonly<Record<keyof RequestedChange, true>> = {
 };
 
 /** Returns why an address is invalid for the transport, or null if it is valid. */
-type AddressMistake = (address: string) => string | null;
+type AddressValidator = (address: string) => string | null;
 
 /**
  * Validates a membership change, and returns one message per problem. A change often arrives as JSON from an
  * operator, and a value that a log entry cannot represent would stop every replica that reads the entry.
  */
-export function changeMistakes(change: unknown, addressMistake: AddressMistake): string[] {
-  const memberMistakes = (member: unknown, at: string): string[] => [
-    ...fieldsMistakes(member, at),
-    ...unreachable(member, at, addressMistake),
+export function validateChange(change: unknown, validateAddress: AddressValidator): string[] {
+  const validateMember = (member: unknown, at: string): string[] => [
+    ...validateMemberFields(member, at),
+    ...validateMemberAddress(member, at, validateAddress),
   ];
   if (!isOptions(change))
-    return [`expected an object such as { add: [{ id: 'n4' }] }, found ${shown(change)}`];
+    return [`expected an object such as { add: [{ id: 'n4' }] }, found ${formatValue(change)}`];
   return [
-    ...unknownOptions(change, Object.keys(KNOWN)),
-    ...each(change, 'add', (member, at) => [
-      ...memberMistakes(member, at),
-      ...fieldMistakes(
+    ...unknownOptions(change, Object.keys(KNOWN_FIELDS)),
+    ...validateEach(change, 'add', (member, at) => [
+      ...validateMember(member, at),
+      ...validateOptionalField(
         member,
         at,
         'role',
@@ -41,40 +41,52 @@ export function changeMistakes(change: unknown, addressMistake: AddressMistake):
         'voter or learner',
       ),
     ]),
-    ...each(change, 'replace', (replaced, at) => [
-      ...idMistakes(replaced, at),
-      ...misspelled(replaced, at, ['id', 'by']),
-      ...(isOptions(replaced) && replaced.by !== undefined ? memberMistakes(replaced.by, `${at}.by`) : []),
+    ...validateEach(change, 'replace', (replaced, at) => [
+      ...validateId(replaced, at),
+      ...findMisspelledFields(replaced, at, ['id', 'by']),
+      ...(isOptions(replaced) && replaced.by !== undefined ? validateMember(replaced.by, `${at}.by`) : []),
     ]),
-    ...each(change, 'update', memberMistakes),
+    ...validateEach(change, 'update', validateMember),
     ...['promote', 'demote', 'remove'].flatMap((name) =>
-      each(change, name, (named, at) => idMistakes(typeof named === 'string' ? { id: named } : named, at)),
+      validateEach(change, name, (named, at) =>
+        validateId(typeof named === 'string' ? { id: named } : named, at),
+      ),
     ),
   ];
 }
 
 type Change = Readonly<Record<string, unknown>>;
 
-function each(change: Change, name: string, mistakesOf: (item: unknown, at: string) => string[]): string[] {
+function validateEach(
+  change: Change,
+  name: string,
+  validateItem: (item: unknown, at: string) => string[],
+): string[] {
   const items = change[name];
   if (items === undefined) return [];
-  if (!Array.isArray(items)) return [`${name}: expected a list, found ${shown(items)}`];
-  return items.flatMap((item: unknown, position) => mistakesOf(item, `${name}[${position}]`));
+  if (!Array.isArray(items)) return [`${name}: expected a list, found ${formatValue(items)}`];
+  return items.flatMap((item: unknown, position) => validateItem(item, `${name}[${position}]`));
 }
 
-function fieldsMistakes(member: unknown, at: string): string[] {
+function validateMemberFields(member: unknown, at: string): string[] {
   return [
-    ...idMistakes(member, at),
-    ...misspelled(member, at, MEMBER_FIELDS),
-    ...fieldMistakes(member, at, 'incarnation', (value) => matches(value, INCARNATION), '16 hex digits'),
-    ...fieldMistakes(
+    ...validateId(member, at),
+    ...findMisspelledFields(member, at, MEMBER_FIELDS),
+    ...validateOptionalField(
+      member,
+      at,
+      'incarnation',
+      (value) => matches(value, INCARNATION),
+      '16 hex digits',
+    ),
+    ...validateOptionalField(
       member,
       at,
       'address',
       (value) => matches(value, /./),
       "the address of the member's transport",
     ),
-    ...fieldMistakes(
+    ...validateOptionalField(
       member,
       at,
       'metadata',
@@ -91,7 +103,7 @@ const MEMBER_FIELDS = ['id', 'incarnation', 'address', 'metadata', 'role'];
  * often come from `status()` or an inventory. A field is reported if its name is close to that of a known
  * field, or if it holds a member while `by` is missing.
  */
-function misspelled(item: unknown, at: string, known: readonly string[]): string[] {
+function findMisspelledFields(item: unknown, at: string, known: readonly string[]): string[] {
   if (!isOptions(item)) return [];
   const missing = known.filter((name) => item[name] === undefined);
   return Object.entries(item)
@@ -99,7 +111,7 @@ function misspelled(item: unknown, at: string, known: readonly string[]): string
     .filter(([name, value]) => {
       if (missing.includes('by') && isOptions(value) && 'id' in value && name !== 'metadata') return true;
       if (typeof value !== 'string' && !isOptions(value)) return false;
-      return missing.some((other) => isNearly(name, other)) || wasToOverride(item, name);
+      return missing.some((other) => isTypoOf(name, other)) || isMisspelledOverride(item, name);
     })
     .map(([name]) => `${at}.${name}: unknown field; valid fields are ${known.join(', ')}`);
 }
@@ -108,11 +120,11 @@ function misspelled(item: unknown, at: string, known: readonly string[]): string
  * Detects a misspelled override, as in `{ ...member, adress }`. A name such as `address2` is an extra field,
  * not a typo.
  */
-function wasToOverride(item: Change, name: string): boolean {
+function isMisspelledOverride(item: Change, name: string): boolean {
   return ['address', 'metadata'].some(
     (field) =>
       item[field] !== undefined &&
-      isNearly(name, field) &&
+      isTypoOf(name, field) &&
       !name.startsWith(field) &&
       !isDeepStrictEqual(item[name], item[field]),
   );
@@ -122,7 +134,7 @@ function wasToOverride(item: Change, name: string): boolean {
  * Returns whether two names are equal apart from case and one inserted, deleted, replaced or transposed
  * letter. Names shorter than four letters may differ only in case.
  */
-function isNearly(name: string, other: string): boolean {
+function isTypoOf(name: string, other: string): boolean {
   const [one, two] = [name.toLowerCase(), other.toLowerCase()];
   const longest = Math.max(one.length, two.length);
   if (longest < 4) return one === two;
@@ -141,29 +153,29 @@ function isNearly(name: string, other: string): boolean {
  * Validates the member's address with the transport. Once committed, an invalid address would be used by
  * every replica.
  */
-function unreachable(member: unknown, at: string, addressMistake: AddressMistake): string[] {
+function validateMemberAddress(member: unknown, at: string, validateAddress: AddressValidator): string[] {
   const address = isOptions(member) ? member.address : undefined;
-  const mistake = typeof address === 'string' && address !== '' ? addressMistake(address) : null;
-  return mistake === null ? [] : [`${at}.address: ${mistake}`];
+  const problem = typeof address === 'string' && address !== '' ? validateAddress(address) : null;
+  return problem === null ? [] : [`${at}.address: ${problem}`];
 }
 
-function idMistakes(named: unknown, at: string): string[] {
-  if (!isOptions(named)) return [`${at}: expected an object with an id, found ${shown(named)}`];
-  return matches(named.id, ID) ? [] : [`${at}.id: ${shown(named.id)} is not a valid id`];
+function validateId(named: unknown, at: string): string[] {
+  if (!isOptions(named)) return [`${at}: expected an object with an id, found ${formatValue(named)}`];
+  return matches(named.id, ID) ? [] : [`${at}.id: ${formatValue(named.id)} is not a valid id`];
 }
 
 /** Validates a field of a member, unless the field is omitted. */
-function fieldMistakes(
+function validateOptionalField(
   member: unknown,
   at: string,
   name: string,
-  isRight: (value: unknown) => boolean,
+  isValid: (value: unknown) => boolean,
   expected: string,
 ): string[] {
   const value = isOptions(member) ? member[name] : undefined;
-  return value === undefined || isRight(value)
+  return value === undefined || isValid(value)
     ? []
-    : [`${at}.${name}: expected ${expected}, found ${shown(value)}`];
+    : [`${at}.${name}: expected ${expected}, found ${formatValue(value)}`];
 }
 
 const matches = (value: unknown, pattern: RegExp): boolean =>

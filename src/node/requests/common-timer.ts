@@ -1,21 +1,21 @@
 import type { Clock, TimerHandle } from '../../doors/clock.ts';
-import { type Place, Row } from '../row.ts';
+import { LinkedList, type ListNode } from '../row.ts';
 
 /** An object that is notified when its timer fires. */
-export interface Timed {
+export interface TimerTarget {
   onDue(): void;
 }
 
 /** The timer operations that a request needs. */
 export interface Timers {
-  setTimer(delayMs: number, timed: Timed): TimerHandle;
+  setTimer(delayMs: number, target: TimerTarget): TimerHandle;
   clearTimer(handle: TimerHandle): void;
 }
 
 /** Returns `Timers` that use a separate clock timer for each request. */
-export function ownTimers(clock: Pick<Clock, 'setTimer' | 'clearTimer'>): Timers {
+export function dedicatedTimers(clock: Pick<Clock, 'setTimer' | 'clearTimer'>): Timers {
   return {
-    setTimer: (delayMs, timed) => clock.setTimer(delayMs, () => timed.onDue()),
+    setTimer: (delayMs, target) => clock.setTimer(delayMs, () => target.onDue()),
     clearTimer: (handle) => clock.clearTimer(handle),
   };
 }
@@ -25,12 +25,12 @@ export function ownTimers(clock: Pick<Clock, 'setTimer' | 'clearTimer'>): Timers
  * so they wait in one queue behind a single clock timer. A timer per request would cost more than the rest of
  * the request. Requests with any other timeout get their own timer.
  */
-export class CommonTimer implements Timers {
+export class SharedTimer implements Timers {
   readonly #clock: Clock;
-  readonly #others: Timers;
-  readonly #commonMs: number;
+  readonly #dedicated: Timers;
+  readonly #sharedDelayMs: number;
   /** The queued timers. All have the same delay, so insertion order is also expiry order. */
-  readonly #row = new Row<Waiting>();
+  readonly #queue = new LinkedList<QueuedTimer>();
   /**
    * The shared clock timer. It keeps running when the queue empties, because the next request is likely to
    * reuse it soon.
@@ -38,25 +38,25 @@ export class CommonTimer implements Timers {
   #timer: TimerHandle | null = null;
   #isStopped = false;
 
-  constructor(clock: Clock, commonMs: number) {
+  constructor(clock: Clock, sharedDelayMs: number) {
     this.#clock = clock;
-    this.#others = ownTimers(clock);
-    this.#commonMs = commonMs;
+    this.#dedicated = dedicatedTimers(clock);
+    this.#sharedDelayMs = sharedDelayMs;
   }
 
-  setTimer(delayMs: number, timed: Timed): TimerHandle {
-    if (delayMs !== this.#commonMs) return this.#others.setTimer(delayMs, timed);
-    const waiting = new Waiting(this.#row, this.#clock.now() + delayMs, timed);
+  setTimer(delayMs: number, target: TimerTarget): TimerHandle {
+    if (delayMs !== this.#sharedDelayMs) return this.#dedicated.setTimer(delayMs, target);
+    const queued = new QueuedTimer(this.#queue, this.#clock.now() + delayMs, target);
     if (this.#timer === null) this.#arm(delayMs);
-    return waiting;
+    return queued;
   }
 
   clearTimer(handle: TimerHandle): void {
-    if (!(handle instanceof Waiting)) {
-      this.#others.clearTimer(handle);
+    if (!(handle instanceof QueuedTimer)) {
+      this.#dedicated.clearTimer(handle);
       return;
     }
-    this.#row.leave(handle.place);
+    this.#queue.remove(handle.node);
     if (this.#isStopped) this.#disarmIfEmpty();
   }
 
@@ -75,14 +75,14 @@ export class CommonTimer implements Timers {
 
   #onTimer(): void {
     const now = this.#clock.now();
-    for (let place = this.#row.first; place !== null; place = this.#row.first) {
-      const waiting = place.value;
-      if (waiting.dueAt > now) {
-        this.#arm(waiting.dueAt - now);
+    for (let node = this.#queue.first; node !== null; node = this.#queue.first) {
+      const queued = node.value;
+      if (queued.dueAt > now) {
+        this.#arm(queued.dueAt - now);
         return;
       }
-      this.#row.leave(place);
-      waiting.timed.onDue();
+      this.#queue.remove(node);
+      queued.target.onDue();
     }
     // Clear the handle last, so that a request started by an `onDue` callback joins the queue without setting
     // a second timer.
@@ -90,21 +90,21 @@ export class CommonTimer implements Timers {
   }
 
   #disarmIfEmpty(): void {
-    if (this.#row.first !== null || this.#timer === null) return;
+    if (this.#queue.first !== null || this.#timer === null) return;
     this.#clock.clearTimer(this.#timer);
     this.#timer = null;
   }
 }
 
-class Waiting implements TimerHandle {
+class QueuedTimer implements TimerHandle {
   readonly timer = null;
   readonly dueAt: number;
-  readonly timed: Timed;
-  readonly place: Place<Waiting>;
+  readonly target: TimerTarget;
+  readonly node: ListNode<QueuedTimer>;
 
-  constructor(row: Row<Waiting>, dueAt: number, timed: Timed) {
+  constructor(queue: LinkedList<QueuedTimer>, dueAt: number, target: TimerTarget) {
     this.dueAt = dueAt;
-    this.timed = timed;
-    this.place = row.join(this);
+    this.target = target;
+    this.node = queue.append(this);
   }
 }

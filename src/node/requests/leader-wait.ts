@@ -10,7 +10,7 @@ export interface LeaderSource {
   leader(): LeaderAddress | null;
   /** Returns undefined while the node runs. After it stops, returns the cause, or null for a normal close. */
   stopped(): Error | null | undefined;
-  whyNone(): string;
+  whyNoLeader(): string;
 }
 
 /**
@@ -39,7 +39,7 @@ export class LeaderWait {
     // Only the signal is validated, so that a caller can pass a timeout of 0 to ask whether a leader is known
     // right now.
     const refused =
-      stopped === undefined ? refusalOf({ signal: options.signal }, neverBegan) : new Closed(stopped);
+      stopped === undefined ? refusalOf({ signal: options.signal }, notStartedError) : new Closed(stopped);
     if (refused !== null) return Promise.reject(refused);
     const leader = this.#source.leader();
     if (leader !== null) return Promise.resolve(leader);
@@ -54,21 +54,21 @@ export class LeaderWait {
     this.#waiting.add(request);
     if (this.#waiting.size > 1) return;
     // The leader's address is part of the configuration, which may arrive after the leader change.
-    this.#node.on('leader-changed', this.#look).on('configuration-changed', this.#look);
+    this.#node.on('leader-changed', this.#checkLeader).on('configuration-changed', this.#checkLeader);
     this.#node.on('stopped', this.#onStopped);
   }
 
   #remove(request: AwaitedRequest<LeaderAddress>): void {
     this.#waiting.delete(request);
     if (this.#waiting.size > 0) return;
-    this.#node.off('leader-changed', this.#look).off('configuration-changed', this.#look);
+    this.#node.off('leader-changed', this.#checkLeader).off('configuration-changed', this.#checkLeader);
     this.#node.off('stopped', this.#onStopped);
   }
 
   readonly #giveUp: GiveUp = (_inLog, why, cause) =>
-    new ReadFailed(`no leader was known: ${why}; ${this.#source.whyNone()}`, { cause });
+    new ReadFailed(`no leader was known: ${why}; ${this.#source.whyNoLeader()}`, { cause });
 
-  readonly #look = (): void => {
+  readonly #checkLeader = (): void => {
     const leader = this.#source.leader();
     if (leader === null) return;
     for (const request of [...this.#waiting]) request.succeed(leader);
@@ -79,5 +79,5 @@ export class LeaderWait {
   };
 }
 
-const neverBegan: GiveUp = (_inLog, why, cause) =>
+const notStartedError: GiveUp = (_inLog, why, cause) =>
   new ReadFailed(`the wait for a leader was not started: ${why}`, { cause });

@@ -7,7 +7,7 @@ import { AwaitedRequest } from './awaited-request.ts';
 import type { WithCore } from './membership-requests.ts';
 import { type GiveUp, type RequestOptions, refusalOf } from './request.ts';
 
-interface Asked {
+interface PendingTransfer {
   readonly leadershipTransferId: RequestId;
   readonly to: NodeId;
   readonly request: AwaitedRequest<LeaderAddress>;
@@ -17,13 +17,13 @@ interface Asked {
   readonly onEnded: () => void;
 }
 
-const nobody = 'this replica is not the leader; its storage is being reopened';
+const NOT_SERVING = 'this replica is not the leader; its storage is being reopened';
 
 /** Tracks the callers that wait for a leadership transfer, and settles them from the Raft core's events. */
 export class LeadershipRequests {
   readonly #clock: Clock;
   readonly #withCore: WithCore;
-  #asked: Asked[] = [];
+  #transfers: PendingTransfer[] = [];
   #leader: () => LeaderAddress | null;
 
   constructor(clock: Clock, withCore: WithCore, leader: () => LeaderAddress | null) {
@@ -43,14 +43,14 @@ export class LeadershipRequests {
    * Transfers leadership to the most suitable voter, or joins the transfer in progress. Resolves once this
    * replica has stepped down or the transfer has failed. Never rejects.
    */
-  leaveTheLead(timeoutMs: number): Promise<void> {
+  relinquishLeadership(timeoutMs: number): Promise<void> {
     return new Promise((resolve) => {
-      const underWay = this.#withCore((_now, core) => core.state.leadershipTransfer);
-      const known =
-        underWay === null
+      const inProgress = this.#withCore((_now, core) => core.state.leadershipTransfer);
+      const outcome =
+        inProgress === null
           ? this.#begin(null, { timeoutMs }, resolve)
-          : this.#await(underWay.leadershipTransferId, underWay.to.id, { timeoutMs }, resolve);
-      known.then(
+          : this.#await(inProgress.leadershipTransferId, inProgress.to.id, { timeoutMs }, resolve);
+      outcome.then(
         () => resolve(),
         () => resolve(),
       );
@@ -77,7 +77,7 @@ export class LeadershipRequests {
 
   /** Rejects all pending transfers with `Closed`. Called when the node stops. */
   stop(cause: Error | null): void {
-    for (const { request } of this.#asked.splice(0)) request.fail(new Closed(cause));
+    for (const { request } of this.#transfers.splice(0)) request.fail(new Closed(cause));
   }
 
   #begin(
@@ -91,7 +91,7 @@ export class LeadershipRequests {
       result: core.transferLeadership(now, to),
       leader: leaderOf(core.state),
     }));
-    if (answer === null) return Promise.reject(new TransferFailed('not-leader', nobody));
+    if (answer === null) return Promise.reject(new TransferFailed('not-leader', NOT_SERVING));
     const { result, leader } = answer;
     if (!result.accepted) {
       return Promise.reject(new TransferFailed(result.reason, result.why, { leader }));
@@ -105,19 +105,19 @@ export class LeadershipRequests {
     options: RequestOptions & { readonly timeoutMs: number },
     onEnded: () => void,
   ): Promise<LeaderAddress> {
-    const asked: Asked = {
+    const transfer: PendingTransfer = {
       leadershipTransferId,
       to,
       steppedDown: false,
       onEnded,
       request: new AwaitedRequest<LeaderAddress>(this.#clock, options, giveUp, () => {
-        this.#asked = this.#asked.filter((one) => one !== asked);
+        this.#transfers = this.#transfers.filter((one) => one !== transfer);
       }),
     };
     // The core has started the transfer, so a timeout or abort now leaves the outcome unknown.
-    asked.request.inLog = true;
-    this.#asked.push(asked);
-    return asked.request.promise;
+    transfer.request.inLog = true;
+    this.#transfers.push(transfer);
+    return transfer.request.promise;
   }
 
   #onEnded({
@@ -125,27 +125,27 @@ export class LeadershipRequests {
     outcome,
     to,
   }: Extract<RaftEvent, { readonly kind: 'leadership-transfer-ended' }>): void {
-    const meant = this.#asked.filter(
+    const matching = this.#transfers.filter(
       (one) =>
         one.leadershipTransferId.boot === leadershipTransferId.boot &&
         one.leadershipTransferId.sequence === leadershipTransferId.sequence,
     );
-    for (const asked of meant) {
-      asked.onEnded();
-      if (outcome === 'stepped-down') asked.steppedDown = true;
+    for (const transfer of matching) {
+      transfer.onEnded();
+      if (outcome === 'stepped-down') transfer.steppedDown = true;
       else {
         const why =
           outcome === 'timed-out'
             ? `${to} did not take over in time, though it still may`
             : `${to} is no longer a voter`;
-        asked.request.fail(new TransferFailed(outcome, `${why}; this replica remains the leader`));
+        transfer.request.fail(new TransferFailed(outcome, `${why}; this replica remains the leader`));
       }
     }
   }
 
   #onLeader(id: NodeId): void {
     const leader = this.#leader() ?? { id, address: '' };
-    for (const { steppedDown, to, request } of [...this.#asked]) {
+    for (const { steppedDown, to, request } of [...this.#transfers]) {
       if (!steppedDown) continue;
       if (id === to) request.succeed(leader);
       else

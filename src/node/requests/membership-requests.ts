@@ -31,14 +31,14 @@ export interface MembershipOptions extends RequestOptions {
  */
 export type WithCore = <T>(act: (now: number, core: Raft) => T) => T | null;
 
-interface Asked {
+interface PendingChange {
   readonly change: RequestedChange;
   readonly options: MembershipOptions;
   readonly request: AwaitedRequest<Configuration>;
   /** The id that the current configuration must have, or null to accept any. */
   expected: ConfigurationId | null;
   /** The precondition that the change is waiting for. Null once the core has accepted the change. */
-  waitsFor: Awaited | null;
+  waitsFor: Precondition | null;
   /** The change as submitted to the core, with addresses and incarnations filled in. */
   resolved: MembershipChange | null;
 }
@@ -50,10 +50,10 @@ interface Asked {
  * - `own-term`: a new leader must first commit an entry of its own term.
  * - `note`: an automatic update of a member's own details, such as its address, must first commit.
  */
-type Awaited = { readonly newcomers: readonly NodeId[] } | 'own-term' | 'note';
+type Precondition = { readonly newcomers: readonly NodeId[] } | 'own-term' | 'note';
 
 const TIMEOUT_MS = 60_000;
-const notServing = 'this replica is not the leader; its storage is being reopened';
+const NOT_SERVING = 'this replica is not the leader; its storage is being reopened';
 
 /**
  * Tracks the callers that wait for a membership change.
@@ -67,8 +67,8 @@ export class MembershipRequests {
   readonly #clock: Clock;
   readonly #withCore: WithCore;
   /** The changes that have not been submitted to the core yet, in call order. */
-  #waiting: Asked[] = [];
-  readonly #running = new Map<string, Asked>();
+  #waiting: PendingChange[] = [];
+  readonly #running = new Map<string, PendingChange>();
   readonly #aborting = new Map<string, AwaitedRequest<Configuration>[]>();
   #stopped: { readonly cause: Error | null } | null = null;
 
@@ -80,7 +80,7 @@ export class MembershipRequests {
   change(change: RequestedChange, options: MembershipOptions): Promise<Configuration> {
     const refused = refusalOf(options, giveUpChange);
     if (refused !== null) return Promise.reject(refused);
-    const asked: Asked = {
+    const pending: PendingChange = {
       change,
       options,
       expected: options.expected ?? null,
@@ -92,12 +92,12 @@ export class MembershipRequests {
         (inLog, why, cause) =>
           inLog
             ? new OutcomeUnknown(`the membership change is still in progress: ${why}`, { cause })
-            : waitedInVain(asked.waitsFor, why, cause),
-        () => this.#forget(asked),
+            : preconditionError(pending.waitsFor, why, cause),
+        () => this.#remove(pending),
       ),
     };
-    this.#propose(asked);
-    return asked.request.promise;
+    this.#propose(pending);
+    return pending.request.promise;
   }
 
   /**
@@ -125,7 +125,7 @@ export class MembershipRequests {
       if (isDone) return { configuration: currentConfiguration(core.state) };
       return { refusal: new MembershipRefused(result.reason, result.why, { leader: leaderOf(core.state) }) };
     });
-    if (answer === null) request.fail(this.#notAnswered());
+    if (answer === null) request.fail(this.#noCoreError());
     else if (answer.configuration !== undefined) request.succeed(answer.configuration);
     else if (answer.refusal !== undefined) request.fail(answer.refusal);
     else this.#aborting.set(keyOf(answer.changeId), [...this.#abortingOf(answer.changeId), request]);
@@ -135,11 +135,11 @@ export class MembershipRequests {
   /** Updates the pending changes from an event of the Raft core. */
   onEvent(event: RaftEvent): void {
     if (event.kind === 'membership-progress') {
-      this.#tellProgress(this.#running.get(keyOf(event.changeId)), event.progress);
+      this.#reportProgress(this.#running.get(keyOf(event.changeId)), event.progress);
     } else if (event.kind === 'membership-ended') {
       this.#onEnded(event.changeId, event.outcome, event.reason);
     } else if (['newcomer', 'role-changed', 'commit-advanced'].includes(event.kind)) {
-      for (const asked of this.#waiting.splice(0)) this.#propose(asked);
+      for (const pending of this.#waiting.splice(0)) this.#propose(pending);
     }
   }
 
@@ -159,40 +159,41 @@ export class MembershipRequests {
     this.#aborting.clear();
   }
 
-  #propose(asked: Asked): void {
-    const { request, expected } = asked;
+  #propose(pending: PendingChange): void {
+    const { request, expected } = pending;
     const refusal = this.#withCore((now, core) => {
       const { state } = core;
       const configuration = currentConfiguration(state);
-      const resolved = resolveChange(asked.change, state);
+      const resolved = resolveChange(pending.change, state);
       // If this replica is not the leader, or the expected configuration does not match, let the core refuse
       // for that reason before the change itself is examined.
       if (state.role === 'leader' && (expected === null || expected === configuration.id)) {
         if ('refused' in resolved) return new MembershipRefused(resolved.refused, resolved.why);
         if ('missing' in resolved) {
-          return this.#wait(asked, { newcomers: resolved.missing });
+          return this.#wait(pending, { newcomers: resolved.missing });
         }
       }
       const named = 'change' in resolved ? resolved.change : {};
       const result = core.proposeMembership(now, named, expected);
       if (!result.accepted) {
-        if (result.reason === 'term-not-committed') return this.#wait(asked, 'own-term');
-        if (result.reason === 'change-in-progress' && isNote(state)) return this.#wait(asked, 'note');
+        if (result.reason === 'term-not-committed') return this.#wait(pending, 'own-term');
+        if (result.reason === 'change-in-progress' && isAutomaticUpdate(state))
+          return this.#wait(pending, 'note');
         return new MembershipRefused(result.reason, result.why, { leader: leaderOf(state) });
       }
-      asked.waitsFor = null;
-      asked.resolved = named;
+      pending.waitsFor = null;
+      pending.resolved = named;
       request.inLog = true;
-      this.#running.set(keyOf(result.changeId), asked);
+      this.#running.set(keyOf(result.changeId), pending);
       return 'runs';
     });
-    if (refusal === null) request.fail(this.#notAnswered());
+    if (refusal === null) request.fail(this.#noCoreError());
     else if (refusal instanceof MembershipRefused) request.fail(refusal);
   }
 
-  #wait(asked: Asked, waitsFor: Awaited): 'waits' {
-    asked.waitsFor = waitsFor;
-    this.#waiting.push(asked);
+  #wait(pending: PendingChange, waitsFor: Precondition): 'waits' {
+    pending.waitsFor = waitsFor;
+    this.#waiting.push(pending);
     return 'waits';
   }
 
@@ -200,8 +201,8 @@ export class MembershipRequests {
    * Returns the error for a request that got no answer from the core. If no core was running, nothing was
    * proposed. If the core failed part way, it may have appended the entry.
    */
-  #notAnswered(): Error {
-    if (this.#stopped === null) return new MembershipRefused('not-leader', notServing);
+  #noCoreError(): Error {
+    if (this.#stopped === null) return new MembershipRefused('not-leader', NOT_SERVING);
     return new OutcomeUnknown('the replica stopped while proposing the membership change', this.#stopped);
   }
 
@@ -209,9 +210,9 @@ export class MembershipRequests {
    * Calls `onProgress`. An exception from it is rethrown as an uncaught exception, and does not affect the
    * replica.
    */
-  #tellProgress(asked: Asked | undefined, progress: MembershipProgress): void {
+  #reportProgress(pending: PendingChange | undefined, progress: MembershipProgress): void {
     try {
-      asked?.options.onProgress?.(progress);
+      pending?.options.onProgress?.(progress);
     } catch (error) {
       queueMicrotask(() => {
         throw error;
@@ -222,23 +223,28 @@ export class MembershipRequests {
   #onEnded(changeId: RequestId, outcome: 'completed' | 'aborted' | 'superseded', reason: string): void {
     const key = keyOf(changeId);
     const change = this.#running.get(key);
-    const asked = change?.request;
+    const pending = change?.request;
     const aborts = this.#abortingOf(changeId);
     this.#running.delete(key);
     this.#aborting.delete(key);
-    if (asked === undefined && aborts.length === 0) return;
-    if (change !== undefined && outcome === 'aborted' && aborts.length === 0 && this.#beganAnew(change))
+    if (pending === undefined && aborts.length === 0) return;
+    if (
+      change !== undefined &&
+      outcome === 'aborted' &&
+      aborts.length === 0 &&
+      this.#restartForNewIncarnation(change)
+    )
       return;
     const configuration = this.#withCore((_now, core) => currentConfiguration(core.state));
     if (outcome === 'superseded' || configuration === null) {
       const unknown = new OutcomeUnknown(
         `this replica no longer leads the membership change, so its outcome is unknown: ${reason}`,
       );
-      for (const request of [asked, ...aborts]) request?.fail(unknown);
+      for (const request of [pending, ...aborts]) request?.fail(unknown);
       return;
     }
-    if (outcome === 'completed') asked?.succeed(configuration);
-    else asked?.fail(new MembershipAborted(`the membership is unchanged: ${reason}`));
+    if (outcome === 'completed') pending?.succeed(configuration);
+    else pending?.fail(new MembershipAborted(`the membership is unchanged: ${reason}`));
     for (const request of aborts) request.succeed(configuration);
   }
 
@@ -249,18 +255,18 @@ export class MembershipRequests {
    *
    * @returns true if the change was restarted.
    */
-  #beganAnew(asked: Asked): boolean {
+  #restartForNewIncarnation(pending: PendingChange): boolean {
     const configuration = this.#withCore((_now, { state }) => {
-      const resolved = resolveChange(asked.change, state);
-      const isAnother = 'change' in resolved && isOfOtherLives(resolved.change, asked.resolved);
-      return state.role === 'leader' && isAnother ? currentConfiguration(state) : null;
+      const resolved = resolveChange(pending.change, state);
+      const hasChanged = 'change' in resolved && hasOtherIncarnations(resolved.change, pending.resolved);
+      return state.role === 'leader' && hasChanged ? currentConfiguration(state) : null;
     });
     if (configuration === null) return false;
     // The expected id matched when the change started, and only this change and its abort have been applied
     // since.
-    if (asked.expected !== null) asked.expected = configuration.id;
-    asked.request.inLog = false;
-    this.#propose(asked);
+    if (pending.expected !== null) pending.expected = configuration.id;
+    pending.request.inLog = false;
+    this.#propose(pending);
     return true;
   }
 
@@ -268,9 +274,9 @@ export class MembershipRequests {
     return this.#aborting.get(keyOf(changeId)) ?? [];
   }
 
-  #forget(asked: Asked): void {
-    this.#waiting = this.#waiting.filter((other) => other !== asked);
-    for (const [key, other] of this.#running) if (other === asked) this.#running.delete(key);
+  #remove(pending: PendingChange): void {
+    this.#waiting = this.#waiting.filter((other) => other !== pending);
+    for (const [key, other] of this.#running) if (other === pending) this.#running.delete(key);
   }
 }
 
@@ -286,29 +292,29 @@ const giveUpAbort: GiveUp = (inLog, why, cause) =>
  * Returns whether the change in progress is an automatic one, such as an address update, that completes with
  * a single entry.
  */
-function isNote({ change, leadershipTransfer }: RaftState): boolean {
+function isAutomaticUpdate({ change, leadershipTransfer }: RaftState): boolean {
   if (change === null || leadershipTransfer !== null) return false;
   return change.automatic && !change.plan.needsJoint && change.catchUp.length === 0;
 }
 
-function waitedInVain(waitsFor: Awaited | null, why: string, cause: unknown): MembershipRefused {
+function preconditionError(waitsFor: Precondition | null, why: string, cause: unknown): MembershipRefused {
   if (waitsFor === 'note') {
-    const sentence = `nothing was proposed; an automatic update of a member's details is not committed yet: ${why}`;
-    return new MembershipRefused('change-in-progress', sentence, { cause });
+    const message = `nothing was proposed; an automatic update of a member's details is not committed yet: ${why}`;
+    return new MembershipRefused('change-in-progress', message, { cause });
   }
   if (waitsFor === null || waitsFor === 'own-term') {
-    const sentence = `nothing was proposed; this leader has not committed an entry of its own term yet: ${why}`;
-    return new MembershipRefused('term-not-committed', sentence, { cause });
+    const message = `nothing was proposed; this leader has not committed an entry of its own term yet: ${why}`;
+    return new MembershipRefused('term-not-committed', message, { cause });
   }
   const { newcomers } = waitsFor;
-  const sentence = `nothing was proposed; ${newcomers.join(', ')} did not ask to join: ${why}`;
-  return new MembershipRefused('newcomer-not-heard', sentence, { cause });
+  const message = `nothing was proposed; ${newcomers.join(', ')} did not ask to join: ${why}`;
+  return new MembershipRefused('newcomer-not-heard', message, { cause });
 }
 
-function isOfOtherLives(change: MembershipChange, before: MembershipChange | null): boolean {
-  const lives = ({ add = [], replace = [] }: MembershipChange): string =>
+function hasOtherIncarnations(change: MembershipChange, before: MembershipChange | null): boolean {
+  const incarnations = ({ add = [], replace = [] }: MembershipChange): string =>
     [...add, ...replace.map(({ by }) => by)].map(({ id, incarnation }) => `${id} ${incarnation}`).join();
-  return before !== null && lives(change) !== lives(before);
+  return before !== null && incarnations(change) !== incarnations(before);
 }
 
 function keyOf({ boot, sequence }: RequestId): string {

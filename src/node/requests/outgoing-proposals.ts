@@ -8,7 +8,7 @@ export class OutgoingProposals {
   readonly #batchBytesMax: number;
   readonly #pending: PendingRequests;
   readonly #instruments: Instruments;
-  readonly #giveBack: (proposals: readonly QueuedProposal[]) => void;
+  readonly #returnToQueue: (proposals: readonly QueuedProposal[]) => void;
   #proposals: QueuedProposal[] = [];
   #bytes = 0;
 
@@ -20,12 +20,12 @@ export class OutgoingProposals {
     batchBytesMax: number,
     pending: PendingRequests,
     instruments: Instruments,
-    giveBack: (proposals: readonly QueuedProposal[]) => void,
+    returnToQueue: (proposals: readonly QueuedProposal[]) => void,
   ) {
     this.#batchBytesMax = batchBytesMax;
     this.#pending = pending;
     this.#instruments = instruments;
-    this.#giveBack = giveBack;
+    this.#returnToQueue = returnToQueue;
   }
 
   get isEmpty(): boolean {
@@ -54,13 +54,13 @@ export class OutgoingProposals {
     const batch = this.#proposals.splice(0, batchLength(this.#proposals, this.#batchBytesMax));
     this.#bytes = bytesOf(this.#proposals);
     for (const { request } of batch) request.inLog = true;
-    if (batch.length > 0) this.#pending.remember();
+    if (batch.length > 0) this.#pending.startCachingOutcomes();
     return batch;
   }
 
   /** Stops caching the outcomes of applied entries. Called once no batch is in flight. */
   settled(): void {
-    this.#pending.forget();
+    this.#pending.stopCachingOutcomes();
   }
 
   /**
@@ -83,7 +83,7 @@ export class OutgoingProposals {
    * Requeues a batch that the leader did not append and never will. The batch goes first when forwarding
    * resumes.
    */
-  putBack(batch: readonly QueuedProposal[]): void {
+  requeue(batch: readonly QueuedProposal[]): void {
     for (const { request } of batch) request.inLog = false;
     this.#proposals = [...batch, ...this.#proposals];
     this.#bytes = bytesOf(this.#proposals);
@@ -93,8 +93,8 @@ export class OutgoingProposals {
    * Returns all waiting proposals to the local queue. Called when this replica becomes the leader, or no
    * leader is known.
    */
-  giveBack(): void {
-    this.#giveBack(this.#takeAll());
+  returnToQueue(): void {
+    this.#returnToQueue(this.#takeAll());
   }
 
   refuse(error: Error): void {

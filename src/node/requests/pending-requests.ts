@@ -47,12 +47,12 @@ export class PendingRequests {
   }
 
   /** Starts caching the outcomes of applied entries, for waiters that register late. */
-  remember(): void {
+  startCachingOutcomes(): void {
     this.#recent ??= new RecentOutcomes();
   }
 
   /** Drops the cached outcomes. Called once no waiter can register late any more. */
-  forget(): void {
+  stopCachingOutcomes(): void {
     this.#recent = null;
   }
 
@@ -64,14 +64,14 @@ export class PendingRequests {
   registerLate(index: Index, term: Term, waiter: Waiter): void {
     const last = { index: this.#lastAppliedIndex, term: this.#lastAppliedTerm };
     if (index > last.index) {
-      if (term < last.term) waiter.fail(droppedFor(last));
+      if (term < last.term) waiter.fail(droppedError(last));
       else this.register(index, term, waiter);
       return;
     }
-    const outcome = this.#recent?.of(index);
+    const outcome = this.#recent?.get(index);
     if (outcome === undefined)
-      waiter.fail(inDoubt(`the result of entry ${index} is no longer cached on this replica`));
-    else if (outcome.term !== term) waiter.fail(droppedFor({ index, term: outcome.term }));
+      waiter.fail(outcomeUnknownError(`the result of entry ${index} is no longer cached on this replica`));
+    else if (outcome.term !== term) waiter.fail(droppedError({ index, term: outcome.term }));
     else if (outcome.refusal !== null) waiter.fail(outcome.refusal);
     else waiter.succeed(outcome.result);
   }
@@ -93,7 +93,7 @@ export class PendingRequests {
    */
   onApplied(entry: Entry, result: unknown, refusal: Error | null = null): void {
     this.#lastAppliedIndex = entry.index;
-    this.#recent?.keep(entry.index, { term: entry.term, result, refusal });
+    this.#recent?.add(entry.index, { term: entry.term, result, refusal });
     if (entry.term > this.#lastAppliedTerm) {
       this.#lastAppliedTerm = entry.term;
       this.#dropExcludedBy(entry);
@@ -121,21 +121,21 @@ export class PendingRequests {
       this.#dropExcludedBy(last);
     }
     const why = `this replica restored a snapshot up to entry ${last.index} instead of applying the entry`;
-    this.#leaveInDoubt((registered) => registered.index <= last.index, why);
+    this.#failAsUnknown((registered) => registered.index <= last.index, why);
   }
 
   /** Rejects all waiters with `OutcomeUnknown`. Called when this replica will apply no more entries. */
   failAll(why: string, cause?: unknown): void {
-    this.#leaveInDoubt(() => true, why, cause);
+    this.#failAsUnknown(() => true, why, cause);
   }
 
-  #leaveInDoubt(concerns: (registered: Registered) => boolean, why: string, cause?: unknown): void {
-    for (const { waiter } of this.#remove(concerns)) waiter.fail(inDoubt(why, cause));
+  #failAsUnknown(matches: (registered: Registered) => boolean, why: string, cause?: unknown): void {
+    for (const { waiter } of this.#remove(matches)) waiter.fail(outcomeUnknownError(why, cause));
   }
 
-  #remove(concerns: (registered: Registered) => boolean): Registered[] {
-    const removed = [...this.#byIndex.values(), ...this.#displaced].filter(concerns);
-    this.#displaced = this.#displaced.filter((registered) => !concerns(registered));
+  #remove(matches: (registered: Registered) => boolean): Registered[] {
+    const removed = [...this.#byIndex.values(), ...this.#displaced].filter(matches);
+    this.#displaced = this.#displaced.filter((registered) => !matches(registered));
     for (const registered of removed) {
       if (this.#byIndex.get(registered.index) === registered) this.#byIndex.delete(registered.index);
     }
@@ -150,15 +150,15 @@ export class PendingRequests {
     entry: { readonly index: Index; readonly term: Term },
     excluded: (registered: Registered) => boolean,
   ): void {
-    for (const { waiter } of this.#remove(excluded)) waiter.fail(droppedFor(entry));
+    for (const { waiter } of this.#remove(excluded)) waiter.fail(droppedError(entry));
   }
 }
 
-function inDoubt(why: string, cause?: unknown): OutcomeUnknown {
+function outcomeUnknownError(why: string, cause?: unknown): OutcomeUnknown {
   return new OutcomeUnknown(`the command may or may not be applied: ${why}`, { cause });
 }
 
-function droppedFor({ index, term }: { readonly index: Index; readonly term: Term }): ProposalDropped {
+function droppedError({ index, term }: { readonly index: Index; readonly term: Term }): ProposalDropped {
   return new ProposalDropped(
     `the command will never be applied: entry ${index} of term ${term} was committed instead`,
   );

@@ -5,11 +5,11 @@ import { NotLeader, OutcomeUnknown, Overloaded } from '../errors.ts';
 import { channels, type ProposeMessage } from '../observing/channels.ts';
 import type { Instruments } from '../observing/instruments.ts';
 import type { SessionOutcome } from '../sessions/session-table.ts';
-import { AwaitingCaller, type Caller, tell } from './caller.ts';
-import { CommonTimer } from './common-timer.ts';
+import { AwaitingCaller, type Caller, settleFromPromise } from './caller.ts';
+import { SharedTimer } from './common-timer.ts';
 import { OutgoingProposals } from './outgoing-proposals.ts';
 import type { PendingRequests } from './pending-requests.ts';
-import { CountedProposal, ownProposal, type ProposalTally } from './proposal-tally.ts';
+import { CountedProposal, internalProposal, type ProposalTally } from './proposal-tally.ts';
 import { batchLength, type QueuedProposal } from './queued-proposal.ts';
 import {
   type GiveUp,
@@ -47,7 +47,7 @@ type Proposed = Pick<QueuedProposal, 'kind' | 'payload' | 'message'>;
 export class ProposalQueue<Result> {
   /** The proposals that are waiting to be forwarded to the leader. */
   readonly outgoing: OutgoingProposals;
-  readonly #timers: CommonTimer;
+  readonly #timers: SharedTimer;
   readonly #limits: ProposalLimits;
   readonly #pending: PendingRequests;
   readonly #instruments: Instruments;
@@ -66,7 +66,7 @@ export class ProposalQueue<Result> {
     instruments: Instruments,
     whyWaits: () => string | null = () => null,
   ) {
-    this.#timers = new CommonTimer(clock, limits.timeoutMs);
+    this.#timers = new SharedTimer(clock, limits.timeoutMs);
     this.#limits = limits;
     this.#pending = pending;
     this.#instruments = instruments;
@@ -76,7 +76,7 @@ export class ProposalQueue<Result> {
     };
     this.#tally = { unsettled: 0, instruments, giveUp };
     this.outgoing = new OutgoingProposals(limits.batchBytesMax, pending, instruments, (proposals) =>
-      this.#takeBack(proposals),
+      this.#requeueFirst(proposals),
     );
   }
 
@@ -97,7 +97,7 @@ export class ProposalQueue<Result> {
    * this method returns, unless proposals are being traced.
    */
   proposeSession(payload: Uint8Array, options: ProposeOptions, caller: Caller<SessionOutcome>): void {
-    if (channels.propose.hasSubscribers) tell(caller, this.#traced('session', payload, options));
+    if (channels.propose.hasSubscribers) settleFromPromise(caller, this.#traced('session', payload, options));
     else this.#propose({ kind: 'session', payload, message: null }, options, caller);
   }
 
@@ -107,8 +107,15 @@ export class ProposalQueue<Result> {
    */
   proposeStamp(payload: Uint8Array): void {
     if (this.#refusal({}) !== null || this.#refuseBytes(payload.length) !== null) return;
-    const request = new Request(this.#timers, this.#limits, ownProposal(this.#tally));
-    this.#enqueue({ kind: 'session', payload, waits: false, forwards: false, message: null, request });
+    const request = new Request(this.#timers, this.#limits, internalProposal(this.#tally));
+    this.#enqueue({
+      kind: 'session',
+      payload,
+      waitsForLeader: false,
+      forwards: false,
+      message: null,
+      request,
+    });
   }
 
   #traced(kind: QueuedProposal['kind'], payload: Uint8Array, options: ProposeOptions): Promise<unknown> {
@@ -124,7 +131,8 @@ export class ProposalQueue<Result> {
   }
 
   #propose({ kind, payload, message }: Proposed, options: ProposeOptions, caller: Caller<unknown>): void {
-    const refused = proposeMistake(options) ?? this.#refusal(options) ?? this.#refuseBytes(payload.length);
+    const refused =
+      validateProposeOptions(options) ?? this.#refusal(options) ?? this.#refuseBytes(payload.length);
     if (refused !== null) {
       this.#instruments.requestRefused('proposal', refused);
       caller.reject(refused);
@@ -135,7 +143,7 @@ export class ProposalQueue<Result> {
     const forwards = options.forward ?? this.#limits.forward ?? false;
     const waits = options.whenNoLeader === undefined ? forwards : options.whenNoLeader === 'wait';
     // List the fields explicitly: an object spread would take longer than the rest of this method.
-    this.#enqueue({ kind, payload, waits, forwards, message, request });
+    this.#enqueue({ kind, payload, waitsForLeader: waits, forwards, message, request });
   }
 
   get isEmpty(): boolean {
@@ -155,10 +163,10 @@ export class ProposalQueue<Result> {
   ): void {
     let proposals = this.#takeQueued();
     while (proposals.length > 0) {
-      const piece = proposals.slice(0, batchLength(proposals, this.#limits.batchBytesMax));
+      const batch = proposals.slice(0, batchLength(proposals, this.#limits.batchBytesMax));
       let result: ProposeResult;
       try {
-        result = propose(piece.map(({ kind, payload }) => ({ kind, payload })));
+        result = propose(batch.map(({ kind, payload }) => ({ kind, payload })));
       } catch (error) {
         // The core failed part way. Any entries that it had appended may still be committed by other
         // replicas.
@@ -177,18 +185,18 @@ export class ProposalQueue<Result> {
         this.#refuse(proposals, refusal(result));
         return;
       }
-      this.#register(piece, result);
-      proposals = proposals.slice(piece.length);
+      this.#register(batch, result);
+      proposals = proposals.slice(batch.length);
     }
   }
 
   #register(
-    piece: readonly QueuedProposal[],
+    batch: readonly QueuedProposal[],
     { from, term }: { readonly from: Index; readonly term: Term },
   ): void {
-    this.#instruments.appended(piece.length, { from, term });
+    this.#instruments.appended(batch.length, { from, term });
     let index = from;
-    for (const { request, message } of piece) {
+    for (const { request, message } of batch) {
       request.inLog = true;
       if (message !== null) this.#instruments.tracedAppend(message, { index, term });
       this.#pending.register(index, term, request);
@@ -210,16 +218,16 @@ export class ProposalQueue<Result> {
 
   #refuse(proposals: readonly QueuedProposal[], error: Error): void {
     const noLeader = error instanceof NotLeader && error.leader === null;
-    const isElsewhere = error instanceof NotLeader && error.leader !== null;
+    const hasOtherLeader = error instanceof NotLeader && error.leader !== null;
     for (const proposal of proposals) {
-      if (noLeader && proposal.waits) this.#enqueue(proposal);
-      else if (isElsewhere && proposal.forwards) this.outgoing.add(proposal);
+      if (noLeader && proposal.waitsForLeader) this.#enqueue(proposal);
+      else if (hasOtherLeader && proposal.forwards) this.outgoing.add(proposal);
       else proposal.request.fail(error);
     }
   }
 
   /** Puts proposals at the front of the queue, because they were made before the ones now queued. */
-  #takeBack(proposals: readonly QueuedProposal[]): void {
+  #requeueFirst(proposals: readonly QueuedProposal[]): void {
     const later = this.#proposals;
     this.#proposals = [];
     this.#queuedBytes = 0;
@@ -269,7 +277,7 @@ export class ProposalQueue<Result> {
   }
 }
 
-function proposeMistake({ whenNoLeader, forward }: ProposeOptions): Error | null {
+function validateProposeOptions({ whenNoLeader, forward }: ProposeOptions): Error | null {
   if (whenNoLeader !== undefined && whenNoLeader !== 'fail' && whenNoLeader !== 'wait') {
     return new RangeError(`whenNoLeader: expected "fail" or "wait", found ${String(whenNoLeader)}`);
   }

@@ -59,7 +59,7 @@ export class CountedProposal implements RequestOwner<unknown> {
  * Tracks an internal proposal that no caller waits for. It counts towards the limit on pending proposals, but
  * not in the request metrics.
  */
-export function ownProposal(tally: ProposalTally): RequestOwner<unknown> {
+export function internalProposal(tally: ProposalTally): RequestOwner<unknown> {
   tally.unsettled += 1;
   const end = (): void => {
     tally.unsettled -= 1;

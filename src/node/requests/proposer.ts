@@ -82,7 +82,7 @@ export class Proposer<Command, Result> {
       this.#parts.instruments.requestRefused('proposal', error);
       throw error;
     }
-    return this.fitting(payload);
+    return this.checkSize(payload);
   }
 
   /**
@@ -90,7 +90,7 @@ export class Proposer<Command, Result> {
    *
    * @throws ProposalDropped if it exceeds `commandBytesMax`.
    */
-  fitting(payload: Uint8Array): Uint8Array {
+  checkSize(payload: Uint8Array): Uint8Array {
     const { bytesMax, instruments } = this.#parts;
     if (payload.length <= bytesMax) return payload;
     const error = new ProposalDropped(

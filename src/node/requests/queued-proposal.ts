@@ -1,4 +1,4 @@
-import { heldCommandBytes } from '../../raft/log/entry-size.ts';
+import { commandMemoryBytes } from '../../raft/log/entry-size.ts';
 import type { ProposeMessage } from '../observing/channels.ts';
 import type { Request } from './request.ts';
 
@@ -9,7 +9,7 @@ export interface QueuedProposal {
   /** The caller's request. It settles with the outcome of applying the entry. */
   readonly request: Request<unknown>;
   /** If true, the proposal waits while no leader is known, instead of failing with `NotLeader`. */
-  readonly waits: boolean;
+  readonly waitsForLeader: boolean;
   /** If true, the proposal is forwarded when another replica is the leader. */
   readonly forwards: boolean;
   /** The message for the tracing channel, or null if the channel has no subscribers. */
@@ -27,10 +27,10 @@ export function batchLength(
 ): number {
   let bytes = 0;
   for (let position = start; position < proposals.length; position += 1) {
-    bytes += heldCommandBytes(proposals[position]?.payload ?? nothing);
+    bytes += commandMemoryBytes(proposals[position]?.payload ?? EMPTY);
     if (position > start && bytes > bytesMax) return position - start;
   }
   return proposals.length - start;
 }
 
-const nothing = new Uint8Array(0);
+const EMPTY = new Uint8Array(0);

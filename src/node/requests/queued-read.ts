@@ -25,14 +25,14 @@ export interface Batch<Query, Answer> {
 }
 
 /** The queue that holds a read, as seen by the read. */
-export interface ReadKeeper<Query, Answer> {
+export interface ReadOwner<Query, Answer> {
   readonly timers: Timers;
   /** Explains what the read is waiting for, for its timeout or abort error. */
-  whatKeeps(read: QueuedRead<Query, Answer>): string;
+  whyWaiting(read: QueuedRead<Query, Answer>): string;
   onSettled(read: QueuedRead<Query, Answer>, failure: { readonly error: unknown } | null): void;
 }
 
-interface Asked<Query, Answer> {
+interface ReadArguments<Query, Answer> {
   readonly query: Query;
   readonly maxStalenessMs: number | null;
   readonly beganAt: number;
@@ -49,29 +49,29 @@ export class QueuedRead<Query, Answer> implements RequestOwner<Answer> {
   readonly beganAt: number;
   /** The batch of this read. Null for a local read, and until the read index is requested. */
   batch: Batch<Query, Answer> | null = null;
-  readonly #keeper: ReadKeeper<Query, Answer>;
+  readonly #owner: ReadOwner<Query, Answer>;
   readonly #caller: Caller<Answer>;
 
-  constructor(keeper: ReadKeeper<Query, Answer>, asked: Asked<Query, Answer>, limits: RequestLimits) {
-    this.query = asked.query;
-    this.maxStalenessMs = asked.maxStalenessMs;
-    this.beganAt = asked.beganAt;
-    this.#keeper = keeper;
-    this.#caller = asked.caller;
-    this.request = new Request<Answer>(keeper.timers, limits, this);
+  constructor(owner: ReadOwner<Query, Answer>, args: ReadArguments<Query, Answer>, limits: RequestLimits) {
+    this.query = args.query;
+    this.maxStalenessMs = args.maxStalenessMs;
+    this.beganAt = args.beganAt;
+    this.#owner = owner;
+    this.#caller = args.caller;
+    this.request = new Request<Answer>(owner.timers, limits, this);
   }
 
   giveUp(_inLog: boolean, why: string, cause: unknown): ReadFailed {
-    return new ReadFailed(`the read did not finish: ${why}; ${this.#keeper.whatKeeps(this)}`, { cause });
+    return new ReadFailed(`the read did not finish: ${why}; ${this.#owner.whyWaiting(this)}`, { cause });
   }
 
   onSucceeded(answer: Answer): void {
-    this.#keeper.onSettled(this, null);
+    this.#owner.onSettled(this, null);
     this.#caller.resolve(answer);
   }
 
   onFailed(error: unknown): void {
-    this.#keeper.onSettled(this, { error });
+    this.#owner.onSettled(this, { error });
     this.#caller.reject(error);
   }
 }

@@ -1,4 +1,4 @@
-import { shown } from '../../raft/option-mistakes.ts';
+import { formatValue } from '../../raft/option-mistakes.ts';
 import type { RaftOptions } from '../../raft/options.ts';
 import type { RequestOptions } from './request.ts';
 
@@ -32,9 +32,9 @@ export interface ReadOptions extends RequestOptions {
 }
 
 /** Validates a consistency level. Lease reads are allowed only if a bound on clock drift is configured. */
-export function readMistakes(consistency: unknown, { clockDriftMaxRatio }: RaftOptions): string[] {
-  const mistakes = consistencyMistakes(consistency);
-  if (mistakes.length > 0) return mistakes;
+export function validateReadConsistency(consistency: unknown, { clockDriftMaxRatio }: RaftOptions): string[] {
+  const problems = validateConsistencyName(consistency);
+  if (problems.length > 0) return problems;
   return consistency === 'lease' && clockDriftMaxRatio === null
     ? [
         'readConsistency: "lease" needs raft.clockDriftMaxRatio, the maximum clock drift between replicas, such as 0.1',
@@ -42,13 +42,13 @@ export function readMistakes(consistency: unknown, { clockDriftMaxRatio }: RaftO
     : [];
 }
 
-export function consistencyMistakes(consistency: unknown): string[] {
+export function validateConsistencyName(consistency: unknown): string[] {
   return ['linearizable', 'lease', 'local'].includes(consistency as string)
     ? []
-    : [`readConsistency: expected "linearizable", "lease" or "local", found ${shown(consistency)}`];
+    : [`readConsistency: expected "linearizable", "lease" or "local", found ${formatValue(consistency)}`];
 }
 
-export function stalenessMistake(
+export function validateMaxStaleness(
   consistency: ReadConsistency,
   maxStalenessMs: number | undefined,
 ): Error | null {

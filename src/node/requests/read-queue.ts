@@ -8,9 +8,9 @@ import type { Instruments } from '../observing/instruments.ts';
 import { RenewedMap } from '../renewed-map.ts';
 import { RenewedSet } from '../renewed-set.ts';
 import { AwaitingCaller } from './caller.ts';
-import { CommonTimer } from './common-timer.ts';
-import { type Batch, QueuedRead, type ReadKeeper } from './queued-read.ts';
-import { type ReadConsistency, type ReadOptions, stalenessMistake } from './read-options.ts';
+import { SharedTimer } from './common-timer.ts';
+import { type Batch, QueuedRead, type ReadOwner } from './queued-read.ts';
+import { type ReadConsistency, type ReadOptions, validateMaxStaleness } from './read-options.ts';
 import { type GiveUp, refusalOf } from './request.ts';
 
 /** The operations of the Raft core that the read queue uses. */
@@ -24,7 +24,7 @@ export interface ReadGranter {
    * Returns whether the group is quiescent, or was a moment ago, so that no staleness bound can be proven
    * yet. If so, also schedules another flush of the read queue.
    */
-  wakes(): boolean;
+  wakeIfQuiescent(): boolean;
   /** Explains why reads are not being granted, for the error of a read that timed out or was aborted. */
   whyNotGranted(): string;
 }
@@ -69,14 +69,14 @@ export class AppliedState<Query, Answer> {
  */
 export class ReadQueue<Query, Answer> {
   readonly #clock: Clock;
-  readonly #timers: CommonTimer;
+  readonly #timers: SharedTimer;
   readonly #limits: { readonly timeoutMs: number; readonly pendingMax: number };
   readonly #state: Pick<AppliedState<Query, Answer>, 'index' | 'query'>;
   readonly #granter: ReadGranter;
   readonly #instruments: Instruments;
-  readonly #keeper: ReadKeeper<Query, Answer>;
+  readonly #readOwner: ReadOwner<Query, Answer>;
   /** The reads made in this event-loop turn. Their read index is requested at the end of the turn. */
-  readonly #fresh: Record<'linearizable' | 'lease', QueuedRead<Query, Answer>[]> = {
+  readonly #queued: Record<'linearizable' | 'lease', QueuedRead<Query, Answer>[]> = {
     linearizable: [],
     lease: [],
   };
@@ -85,8 +85,8 @@ export class ReadQueue<Query, Answer> {
    * The batches that await a read index, keyed by the sequence number of their request id. All are from the
    * current core.
    */
-  readonly #asked = new RenewedMap<number, Batch<Query, Answer>>();
-  readonly #unasked = new RenewedSet<Batch<Query, Answer>>();
+  readonly #requested = new RenewedMap<number, Batch<Query, Answer>>();
+  readonly #unrequested = new RenewedSet<Batch<Query, Answer>>();
   readonly #granted = new RenewedSet<Batch<Query, Answer>>();
   /** A lower bound on the read indexes of the granted batches. */
   #lowestGranted = Number.POSITIVE_INFINITY;
@@ -94,7 +94,7 @@ export class ReadQueue<Query, Answer> {
   readonly #answering = new RenewedSet<QueuedRead<Query, Answer>>();
   /** The reads that are ready to be answered, in order. */
   readonly #due: QueuedRead<Query, Answer>[] = [];
-  #goesOnLater = false;
+  #isContinuationScheduled = false;
   #unsettled = 0;
 
   constructor(
@@ -105,18 +105,18 @@ export class ReadQueue<Query, Answer> {
     instruments: Instruments,
   ) {
     this.#clock = clock;
-    this.#timers = new CommonTimer(clock, limits.timeoutMs);
+    this.#timers = new SharedTimer(clock, limits.timeoutMs);
     this.#limits = limits;
     this.#state = state;
     this.#granter = granter;
     this.#instruments = instruments;
-    this.#keeper = {
+    this.#readOwner = {
       timers: this.#timers,
-      whatKeeps: (read) => this.#whatKeeps(read),
+      whyWaiting: (read) => this.#whyWaiting(read),
       onSettled: (read, failure) => {
         this.#unsettled -= 1;
         instruments.requestEnded('read', read.beganAt, failure);
-        this.#forget(read);
+        this.#remove(read);
       },
     };
   }
@@ -135,8 +135,8 @@ export class ReadQueue<Query, Answer> {
 
   #read(query: Query, consistency: ReadConsistency, options: ReadOptions): Promise<Answer> {
     const refused =
-      refusalOf(options, neverBegan) ??
-      stalenessMistake(consistency, options.maxStalenessMs) ??
+      refusalOf(options, notStartedError) ??
+      validateMaxStaleness(consistency, options.maxStalenessMs) ??
       this.#overload();
     if (refused !== null) {
       this.#instruments.requestRefused('read', refused);
@@ -146,7 +146,7 @@ export class ReadQueue<Query, Answer> {
     const beganAt = this.#instruments.requestBegan('read');
     const caller = new AwaitingCaller<Answer>();
     const read = new QueuedRead(
-      this.#keeper,
+      this.#readOwner,
       { query, maxStalenessMs: options.maxStalenessMs ?? null, beganAt, caller },
       {
         timeoutMs: options.timeoutMs ?? this.#limits.timeoutMs,
@@ -154,7 +154,7 @@ export class ReadQueue<Query, Answer> {
       },
     );
     if (consistency === 'local') this.#local.add(read);
-    else this.#fresh[consistency].push(read);
+    else this.#queued[consistency].push(read);
     return caller.promise;
   }
 
@@ -164,14 +164,14 @@ export class ReadQueue<Query, Answer> {
    */
   flush(): void {
     for (const kind of ['linearizable', 'lease'] as const) {
-      if (this.#fresh[kind].length === 0) continue;
-      const reads = this.#fresh[kind].splice(0).filter(({ request }) => !request.settled);
+      if (this.#queued[kind].length === 0) continue;
+      const reads = this.#queued[kind].splice(0).filter(({ request }) => !request.settled);
       if (reads.length === 0) continue;
       const batch = { reads, lease: kind === 'lease', unsettled: reads.length, readId: null, index: null };
       for (const read of reads) read.batch = batch;
-      this.#ask(batch);
+      this.#requestReadIndex(batch);
     }
-    this.look();
+    this.answerReady();
   }
 
   /**
@@ -179,12 +179,12 @@ export class ReadQueue<Query, Answer> {
    * because a grant based on a lease proves nothing about them.
    */
   granted(readId: RequestId, index: Index): void {
-    const batch = this.#takeAsked(readId);
+    const batch = this.#takeRequested(readId);
     if (batch === null) return;
     batch.index = index;
     this.#granted.add(batch);
     if (index < this.#lowestGranted) this.#lowestGranted = index;
-    this.look();
+    this.answerReady();
   }
 
   /**
@@ -192,7 +192,7 @@ export class ReadQueue<Query, Answer> {
    * replica.
    */
   refuse(readId: RequestId, why: string): void {
-    const reads = this.#takeAsked(readId)?.reads ?? [];
+    const reads = this.#takeRequested(readId)?.reads ?? [];
     for (const { request } of reads)
       request.fail(new ReadFailed(`this replica cannot serve the read: ${why}`));
   }
@@ -201,7 +201,7 @@ export class ReadQueue<Query, Answer> {
    * Answers the reads that are ready. Called whenever the state machine may have advanced or finished a
    * command.
    */
-  look(): void {
+  answerReady(): void {
     const appliedIndex = this.#state.index;
     if (appliedIndex === null) return;
     if (appliedIndex >= this.#lowestGranted) {
@@ -216,7 +216,7 @@ export class ReadQueue<Query, Answer> {
       this.#due.push(...this.#local);
       this.#local.clear();
     }
-    if (this.#due.length > 0 && !this.#goesOnLater) this.#answerDue();
+    if (this.#due.length > 0 && !this.#isContinuationScheduled) this.#answerDue();
   }
 
   /**
@@ -227,16 +227,16 @@ export class ReadQueue<Query, Answer> {
     const beganAt = this.#clock.now();
     let answered = 0;
     for (const read of this.#due) {
-      if (answered > 0 && this.#clock.now() - beganAt >= TURN_MS) break;
+      if (answered > 0 && this.#clock.now() - beganAt >= ANSWER_SLICE_MS) break;
       answered += 1;
       if (read.batch === null) this.#answerLocally(read);
       else this.#answer(read);
     }
     this.#due.splice(0, answered);
     if (this.#due.length === 0) return;
-    this.#goesOnLater = true;
+    this.#isContinuationScheduled = true;
     this.#clock.endOfTurn(() => {
-      this.#goesOnLater = false;
+      this.#isContinuationScheduled = false;
       // If a command is being applied, `answerReady` is called again when it finishes.
       if (this.#state.index !== null) this.#answerDue();
     });
@@ -247,17 +247,17 @@ export class ReadQueue<Query, Answer> {
    * that the old core granted remain valid.
    */
   onBootBegun(): void {
-    const batches = [...this.#asked.values(), ...this.#unasked];
-    this.#asked.clear();
-    this.#unasked.clear();
-    for (const batch of batches) this.#ask(batch);
+    const batches = [...this.#requested.values(), ...this.#unrequested];
+    this.#requested.clear();
+    this.#unrequested.clear();
+    for (const batch of batches) this.#requestReadIndex(batch);
   }
 
   /** Rejects all pending reads. Called when the node stops. */
   failAll(error: Error): void {
     this.#timers.stop();
-    const batches = [...this.#asked.values(), ...this.#unasked, ...this.#granted];
-    const { linearizable, lease } = this.#fresh;
+    const batches = [...this.#requested.values(), ...this.#unrequested, ...this.#granted];
+    const { linearizable, lease } = this.#queued;
     const queued = [
       ...[linearizable, lease, this.#due].flatMap((reads) => reads.splice(0)),
       ...this.#local,
@@ -267,7 +267,7 @@ export class ReadQueue<Query, Answer> {
   }
 
   /** Explains what a read is waiting for, for its timeout or abort error. */
-  #whatKeeps(read: QueuedRead<Query, Answer>): string {
+  #whyWaiting(read: QueuedRead<Query, Answer>): string {
     if (this.#answering.has(read))
       return 'query() was called, and the promise that it returned has not settled';
     const { batch } = read;
@@ -287,33 +287,33 @@ export class ReadQueue<Query, Answer> {
     );
   }
 
-  #takeAsked(readId: RequestId): Batch<Query, Answer> | null {
-    const batch = this.#asked.get(readId.sequence);
+  #takeRequested(readId: RequestId): Batch<Query, Answer> | null {
+    const batch = this.#requested.get(readId.sequence);
     if (batch?.readId?.boot !== readId.boot) return null;
-    this.#asked.delete(readId.sequence);
+    this.#requested.delete(readId.sequence);
     return batch;
   }
 
-  #ask(batch: Batch<Query, Answer>): void {
+  #requestReadIndex(batch: Batch<Query, Answer>): void {
     batch.readId = this.#granter.requestRead(batch.lease);
-    if (batch.readId === null) this.#unasked.add(batch);
-    else this.#asked.set(batch.readId.sequence, batch);
+    if (batch.readId === null) this.#unrequested.add(batch);
+    else this.#requested.set(batch.readId.sequence, batch);
   }
 
   /**
    * Removes a settled read. If it was the last one in its batch, cancels the batch's outstanding read index
    * request.
    */
-  #forget(read: QueuedRead<Query, Answer>): void {
+  #remove(read: QueuedRead<Query, Answer>): void {
     this.#local.delete(read);
     if (this.#answering.size > 0) this.#answering.delete(read);
     const { batch } = read;
     if (batch === null) return;
     batch.unsettled -= 1;
-    if (batch.unsettled > 0 || this.#granted.delete(batch) || this.#unasked.delete(batch)) return;
+    if (batch.unsettled > 0 || this.#granted.delete(batch) || this.#unrequested.delete(batch)) return;
     const { readId } = batch;
-    if (readId === null || this.#asked.get(readId.sequence) !== batch) return;
-    this.#asked.delete(readId.sequence);
+    if (readId === null || this.#requested.get(readId.sequence) !== batch) return;
+    this.#requested.delete(readId.sequence);
     this.#granter.cancelRead(readId);
   }
 
@@ -323,7 +323,7 @@ export class ReadQueue<Query, Answer> {
     const provenMs = maxStalenessMs === null ? null : this.#granter.staleness();
     if (maxStalenessMs !== null && (provenMs === null || provenMs > maxStalenessMs)) {
       // A quiescent group cannot prove a staleness bound, so fall back to a lease read, which is never stale.
-      if (this.#granter.wakes()) this.#fresh.lease.push(read);
+      if (this.#granter.wakeIfQuiescent()) this.#queued.lease.push(read);
       else request.fail(new TooStale(maxStalenessMs, provenMs));
     } else this.#answer(read);
   }
@@ -353,7 +353,7 @@ export class ReadQueue<Query, Answer> {
 }
 
 /** How long reads are answered before yielding to the event loop. */
-const TURN_MS = 10;
+const ANSWER_SLICE_MS = 10;
 
-const neverBegan: GiveUp = (_inLog, why, cause) =>
+const notStartedError: GiveUp = (_inLog, why, cause) =>
   new ReadFailed(`the read was not started: ${why}`, { cause });

@@ -4,7 +4,7 @@ import { AwaitedRequest } from './awaited-request.ts';
 import { type GiveUp, type RequestOptions, refusalOf } from './request.ts';
 
 /** How often readiness is polled. A node can be unready for many reasons, and no event covers them all. */
-const LOOK_EVERY_MS = 50;
+const POLL_INTERVAL_MS = 50;
 
 export interface ReadySource {
   /** Returns why the node is not ready, or null if it is ready. */
@@ -26,11 +26,11 @@ export function waitUntilReady(
 ): Promise<void> {
   const giveUp: GiveUp = (_inLog, why, cause) => {
     const reason = source.whyNotReady();
-    const told =
+    const message =
       reason === null
         ? `the wait for readiness was cancelled: ${why}`
         : `this replica is not ready: ${why}; ${reason}`;
-    return new ReadFailed(told, { cause });
+    return new ReadFailed(message, { cause });
   };
   const refused = refusalOf(options, giveUp);
   if (refused !== null) return Promise.reject(refused);
@@ -38,12 +38,12 @@ export function waitUntilReady(
   const request = new AwaitedRequest<void>(clock, options, giveUp, () => {
     if (timer !== null) clock.clearTimer(timer);
   });
-  const look = (): void => {
+  const poll = (): void => {
     const stopped = source.stopped();
     if (stopped !== undefined) request.fail(new Closed(stopped));
     else if (source.whyNotReady() === null) request.succeed();
-    else timer = clock.setTimer(LOOK_EVERY_MS, look);
+    else timer = clock.setTimer(POLL_INTERVAL_MS, poll);
   };
-  look();
+  poll();
   return request.promise;
 }

@@ -12,7 +12,7 @@ export interface AppliedOutcome {
  * The maximum number of cached outcomes. The oldest are evicted, because results are user values and may be
  * large.
  */
-const KEPT_MAX = 10_000;
+const CACHED_OUTCOMES_MAX = 10_000;
 
 /**
  * A cache of the outcomes of recently applied entries. A forwarded proposal needs it if the leader reports
@@ -20,14 +20,14 @@ const KEPT_MAX = 10_000;
  */
 export class RecentOutcomes {
   /** The outcomes of consecutive entries, keyed by log index. */
-  readonly #kept = new RenewedMap<Index, AppliedOutcome>();
+  readonly #outcomes = new RenewedMap<Index, AppliedOutcome>();
 
-  keep(index: Index, outcome: AppliedOutcome): void {
-    this.#kept.set(index, outcome);
-    this.#kept.delete(index - KEPT_MAX);
+  add(index: Index, outcome: AppliedOutcome): void {
+    this.#outcomes.set(index, outcome);
+    this.#outcomes.delete(index - CACHED_OUTCOMES_MAX);
   }
 
-  of(index: Index): AppliedOutcome | undefined {
-    return this.#kept.get(index);
+  get(index: Index): AppliedOutcome | undefined {
+    return this.#outcomes.get(index);
   }
 }

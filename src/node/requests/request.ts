@@ -1,8 +1,8 @@
 import type { TimerHandle } from '../../doors/clock.ts';
 import { type KontikiError, OutcomeUnknown, ProposalDropped } from '../errors.ts';
-import type { Place } from '../row.ts';
-import { type SignalWatcher, SignalWatchers, signalMistake } from './abort-signal.ts';
-import type { Timed, Timers } from './common-timer.ts';
+import type { ListNode } from '../row.ts';
+import { type SignalWatcher, SignalWatchers, validateSignal } from './abort-signal.ts';
+import type { Timers, TimerTarget } from './common-timer.ts';
 
 /** The timeout and abort signal of one call. */
 export interface RequestOptions {
@@ -59,7 +59,7 @@ export interface RequestOwner<T> {
  * It notifies an owner object instead of allocating closures or promises. A request's objects have left the
  * CPU cache by the time its result arrives, so its cost grows with its size in memory.
  */
-export class Request<T> implements Timed, SignalWatcher {
+export class Request<T> implements TimerTarget, SignalWatcher {
   /** True once the request may have reached a log. While false, the request has certainly had no effect. */
   inLog = false;
   /**
@@ -71,7 +71,7 @@ export class Request<T> implements Timed, SignalWatcher {
   readonly #timeoutMs: number;
   readonly #timer: TimerHandle;
   readonly #watchers: SignalWatchers | null;
-  readonly #watch: Place<SignalWatcher> | undefined;
+  readonly #watchNode: ListNode<SignalWatcher> | undefined;
 
   constructor(timers: Timers, { timeoutMs, signal }: RequestLimits, owner: RequestOwner<T>) {
     this.#owner = owner;
@@ -79,7 +79,7 @@ export class Request<T> implements Timed, SignalWatcher {
     this.#timeoutMs = timeoutMs;
     this.#timer = timers.setTimer(timeoutMs, this);
     this.#watchers = signal ? SignalWatchers.of(signal) : null;
-    this.#watch = this.#watchers?.add(this);
+    this.#watchNode = this.#watchers?.add(this);
   }
 
   get settled(): boolean {
@@ -108,7 +108,7 @@ export class Request<T> implements Timed, SignalWatcher {
     if (owner === null) return null;
     this.#owner = null;
     this.#timers.clearTimer(this.#timer);
-    if (this.#watch !== undefined) this.#watchers?.delete(this.#watch);
+    if (this.#watchNode !== undefined) this.#watchers?.delete(this.#watchNode);
     return owner;
   }
 }
@@ -123,8 +123,8 @@ export function refusalOf({ timeoutMs, signal }: RequestOptions, giveUp: GiveUp)
       `timeoutMs: expected a positive number of milliseconds, found ${String(timeoutMs)}`,
     );
   }
-  const mistake = signalMistake(signal);
-  if (mistake !== null) return mistake;
+  const problem = validateSignal(signal);
+  if (problem !== null) return problem;
   return signal?.aborted === true ? giveUp(false, 'aborted by the caller', signal.reason) : null;
 }
 

@@ -1,6 +1,6 @@
 import type { Incarnation, NodeId } from '../../raft/identity.ts';
 import type { Member, Metadata } from '../../raft/membership/configuration.ts';
-import { isMember, isVoter, membersNamed } from '../../raft/membership/configuration.ts';
+import { isMember, isVoter, membersWithId } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type {
   AddedMember,
@@ -67,7 +67,7 @@ export function resolveChange(requested: RequestedChange, state: RaftState): Res
   const { add, replace, promote, demote, remove, update } = requested;
   const added: AddedMember[] = [];
   for (const { role, ...member } of add ?? []) {
-    const listed = membersNamed(configuration, member.id);
+    const listed = membersWithId(configuration, member.id);
     // A learner left behind by an interrupted change can still be added as a voter.
     const isDone = role === 'learner' || listed.some((one) => isVoter(configuration, one));
     if (member.incarnation === undefined && listed.length > 0 && isDone) {
@@ -78,7 +78,7 @@ export function resolveChange(requested: RequestedChange, state: RaftState): Res
   }
   const replaced: { id: NodeId; by: Member }[] = [];
   for (const { id, by } of replace ?? []) {
-    if (membersNamed(configuration, id).length === 0) {
+    if (membersWithId(configuration, id).length === 0) {
       return { refused: 'unknown-member', why: `${id} is not a member` };
     }
     const found = resolve(by ?? { id });
@@ -108,7 +108,7 @@ function memberOf(requested: RequestedMember, state: RaftState): Member | null {
     const { address = learner.address, metadata = learner.metadata } = requested;
     return { id, incarnation: learner.incarnation, address, ...(metadata === undefined ? {} : { metadata }) };
   }
-  const newcomer = state.newcomers.findLast((one) => isMeant(one, requested, state));
+  const newcomer = state.newcomers.findLast((one) => isRequestedNewcomer(one, requested, state));
   const address = requested.address ?? newcomer?.address;
   const incarnation = requested.incarnation ?? newcomer?.member.incarnation;
   if (address === undefined || incarnation === undefined) return null;
@@ -120,7 +120,7 @@ function memberOf(requested: RequestedMember, state: RaftState): Member | null {
  * Returns whether a join request comes from the requested server. Existing members never match. Servers that
  * can never be admitted match only if their incarnation was named explicitly.
  */
-function isMeant(newcomer: Newcomer, requested: RequestedMember, state: RaftState): boolean {
+function isRequestedNewcomer(newcomer: Newcomer, requested: RequestedMember, state: RaftState): boolean {
   const { member, answer } = newcomer;
   if (member.id !== requested.id || isMember(currentConfiguration(state), member)) return false;
   if (requested.incarnation !== undefined) return member.incarnation === requested.incarnation;

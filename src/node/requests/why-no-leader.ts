@@ -4,21 +4,21 @@ import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type { BootstrapMember, JoinOutcome } from '../../raft/message.ts';
 import type { RaftState } from '../../raft/state.ts';
 import { describeWaiting } from '../cluster/describe-waiting.ts';
-import type { EnteringAnswer, OtherGroup } from '../cluster/entering.ts';
+import type { LastJoinAnswer, OtherGroup } from '../cluster/entering.ts';
 import type { BootstrapWaiting } from '../cluster/founding.ts';
 import { quorumOf } from '../observing/quorum-status.ts';
 
 /** The progress of this replica in bootstrapping or joining a cluster. */
-export interface EnteringStatus {
+export interface StartupStatus {
   readonly waiting: BootstrapWaiting | null;
   /** The latest answer to this replica's join request, or null if none has arrived. */
-  readonly answer: EnteringAnswer | null;
+  readonly answer: LastJoinAnswer | null;
   /** A peer that sent messages for a group that this replica does not serve, or null if there is none. */
   readonly otherGroup: OtherGroup | null;
   /**
    * The first member in this replica's `bootstrap` list, which creates the cluster. Null without that option.
    */
-  readonly founder: BootstrapMember | null;
+  readonly bootstrapNode: BootstrapMember | null;
   /**
    * How long this replica has known a cluster id without receiving any of that cluster's log. Otherwise 0.
    */
@@ -26,20 +26,21 @@ export interface EnteringStatus {
 }
 
 /** A cluster that is bootstrapping admits its members well within this time, even on very slow machines. */
-const FOUNDED_WITHIN_MS = 30_000;
+const BOOTSTRAP_WITHIN_MS = 30_000;
 
 /**
  * Explains why this replica knows no leader, for error messages. `state` is null while the storage is being
  * reopened.
  */
-export function whyNoLeader(state: RaftState | null, entering: EnteringStatus): string {
+export function whyNoLeader(state: RaftState | null, startup: StartupStatus): string {
   if (state === null) return 'the storage is being reopened';
   const listed = members(currentConfiguration(state));
-  if (listed.length === 0) return whyNotLetIn(state, entering);
+  if (listed.length === 0) return whyNotAdmitted(state, startup);
   const { missing, reachable } = quorumOf(state);
   // Suggest recovery only if every missing member is running as another incarnation. While one of them could
   // still be started, starting it is the right fix.
-  if (!reachable && missing.every(({ id }) => runsAsAnother(state, id))) return aloneInCluster(state);
+  if (!reachable && missing.every(({ id }) => runsAsOtherIncarnation(state, id)))
+    return describeLoneSurvivor(state);
   const silent = missing.map(({ id }) => {
     const addresses = listed.filter((member) => member.id === id).map(({ address }) => address);
     return `${id} at ${addresses.join(' or ')}`;
@@ -51,7 +52,7 @@ export function whyNoLeader(state: RaftState | null, entering: EnteringStatus): 
  * Returns whether a server with this id is asking to join with an incarnation that the configuration does not
  * list.
  */
-function runsAsAnother(state: RaftState, id: NodeId): boolean {
+function runsAsOtherIncarnation(state: RaftState, id: NodeId): boolean {
   const configuration = currentConfiguration(state);
   return state.newcomers.some(
     ({ member, isSilent }) => member.id === id && !isSilent && !isMember(configuration, member),
@@ -62,7 +63,7 @@ function runsAsAnother(state: RaftState, id: NodeId): boolean {
  * Describes a replica whose missing peers all run without its cluster's data. Its storage may be the last
  * copy of the cluster, or a leftover from an old one; only an operator can know which.
  */
-function aloneInCluster(state: RaftState): string {
+function describeLoneSurvivor(state: RaftState): string {
   const { clusterId, self } = state;
   const others = quorumOf(state).missing.map(({ id }) => id);
   return (
@@ -72,8 +73,8 @@ function aloneInCluster(state: RaftState): string {
   );
 }
 
-function whyNotLetIn({ clusterId, self, group }: RaftState, entering: EnteringStatus): string {
-  const { waiting, answer, otherGroup, founder, invitedForMs } = entering;
+function whyNotAdmitted({ clusterId, self, group }: RaftState, startup: StartupStatus): string {
+  const { waiting, answer, otherGroup, bootstrapNode, invitedForMs } = startup;
   if (otherGroup !== null) {
     const differs = `${otherGroup.by} serves group ${otherGroup.name}, but this replica serves ${group}: give all members the same \`group\``;
     // The group name may be correct, and the addresses may point to a different cluster instead.
@@ -81,25 +82,25 @@ function whyNotLetIn({ clusterId, self, group }: RaftState, entering: EnteringSt
       ? differs
       : `${differs}. If the groups are meant to differ: ${describeWaiting(waiting)}`;
   }
-  const said = answer === null ? undefined : answers[answer.answer];
-  if (answer !== null && said !== undefined) return `${answer.from} answered that it ${said}`;
+  const explanation = answer === null ? undefined : JOIN_ANSWER_TEXTS[answer.answer];
+  if (answer !== null && explanation !== undefined) return `${answer.from} answered that it ${explanation}`;
   if (waiting !== null) return describeWaiting(waiting);
   if (clusterId !== null) {
     const advice = '. If that cluster no longer exists, empty the storage of this replica and restart it';
     return (
       `cluster ${clusterId} invited this replica, but has not admitted it yet` +
-      (invitedForMs > FOUNDED_WITHIN_MS ? advice : '')
+      (invitedForMs > BOOTSTRAP_WITHIN_MS ? advice : '')
     );
   }
-  const isToBeFounded = founder !== null && founder.id !== self.id;
-  return `no cluster has admitted this replica yet${isToBeFounded ? `; a new cluster would be bootstrapped by ${founder.id} at ${founder.address}` : ''}`;
+  const awaitsBootstrapNode = bootstrapNode !== null && bootstrapNode.id !== self.id;
+  return `no cluster has admitted this replica yet${awaitsBootstrapNode ? `; a new cluster would be bootstrapped by ${bootstrapNode.id} at ${bootstrapNode.address}` : ''}`;
 }
 
 /**
  * Explanations for the answers to a join request that leave the replica waiting. The answers that stop the
  * replica are reported through events instead.
  */
-const answers: Partial<Record<JoinOutcome, string>> = {
+const JOIN_ANSWER_TEXTS: Partial<Record<JoinOutcome, string>> = {
   listed: 'is about to send its log',
   replacing: 'is admitting this replica as the replacement for the member that lost its disk',
   'waiting-for-operator': 'will admit this replica once an operator calls changeMembership',

@@ -1,6 +1,6 @@
 import { isPromiseLike } from '../../doors/promise-like.ts';
 import type { Index, SessionEntry } from '../../raft/log/entry.ts';
-import type { Answer } from '../answer.ts';
+import type { ApplyOutcome } from '../answer.ts';
 import type { SnapshotContent } from '../snapshots/snapshot-content.ts';
 import type { CommandCodec } from '../state-machine.ts';
 import type { ChunkReader } from './chunk-reader.ts';
@@ -17,9 +17,9 @@ import { readSnapshotHead } from './snapshot-head.ts';
 export class AppliedSessions {
   readonly counts: SessionCounts = { expired: 0, evicted: 0, repeated: 0 };
   readonly #results: CommandCodec<unknown>;
-  readonly #loosely: ((result: unknown) => Uint8Array) | null;
+  readonly #encodeLossy: ((result: unknown) => Uint8Array) | null;
   readonly #notKept: (index: Index, error: Error) => void;
-  #isNotKeptTold = false;
+  #notKeptReported = false;
   #table = new SessionTable(this.counts);
 
   /**
@@ -31,10 +31,10 @@ export class AppliedSessions {
   constructor(
     results: CommandCodec<unknown>,
     notKept: (index: Index, error: Error) => void,
-    loosely: ((result: unknown) => Uint8Array) | null = null,
+    encodeLossy: ((result: unknown) => Uint8Array) | null = null,
   ) {
     this.#results = results;
-    this.#loosely = loosely;
+    this.#encodeLossy = encodeLossy;
     this.#notKept = notKept;
   }
 
@@ -51,7 +51,7 @@ export class AppliedSessions {
    */
   apply(
     entry: SessionEntry,
-    execute: (command: Uint8Array, entry: SessionEntry) => Answer | Promise<Answer>,
+    execute: (command: Uint8Array, entry: SessionEntry) => ApplyOutcome | Promise<ApplyOutcome>,
   ): SessionOutcome | Promise<SessionOutcome> {
     const verdict = this.#table.apply(entry.index, parseSessionRecord(entry.payload));
     if (verdict.kind !== 'execute') return verdict;
@@ -62,7 +62,7 @@ export class AppliedSessions {
       : this.#executed(entry.index, verdict, answer);
   }
 
-  #executed(index: Index, verdict: { keep(answer: KeptAnswer): void }, answer: Answer): SessionOutcome {
+  #executed(index: Index, verdict: { keep(answer: KeptAnswer): void }, answer: ApplyOutcome): SessionOutcome {
     const kept = this.#encode(index, answer);
     verdict.keep(kept);
     return { kind: 'executed', result: kept.bytes, isLoose: kept.isLoose, answer };
@@ -72,23 +72,23 @@ export class AppliedSessions {
    * Encodes a command's result for retries. The command has already been applied, so an encoding failure is
    * not fatal: the original caller still gets the result, and only retries are affected.
    */
-  #encode(index: Index, answer: Answer): KeptAnswer & { readonly isLoose: boolean } {
+  #encode(index: Index, answer: ApplyOutcome): KeptAnswer & { readonly isLoose: boolean } {
     const isRefusal = answer.kind === 'refusal';
     try {
       const bytes = isRefusal ? encodeRefusal(answer.error) : this.#results.encode(answer.value);
       return { bytes, isRefusal, isLoose: false };
     } catch (error) {
-      if (!this.#isNotKeptTold)
+      if (!this.#notKeptReported)
         this.#notKept(index, error instanceof Error ? error : new Error(String(error)));
-      this.#isNotKeptTold = true;
+      this.#notKeptReported = true;
       if (isRefusal) return { bytes: encodeBareRefusal(answer.error), isRefusal, isLoose: false };
-      return { bytes: this.#likeIt(answer.value), isRefusal, isLoose: true };
+      return { bytes: this.#lossyBytes(answer.value), isRefusal, isLoose: true };
     }
   }
 
-  #likeIt(result: unknown): Uint8Array | null {
+  #lossyBytes(result: unknown): Uint8Array | null {
     try {
-      return this.#loosely?.(result) ?? null;
+      return this.#encodeLossy?.(result) ?? null;
     } catch {
       return null;
     }

@@ -192,17 +192,17 @@ export class ClientSession<Command, Result> {
       const isOnlyAttempt = this.#unanswered.get(sequence) === 0;
       throw new SessionExpired('session-gone', 'the session was closed', isOnlyAttempt);
     }
-    this.#doubt(sequence, 1);
+    this.#adjustAttempts(sequence, 1);
     // An attempt must never carry a `lowestUnanswered` above its own sequence number, even if the command has
     // been given up.
     const lowestUnanswered = Math.min(this.#lowestUnanswered, sequence);
     const record = { kind: 'command', id: this.#id, sequence, lowestUnanswered, command } as const;
     return this.#port
-      .propose(record, options, () => this.#doubt(sequence, 1))
+      .propose(record, options, () => this.#adjustAttempts(sequence, 1))
       .then(
         (outcome) => this.#answer(sequence, outcome),
         (error) => {
-          if (error instanceof KontikiError && error.outcomeKnown) this.#doubt(sequence, -1);
+          if (error instanceof KontikiError && error.outcomeKnown) this.#adjustAttempts(sequence, -1);
           throw error;
         },
       );
@@ -210,7 +210,7 @@ export class ClientSession<Command, Result> {
 
   #answer(sequence: number, outcome: SessionOutcome): Result {
     if (outcome.kind === 'executed' || outcome.kind === 'repeated') this.#unanswered.delete(sequence);
-    else this.#doubt(sequence, -1);
+    else this.#adjustAttempts(sequence, -1);
     const refused = refusalError(outcome, this.#unanswered.get(sequence) === 0);
     if (refused !== null) throw refused;
     return this.#resultOf(outcome);
@@ -226,9 +226,9 @@ export class ClientSession<Command, Result> {
       throw new Error(`unexpected outcome for a session command: ${outcome.kind}`);
     }
     let why = '';
-    const isGivenAsItIs = outcome.kind === 'executed' && outcome.isLoose === true;
+    const isLossy = outcome.kind === 'executed' && outcome.isLoose === true;
     try {
-      if (!isGivenAsItIs && outcome.result !== null) return this.#port.decode(outcome.result);
+      if (!isLossy && outcome.result !== null) return this.#port.decode(outcome.result);
     } catch (error) {
       why = error instanceof Error ? error.message : String(error);
     }
@@ -237,7 +237,7 @@ export class ClientSession<Command, Result> {
     throw new SessionExpired('result-dropped', `the stored result cannot be decoded: ${why}`, false);
   }
 
-  #doubt(sequence: number, by: 1 | -1): void {
+  #adjustAttempts(sequence: number, by: 1 | -1): void {
     const attempts = this.#unanswered.get(sequence);
     if (attempts !== undefined) this.#unanswered.set(sequence, attempts + by);
   }

@@ -10,7 +10,7 @@ import { parseSessionRecord } from './session-record.ts';
  * The timeout for reading the first attempt from a disk that may hang. If the read times out, the retry is
  * assumed to be the same command.
  */
-const READ_MS = 1_000;
+const READ_TIMEOUT_MS = 1_000;
 
 /**
  * Distinguishes a retry from a different command that uses the same sequence number. Two clients that hold
@@ -32,7 +32,7 @@ export class FirstAttempts {
   /**
    * Whether the entry at `index` executed a command other than `command`. False if the entry cannot be read.
    */
-  async isOther(index: Index, command: Uint8Array): Promise<boolean> {
+  async isDifferentCommand(index: Index, command: Uint8Array): Promise<boolean> {
     const entry = await this.#entry(index);
     const record = entry?.kind === 'session' ? parseSessionRecord(entry.payload) : null;
     if (record?.kind !== 'command' || Buffer.compare(record.command, command) === 0) return false;
@@ -51,14 +51,14 @@ export class FirstAttempts {
     const cached = cachedEntry(boot.core.state.log, index);
     if (cached !== undefined) return cached;
     return new Promise((resolve) => {
-      const timer = this.#clock.setTimer(READ_MS, () => resolve(undefined));
-      const found = (entry?: Entry): void => {
+      const timer = this.#clock.setTimer(READ_TIMEOUT_MS, () => resolve(undefined));
+      const finish = (entry?: Entry): void => {
         this.#clock.clearTimer(timer);
         resolve(entry);
       };
       boot.log.read({ from: index, to: index, bytesMax: 1 }).then(
-        ([entry]) => found(entry),
-        () => found(),
+        ([entry]) => finish(entry),
+        () => finish(),
       );
     });
   }

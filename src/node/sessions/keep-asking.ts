@@ -11,7 +11,7 @@ import { type ProposeOptions, withTimeout } from '../requests/request.ts';
  * @throws The last attempt's error, or OutcomeUnknown if that attempt had no effect but an earlier one may
  *   have.
  */
-export async function keepAsking<T>(
+export async function retryWhileUnknown<T>(
   clock: Pick<Clock, 'now'>,
   options: ProposeOptions & { readonly timeoutMs: number },
   attempt: (options: ProposeOptions) => Promise<T>,

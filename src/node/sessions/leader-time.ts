@@ -1,7 +1,7 @@
 import type { Term } from '../../raft/log/entry.ts';
 
 /** The facts about the current leader that `LeaderTime` needs. */
-export interface Leading {
+export interface LeaderTerm {
   readonly term: Term;
   /**
    * True once the first entry of this term is applied locally. The session table then includes the timestamps
@@ -21,7 +21,7 @@ export interface Leading {
  */
 export class LeaderTime {
   #term: Term = 0;
-  #lookedAt = 0;
+  #sampledAt = 0;
   #elapsedMs = 0;
   #baseMs: number | null = null;
 
@@ -31,19 +31,19 @@ export class LeaderTime {
    *
    * @param now - The current monotonic time.
    */
-  reckon(
+  estimate(
     now: number,
-    { term, termApplied }: Leading,
+    { term, termApplied }: LeaderTerm,
     table: { readonly timeMs: number; readonly timeStepMaxMs: number },
   ): number {
     if (term !== this.#term) {
       this.#term = term;
-      this.#lookedAt = now;
+      this.#sampledAt = now;
       this.#elapsedMs = 0;
       this.#baseMs = null;
     }
-    const passedMs = now - this.#lookedAt;
-    this.#lookedAt = now;
+    const passedMs = now - this.#sampledAt;
+    this.#sampledAt = now;
     if (passedMs > 0) this.#elapsedMs += Math.min(passedMs, table.timeStepMaxMs);
     if (this.#baseMs === null && termApplied) this.#baseMs = table.timeMs;
     return this.#baseMs === null ? table.timeMs : Math.floor(this.#baseMs + this.#elapsedMs);

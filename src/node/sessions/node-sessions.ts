@@ -1,14 +1,14 @@
 import type { Clock } from '../../doors/clock.ts';
 import type { Random } from '../../doors/random.ts';
 import type { Index } from '../../raft/log/entry.ts';
-import type { TakeMemory } from '../../transport/byte-writer.ts';
+import type { Allocate } from '../../transport/byte-writer.ts';
 import { AwaitingCaller, type Caller } from '../requests/caller.ts';
 import { type ProposeOptions, withTimeout } from '../requests/request.ts';
 import type { CommandCodec } from '../state-machine.ts';
 import { AppliedSessions } from './applied-sessions.ts';
 import { ClientSession, newSessionToken, type SessionPort } from './client-session.ts';
 import type { FirstAttempts } from './first-attempt.ts';
-import { keepAsking } from './keep-asking.ts';
+import { retryWhileUnknown } from './keep-asking.ts';
 import {
   encodeSessionRecord,
   type SessionCommand,
@@ -35,9 +35,9 @@ export interface NodeSessionsParts<Command, Result> {
    * Encodes an approximation of a result that `resultCodec` refuses, or null to store no such results. See
    * `AppliedSessions`.
    */
-  readonly loosely: ((result: unknown) => Uint8Array) | null;
+  readonly encodeLossy: ((result: unknown) => Uint8Array) | null;
   /** Allocates the buffers for entry payloads. */
-  readonly memory: TakeMemory;
+  readonly memory: Allocate;
   /** Called for the first entry whose result cannot be stored for retries. */
   notKept(index: Index, error: Error): void;
   /** @throws ProposalDropped */
@@ -48,10 +48,10 @@ export interface NodeSessionsParts<Command, Result> {
    * Returns how long a session call keeps retrying while its outcome is unknown, or null if it should fail
    * without retrying.
    */
-  persistsForMs(options: ProposeOptions): number | null;
+  retryTimeoutMs(options: ProposeOptions): number | null;
   /** Proposes a timestamp-only entry without waiting for it. If it is lost, the next one makes up for it. */
   proposeStamp(payload: Uint8Array): void;
-  readonly firstAttempts: Pick<FirstAttempts, 'isOther'>;
+  readonly firstAttempts: Pick<FirstAttempts, 'isDifferentCommand'>;
 }
 
 /**
@@ -66,7 +66,7 @@ export class NodeSessions<Command, Result> {
 
   constructor(parts: NodeSessionsParts<Command, Result>) {
     this.#parts = parts;
-    this.applied = new AppliedSessions(parts.resultCodec, parts.notKept, parts.loosely);
+    this.applied = new AppliedSessions(parts.resultCodec, parts.notKept, parts.encodeLossy);
     this.stamps = new SessionStamps(
       parts.clock,
       () => this.applied.table,
@@ -77,7 +77,7 @@ export class NodeSessions<Command, Result> {
       // Decode from a copy, so that the caller cannot modify the stored bytes through the result.
       decode: (result) => parts.resultCodec.decode(new Uint8Array(result)),
       propose: (record, options, onLost) =>
-        this.#persist(record, options, onLost).then((outcome) => this.checked(record, outcome)),
+        this.#proposeWithRetry(record, options, onLost).then((outcome) => this.checkRetry(record, outcome)),
     };
   }
 
@@ -103,7 +103,7 @@ export class NodeSessions<Command, Result> {
     const { random, limits } = this.#parts;
     const salt = Buffer.from(random.bytes(8)).toString('hex');
     // If an attempt with an unknown outcome did open a session, that session expires unused.
-    const outcome = await this.#persist({ kind: 'open', salt, ...limits }, options, () => {});
+    const outcome = await this.#proposeWithRetry({ kind: 'open', salt, ...limits }, options, () => {});
     if (outcome.kind !== 'opened')
       throw new Error(`unexpected outcome when opening a session: ${outcome.kind}`);
     return newSessionToken(outcome);
@@ -113,33 +113,33 @@ export class NodeSessions<Command, Result> {
    * Checks an outcome that refers to an earlier entry. It is valid for this command only if that entry
    * executed the same command; otherwise it becomes an `other-command` refusal.
    */
-  checked(record: Unstamped, outcome: SessionOutcome): SessionOutcome | Promise<SessionOutcome> {
+  checkRetry(record: Unstamped, outcome: SessionOutcome): SessionOutcome | Promise<SessionOutcome> {
     const index = outcome.kind === 'repeated' || outcome.kind === 'refused' ? outcome.index : undefined;
     return index !== undefined && record.kind === 'command'
-      ? this.#compared(record, outcome, index)
+      ? this.#compareWithFirstAttempt(record, outcome, index)
       : outcome;
   }
 
-  async #compared(
+  async #compareWithFirstAttempt(
     record: Unstamped<SessionCommand>,
     outcome: SessionOutcome,
     index: Index,
   ): Promise<SessionOutcome> {
-    if (!(await this.#parts.firstAttempts.isOther(index, record.command))) return outcome;
+    if (!(await this.#parts.firstAttempts.isDifferentCommand(index, record.command))) return outcome;
     const why =
       `entry ${index} applied another command under sequence ${record.sequence}, so another client holds this ` +
       'session too; let each open its own';
     return { kind: 'refused', reason: 'other-command', why };
   }
 
-  #persist(record: Unstamped, options: ProposeOptions, onLost: () => void): Promise<SessionOutcome> {
-    const timeoutMs = this.#parts.persistsForMs(options);
+  #proposeWithRetry(record: Unstamped, options: ProposeOptions, onLost: () => void): Promise<SessionOutcome> {
+    const timeoutMs = this.#parts.retryTimeoutMs(options);
     const attempt = (limits: ProposeOptions): Promise<SessionOutcome> => {
       const caller = new AwaitingCaller<SessionOutcome>();
       this.attempt(record, limits, caller);
       return caller.promise;
     };
     if (timeoutMs === null) return attempt(options);
-    return keepAsking(this.#parts.clock, withTimeout(options, timeoutMs), attempt, onLost);
+    return retryWhileUnknown(this.#parts.clock, withTimeout(options, timeoutMs), attempt, onLost);
   }
 }

@@ -6,13 +6,13 @@ const lastBytes = Buffer.alloc(8);
 let lastSalt = lastBytes.toString('hex');
 
 export function readSalt(bytes: Uint8Array, offset: number): string {
-  let isOther = false;
+  let hasChanged = false;
   for (let at = 0; at < 8; at += 1) {
     const byte = bytes[offset + at] ?? 0;
-    isOther ||= byte !== lastBytes[at];
+    hasChanged ||= byte !== lastBytes[at];
     lastBytes[at] = byte;
   }
-  if (isOther) lastSalt = lastBytes.toString('hex');
+  if (hasChanged) lastSalt = lastBytes.toString('hex');
   return lastSalt;
 }
 

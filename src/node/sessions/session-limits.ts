@@ -1,4 +1,4 @@
-import { shown } from '../../raft/option-mistakes.ts';
+import { formatValue } from '../../raft/option-mistakes.ts';
 import type { SessionLimits } from './session-record.ts';
 
 /**
@@ -41,7 +41,7 @@ export function resolveSessionLimits(settings: SessionSettings): SessionLimits {
   };
 }
 
-export function sessionMistakes(settings: SessionSettings): string[] {
+export function validateSessionSettings(settings: SessionSettings): string[] {
   const names = [
     'sessionTimeoutMs',
     'sessionsMax',
@@ -49,21 +49,21 @@ export function sessionMistakes(settings: SessionSettings): string[] {
     'sessionResultBytesMax',
     'sessionTimeStepMaxMs',
   ] as const;
-  const wrong = names.filter((name) => {
+  const invalid = names.filter((name) => {
     const value: unknown = settings[name];
     return value !== undefined && !(Number.isSafeInteger(value) && Number(value) > 0);
   });
-  if (wrong.length > 0)
-    return wrong.map((name) => `${name}: ${shown(settings[name])} is not a positive integer`);
+  if (invalid.length > 0)
+    return invalid.map((name) => `${name}: ${formatValue(settings[name])} is not a positive integer`);
   const { timeoutMs, window, timeStepMaxMs } = resolveSessionLimits(settings);
-  const mistakes: string[] = [];
-  if (window > WINDOW_MAX) mistakes.push(`sessionWindow: ${window} is more than ${WINDOW_MAX}`);
+  const problems: string[] = [];
+  if (window > WINDOW_MAX) problems.push(`sessionWindow: ${window} is more than ${WINDOW_MAX}`);
   // The time step is limited so that no single entry can expire a session that was active shortly before it.
-  if (timeoutMs < 4) mistakes.push(`sessionTimeoutMs: ${timeoutMs} is less than 4`);
+  if (timeoutMs < 4) problems.push(`sessionTimeoutMs: ${timeoutMs} is less than 4`);
   else if (timeStepMaxMs * 4 > timeoutMs) {
-    mistakes.push(
+    problems.push(
       `sessionTimeStepMaxMs: ${timeStepMaxMs} is more than a quarter of sessionTimeoutMs (${timeoutMs})`,
     );
   }
-  return mistakes;
+  return problems;
 }

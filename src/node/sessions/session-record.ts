@@ -1,6 +1,6 @@
-import { readWholeLE } from '../../doors/whole-number.ts';
+import { readIntegerLE } from '../../doors/whole-number.ts';
 import type { Index } from '../../raft/log/entry.ts';
-import type { TakeMemory } from '../../transport/byte-writer.ts';
+import type { Allocate } from '../../transport/byte-writer.ts';
 import { readSalt, writeSalt } from './salt.ts';
 
 /**
@@ -89,7 +89,7 @@ const lengths = { time: HEAD_BYTES, open: HEAD_BYTES + 48, command: HEAD_BYTES +
 export function encodeSessionRecord(
   record: Unstamped,
   stampMs: number,
-  take: TakeMemory = Buffer.alloc,
+  take: Allocate = Buffer.alloc,
 ): Uint8Array {
   const tail = record.kind === 'command' ? record.command.length : 0;
   const bytes = take(lengths[record.kind] + tail);
@@ -134,8 +134,8 @@ export function parseSessionRecord(bytes: Uint8Array): SessionRecord | Malformed
   if (bytes.length < expected || (kind !== 'command' && bytes.length > expected)) {
     return malformed(`${kind} of ${bytes.length} bytes`);
   }
-  const stampMs = readWholeLE(bytes, 2);
-  if (!isWhole(stampMs, 0)) return malformed(`stamp ${stampMs}`);
+  const stampMs = readIntegerLE(bytes, 2);
+  if (!isIntegerAtLeast(stampMs, 0)) return malformed(`stamp ${stampMs}`);
   switch (kind) {
     case 'time':
       return { kind, stampMs };
@@ -145,7 +145,7 @@ export function parseSessionRecord(bytes: Uint8Array): SessionRecord | Malformed
       return parseCommand(bytes, stampMs);
     case 'close': {
       const id = readId(bytes);
-      return isWhole(id.index, 1) ? { kind, stampMs, id } : malformed(`session ${id.index}`);
+      return isIntegerAtLeast(id.index, 1) ? { kind, stampMs, id } : malformed(`session ${id.index}`);
     }
   }
 }
@@ -169,18 +169,18 @@ function parseOpen(bytes: Uint8Array, stampMs: number): SessionRecord | Malforme
   );
   const limits = { timeoutMs, window, sessionsMax, resultBytesMax, timeStepMaxMs };
   for (const [name, value] of Object.entries(limits)) {
-    if (!isWhole(value, 1)) return malformed(`${name} ${value}`);
+    if (!isIntegerAtLeast(value, 1)) return malformed(`${name} ${value}`);
   }
   return { kind: 'open', stampMs, salt, ...limits };
 }
 
 function parseCommand(bytes: Uint8Array, stampMs: number): SessionRecord | MalformedRecord {
   const id = readId(bytes);
-  const sequence = readWholeLE(bytes, HEAD_BYTES + 16);
-  const lowestUnanswered = readWholeLE(bytes, HEAD_BYTES + 24);
-  if (!isWhole(id.index, 1)) return malformed(`session ${id.index}`);
-  if (!isWhole(sequence, 1)) return malformed(`sequence ${sequence}`);
-  if (!isWhole(lowestUnanswered, 1) || lowestUnanswered > sequence) {
+  const sequence = readIntegerLE(bytes, HEAD_BYTES + 16);
+  const lowestUnanswered = readIntegerLE(bytes, HEAD_BYTES + 24);
+  if (!isIntegerAtLeast(id.index, 1)) return malformed(`session ${id.index}`);
+  if (!isIntegerAtLeast(sequence, 1)) return malformed(`sequence ${sequence}`);
+  if (!isIntegerAtLeast(lowestUnanswered, 1) || lowestUnanswered > sequence) {
     return malformed(`lowest unanswered ${lowestUnanswered} of sequence ${sequence}`);
   }
   const command = bytes.subarray(lengths.command);
@@ -194,7 +194,7 @@ function writeId(bytes: Buffer, { index, salt }: SessionId): void {
 
 function readId(bytes: Uint8Array): SessionId {
   const salt = readSalt(bytes, HEAD_BYTES + 8);
-  return { index: readWholeLE(bytes, HEAD_BYTES), salt };
+  return { index: readIntegerLE(bytes, HEAD_BYTES), salt };
 }
 
 function writeNumbers(bytes: Buffer, offset: number, numbers: readonly number[]): void {
@@ -202,11 +202,11 @@ function writeNumbers(bytes: Buffer, offset: number, numbers: readonly number[])
 }
 
 function readNumbers(bytes: Uint8Array, offset: number, count: number): number[] {
-  return Array.from({ length: count }, (_, position) => readWholeLE(bytes, offset + 8 * position));
+  return Array.from({ length: count }, (_, position) => readIntegerLE(bytes, offset + 8 * position));
 }
 
-function isWhole(value: number, least: number): boolean {
-  return Number.isSafeInteger(value) && value >= least;
+function isIntegerAtLeast(value: number, minimum: number): boolean {
+  return Number.isSafeInteger(value) && value >= minimum;
 }
 
 function malformed(reason: string): MalformedRecord {

@@ -1,6 +1,6 @@
 import type { Clock, TimerHandle } from '../../doors/clock.ts';
 import type { RaftState } from '../../raft/state.ts';
-import { LeaderTime, type Leading } from './leader-time.ts';
+import { type LeaderTerm, LeaderTime } from './leader-time.ts';
 import type { SessionTable } from './session-table.ts';
 
 /** The part of the core's state that `SessionStamps` reads. */
@@ -16,7 +16,7 @@ export class SessionStamps {
   readonly #table: () => Pick<SessionTable, 'size' | 'timeMs' | 'timeStepMaxMs'>;
   readonly #propose: (stampMs: number) => void;
   readonly #time = new LeaderTime();
-  #leading: Leading | null = null;
+  #leaderTerm: LeaderTerm | null = null;
   #timer: TimerHandle | null = null;
   #stampedAt = 0;
 
@@ -32,13 +32,13 @@ export class SessionStamps {
   }
 
   /** Called after every drain of the core's effects, and with null when the core has stopped. */
-  look(state: LeaderState | null): void {
-    this.#leading = state === null ? null : leadingOf(state);
-    if (this.#leading === null || this.#table().size === 0) {
+  afterDrain(state: LeaderState | null): void {
+    this.#leaderTerm = state === null ? null : leaderTermOf(state);
+    if (this.#leaderTerm === null || this.#table().size === 0) {
       this.#disarm();
       return;
     }
-    this.#time.reckon(this.#clock.now(), this.#leading, this.#table());
+    this.#time.estimate(this.#clock.now(), this.#leaderTerm, this.#table());
     if (this.#timer === null) this.#arm(this.#intervalMs);
   }
 
@@ -48,7 +48,9 @@ export class SessionStamps {
    */
   stamp(): number {
     this.#stampedAt = this.#clock.now();
-    return this.#leading === null ? 0 : this.#time.reckon(this.#stampedAt, this.#leading, this.#table());
+    return this.#leaderTerm === null
+      ? 0
+      : this.#time.estimate(this.#stampedAt, this.#leaderTerm, this.#table());
   }
 
   get #intervalMs(): number {
@@ -74,6 +76,6 @@ export class SessionStamps {
   }
 }
 
-function leadingOf({ role, hardState, appliedIndex, termStartIndex }: LeaderState): Leading | null {
+function leaderTermOf({ role, hardState, appliedIndex, termStartIndex }: LeaderState): LeaderTerm | null {
   return role === 'leader' ? { term: hardState.term, termApplied: appliedIndex >= termStartIndex } : null;
 }

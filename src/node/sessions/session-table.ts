@@ -1,7 +1,7 @@
 import type { Index } from '../../raft/log/entry.ts';
-import type { Answer } from '../answer.ts';
+import type { ApplyOutcome } from '../answer.ts';
 import { RenewedMap } from '../renewed-map.ts';
-import { type Place, Row } from '../row.ts';
+import { LinkedList, type ListNode } from '../row.ts';
 import type { MalformedRecord, SessionCommand, SessionId, SessionRecord } from './session-record.ts';
 
 /** The outcome of applying a session entry. It is the same on every replica. */
@@ -16,7 +16,7 @@ export type SessionOutcome =
       readonly result: Uint8Array | null;
       /** True if `result` only approximates the state machine's result. */
       readonly isLoose?: boolean;
-      readonly answer: Answer;
+      readonly answer: ApplyOutcome;
     }
   /**
    * The earlier entry at `index` executed the command, so nothing was applied now. `result` is what was
@@ -139,7 +139,7 @@ interface HeldResult extends KeptResult {
   bytes: Uint8Array | null;
   isRefusal: boolean;
   /** This result's node in the list of results that still have bytes, or null if it has none. */
-  place: Place<HeldResult> | null;
+  listNode: ListNode<HeldResult> | null;
 }
 
 /**
@@ -170,7 +170,7 @@ export class SessionTable {
   /** The most recently active session. Its next command needs no reordering of `#sessions`. */
   #latest: Session | null = null;
   /** The results that still have bytes, in the order of the entries that executed them. */
-  readonly #kept = new Row<HeldResult>();
+  readonly #kept = new LinkedList<HeldResult>();
   #resultBytes = 0;
   #timeMs = 0;
   #timeStepMaxMs = 0;
@@ -195,12 +195,12 @@ export class SessionTable {
       const session: Session = { ...one, results: new RenewedMap() };
       table.#sessions.set(one.id.index, session);
       for (const { sequence, index, bytes, isRefusal } of results) {
-        const result = { sequence, index, bytes, isRefusal, isLoose: false, place: null };
+        const result = { sequence, index, bytes, isRefusal, isLoose: false, listNode: null };
         session.results.set(sequence, result);
         all.push(result);
       }
     }
-    for (const result of all.sort((a, b) => a.index - b.index)) table.#hold(result);
+    for (const result of all.sort((a, b) => a.index - b.index)) table.#track(result);
     table.#nextExpiryMs = table.#earliestExpiry();
     return table;
   }
@@ -288,7 +288,7 @@ export class SessionTable {
       this.#timeStepMaxMs = timeStepMaxMs;
     }
     this.#resultBytesMax = resultBytesMax;
-    this.#fitResults();
+    this.#enforceResultLimit();
     const session: Session = {
       id: { index, salt },
       timeoutMs,
@@ -335,7 +335,7 @@ export class SessionTable {
       kind: 'execute',
       command,
       keep: ({ bytes, isRefusal, isLoose = false }) =>
-        this.#keep(session, { sequence, index, bytes, isRefusal, isLoose, place: null }),
+        this.#keep(session, { sequence, index, bytes, isRefusal, isLoose, listNode: null }),
     };
   }
 
@@ -372,11 +372,11 @@ export class SessionTable {
     // Fast path: most commands acknowledge exactly one result, so avoid scanning a full window of results.
     if (below === lowestUnanswered + 1) {
       const result = results.get(lowestUnanswered);
-      if (result !== undefined) this.#forget(session, result);
+      if (result !== undefined) this.#deleteResult(session, result);
       return;
     }
     for (const result of results.values()) {
-      if (result.sequence < below) this.#forget(session, result);
+      if (result.sequence < below) this.#deleteResult(session, result);
     }
   }
 
@@ -386,43 +386,43 @@ export class SessionTable {
    */
   #keep(session: Session, result: HeldResult): void {
     session.results.set(result.sequence, result);
-    this.#hold(result);
-    if (result.bytes === null || result.bytes.length > this.#resultBytesMax) this.#drop(result);
-    this.#fitResults();
+    this.#track(result);
+    if (result.bytes === null || result.bytes.length > this.#resultBytesMax) this.#dropBytes(result);
+    this.#enforceResultLimit();
   }
 
-  #hold(result: HeldResult): void {
+  #track(result: HeldResult): void {
     if (result.bytes === null) return;
-    result.place = this.#kept.join(result);
+    result.listNode = this.#kept.append(result);
     this.#resultBytes += result.bytes.length;
   }
 
-  #fitResults(): void {
+  #enforceResultLimit(): void {
     while (this.#resultBytes > this.#resultBytesMax && this.#kept.first !== null)
-      this.#drop(this.#kept.first.value);
+      this.#dropBytes(this.#kept.first.value);
   }
 
   /**
    * Drops only a result's bytes. The record that the command was executed stays, as does the order of the
    * session's results.
    */
-  #drop(result: HeldResult): void {
-    if (result.place !== null) this.#kept.leave(result.place);
+  #dropBytes(result: HeldResult): void {
+    if (result.listNode !== null) this.#kept.remove(result.listNode);
     this.#resultBytes -= result.bytes?.length ?? 0;
-    result.place = null;
+    result.listNode = null;
     result.bytes = null;
     result.isRefusal = false;
   }
 
   #remove(session: Session): void {
-    for (const result of session.results.values()) this.#forget(session, result);
+    for (const result of session.results.values()) this.#deleteResult(session, result);
     this.#sessions.delete(session.id.index);
     if (session === this.#latest) this.#latest = null;
   }
 
-  #forget(session: Session, result: HeldResult): void {
+  #deleteResult(session: Session, result: HeldResult): void {
     session.results.delete(result.sequence);
-    this.#drop(result);
+    this.#dropBytes(result);
   }
 
   #earliestExpiry(): number {

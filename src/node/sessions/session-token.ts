@@ -23,20 +23,20 @@ export function formatSessionId({ index, salt }: SessionId): string {
 export function parseSessionToken(token: SessionToken): { id: SessionId; token: SessionToken } {
   const { id, unanswered, nextSequence, window } = (token ?? {}) as Partial<SessionToken>;
   const [, index = '', salt = ''] = /^(\d{1,16})\.([0-9a-f]{16})$/.exec(String(id)) ?? [];
-  if (!isCount(Number(index))) throw wrong(`id ${String(id)}`);
-  if (!isCount(nextSequence)) throw wrong(`nextSequence ${String(nextSequence)}`);
-  if (!isCount(window)) throw wrong(`window ${String(window)}`);
-  if (!Array.isArray(unanswered)) throw wrong(`unanswered ${String(unanswered)}`);
+  if (!isCount(Number(index))) throw invalidToken(`id ${String(id)}`);
+  if (!isCount(nextSequence)) throw invalidToken(`nextSequence ${String(nextSequence)}`);
+  if (!isCount(window)) throw invalidToken(`window ${String(window)}`);
+  if (!Array.isArray(unanswered)) throw invalidToken(`unanswered ${String(unanswered)}`);
   let last = 0;
   for (const sequence of unanswered as readonly unknown[]) {
     if (!isCount(sequence) || sequence <= last || sequence >= nextSequence) {
-      throw wrong(`unanswered ${String(sequence)}, which is not between ${last} and ${nextSequence}`);
+      throw invalidToken(`unanswered ${String(sequence)}, which is not between ${last} and ${nextSequence}`);
     }
     last = sequence;
   }
   const [lowest = nextSequence] = unanswered;
   if (nextSequence - lowest > window)
-    throw wrong(`unanswered ${lowest}, which is more than ${window} below nextSequence`);
+    throw invalidToken(`unanswered ${lowest}, which is more than ${window} below nextSequence`);
   const copy = { id: `${index}.${salt}`, unanswered: [...unanswered], nextSequence, window };
   return { id: { index: Number(index), salt }, token: copy };
 }
@@ -45,6 +45,6 @@ function isCount(value: unknown): value is number {
   return Number.isSafeInteger(value) && Number(value) >= 1;
 }
 
-function wrong(what: string): RangeError {
-  return new RangeError(`invalid session token: ${what}`);
+function invalidToken(detail: string): RangeError {
+  return new RangeError(`invalid session token: ${detail}`);
 }

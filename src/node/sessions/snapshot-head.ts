@@ -1,5 +1,5 @@
 import { isPromiseLike } from '../../doors/promise-like.ts';
-import { readWholeLE } from '../../doors/whole-number.ts';
+import { readIntegerLE } from '../../doors/whole-number.ts';
 import { StorageRefused } from '../../storage/errors.ts';
 import type { ChunkReader } from './chunk-reader.ts';
 import type { KeptResult, SessionContent, SessionTableContent } from './session-table.ts';
@@ -60,8 +60,8 @@ async function* headAndChunks(
 }
 
 function isIterable(given: unknown): given is Chunks {
-  const whole = Object(given);
-  return Symbol.asyncIterator in whole || Symbol.iterator in whole;
+  const boxed = Object(given);
+  return Symbol.asyncIterator in boxed || Symbol.iterator in boxed;
 }
 
 type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
@@ -92,7 +92,7 @@ export async function readSnapshotHead(
         'Use the version that wrote it, or start with an empty directory so that the replica recovers from the others.',
     );
   }
-  const length = readWholeLE(head, 5);
+  const length = readIntegerLE(head, 5);
   if (!Number.isSafeInteger(length) || length < TABLE_BYTES || length > contentBytes - HEAD_BYTES) {
     throw damaged(`its declared length is ${length}, in a snapshot of ${contentBytes} bytes`);
   }
@@ -162,7 +162,7 @@ class TableReader {
   }
 
   async table(): Promise<SessionTableContent> {
-    const [timeMs = 0, timeStepMaxMs = 0, resultBytesMax = 0, count = 0] = await this.#wholes(4);
+    const [timeMs = 0, timeStepMaxMs = 0, resultBytesMax = 0, count = 0] = await this.#integers(4);
     const sessions: SessionContent[] = [];
     const seen = new Set<string>();
     for (let left = count; left > 0; left -= 1) {
@@ -177,10 +177,10 @@ class TableReader {
   }
 
   async #session(): Promise<SessionContent> {
-    const [index = 0] = await this.#wholes(1);
+    const [index = 0] = await this.#integers(1);
     const salt = (await this.#take(8)).toString('hex');
     const [timeoutMs = 0, window = 0, lastActiveMs = 0, lowestUnanswered = 0, count = 0] =
-      await this.#wholes(5);
+      await this.#integers(5);
     if (count > window) throw damaged(`${count} results in a window of ${window}`);
     const results = new Map<number, KeptResult>();
     for (let left = count; left > 0; left -= 1) {
@@ -203,19 +203,19 @@ class TableReader {
   }
 
   async #result(): Promise<KeptResult> {
-    const [sequence = 0, index = 0] = await this.#wholes(2);
-    const said = readWholeLE(await this.#take(8), 0);
-    if (said === -1) return { sequence, index, bytes: null, isRefusal: false };
-    const isRefusal = said < 0 && this.#version > 1;
-    const length = isRefusal ? -2 - said : said;
+    const [sequence = 0, index = 0] = await this.#integers(2);
+    const encodedLength = readIntegerLE(await this.#take(8), 0);
+    if (encodedLength === -1) return { sequence, index, bytes: null, isRefusal: false };
+    const isRefusal = encodedLength < 0 && this.#version > 1;
+    const length = isRefusal ? -2 - encodedLength : encodedLength;
     if (!Number.isSafeInteger(length) || length < 0) throw damaged(`a result of ${length} bytes`);
     return { sequence, index, bytes: await this.#take(length), isRefusal };
   }
 
-  async #wholes(count: number): Promise<number[]> {
+  async #integers(count: number): Promise<number[]> {
     const bytes = await this.#take(8 * count);
     return Array.from({ length: count }, (_, position) => {
-      const value = readWholeLE(bytes, 8 * position);
+      const value = readIntegerLE(bytes, 8 * position);
       if (!Number.isSafeInteger(value) || value < 0)
         throw damaged(`expected a non-negative integer, found ${value}`);
       return value;
@@ -231,10 +231,10 @@ class TableReader {
   }
 }
 
-function damaged(how: string): StorageRefused {
+function damaged(detail: string): StorageRefused {
   return new StorageRefused(
     'damaged',
-    `the session table at the start of the snapshot is damaged: ${how}. ` +
+    `the session table at the start of the snapshot is damaged: ${detail}. ` +
       'Keep a copy, then empty the directory so that the replica recovers from the others.',
   );
 }

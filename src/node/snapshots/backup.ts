@@ -70,7 +70,7 @@ async function holdSnapshot(source: BackupSource): Promise<HeldSnapshot> {
   }
   const covered = source.appliedIndex();
   for (let attempt = 1; ; attempt += 1) {
-    const meta = await source.snapshot().catch(failed);
+    const meta = await source.snapshot().catch(rethrowAsError);
     if (meta === null) {
       throw new BackupFailed('no entry has been applied yet: wait until the cluster has a leader');
     }
@@ -87,7 +87,7 @@ async function holdSnapshot(source: BackupSource): Promise<HeldSnapshot> {
     try {
       return { meta, clusterId, snapshots, release: await snapshots.hold(meta) };
     } catch (error) {
-      if (!(error instanceof SnapshotMismatch) || attempt === ATTEMPTS_MAX) throw broken(source, error);
+      if (!(error instanceof SnapshotMismatch) || attempt === ATTEMPTS_MAX) throw readFailure(source, error);
     }
   }
 }
@@ -96,7 +96,7 @@ async function holdSnapshot(source: BackupSource): Promise<HeldSnapshot> {
  * Rethrows the failure, wrapping it if it is not an Error. A stream would treat a thrown undefined or null as
  * a successful end.
  */
-function failed(cause: unknown): never {
+function rethrowAsError(cause: unknown): never {
   if (cause instanceof Error) throw cause;
   throw new BackupFailed(`the state machine could not take a snapshot: it failed with ${String(cause)}`, {
     cause,
@@ -113,10 +113,10 @@ async function read(
   try {
     chunk = await snapshots.read(meta, { offset, length: CHUNK_BYTES });
   } catch (error) {
-    throw broken(source, error);
+    throw readFailure(source, error);
   }
   if (chunk.length > 0) return chunk;
-  throw broken(source, new Error(`it ends at byte ${offset} of ${meta.size}`));
+  throw readFailure(source, new Error(`it ends at byte ${offset} of ${meta.size}`));
 }
 
 /**
@@ -124,11 +124,11 @@ async function read(
  *
  * @throws Closed if the node was closed, which is then the real cause.
  */
-function broken(source: BackupSource, cause: unknown): BackupFailed {
+function readFailure(source: BackupSource, cause: unknown): BackupFailed {
   source.open();
-  const why = cause instanceof Error ? cause.message : String(cause);
+  const reason = cause instanceof Error ? cause.message : String(cause);
   return new BackupFailed(
-    `the snapshot cannot be read: ${why}. The output so far is not a valid backup; start again.`,
+    `the snapshot cannot be read: ${reason}. The output so far is not a valid backup; start again.`,
     {
       cause,
     },

@@ -66,16 +66,16 @@ export class SnapshotContent {
 
   #check(): void {
     if (this.#checked) return;
-    const found = this.#digest.finish();
+    const actual = this.#digest.finish();
     this.#checked = true;
-    if (found !== this.#meta.digest) throw this.#fail(this.#damaged(`its digest is ${found}`));
+    if (actual !== this.#meta.digest) throw this.#fail(this.#damaged(`its digest is ${actual}`));
   }
 
-  #damaged(how: string): StorageRefused {
+  #damaged(detail: string): StorageRefused {
     const { index, size, digest } = this.#meta;
     return new StorageRefused(
       'damaged',
-      `the snapshot of entry ${index} is damaged: expected ${size} bytes of digest ${digest}, but ${how}. ` +
+      `the snapshot of entry ${index} is damaged: expected ${size} bytes of digest ${digest}, but ${detail}. ` +
         "Open the node again to recover the snapshot's data from the other replicas.",
     );
   }

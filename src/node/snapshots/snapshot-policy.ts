@@ -1,5 +1,5 @@
 import type { Index } from '../../raft/log/entry.ts';
-import { shown, unknownOptions } from '../../raft/option-mistakes.ts';
+import { formatValue, unknownOptions } from '../../raft/option-mistakes.ts';
 import { InvalidOptions } from '../errors.ts';
 
 /**
@@ -57,17 +57,17 @@ export function snapshotPolicy(
   options: SnapshotPolicyOptions = {},
 ): SnapshotPolicy & { readonly keepEntries: number } {
   const { entries = 10_000, bytes = 64 * 1024 * 1024, keepEntries = KEEP_ENTRIES } = options;
-  const mistakes = unknownOptions(options, ['entries', 'bytes', 'keepEntries']);
-  for (const [name, value, least] of [
+  const problems = unknownOptions(options, ['entries', 'bytes', 'keepEntries']);
+  for (const [name, value, minimum] of [
     ['entries', entries, 1],
     ['bytes', bytes, 1],
     ['keepEntries', keepEntries, 0],
   ] as const) {
-    if (!Number.isSafeInteger(value) || value < least) {
-      mistakes.push(`${name}: expected an integer, at least ${least}, found ${shown(value)}`);
+    if (!Number.isSafeInteger(value) || value < minimum) {
+      problems.push(`${name}: expected an integer, at least ${minimum}, found ${formatValue(value)}`);
     }
   }
-  if (mistakes.length > 0) throw new InvalidOptions(mistakes);
+  if (problems.length > 0) throw new InvalidOptions(problems);
   return {
     keepEntries,
     due: ({ index, bytesSince }) => index % entries === 0 || bytesSince >= bytes,

@@ -56,10 +56,10 @@ export class SnapshotReceiver {
     const { index, term, configuration, size, digest } = snapshot;
     this.#snapshots.write({ index, term, configuration }, channel, { size, digest }).then(
       (meta) => {
-        if (this.#ends(channel)) this.#actions.stored(transferId, meta);
+        if (this.#finishIfCurrent(channel)) this.#actions.stored(transferId, meta);
       },
       (error: unknown) => {
-        if (!this.#ends(channel)) return;
+        if (!this.#finishIfCurrent(channel)) return;
         if (error instanceof SnapshotMismatch) this.#actions.failed(transferId, snapshot, error);
         else this.#actions.storageFailed(error);
       },
@@ -67,7 +67,7 @@ export class SnapshotReceiver {
   }
 
   /** @returns False if the transfer was abandoned in the meantime, so its outcome must be ignored. */
-  #ends(channel: ChunkChannel): boolean {
+  #finishIfCurrent(channel: ChunkChannel): boolean {
     if (this.#current?.channel !== channel) return false;
     this.#current = null;
     return true;

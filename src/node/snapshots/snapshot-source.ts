@@ -5,7 +5,7 @@
 export class SnapshotSource implements AsyncIterable<Uint8Array> {
   readonly #chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
   #failure: { readonly error: unknown } | null = null;
-  #cut: Error | null = null;
+  #cancelError: Error | null = null;
   #rejectNext: (error: Error) => void = () => {};
 
   constructor(chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>) {
@@ -21,9 +21,9 @@ export class SnapshotSource implements AsyncIterable<Uint8Array> {
   }
 
   /** Stops reading. A pending request for the next chunk is rejected. */
-  cut(): void {
-    this.#cut = new Error('the snapshot was cancelled');
-    this.#rejectNext(this.#cut);
+  cancel(): void {
+    this.#cancelError = new Error('the snapshot was cancelled');
+    this.#rejectNext(this.#cancelError);
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<Uint8Array> {
@@ -56,7 +56,7 @@ export class SnapshotSource implements AsyncIterable<Uint8Array> {
   async #next(
     iterator: Iterator<Uint8Array> | AsyncIterator<Uint8Array>,
   ): Promise<IteratorResult<Uint8Array>> {
-    if (this.#cut !== null) throw this.#cut;
+    if (this.#cancelError !== null) throw this.#cancelError;
     let step: IteratorResult<Uint8Array>;
     try {
       step = await new Promise((resolve, reject) => {
@@ -64,7 +64,7 @@ export class SnapshotSource implements AsyncIterable<Uint8Array> {
         Promise.resolve(iterator.next()).then(resolve, reject);
       });
     } catch (error) {
-      throw this.#cut ?? this.#fail(error);
+      throw this.#cancelError ?? this.#fail(error);
     }
     if (step.done !== true && !(step.value instanceof Uint8Array)) {
       throw this.#fail(new TypeError(`snapshot chunks must be Uint8Arrays; found ${String(step.value)}`));

@@ -97,7 +97,7 @@ export class SnapshotTaker {
     this.#boot = null;
     if (this.#writing === null) return;
     const { source, isDue, waiters } = this.#writing;
-    source.cut();
+    source.cancel();
     if (isDue) this.#isDue = true;
     this.#waiters.unshift(...waiters);
     this.#writing = null;
@@ -131,16 +131,16 @@ export class SnapshotTaker {
    * @returns Whether this is the first report of the damage, and whether the state machine can take
    *   snapshots.
    */
-  replace(): { readonly isNews: boolean; readonly isPossible: boolean } {
-    const isNews = !this.#replaces;
+  replace(): { readonly isNew: boolean; readonly isPossible: boolean } {
+    const isNew = !this.#replaces;
     this.#replaces = true;
-    if (isNews) this.#isDue = true;
+    if (isNew) this.#isDue = true;
     this.#takeIfPossible();
-    return { isNews, isPossible: this.#snapshot !== null };
+    return { isNew, isPossible: this.#snapshot !== null };
   }
 
   /** Takes a pending snapshot if it is no longer blocked. Called after every drain of the core's effects. */
-  look(): void {
+  afterDrain(): void {
     this.#takeIfPossible();
   }
 
@@ -153,7 +153,7 @@ export class SnapshotTaker {
     this.#bytesSince = 0;
     this.#isDue = false;
     this.#replaces = false;
-    this.#forgetFailures();
+    this.#resetFailures();
     for (const waiter of this.#waiters.splice(0)) waiter.resolve(meta);
   }
 
@@ -162,7 +162,7 @@ export class SnapshotTaker {
    * last one. It does so only if those entries are larger than the last snapshot, and a snapshot twice that
    * size would still fit.
    */
-  makeRoom(freeBytes: number): void {
+  freeSpace(freeBytes: number): void {
     const size = this.#boot?.core.state.snapshot?.size ?? Number.POSITIVE_INFINITY;
     if (size >= this.#bytesSince || 2 * size > freeBytes) return;
     this.#isDue = true;
@@ -217,7 +217,7 @@ export class SnapshotTaker {
     const at = { index, term, configuration: boot.core.configurationAt(index) };
     boot.snapshots.write(at, source).then(
       (meta) => {
-        if (this.#ends(writing)) this.#onTaken(boot, waiters, meta);
+        if (this.#finishIfCurrent(writing)) this.#onTaken(boot, waiters, meta);
       },
       (error: unknown) => this.#onNotWritten(boot, writing, error),
     );
@@ -225,7 +225,7 @@ export class SnapshotTaker {
 
   #onTaken(boot: SnapshotTakerBoot, waiters: readonly SnapshotWaiter[], meta: SnapshotMeta): void {
     this.#replaces = false;
-    this.#forgetFailures();
+    this.#resetFailures();
     boot.taken(meta, this.keepFrom(meta.index));
     for (const waiter of waiters) waiter.resolve(meta);
     this.#takeIfPossible();
@@ -234,14 +234,14 @@ export class SnapshotTaker {
   #onNotWritten(boot: SnapshotTakerBoot, writing: Writing, error: unknown): void {
     const { source, index } = writing;
     if (source.failure !== null) {
-      if (!this.#ends(writing)) return;
+      if (!this.#finishIfCurrent(writing)) return;
       this.#onFailed(writing, source.failure.error);
       this.#takeIfPossible();
     } else if (!(error instanceof SnapshotMismatch)) {
       // Leave the write marked as in progress. Closing the storage calls `end`, which preserves its trigger
       // and waiters.
       if (this.#writing === writing) boot.storageFailed(error);
-    } else if (this.#ends(writing)) {
+    } else if (this.#finishIfCurrent(writing)) {
       // The storage already has a later snapshot, or another at this index, which satisfies the waiters. If
       // it reports this twice in a row for the same index, the report cannot be right and counts as a
       // failure.
@@ -265,14 +265,14 @@ export class SnapshotTaker {
     for (const waiter of waiters) waiter.reject(error);
   }
 
-  #forgetFailures(): void {
+  #resetFailures(): void {
     this.#retryAt = null;
     this.#retryAfterEntries = 1;
     this.#supersededAt = null;
   }
 
   /** @returns False if the storage was closed while this snapshot was being written. */
-  #ends(writing: Writing): boolean {
+  #finishIfCurrent(writing: Writing): boolean {
     if (this.#writing !== writing) return false;
     this.#writing = null;
     return true;

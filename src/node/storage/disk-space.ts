@@ -3,11 +3,11 @@ import type { StorageSpace } from '../../storage/contract.ts';
 import type { RaftNodeEvents } from '../observing/events.ts';
 
 export interface DiskSpaceActions {
-  input(give: (now: number, core: Raft) => void): void;
+  input(feedCore: (now: number, core: Raft) => void): void;
   nearlyFull(event: RaftNodeEvents['disk-nearly-full'][0]): void;
   hasSpace(space: StorageSpace): void;
   /** Whether events can reach listeners, which is so once the node is open and until it stops. */
-  isHeard(): boolean;
+  canEmit(): boolean;
 }
 
 /**
@@ -18,7 +18,7 @@ export class DiskSpace {
   readonly #actions: DiskSpaceActions;
   #last: StorageSpace | null = null;
   /** True if the last event emitted was `disk-nearly-full`. */
-  #nearlyFullTold = false;
+  #nearlyFullEmitted = false;
 
   constructor(actions: DiskSpaceActions) {
     this.#actions = actions;
@@ -33,22 +33,22 @@ export class DiskSpace {
    * Records a report of the free space. It may arrive while the storage is being opened, and then applies to
    * the boot that is starting.
    */
-  note(space: StorageSpace): void {
+  update(space: StorageSpace): void {
     const before = this.#last;
     this.#last = space;
     if (space.nearlyFull === (before?.nearlyFull ?? false)) return;
-    this.tellCore();
-    if (this.#actions.isHeard()) this.announce();
+    this.notifyCore();
+    if (this.#actions.canEmit()) this.emitIfChanged();
   }
 
   /**
    * Emits an event if the nearly-full state differs from the last one emitted. Also called on every drain, so
    * that the first drain emits a change that was reported while the node was opening.
    */
-  announce(): void {
+  emitIfChanged(): void {
     const space = this.#last;
-    if (space === null || space.nearlyFull === this.#nearlyFullTold) return;
-    this.#nearlyFullTold = space.nearlyFull;
+    if (space === null || space.nearlyFull === this.#nearlyFullEmitted) return;
+    this.#nearlyFullEmitted = space.nearlyFull;
     if (space.nearlyFull) this.#actions.nearlyFull({ ...space, report: describeShortage(space) });
     else this.#actions.hasSpace(space);
   }
@@ -56,11 +56,11 @@ export class DiskSpace {
   /**
    * Passes the latest report to the running core. Also called for each new core after the storage is opened.
    */
-  tellCore(): void {
+  notifyCore(): void {
     const space = this.#last;
     if (space === null) return;
     this.#actions.input((now, core) => {
-      if (space.nearlyFull) core.diskNearlyFull(now, spareOf(space));
+      if (space.nearlyFull) core.diskNearlyFull(now, spareBytesOf(space));
       else core.diskHasSpace(now);
     });
   }
@@ -82,6 +82,6 @@ function describeShortage({ directory, freeBytes, reserveBytes, enoughBytes }: S
  * free, it is a quarter of the free space, because the allowance starts again each time the storage is
  * opened.
  */
-export function spareOf({ freeBytes, reserveBytes }: StorageSpace): number {
+export function spareBytesOf({ freeBytes, reserveBytes }: StorageSpace): number {
   return Math.floor(Math.min(freeBytes, reserveBytes) / 4);
 }

@@ -1,10 +1,10 @@
 import type { ClusterId } from '../../raft/identity.ts';
 import type { Entry, Term } from '../../raft/log/entry.ts';
 import type { LogHole } from '../../storage/contract.ts';
-import { mistakeInRepair } from '../../storage/repair-mistake.ts';
+import { validateRepair } from '../../storage/repair-mistake.ts';
 
 /** The facts from the surrounding log against which entries for a hole are validated. */
-export interface AroundHole {
+export interface HoleContext {
   /** The term of the entry before the hole, or 0 if there is none. */
   readonly termBefore: Term;
   readonly clusterId: ClusterId | null;
@@ -18,12 +18,12 @@ export interface AroundHole {
 export function fillsEnd(
   hole: LogHole,
   entries: readonly Entry[],
-  { termBefore, clusterId }: AroundHole,
+  { termBefore, clusterId }: HoleContext,
 ): boolean {
   const isOurs = (entry: Entry): boolean => entry.kind !== 'configuration' || entry.clusterId === clusterId;
   return (
     entries.length > 0 &&
     entries.every((entry) => Number.isSafeInteger(entry.term) && isOurs(entry)) &&
-    mistakeInRepair(entries, hole, termBefore) === null
+    validateRepair(entries, hole, termBefore) === null
   );
 }

@@ -16,8 +16,8 @@ export async function refuseHostedLog(instance: StorageInstance, group: GroupId)
   const record = records.find(group) ?? records.of(group);
   if (record === null) return;
   const { id, clusterId } = instance.identity;
-  const isInPlace = record.use === 'live' && record.log === record.group;
-  if (isInPlace && record.incarnation === null && record.clusterId === clusterId) return;
+  const usesDefaultLog = record.use === 'live' && record.log === record.group;
+  if (usesDefaultLog && record.incarnation === null && record.clusterId === clusterId) return;
   throw new StorageRefused(
     'wrong-options',
     `replica ${id}: the storage belongs to a host, and only the host knows the current state of group ${group} in it. Open it with \`RaftHost\`.`,

@@ -60,14 +60,14 @@ export interface LogRepairSettings {
 
 /** The callbacks that the replica's event loop provides to `LogRepair`. */
 export interface LogRepairActions {
-  input(give: (now: number) => void): void;
+  input(feedCore: (now: number) => void): void;
   send(envelope: Envelope): void;
   /** Returns the nodes that this replica knows of besides the members of its configuration. */
   others(): readonly { readonly id: NodeId }[];
   found(damage: LogDamage): void;
   covered(covered: CoveredDamage): void;
-  gained(count: number): void;
-  repaired(how: LogRepaired): void;
+  entriesRepaired(count: number): void;
+  repaired(outcome: LogRepaired): void;
   storageFailed(error: unknown): void;
 }
 
@@ -82,8 +82,8 @@ export class LogRepair {
   readonly #actions: LogRepairActions;
   readonly #source: RepairSource;
   readonly #repairer: Repairer;
-  readonly #givers = new Set<NodeId>();
-  #gained = 0;
+  readonly #suppliers = new Set<NodeId>();
+  #repairedEntries = 0;
   #filled = false;
   #begun = false;
   /** True if the log was damaged when it was opened and has not been seen intact since. */
@@ -104,14 +104,14 @@ export class LogRepair {
       { self, log, state: core.state, clock, random, peers: () => this.#peers() },
       {
         send: (id, request) => this.#send({ id, incarnation: null }, request),
-        gained: (from, count) => {
-          this.#gained += count;
-          this.#givers.add(from);
-          actions.gained(count);
+        entriesRepaired: (from, count) => {
+          this.#repairedEntries += count;
+          this.#suppliers.add(from);
+          actions.entriesRepaired(count);
         },
-        repaired: (whole) => {
+        repaired: (recovered) => {
           this.#filled = true;
-          actions.input((now) => core.repaired(now, whole));
+          actions.input((now) => core.repaired(now, recovered));
         },
         abandoned: () => actions.input((now) => core.repairAbandoned(now)),
         storageFailed: (error) => actions.storageFailed(error),
@@ -128,7 +128,7 @@ export class LogRepair {
       holes: this.#repairer.holes,
       missing: state.hardState.missing ?? null,
       repairing: state.repairing,
-      repairedEntries: this.#gained,
+      repairedEntries: this.#repairedEntries,
       failures: [...this.#repairer.failures].map(([peer, reason]) => ({ peer, reason })),
     };
   }
@@ -137,7 +137,7 @@ export class LogRepair {
    * Called after every drain of the core's effects. The first call starts the repair, because by then the
    * transport has the peers' addresses.
    */
-  look(): void {
+  afterDrain(): void {
     if (!this.#begun) this.#begin();
     if (!this.#isDamaged) return;
     if (this.#isIncomplete()) return;
@@ -145,8 +145,8 @@ export class LogRepair {
     this.#actions.repaired({
       report: this.#boot.log.recovered.damage?.report ?? null,
       by: this.#filled ? 'peers' : 'leader',
-      entries: this.#gained,
-      peers: [...this.#givers],
+      entries: this.#repairedEntries,
+      peers: [...this.#suppliers],
     });
   }
 
@@ -159,11 +159,11 @@ export class LogRepair {
   receive(envelope: Envelope): boolean {
     const { from, message } = envelope;
     if (message.kind === 'RepairRequest') {
-      if (this.#isForThis(envelope)) this.#source.receive(from, message);
+      if (this.#isAddressedToSelf(envelope)) this.#source.receive(from, message);
       return true;
     }
     if (message.kind === 'RepairAnswer') {
-      if (this.#isForThis(envelope)) this.#repairer.onAnswer(from.id, message);
+      if (this.#isAddressedToSelf(envelope)) this.#repairer.onAnswer(from.id, message);
       return true;
     }
     return false;
@@ -181,11 +181,11 @@ export class LogRepair {
    * Whether the envelope is addressed to this replica. The sender need not name an incarnation: by Log
    * Matching, any replica that has the anchor entry has the same entries before it.
    */
-  #isForThis({ clusterId, group, from, to }: Envelope): boolean {
+  #isAddressedToSelf({ clusterId, group, from, to }: Envelope): boolean {
     const { self, core } = this.#boot;
     const isNamed = to.id === self.id && (to.incarnation === null || to.incarnation === self.incarnation);
-    const isOfCluster = clusterId !== null && clusterId === core.state.clusterId;
-    return isNamed && isOfCluster && group === this.#settings.group && from.id !== self.id;
+    const isSameCluster = clusterId !== null && clusterId === core.state.clusterId;
+    return isNamed && isSameCluster && group === this.#settings.group && from.id !== self.id;
   }
 
   /** Whether the log is still marked incomplete, in memory or in the durable hard state. */

@@ -4,7 +4,7 @@ import type { BootstrapMember } from '../../raft/message.ts';
 import type { Storage, StorageInstance, StorageOpenRequest } from '../../storage/contract.ts';
 import { type LostPromises, StorageRefused } from '../../storage/errors.ts';
 
-export interface OthersSettings {
+export interface RejoinSettings {
   readonly id: NodeId;
   /** The bootstrap and join lists, which name other replicas even when the log no longer does. */
   readonly bootstrap: readonly BootstrapMember[] | null;
@@ -25,23 +25,23 @@ export interface OthersSettings {
 export async function openStorage(
   storage: Storage,
   request: StorageOpenRequest,
-  settings: OthersSettings,
+  settings: RejoinSettings,
 ): Promise<StorageInstance> {
   try {
     return await storage.open(request);
   } catch (error) {
     if (!(error instanceof StorageRefused) || error.lostPromises === null) throw error;
-    const why = whyItStays(error.lostPromises, settings);
-    if (why === null) return storage.open({ ...request, putAside: true });
+    const reasonToKeep = whyNotQuarantine(error.lostPromises, settings);
+    if (reasonToKeep === null) return storage.open({ ...request, putAside: true });
     const { reason, message, lostPromises } = error;
-    throw new StorageRefused(reason, `${message} ${why}`, { cause: error, lostPromises });
+    throw new StorageRefused(reason, `${message} ${reasonToKeep}`, { cause: error, lostPromises });
   }
 }
 
 /** Returns the reason why the storage must be left in place, or null if it should be quarantined. */
-function whyItStays(
+function whyNotQuarantine(
   { configurations }: LostPromises,
-  { id, bootstrap, join }: OthersSettings,
+  { id, bootstrap, join }: RejoinSettings,
 ): string | null {
   const isAnother = (member: { readonly id: NodeId }): boolean => member.id !== id;
   for (const configuration of configurations) {

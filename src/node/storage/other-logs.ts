@@ -9,7 +9,7 @@ import type { Boot } from '../boot.ts';
  * all groups. With a misspelled group name, every member would find an empty log, conclude that the cluster
  * never started, and erase its real data.
  */
-export function refusalToEmpty({ self, instance, core }: Boot): StorageRefused | null {
+export function refusalToWipe({ self, instance, core }: Boot): StorageRefused | null {
   const { group } = core.state;
   const others = (instance.groups ?? []).filter((name) => name !== group && name !== REGISTRY);
   if (others.length === 0) return null;

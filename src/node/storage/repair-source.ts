@@ -8,7 +8,7 @@ import { EntriesGone } from '../../storage/errors.ts';
 /** The most entries that are considered for one response, however small they are. */
 const ENTRIES_MAX = 4096;
 /** The most responses that may be in progress at once, across all peers. */
-const UNDER_WAY_MAX = 8;
+const INFLIGHT_MAX = 8;
 
 export interface RepairSourceActions {
   send(to: ReplicaId, answer: RepairAnswer): void;
@@ -25,7 +25,7 @@ export class RepairSource {
   readonly #state: { readonly log: Pick<RaftState['log'], 'floorIndex'> };
   readonly #bytesMax: number;
   readonly #actions: RepairSourceActions;
-  readonly #underWay = new Set<NodeId>();
+  readonly #inflight = new Set<NodeId>();
   #stopped = false;
 
   /** @param bytesMax - The limit on the bytes of entries in one response, whatever the request asks for. */
@@ -42,15 +42,16 @@ export class RepairSource {
   }
 
   receive(from: ReplicaId, request: RepairRequest): void {
-    if (this.#underWay.has(from.id) || this.#underWay.size >= UNDER_WAY_MAX || !isSound(request)) return;
-    this.#underWay.add(from.id);
+    if (this.#inflight.has(from.id) || this.#inflight.size >= INFLIGHT_MAX || !isValidRequest(request))
+      return;
+    this.#inflight.add(from.id);
     this.#answer(request).then(
       (answer) => {
-        this.#underWay.delete(from.id);
+        this.#inflight.delete(from.id);
         if (!this.#stopped) this.#actions.send(from, answer);
       },
       (error: unknown) => {
-        this.#underWay.delete(from.id);
+        this.#inflight.delete(from.id);
         if (!this.#stopped) this.#actions.storageFailed(error);
       },
     );
@@ -105,14 +106,14 @@ export class RepairSource {
 
   /** Counts the consecutive entries ending at `to` that this log has, since it may have holes too. */
   #heldBefore({ from, to }: { readonly from: number; readonly to: number }): number {
-    const least = Math.max(from, this.#state.log.floorIndex + 1, to - ENTRIES_MAX + 1);
+    const lowest = Math.max(from, this.#state.log.floorIndex + 1, to - ENTRIES_MAX + 1);
     let first = to;
-    while (first > least && this.#log.termAt(first - 1) !== null) first -= 1;
+    while (first > lowest && this.#log.termAt(first - 1) !== null) first -= 1;
     return to - first + 1;
   }
 }
 
-function isSound({ from, to, anchor, bytesMax }: RepairRequest): boolean {
+function isValidRequest({ from, to, anchor, bytesMax }: RepairRequest): boolean {
   const inOrder = from > 0 && from <= to && to <= anchor.index;
   return inOrder && bytesMax > 0 && [from, to, anchor.index].every(Number.isSafeInteger);
 }

@@ -14,7 +14,7 @@ export type RepairFailure = RepairRefusal | 'no-answer' | 'wrong-answer';
 /**
  * The most requests whose responses are still accepted. It allows for several rounds over many slow peers.
  */
-const ASKED_MAX = 256;
+const PENDING_MAX = 256;
 
 export interface RepairerSettings {
   readonly self: ReplicaId;
@@ -29,7 +29,7 @@ export interface RepairerSettings {
 export interface RepairerActions {
   send(to: NodeId, request: RepairRequest): void;
   /** Called when entries from a peer have become durable in the local log. */
-  gained(from: NodeId, count: number): void;
+  entriesRepaired(from: NodeId, count: number): void;
   /** Called when the last hole has been filled and the log is intact. */
   repaired(log: RecoveredLog): void;
   /** Called when no peer that responded has the entries, and the leader is one of those peers. */
@@ -52,20 +52,20 @@ export class Repairer {
   readonly #actions: RepairerActions;
   #holes: readonly LogHole[];
   /** The peers that have not been asked yet in this round. */
-  #left: NodeId[] = [];
+  #remainingPeers: NodeId[] = [];
   /**
    * The peer that each recent request for the current end of the hole went to, by sequence number. Late
    * responses are accepted, even from an earlier round; otherwise a peer with a slow disk could never
    * succeed.
    */
-  readonly #asked = new Map<number, NodeId>();
+  readonly #pending = new Map<number, NodeId>();
   /** The peers that responded in this round that they do not have the entries. */
-  readonly #withoutIt = new Set<NodeId>();
+  readonly #peersLackingEntries = new Set<NodeId>();
   readonly #failures = new Map<NodeId, RepairFailure>();
   #lastSequence = 0;
   /** The sequence number of the request whose response or timeout advances the round. Null between rounds. */
   #awaited: number | null = null;
-  #lastGiver: NodeId | null = null;
+  #lastSupplier: NodeId | null = null;
   /** The bytes of entries written since the disk became nearly full. */
   #bytesSpent = 0;
   #timer: TimerHandle | null = null;
@@ -93,65 +93,65 @@ export class Repairer {
 
   stop(): void {
     this.#ended = true;
-    this.#disarm();
+    this.#clearTimer();
   }
 
   onAnswer(from: NodeId, answer: RepairAnswer): void {
     const { boot, sequence } = answer.requestId;
-    if (this.#ended || boot !== this.#settings.self.boot || this.#asked.get(sequence) !== from) return;
-    this.#asked.delete(sequence);
+    if (this.#ended || boot !== this.#settings.self.boot || this.#pending.get(sequence) !== from) return;
+    this.#pending.delete(sequence);
     if (!this.#settings.state.repairing) {
       this.stop();
       return;
     }
     if (answer.held && this.#fits(answer.entries)) {
       const bytes = answer.entries.reduce((sum, entry) => sum + entryBytes(entry), 0);
-      if (bytes <= this.#room()) {
+      if (bytes <= this.#writableBytes()) {
         this.#bytesSpent += bytes;
         this.#write(from, answer.entries);
       } else this.#beginRoundLater();
       return;
     }
-    if (!answer.held) this.#withoutIt.add(from);
+    if (!answer.held) this.#peersLackingEntries.add(from);
     this.#failures.set(from, answer.held ? 'wrong-answer' : answer.reason);
     if (this.#awaited === null || this.#awaited === sequence) this.#askNext();
   }
 
   #beginRound(): void {
-    this.#withoutIt.clear();
+    this.#peersLackingEntries.clear();
     const peers = this.#settings.peers();
     // Without a previous supplier, start at a random peer so that replicas do not all ask the same one first.
     const first =
-      this.#lastGiver !== null && peers.includes(this.#lastGiver)
-        ? peers.indexOf(this.#lastGiver)
+      this.#lastSupplier !== null && peers.includes(this.#lastSupplier)
+        ? peers.indexOf(this.#lastSupplier)
         : this.#settings.random.integer(0, Math.max(1, peers.length));
-    this.#left = [...peers.slice(first), ...peers.slice(0, first)];
+    this.#remainingPeers = [...peers.slice(first), ...peers.slice(0, first)];
     this.#askNext();
   }
 
   #askNext(): void {
-    this.#disarm();
+    this.#clearTimer();
     if (!this.#settings.state.repairing) {
       this.stop();
       return;
     }
-    const peer = this.#left.shift();
+    const peer = this.#remainingPeers.shift();
     const hole = this.#holes.at(-1);
     if (peer === undefined || hole === undefined) {
       this.#endRound();
       return;
     }
     const { options } = this.#settings.state;
-    const room = this.#room();
-    if (room < 1) {
+    const writableBytes = this.#writableBytes();
+    if (writableBytes < 1) {
       this.#beginRoundLater();
       return;
     }
     this.#lastSequence += 1;
     this.#awaited = this.#lastSequence;
-    this.#asked.set(this.#lastSequence, peer);
-    this.#asked.delete(this.#lastSequence - ASKED_MAX);
-    this.#arm(options.electionTimeoutMinMs, () => {
+    this.#pending.set(this.#lastSequence, peer);
+    this.#pending.delete(this.#lastSequence - PENDING_MAX);
+    this.#setTimer(options.electionTimeoutMinMs, () => {
       this.#failures.set(peer, 'no-answer');
       this.#askNext();
     });
@@ -161,13 +161,13 @@ export class Repairer {
       from: hole.from,
       to: hole.to,
       anchor: hole.anchor,
-      bytesMax: Math.min(options.messageBytesMax, room),
+      bytesMax: Math.min(options.messageBytesMax, writableBytes),
     });
   }
 
   #endRound(): void {
     const { state } = this.#settings;
-    if (state.leader !== null && this.#withoutIt.has(state.leader.id)) {
+    if (state.leader !== null && this.#peersLackingEntries.has(state.leader.id)) {
       this.stop();
       this.#actions.abandoned();
       return;
@@ -177,26 +177,26 @@ export class Repairer {
 
   #beginRoundLater(): void {
     const { state, random } = this.#settings;
-    this.#disarm();
+    this.#clearTimer();
     this.#awaited = null;
     const { electionTimeoutMinMs, electionTimeoutMaxMs } = state.options;
-    this.#arm(random.integer(electionTimeoutMinMs, electionTimeoutMaxMs), () => this.#beginRound());
+    this.#setTimer(random.integer(electionTimeoutMinMs, electionTimeoutMaxMs), () => this.#beginRound());
   }
 
   /**
    * Returns how many bytes of entries may still be written. This is unlimited unless the disk is nearly full.
    */
-  #room(): number {
+  #writableBytes(): number {
     const { stall } = this.#settings.state;
     if (!stall.diskNearlyFull) this.#bytesSpent = 0;
     return stall.diskNearlyFull ? stall.spareBytes - this.#bytesSpent : Number.POSITIVE_INFINITY;
   }
 
   #write(from: NodeId, entries: readonly Entry[]): void {
-    this.#disarm();
-    this.#asked.clear();
+    this.#clearTimer();
+    this.#pending.clear();
     this.#failures.delete(from);
-    this.#lastGiver = from;
+    this.#lastSupplier = from;
     this.#settings.log.repair(entries).then(
       (log) => {
         if (!this.#ended) this.#onWritten(from, entries.length, log);
@@ -215,7 +215,7 @@ export class Repairer {
    */
   #onWritten(from: NodeId, count: number, log: RecoveredLog | null): void {
     this.#holes = log?.damage?.holes ?? [];
-    if (log !== null) this.#actions.gained(from, count);
+    if (log !== null) this.#actions.entriesRepaired(from, count);
     if (this.#holes.length > 0) {
       this.#beginRound();
       return;
@@ -228,18 +228,18 @@ export class Repairer {
     const { log, state } = this.#settings;
     const hole = this.#holes.at(-1);
     if (hole === undefined) return false;
-    const around = { termBefore: log.termAt(hole.from - 1) ?? 0, clusterId: state.clusterId };
-    return fillsEnd(hole, entries, around);
+    const context = { termBefore: log.termAt(hole.from - 1) ?? 0, clusterId: state.clusterId };
+    return fillsEnd(hole, entries, context);
   }
 
-  #arm(delayMs: number, callback: () => void): void {
+  #setTimer(delayMs: number, callback: () => void): void {
     this.#timer = this.#settings.clock.setTimer(delayMs, () => {
       this.#timer = null;
       if (!this.#ended) callback();
     });
   }
 
-  #disarm(): void {
+  #clearTimer(): void {
     if (this.#timer !== null) this.#settings.clock.clearTimer(this.#timer);
     this.#timer = null;
   }

@@ -4,8 +4,8 @@ import type { Index } from '../../raft/log/entry.ts';
 
 export interface StallActions {
   /** @param forMs - The time since the component last finished anything or was given work. */
-  stalled(what: Stalled, forMs: number): void;
-  answered(what: Stalled): void;
+  stalled(component: Stalled, forMs: number): void;
+  resumed(component: Stalled): void;
 }
 
 export interface StallLimits {
@@ -20,35 +20,35 @@ export interface StallLimits {
 export class StallWatch {
   readonly #storage: Watch;
   readonly #stateMachine: Watch;
-  #writesUnderWay = 0;
+  #pendingWrites = 0;
 
   /** @param appliedIndex - Returns the index of the last entry that the state machine finished. */
   constructor(clock: Clock, limits: StallLimits, appliedIndex: () => Index, actions: StallActions) {
     this.#storage = new Watch(clock, limits.storageStallMs, {
       stalled: (forMs) => actions.stalled('storage', forMs),
-      answered: () => actions.answered('storage'),
+      resumed: () => actions.resumed('storage'),
     });
     this.#stateMachine = new Watch(
       clock,
       limits.applyStallMs,
       {
         stalled: (forMs) => actions.stalled('state-machine', forMs),
-        answered: () => actions.answered('state-machine'),
+        resumed: () => actions.resumed('state-machine'),
       },
       appliedIndex,
     );
   }
 
   writeBegun(): void {
-    this.#writesUnderWay += 1;
-    if (this.#writesUnderWay === 1) this.#storage.begin();
+    this.#pendingWrites += 1;
+    if (this.#pendingWrites === 1) this.#storage.begin();
   }
 
   /** Records the end of the oldest pending write. Writes end in the order in which they began. */
   writeEnded(): void {
-    this.#writesUnderWay -= 1;
+    this.#pendingWrites -= 1;
     this.#storage.end();
-    if (this.#writesUnderWay > 0) this.#storage.begin();
+    if (this.#pendingWrites > 0) this.#storage.begin();
   }
 
   /** Records that the state machine has started applying commands asynchronously. */
@@ -71,39 +71,39 @@ export class StallWatch {
 class Watch {
   readonly #clock: Clock;
   readonly #limitMs: number;
-  readonly #actions: { stalled(forMs: number): void; answered(): void };
+  readonly #actions: { stalled(forMs: number): void; resumed(): void };
   /** Returns a number that changes whenever the activity makes progress without ending. */
-  readonly #mark: () => number;
+  readonly #progress: () => number;
   /**
    * The timer is left running when an activity ends, because the next one usually starts soon and reuses it.
    */
   #timer: TimerHandle | null = null;
   /** The time at which the activity started or last made progress, or null if none is in progress. */
   #since: number | null = null;
-  #seen = 0;
+  #lastProgress = 0;
   #isStalled = false;
 
   constructor(
     clock: Clock,
     limitMs: number,
-    actions: { stalled(forMs: number): void; answered(): void },
-    mark: () => number = () => 0,
+    actions: { stalled(forMs: number): void; resumed(): void },
+    progress: () => number = () => 0,
   ) {
     this.#clock = clock;
     this.#limitMs = limitMs;
     this.#actions = actions;
-    this.#mark = mark;
+    this.#progress = progress;
   }
 
   begin(): void {
     this.#since = this.#clock.now();
-    this.#seen = this.#mark();
+    this.#lastProgress = this.#progress();
     if (this.#timer === null) this.#arm(this.#limitMs);
   }
 
   end(): void {
     this.#since = null;
-    this.#goesOn();
+    this.#clearStall();
   }
 
   stop(): void {
@@ -118,18 +118,18 @@ class Watch {
       this.#timer = null;
       // Check at the end of the event-loop turn, so that I/O that completed while the process was paused is
       // handled first and not reported as a stall.
-      this.#clock.endOfTurn(() => this.#look());
+      this.#clock.endOfTurn(() => this.#check());
     });
   }
 
-  #look(): void {
+  #check(): void {
     if (this.#since === null) return;
     const now = this.#clock.now();
-    const mark = this.#mark();
-    if (mark !== this.#seen) {
-      this.#seen = mark;
+    const progress = this.#progress();
+    if (progress !== this.#lastProgress) {
+      this.#lastProgress = progress;
       this.#since = now;
-      this.#goesOn();
+      this.#clearStall();
     }
     const forMs = now - this.#since;
     if (forMs >= this.#limitMs && !this.#isStalled) {
@@ -140,9 +140,9 @@ class Watch {
       this.#arm(forMs < this.#limitMs && forMs >= 0 ? this.#limitMs - forMs : this.#limitMs);
   }
 
-  #goesOn(): void {
+  #clearStall(): void {
     if (!this.#isStalled) return;
     this.#isStalled = false;
-    this.#actions.answered();
+    this.#actions.resumed();
   }
 }

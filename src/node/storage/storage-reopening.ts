@@ -20,7 +20,7 @@ export class StorageReopening {
   readonly #failed: (error: unknown, retryInMs: number) => void;
   #stopped = false;
   /** Ends the wait between two attempts early. Null while not waiting. */
-  #cutWaitShort: (() => void) | null = null;
+  #cancelWait: (() => void) | null = null;
 
   /** @param failed - Called for every failed attempt, with the delay before the next one. */
   constructor(clock: Clock, random: Random, failed: (error: unknown, retryInMs: number) => void) {
@@ -55,18 +55,18 @@ export class StorageReopening {
 
   stop(): void {
     this.#stopped = true;
-    this.#cutWaitShort?.();
+    this.#cancelWait?.();
   }
 
   async #wait(ms: number): Promise<void> {
     await new Promise<void>((resolve) => {
       const timer = this.#clock.setTimer(ms, resolve);
-      this.#cutWaitShort = () => {
+      this.#cancelWait = () => {
         this.#clock.clearTimer(timer);
         resolve();
       };
     });
-    this.#cutWaitShort = null;
+    this.#cancelWait = null;
   }
 }
 

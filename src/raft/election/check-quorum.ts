@@ -1,5 +1,5 @@
 import type { Context } from '../context.ts';
-import { leaveJointForOldVoters } from '../membership/active-change.ts';
+import { revertJointToOldVoters } from '../membership/active-change.ts';
 import { becomeFollower } from './roles.ts';
 
 /**
@@ -11,6 +11,6 @@ import { becomeFollower } from './roles.ts';
  * clocks run at the same rate, a partitioned leader steps down before another leader can be elected.
  */
 export function onQuorumTimeout(context: Context): void {
-  if (leaveJointForOldVoters(context)) return;
+  if (revertJointToOldVoters(context)) return;
   becomeFollower(context, context.state.hardState.term, 'no quorum acknowledged its heartbeats');
 }

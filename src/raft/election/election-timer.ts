@@ -1,5 +1,5 @@
 import type { Context } from '../context.ts';
-import { decidesAlone, mayCampaign, selfIsSoleVoter } from '../membership/membership.ts';
+import { canLeadAlone, mayCampaign, selfIsSoleVoter } from '../membership/membership.ts';
 import type { RaftOptions } from '../options.ts';
 import type { RaftState } from '../state.ts';
 
@@ -19,10 +19,10 @@ export function armElectionTimer(context: Context): void {
     // may have to send a join request.
     state.timers.election = state.leader === null ? null : state.now + electionTimeoutMaxMs;
   } else if (selfIsSoleVoter(state) && state.role !== 'follower') state.timers.election = null;
-  else if (decidesAlone(state)) state.timers.election = state.now;
+  else if (canLeadAlone(state)) state.timers.election = state.now;
   else {
     const waitMs = random.integer(electionTimeoutMinMs, electionTimeoutMaxMs);
-    state.timers.election = state.now + waitMs + presentHeadStartMs(state);
+    state.timers.election = state.now + waitMs + currentHeadStartMs(state);
   }
 }
 
@@ -31,9 +31,9 @@ export function armElectionTimer(context: Context): void {
  * stalled state machine or a nearly full disk, always uses the maximum delay, so that it leads only if no
  * other replica can.
  */
-function presentHeadStartMs({ headStartMs, options, stall, restoring }: RaftState): number {
-  const isFit = !stall.stateMachineStalled && !stall.diskNearlyFull && restoring === null;
-  return isFit ? headStartMs : options.electionTimeoutMaxMs;
+function currentHeadStartMs({ headStartMs, options, stall, restoring }: RaftState): number {
+  const isHealthy = !stall.stateMachineStalled && !stall.diskNearlyFull && restoring === null;
+  return isHealthy ? headStartMs : options.electionTimeoutMaxMs;
 }
 
 /**

@@ -4,7 +4,7 @@ import { type MemberId, type ReplicaId, sameMember } from '../identity.ts';
 import { isUpToDate, lastTerm } from '../log/log.ts';
 import { saveHardState } from '../log/log-changes.ts';
 import { isVoter, members } from '../membership/configuration.ts';
-import { currentConfiguration, decidesAlone, mayCampaign } from '../membership/membership.ts';
+import { canLeadAlone, currentConfiguration, mayCampaign } from '../membership/membership.ts';
 import { isQuorum } from '../membership/quorum.ts';
 import type { Message, PreVoteResponse, RequestPreVote, RequestVote, VoteResponse } from '../message.ts';
 import { isPastMissing } from '../replication/damage.ts';
@@ -12,7 +12,7 @@ import type { RaftState } from '../state.ts';
 import { armElectionTimer, halveHeadStart } from './election-timer.ts';
 import { becomeLeader } from './leadership.ts';
 import { becomeFollower, enterTerm, setLeader, setRole } from './roles.ts';
-import { diskHangs } from './stall.ts';
+import { isStorageStalled } from './stall.ts';
 
 /**
  * Leader election (paper 5.2, 5.4.1) with PreVote (dissertation 9.6) and the vote hold-off that CheckQuorum
@@ -26,13 +26,13 @@ export function onElectionTimeout(context: Context): void {
   const { state } = context;
   if (state.role === 'leader') return;
   halveHeadStart(state);
-  if (!mayCampaign(state) || diskHangs(state)) loseLeader(context);
-  else if (decidesAlone(state)) campaign(context, 'the only voter');
+  if (!mayCampaign(state) || isStorageStalled(state)) clearLeader(context);
+  else if (canLeadAlone(state)) campaign(context, 'the only voter');
   // Keep waiting during a vote hold-off, or if the candidate's own vote is still not durable. In the second
   // case the disk is slower than the election timeout: a new term would need the same slow write, and each
   // new term deposes other leaders.
   else if (state.now < state.silentUntil || ownVoteIsMissing(state)) armElectionTimer(context);
-  else if (state.options.preVote) askPreVotes(context);
+  else if (state.options.preVote) requestPreVotes(context);
   else campaign(context, 'no contact with a leader');
 }
 
@@ -40,7 +40,7 @@ export function onElectionTimeout(context: Context): void {
  * Clears the known leader after an election timeout without contact, so that clients are no longer redirected
  * to it.
  */
-function loseLeader(context: Context): void {
+function clearLeader(context: Context): void {
   setLeader(context, null);
   armElectionTimer(context);
 }
@@ -51,7 +51,7 @@ function loseLeader(context: Context): void {
  */
 export function requestVotes(context: Context): void {
   const { log, hardState } = context.state;
-  askVoters(context, {
+  sendToVoters(context, {
     kind: 'RequestVote',
     term: hardState.term,
     lastLogIndex: log.lastIndex,
@@ -76,9 +76,9 @@ export function handleRequestPreVote(context: Context, from: ReplicaId, message:
   const { state } = context;
   const granted =
     message.term > state.hardState.term &&
-    !isSilent(state) &&
-    !hasLeader(state) &&
-    holdsEnough(state, message);
+    !isHoldingOffVotes(state) &&
+    !hasRecentLeader(state) &&
+    isCandidateUpToDate(state, message);
   // A refusal carries this replica's term so that a requester in an older term catches up. Otherwise the
   // replica with the most up-to-date log and the replica with the highest term could refuse each other
   // forever.
@@ -130,8 +130,8 @@ export function handleRequestVote(context: Context, from: ReplicaId, message: Re
   // - If it was given to an older leader, that leader's lease had expired before L was elected. Each
   //   heartbeat round behind that lease was acknowledged by a quorum, and so by a replica that later voted
   //   for L. That replica voted only after its own hold-off had ended.
-  const isBound = isSilent(state) || (state.options.checkQuorum && hasLeader(state));
-  if (isBound && !message.leadershipTransfer) {
+  const mustWithholdVote = isHoldingOffVotes(state) || (state.options.checkQuorum && hasRecentLeader(state));
+  if (mustWithholdVote && !message.leadershipTransfer) {
     drop(context, from.id, 'promised-to-leader');
     return;
   }
@@ -139,8 +139,8 @@ export function handleRequestVote(context: Context, from: ReplicaId, message: Re
     becomeFollower(context, message.term, `${from.id} campaigns in a later term`);
   }
   const { votedFor } = state.hardState;
-  const free = votedFor === null || sameMember(votedFor, from);
-  if (!free || !holdsEnough(state, message)) {
+  const canVote = votedFor === null || sameMember(votedFor, from);
+  if (!canVote || !isCandidateUpToDate(state, message)) {
     send(context, from, { kind: 'VoteResponse', term: state.hardState.term, granted: false });
     return;
   }
@@ -162,13 +162,13 @@ export function handleVoteResponse(context: Context, from: ReplicaId, message: V
  * Starts the PreVote phase, which checks whether a campaign could succeed before the term is incremented. A
  * partitioned replica therefore keeps its term, and does not depose the leader when it returns.
  */
-function askPreVotes(context: Context): void {
+function requestPreVotes(context: Context): void {
   const { state } = context;
   state.votes = [];
   setLeader(context, null);
   setRole(context, 'pre-candidate', 'no contact with a leader');
   armElectionTimer(context);
-  askVoters(context, {
+  sendToVoters(context, {
     kind: 'RequestPreVote',
     term: state.hardState.term + 1,
     lastLogIndex: state.log.lastIndex,
@@ -212,7 +212,7 @@ function recordVote(context: Context, from: MemberId, granted: boolean): void {
   else becomeLeader(context);
 }
 
-function askVoters(context: Context, message: Message): void {
+function sendToVoters(context: Context, message: Message): void {
   const configuration = currentConfiguration(context.state);
   for (const member of members(configuration)) {
     if (!sameMember(member, context.state.self) && isVoter(configuration, member)) {
@@ -225,7 +225,7 @@ function askVoters(context: Context, message: Message): void {
  * Checks the election restriction (paper 5.4.1) against both the local log and any acknowledged entries that
  * the disk has lost.
  */
-function holdsEnough(
+function isCandidateUpToDate(
   { log, hardState }: RaftState,
   { lastLogIndex: index, lastLogTerm: term }: RequestPreVote | RequestVote,
 ): boolean {
@@ -236,7 +236,7 @@ function holdsEnough(
  * Returns whether the replica must not vote because it has just started or seen a clock anomaly. A vote
  * hold-off that it gave a leader before then may still be in effect.
  */
-function isSilent(state: RaftState): boolean {
+function isHoldingOffVotes(state: RaftState): boolean {
   return state.now < state.silentUntil;
 }
 
@@ -245,7 +245,7 @@ function isSilent(state: RaftState): boolean {
  * `electionTimeoutMinMs`. That leader may be relying on this replica not to vote. The hold-off lasts its full
  * time even if that leader is no longer the known leader.
  */
-function hasLeader(state: RaftState): boolean {
+function hasRecentLeader(state: RaftState): boolean {
   if (state.role === 'leader' || state.rests) return true;
   return state.leaderHeardAt !== null && state.now - state.leaderHeardAt < state.options.electionTimeoutMinMs;
 }

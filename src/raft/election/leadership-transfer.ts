@@ -2,9 +2,9 @@ import type { Context } from '../context.ts';
 import { drop, emit, nextRequestId, send } from '../context.ts';
 import type { NodeId, ReplicaId, RequestId } from '../identity.ts';
 import { isVoter } from '../membership/configuration.ts';
-import { currentConfiguration, decidesAlone, mayCampaign } from '../membership/membership.ts';
-import { hearLeader } from '../replication/append-entries.ts';
-import { isThere, wasHeardBefore } from '../replication/presence.ts';
+import { canLeadAlone, currentConfiguration, mayCampaign } from '../membership/membership.ts';
+import { onLeaderContact } from '../replication/append-entries.ts';
+import { hasRecentMessageOnly, isInContact } from '../replication/presence.ts';
 import { type Progress, progressOf } from '../replication/progress.ts';
 import type { RaftState } from '../state.ts';
 import { campaignByTransfer } from './election.ts';
@@ -58,7 +58,8 @@ export function transferLeadership(context: Context, to: NodeId | null): Transfe
   if (to === null) {
     // A newly elected leader has no heartbeat responses yet, so fall back to peers that sent any recent
     // message, such as a vote.
-    const best = fittest(state, () => true) ?? fittest(state, () => true, wasHeardBefore);
+    const best =
+      bestTransferTarget(state, () => true) ?? bestTransferTarget(state, () => true, hasRecentMessageOnly);
     if (best === null)
       return refused('nobody-fit', 'no other voter with free disk space has been in contact recently');
     return beginLeadershipTransfer(context, best, { thenStepDown: false, reason: 'requested' });
@@ -75,15 +76,15 @@ export function transferLeadership(context: Context, to: NodeId | null): Transfe
 export function stepDown(context: Context): StepDownResult {
   const { state } = context;
   if (state.role !== 'leader') return { accepted: false, reason: 'not-leader' };
-  if (decidesAlone(state)) return { accepted: false, reason: 'sole-voter' };
-  leaveTheLead(context, 'it was asked to step down');
+  if (canLeadAlone(state)) return { accepted: false, reason: 'sole-voter' };
+  stepDownAndYield(context, 'it was asked to step down');
   return { accepted: true };
 }
 
 export function beginLeadershipTransfer(
   context: Context,
   { member }: Progress,
-  how: { readonly thenStepDown: boolean; readonly reason: string },
+  options: { readonly thenStepDown: boolean; readonly reason: string },
 ): TransferResult {
   const { state } = context;
   const leadershipTransferId = nextRequestId(state);
@@ -91,11 +92,11 @@ export function beginLeadershipTransfer(
   state.leadershipTransfer = {
     leadershipTransferId,
     to: { id, incarnation },
-    thenStepDown: how.thenStepDown,
+    thenStepDown: options.thenStepDown,
     sent: false,
   };
   state.timers.leadershipTransfer = state.now + state.options.electionTimeoutMaxMs;
-  emit(context, { kind: 'leadership-transfer-begun', leadershipTransferId, to: id, reason: how.reason });
+  emit(context, { kind: 'leadership-transfer-begun', leadershipTransferId, to: id, reason: options.reason });
   return { accepted: true, leadershipTransferId, to: id };
 }
 
@@ -117,7 +118,7 @@ export function advanceLeadershipTransfer(context: Context): void {
   state.leaseForfeited = true;
   sendTimeoutNow(context);
   if (leadershipTransfer.thenStepDown)
-    leaveTheLead(context, `it transferred leadership to ${leadershipTransfer.to.id}`);
+    stepDownAndYield(context, `it transferred leadership to ${leadershipTransfer.to.id}`);
 }
 
 /** Sends TimeoutNow to the transfer target. It is repeated with every heartbeat round in case it was lost. */
@@ -130,7 +131,7 @@ export function sendTimeoutNow(context: Context): void {
 /** Handles TimeoutNow. The caller has checked that its term is the current term. */
 export function handleTimeoutNow(context: Context, from: ReplicaId): void {
   const { state } = context;
-  hearLeader(context, from);
+  onLeaderContact(context, from);
   // Vote hold-offs, including the one after a restart, do not apply here: they protect the leader that sent
   // this request.
   if (isStalled(state) || state.restoring !== null || !mayCampaign(state))
@@ -142,10 +143,10 @@ export function handleTimeoutNow(context: Context, from: ReplicaId): void {
  * Returns the eligible voter with the longest log among those that are in recent contact and have free disk
  * space, or null if there is none.
  */
-export function fittest(
+export function bestTransferTarget(
   state: RaftState,
-  isFit: (progress: Progress) => boolean,
-  isPresent: typeof isThere = isThere,
+  isEligible: (progress: Progress) => boolean,
+  isPresent: typeof isInContact = isInContact,
 ): Progress | null {
   let best: Progress | null = null;
   for (const progress of state.progress) {
@@ -153,7 +154,7 @@ export function fittest(
       progress.nearlyFull ||
       !mayTakeOver(state, progress) ||
       !isPresent(state, progress.member) ||
-      !isFit(progress)
+      !isEligible(progress)
     )
       continue;
     if (best === null || progress.matchIndex > best.matchIndex) best = progress;
@@ -166,7 +167,7 @@ function mayTakeOver(state: RaftState, { member, departing }: Progress): boolean
 }
 
 /** Becomes a follower, and delays this replica's next campaign so that another replica is elected. */
-export function leaveTheLead(context: Context, reason: string): void {
+export function stepDownAndYield(context: Context, reason: string): void {
   const { state } = context;
   state.headStartMs = state.options.electionTimeoutMaxMs;
   becomeFollower(context, state.hardState.term, reason);

@@ -1,8 +1,8 @@
 import type { Context } from '../context.ts';
 import { InvariantViolation } from '../invariant-violation.ts';
 import { appendNoop } from '../log/proposals.ts';
-import { takeReadsOver } from '../reads/waiting-reads.ts';
-import { followConfiguration } from '../replication/peers.ts';
+import { resetReadsOnElection } from '../reads/waiting-reads.ts';
+import { syncPeersWithConfiguration } from '../replication/peers.ts';
 import { setLeader, setRole } from './roles.ts';
 import { watchStall } from './stall.ts';
 
@@ -29,9 +29,9 @@ export function becomeLeader(context: Context): void {
   state.leadingSince = state.now;
   state.leaseForfeited = false;
   for (const known of state.boots) known.sinceRound = 0;
-  takeReadsOver(state);
+  resetReadsOnElection(state);
   watchStall(state);
   // Create the peers' progress before appending the no-op, so that their nextIndex points at the no-op.
-  followConfiguration(context);
+  syncPeersWithConfiguration(context);
   appendNoop(context);
 }

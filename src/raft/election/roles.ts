@@ -5,7 +5,7 @@ import type { MemberId } from '../identity.ts';
 import { sameMember } from '../identity.ts';
 import type { Term } from '../log/entry.ts';
 import { saveHardState } from '../log/log-changes.ts';
-import { leaveReadsToSuccessor } from '../reads/waiting-reads.ts';
+import { resetReadsOnStepDown } from '../reads/waiting-reads.ts';
 import { noPacing } from '../replication/state.ts';
 import { armElectionTimer } from './election-timer.ts';
 import { endLeadershipTransfer } from './ongoing-leadership-transfer.ts';
@@ -33,7 +33,7 @@ export function becomeFollower(context: Context, term: Term, reason: string): vo
     state.timers.stall = null;
     state.pacing = { ...noPacing };
     state.leaseForfeited = false;
-    leaveReadsToSuccessor(state);
+    resetReadsOnStepDown(state);
     supersedeChange(context);
     endLeadershipTransfer(context, 'stepped-down');
     setLeader(context, null);

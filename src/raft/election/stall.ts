@@ -1,5 +1,5 @@
 import type { Context } from '../context.ts';
-import type { Handicap, Stalled } from '../event.ts';
+import type { Impairment, Stalled } from '../event.ts';
 import type { Index } from '../log/entry.ts';
 import type { RaftState } from '../state.ts';
 
@@ -13,28 +13,28 @@ import type { RaftState } from '../state.ts';
  * The transfer backoff is reset once this many backoff periods have passed since the last leadership
  * transfer.
  */
-const FORGOTTEN_AFTER = 16;
+const BACKOFF_RESET_FACTOR = 16;
 
 export function isStalled({ stall }: RaftState): boolean {
   return stall.storageStalled || stall.stateMachineStalled || stall.diskNearlyFull;
 }
 
-export function diskHangs({ stall }: RaftState): boolean {
+export function isStorageStalled({ stall }: RaftState): boolean {
   return stall.storageStalled;
 }
 
-export function onStalled({ state }: Context, what: Stalled): void {
+export function onStalled({ state }: Context, cause: Stalled): void {
   const { stall } = state;
-  if (what === 'storage') stall.storageStalled = true;
+  if (cause === 'storage') stall.storageStalled = true;
   else stall.stateMachineStalled = true;
   watchStall(state);
 }
 
-export function onAnswered({ state }: Context, what: Stalled): void {
+export function onUnstalled({ state }: Context, cause: Stalled): void {
   const { stall } = state;
-  if (what === 'storage') stall.storageStalled = false;
+  if (cause === 'storage') stall.storageStalled = false;
   else stall.stateMachineStalled = false;
-  goOn(state);
+  clearStallIfRecovered(state);
 }
 
 export function onDiskNearlyFull({ state }: Context, spareBytes: number): void {
@@ -47,10 +47,10 @@ export function onDiskNearlyFull({ state }: Context, spareBytes: number): void {
 export function onDiskHasSpace({ state }: Context): void {
   state.stall.diskNearlyFull = false;
   state.stall.spareBytes = 0;
-  goOn(state);
+  clearStallIfRecovered(state);
 }
 
-function goOn(state: RaftState): void {
+function clearStallIfRecovered(state: RaftState): void {
   const { stall } = state;
   if (isStalled(state)) return;
   stall.told = false;
@@ -65,21 +65,21 @@ export function watchStall(state: RaftState): void {
   const { stall, timers, now } = state;
   if (state.role !== 'leader' || !isStalled(state)) return;
   const { transferredAt } = stall;
-  if (transferredAt !== null && now - transferredAt > FORGOTTEN_AFTER * stall.patienceMs)
+  if (transferredAt !== null && now - transferredAt > BACKOFF_RESET_FACTOR * stall.patienceMs)
     stall.patienceMs = 0;
   // Right after an election or a clock jump, the leader does not know yet which peers are reachable.
-  const untilHeardMs = state.quorumConfirmedAt === null ? state.options.electionTimeoutMaxMs : 0;
-  timers.stall ??= now + Math.max(stall.patienceMs, untilHeardMs);
+  const untilContactMs = state.quorumConfirmedAt === null ? state.options.electionTimeoutMaxMs : 0;
+  timers.stall ??= now + Math.max(stall.patienceMs, untilContactMs);
 }
 
-export function describeHandicap(what: Handicap): string {
-  return what === 'disk-space' ? 'its disk is nearly full' : `its ${what} is stalled`;
+export function describeImpairment(cause: Impairment): string {
+  return cause === 'disk-space' ? 'its disk is nearly full' : `its ${cause} is stalled`;
 }
 
 /**
  * Returns the index of the first entry that was submitted to the storage and is not yet durable, or null if
  * there is none.
  */
-export function firstOwed({ writes }: RaftState): Index | null {
+export function firstPendingWriteIndex({ writes }: RaftState): Index | null {
   return writes.find(({ appendFrom }) => appendFrom !== null)?.appendFrom ?? null;
 }

@@ -1,15 +1,15 @@
 import type { Context } from '../context.ts';
 import { emit } from '../context.ts';
-import type { Handicap } from '../event.ts';
+import type { Impairment } from '../event.ts';
 import { sameMember } from '../identity.ts';
 import { currentConfiguration } from '../membership/membership.ts';
 import { isQuorum } from '../membership/quorum.ts';
-import { othersHaveRoom, saysItHasRoom } from '../replication/disk-space.ts';
-import { isThere } from '../replication/presence.ts';
+import { othersHaveSpace, reportsFreeSpace } from '../replication/disk-space.ts';
+import { isInContact } from '../replication/presence.ts';
 import type { Progress } from '../replication/progress.ts';
 import type { RaftState } from '../state.ts';
-import { beginLeadershipTransfer, fittest, leaveTheLead } from './leadership-transfer.ts';
-import { describeHandicap, firstOwed, isStalled } from './stall.ts';
+import { beginLeadershipTransfer, bestTransferTarget, stepDownAndYield } from './leadership-transfer.ts';
+import { describeImpairment, firstPendingWriteIndex, isStalled } from './stall.ts';
 import type { StallState } from './state.ts';
 
 /**
@@ -34,7 +34,7 @@ import type { StallState } from './state.ts';
  */
 
 /** The maximum transfer backoff, as a multiple of `electionTimeoutMaxMs`. */
-const PATIENCE_MAX = 64;
+const BACKOFF_MAX = 64;
 
 /** Handles the stall timer: a leader that is still stalled tries to transfer leadership. */
 export function onStallTimeout(context: Context): void {
@@ -44,40 +44,40 @@ export function onStallTimeout(context: Context): void {
   if (state.role !== 'leader' || !isStalled(state)) return;
   timers.stall = state.now + options.electionTimeoutMaxMs;
   if (state.leadershipTransfer !== null) return;
-  const what = handicapOf(stall);
-  const isDispensable = othersCanDoWithout(state, what);
-  const to = isDispensable ? fittest(state, (progress) => isWell(state, progress)) : null;
-  if (to === null && isDispensable && what === 'storage' && state.progress.some(waitsForTheDisk)) {
-    beMorePatient(state);
-    leaveTheLead(context, 'its storage is stalled, and peers are waiting for data from it');
+  const cause = impairmentOf(stall);
+  const isDispensable = othersCanContinue(state, cause);
+  const to = isDispensable ? bestTransferTarget(state, (progress) => isHealthyTarget(state, progress)) : null;
+  if (to === null && isDispensable && cause === 'storage' && state.progress.some(isWaitingForLeaderDisk)) {
+    increaseBackoff(state);
+    stepDownAndYield(context, 'its storage is stalled, and peers are waiting for data from it');
     return;
   }
   if (to === null) {
     // A newly elected leader has no heartbeat responses yet, so the lack of a target is not worth reporting.
     if (!stall.told && state.quorumConfirmedAt !== null) {
-      emit(context, { kind: 'no-transfer-target', stalled: what });
+      emit(context, { kind: 'no-transfer-target', stalled: cause });
       stall.told = true;
     }
     return;
   }
-  beMorePatient(state);
+  increaseBackoff(state);
   // If the transfer fails and this replica remains leader, the backoff starts when the transfer times out.
   timers.stall += stall.patienceMs;
-  beginLeadershipTransfer(context, to, { thenStepDown: true, reason: describeHandicap(what) });
+  beginLeadershipTransfer(context, to, { thenStepDown: true, reason: describeImpairment(cause) });
 }
 
-function beMorePatient({ stall, options, now }: RaftState): void {
+function increaseBackoff({ stall, options, now }: RaftState): void {
   stall.transferredAt = now;
   stall.patienceMs = Math.min(
     Math.max(options.electionTimeoutMaxMs, 2 * stall.patienceMs),
-    PATIENCE_MAX * options.electionTimeoutMaxMs,
+    BACKOFF_MAX * options.electionTimeoutMaxMs,
   );
 }
 
-const waitsForTheDisk = ({ loading, transfer }: Progress): boolean =>
+const isWaitingForLeaderDisk = ({ loading, transfer }: Progress): boolean =>
   loading !== null || (transfer?.loading ?? null) !== null;
 
-function handicapOf({ storageStalled, stateMachineStalled }: StallState): Handicap {
+function impairmentOf({ storageStalled, stateMachineStalled }: StallState): Impairment {
   if (storageStalled) return 'storage';
   return stateMachineStalled ? 'state-machine' : 'disk-space';
 }
@@ -86,12 +86,12 @@ function handicapOf({ storageStalled, stateMachineStalled }: StallState): Handic
  * Returns whether the other replicas could elect a leader and commit entries after this one steps down. They
  * always can if only its state machine is stalled, because this replica can still vote and write.
  */
-function othersCanDoWithout(state: RaftState, what: Handicap): boolean {
-  if (what === 'state-machine') return true;
-  if (what === 'disk-space') return othersHaveRoom(state);
+function othersCanContinue(state: RaftState, cause: Impairment): boolean {
+  if (cause === 'state-machine') return true;
+  if (cause === 'disk-space') return othersHaveSpace(state);
   return isQuorum(
     currentConfiguration(state),
-    (member) => !sameMember(member, state.self) && isThere(state, member),
+    (member) => !sameMember(member, state.self) && isInContact(state, member),
   );
 }
 
@@ -100,11 +100,11 @@ function othersCanDoWithout(state: RaftState, what: Handicap): boolean {
  * appends no entries and may have no pending write to compare, so in that case free space alone decides,
  * provided that a quorum of peers has it.
  */
-function isWell(state: RaftState, progress: Progress): boolean {
+function isHealthyTarget(state: RaftState, progress: Progress): boolean {
   const { storageStalled, diskNearlyFull } = state.stall;
-  if (diskNearlyFull && !saysItHasRoom(progress)) return false;
-  if (!storageStalled || (diskNearlyFull && othersHaveRoom(state))) return true;
-  return holdsWhatIsOwed(state, progress);
+  if (diskNearlyFull && !reportsFreeSpace(progress)) return false;
+  if (!storageStalled || (diskNearlyFull && othersHaveSpace(state))) return true;
+  return hasPersistedPendingEntry(state, progress);
 }
 
 /**
@@ -118,7 +118,7 @@ function isWell(state: RaftState, progress: Progress): boolean {
  * The argument uses no clock, so it holds even if the process was paused, and needs no new acknowledgement.
  * `durable.index` cannot replace the pending index, because storing a snapshot also raises it.
  */
-function holdsWhatIsOwed(state: RaftState, { matchIndex }: Progress): boolean {
-  const owed = firstOwed(state);
-  return owed !== null && matchIndex >= owed;
+function hasPersistedPendingEntry(state: RaftState, { matchIndex }: Progress): boolean {
+  const pendingIndex = firstPendingWriteIndex(state);
+  return pendingIndex !== null && matchIndex >= pendingIndex;
 }

@@ -1,7 +1,7 @@
 import type { Context } from '../context.ts';
 import { emit } from '../context.ts';
 import { InvariantViolation } from '../invariant-violation.ts';
-import { noteMembership } from '../membership/membership.ts';
+import { onConfigurationsCommitted } from '../membership/membership.ts';
 import { promoteFreshness } from '../reads/freshness.ts';
 import type { Index } from './entry.ts';
 import { firstCachedIndex, lastWithin } from './log.ts';
@@ -18,7 +18,7 @@ export function advanceCommitIndex(context: Context, index: Index): void {
   const from = state.commitIndex;
   state.commitIndex = index;
   emit(context, { kind: 'commit-advanced', term: state.hardState.term, commitIndex: index });
-  noteMembership(state, from);
+  onConfigurationsCommitted(state, from);
 }
 
 /**

@@ -1,5 +1,5 @@
 import type { RaftState } from '../state.ts';
-import { heldAfter } from './log.ts';
+import { memoryBytesAfter } from './log.ts';
 
 /**
  * Returns the size of the write backlog: the entries in issued writes that are not yet durable, plus those
@@ -17,14 +17,14 @@ import { heldAfter } from './log.ts';
 export function backlogBytes(state: RaftState): number {
   const { issuedBytes, persistedBytes, unissued, log } = state;
   const appendFrom = unissued?.appendFrom ?? null;
-  return issuedBytes - persistedBytes + (appendFrom === null ? 0 : heldAfter(log, appendFrom - 1));
+  return issuedBytes - persistedBytes + (appendFrom === null ? 0 : memoryBytesAfter(log, appendFrom - 1));
 }
 
 /**
  * Returns how many more bytes the write backlog can take. An empty backlog accepts any size, because
  * otherwise an entry larger than the limit could never be written.
  */
-export function backlogRoom(state: RaftState): number {
+export function backlogCapacity(state: RaftState): number {
   const backlog = backlogBytes(state);
   return backlog === 0 ? Number.POSITIVE_INFINITY : state.options.diskBacklogBytesMax - backlog;
 }

@@ -22,7 +22,7 @@ export function snapshotTaken(context: Context, meta: SnapshotMeta, keepFrom: In
   // A snapshot at the same index replaces a damaged one. It holds the same state, though its bytes may
   // differ.
   if (state.snapshot === null || !sameSnapshot(meta, state.snapshot)) {
-    checkTaken(state, meta);
+    checkTakenSnapshot(state, meta);
     state.snapshot = meta;
   }
   // The embedder also reports the snapshot that it found at startup, because a crash may have occurred
@@ -38,7 +38,7 @@ export function compact(context: Context): void {
   // Above settledIndex the log may differ from the entries that the snapshot covers. Entries above
   // appliedIndex must still be applied.
   const wanted = Math.min(keepFrom - 1, snapshot.index, appliedIndex, settledIndex);
-  const index = keptBack(state, wanted, snapshot.index - state.options.snapshotPinnedEntriesMax);
+  const index = limitForLaggingPeers(state, wanted, snapshot.index - state.options.snapshotPinnedEntriesMax);
   if (index <= log.floorIndex) return;
   const term = termAt(log, index);
   if (term === null || index > commitIndex) {
@@ -55,16 +55,16 @@ export function compact(context: Context): void {
  * while the peer makes progress on the snapshot or on the entries after it, unless it is behind `minIndex`,
  * where keeping them costs more than sending another snapshot.
  */
-function keptBack({ progress, now, options }: RaftState, wanted: Index, least: Index): Index {
+function limitForLaggingPeers({ progress, now, options }: RaftState, wanted: Index, minIndex: Index): Index {
   let index = wanted;
   for (const peer of progress) {
     const { transfer, matchIndex } = peer;
     if (transfer === null && matchIndex >= wanted) peer.recoveringAt = null;
-    const isAnswered = transfer !== null && transfer.acknowledgedOffset !== null;
-    const gotFurtherAt = isAnswered ? transfer.progressAt : peer.recoveringAt;
-    if (gotFurtherAt === null || now - gotFurtherAt >= options.catchUpTimeoutMs) continue;
+    const hasResponded = transfer !== null && transfer.acknowledgedOffset !== null;
+    const lastProgressAt = hasResponded ? transfer.progressAt : peer.recoveringAt;
+    if (lastProgressAt === null || now - lastProgressAt >= options.catchUpTimeoutMs) continue;
     const from = transfer?.snapshot.index ?? matchIndex;
-    if (from >= least && from < index) index = from;
+    if (from >= minIndex && from < index) index = from;
   }
   return index;
 }
@@ -73,7 +73,7 @@ function keptBack({ progress, now, options }: RaftState, wanted: Index, least: I
  * Throws if a local snapshot covers uncommitted entries, or if its term or configuration differs from the
  * log's.
  */
-function checkTaken(state: RaftState, { index, term, configuration }: SnapshotMeta): void {
+function checkTakenSnapshot(state: RaftState, { index, term, configuration }: SnapshotMeta): void {
   const { commitIndex, settledIndex, log } = state;
   if (index > commitIndex) {
     throw new InvariantViolation(
@@ -81,12 +81,12 @@ function checkTaken(state: RaftState, { index, term, configuration }: SnapshotMe
     );
   }
   if (index > settledIndex || index < log.floorIndex) return;
-  const own = termAt(log, index);
-  const inForce = configurationAt(state, index);
-  if (own !== term || inForce.id !== configuration.id) {
+  const localTerm = termAt(log, index);
+  const localConfiguration = configurationAt(state, index);
+  if (localTerm !== term || localConfiguration.id !== configuration.id) {
     throw new InvariantViolation(
       `the snapshot is at ${index}/${term} with configuration ${configuration.id}, ` +
-        `but the log holds ${index}/${own} with configuration ${inForce.id}`,
+        `but the log holds ${index}/${localTerm} with configuration ${localConfiguration.id}`,
     );
   }
 }

@@ -13,7 +13,7 @@ export function encodeEntryPayload(entry: Entry): Uint8Array {
     case 'session':
       return entry.payload;
     case 'noop':
-      return nothing;
+      return emptyPayload;
     case 'configuration':
       return encoder.encode(JSON.stringify(plainConfigurationEntry(entry)));
   }
@@ -122,7 +122,7 @@ function parseMembers(value: unknown, where: string): Member[] {
 function parseMember(value: unknown, where: string): Member {
   const fields = recordOf(value, where, ['id', 'incarnation', 'address', 'metadata']);
   const { id, incarnation } = parseMemberId({ id: fields.id, incarnation: fields.incarnation }, where);
-  const address = stringOf(fields.address, `${where}.address`, anything);
+  const address = stringOf(fields.address, `${where}.address`, anyString);
   return {
     id,
     incarnation,
@@ -146,7 +146,7 @@ function parseMetadata(value: unknown, where: string): Metadata {
     throw new MalformedEntry(`${where} is not an object`);
   }
   return Object.fromEntries(
-    Object.entries(value).map(([key, text]) => [key, stringOf(text, `${where}.${key}`, anything)]),
+    Object.entries(value).map(([key, text]) => [key, stringOf(text, `${where}.${key}`, anyString)]),
   );
 }
 
@@ -178,10 +178,10 @@ function stringOf(value: unknown, where: string, pattern: RegExp): string {
   return value;
 }
 
-const nothing = new Uint8Array(0);
+const emptyPayload = new Uint8Array(0);
 const encoder = new TextEncoder();
 const decoder = new TextDecoder('utf-8', { fatal: true });
 const hexId = /^[0-9a-f]{16}$/;
 const name = /^[A-Za-z0-9._-]{1,64}$/;
 const configurationId = /^\d{1,16}\.\d{1,16}$/;
-const anything = /^/;
+const anyString = /^/;

@@ -20,16 +20,16 @@ export function entryBytes(entry: Entry): number {
  * arrive in batches use half as much. Without it, the memory used by small entries would be underestimated
  * about twentyfold.
  */
-export const HELD_OVERHEAD_BYTES = 448;
+export const MEMORY_OVERHEAD_BYTES = 448;
 
 /** Returns the estimated memory use of an entry. */
-export function heldBytes(entry: Entry): number {
-  return HELD_OVERHEAD_BYTES + entryBytes(entry);
+export function entryMemoryBytes(entry: Entry): number {
+  return MEMORY_OVERHEAD_BYTES + entryBytes(entry);
 }
 
 /** Returns the estimated memory use of a command once it has become an entry. */
-export function heldCommandBytes(payload: Uint8Array): number {
-  return HELD_OVERHEAD_BYTES + ENTRY_OVERHEAD_BYTES + payload.length;
+export function commandMemoryBytes(payload: Uint8Array): number {
+  return MEMORY_OVERHEAD_BYTES + ENTRY_OVERHEAD_BYTES + payload.length;
 }
 
 const ENTRY_OVERHEAD_BYTES = 16;

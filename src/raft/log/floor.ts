@@ -5,7 +5,7 @@ import { configurationAt, currentConfiguration } from '../membership/membership.
 import type { RaftState } from '../state.ts';
 import type { Index, Term } from './entry.ts';
 import { dropPrefix, reset, termAt } from './log.ts';
-import { issueWrite, tellConfiguration } from './log-changes.ts';
+import { emitConfigurationChanged, issueWrite } from './log-changes.ts';
 
 /**
  * The floor is the log's compaction point: the log begins after it. The floor only moves to an index that a
@@ -27,8 +27,8 @@ export function moveFloor(
   const before = currentConfiguration(state);
   // Issue pending entries before the write that moves the floor, because they could not be appended after it.
   issueWrite(context);
-  const isHeld = termAt(log, index) === term;
-  if (isHeld) {
+  const logMatches = termAt(log, index) === term;
+  if (logMatches) {
     dropPrefix(log, index);
     state.configurations = state.configurations.filter((one) => one.index > index);
   } else {
@@ -39,9 +39,9 @@ export function moveFloor(
     if (lastIndex >= index) emit(context, { kind: 'log-truncated', term: state.hardState.term, from: index });
   }
   state.configurations.unshift({ index, configuration });
-  noteSnapshotDurable(state, index, isHeld);
+  noteSnapshotDurable(state, index, logMatches);
   issueFloor(context);
-  if (currentConfiguration(state).id !== before.id) tellConfiguration(context, false);
+  if (currentConfiguration(state).id !== before.id) emitConfigurationChanged(context, false);
 }
 
 /**
@@ -74,8 +74,8 @@ export function issueFloor(context: Context): void {
  * the log was discarded, those entries are no longer in it, so the write must not advance the durable index
  * past the floor. This is the same ABA race as in `truncateFrom`.
  */
-function noteSnapshotDurable(state: RaftState, index: Index, isHeld: boolean): void {
+function noteSnapshotDurable(state: RaftState, index: Index, logMatches: boolean): void {
   const { durable, writes } = state;
-  if (!isHeld || durable.index < index) durable.index = index;
-  for (const write of writes) if (!isHeld || write.endIndex < index) write.endIndex = index;
+  if (!logMatches || durable.index < index) durable.index = index;
+  for (const write of writes) if (!logMatches || write.endIndex < index) write.endIndex = index;
 }

@@ -5,7 +5,15 @@ import type { MemberId, RequestId } from '../identity.ts';
 import { InvariantViolation } from '../invariant-violation.ts';
 import type { RaftState, UnissuedWrite } from '../state.ts';
 import type { Entry, Index } from './entry.ts';
-import { append, cachedRange, evict, heldBetween, type LogState, lastWithin, truncate } from './log.ts';
+import {
+  append,
+  cachedRange,
+  evict,
+  type LogState,
+  lastWithin,
+  memoryBytesBetween,
+  truncate,
+} from './log.ts';
 
 /**
  * All changes to the hard state and the log go through this file. The in-memory state changes first. Each
@@ -33,7 +41,7 @@ export function saveHardState(state: RaftState, term: number, votedFor: MemberId
  * Records in the hard state how far the entries lost by the disk may reach. Pass null once no entries are
  * missing.
  */
-export function noteMissing(state: RaftState, missing: MissingEntries | null): void {
+export function setMissing(state: RaftState, missing: MissingEntries | null): void {
   const { term, votedFor } = state.hardState;
   state.hardState = missing === null ? { term, votedFor } : { term, votedFor, missing };
   unissuedWrite(state).hardState = true;
@@ -46,7 +54,7 @@ export function appendEntry(context: Context, entry: Entry): void {
   unissuedWrite(state).appendFrom ??= entry.index;
   if (entry.kind === 'configuration') {
     state.configurations.push({ index: entry.index, configuration: entry.configuration });
-    tellConfiguration(context, false);
+    emitConfigurationChanged(context, false);
   }
 }
 
@@ -69,7 +77,7 @@ export function truncateFrom(context: Context, index: Index): void {
     state.configurations.pop();
     rolledBack = true;
   }
-  if (rolledBack) tellConfiguration(context, true);
+  if (rolledBack) emitConfigurationChanged(context, true);
   const end = index - 1;
   if (state.durable.index > end) state.durable.index = end;
   for (const write of state.writes) if (write.endIndex > end) write.endIndex = end;
@@ -89,7 +97,7 @@ export function truncateFrom(context: Context, index: Index): void {
  * Truncates the stored log to the end of the in-memory log. A damaged log can have more entries on disk,
  * after the missing ones.
  */
-export function cutBeyondEnd(state: RaftState): void {
+export function truncateStorageToLogEnd(state: RaftState): void {
   unissuedWrite(state).cutFrom = state.log.lastIndex + 1;
 }
 
@@ -147,7 +155,7 @@ function issue(
     );
   }
   const writeId = nextRequestId(state);
-  if (appendFrom !== null) state.issuedBytes += heldBetween(state.log, appendFrom - 1, endIndex);
+  if (appendFrom !== null) state.issuedBytes += memoryBytesBetween(state.log, appendFrom - 1, endIndex);
   const { issuedBytes } = state;
   state.writes.push({ writeId, appendFrom, endIndex, hardState, issuedBytes });
   // Fast path for nearly all writes: even an empty object spread takes longer than the rest of this function.
@@ -199,11 +207,11 @@ export function markPersisted(state: RaftState, writeId: RequestId): boolean {
 export function trimCache(state: RaftState): void {
   const { durable, appliedIndex, applyingIndex, log, options } = state;
   let upTo = durable.index;
-  const settled = lastNotCharged(state);
+  const settled = uncommittedBaseIndex(state);
   if (settled !== null && settled < upTo) upTo = settled;
   if (applyingIndex > durable.index && appliedIndex < upTo) upTo = appliedIndex;
-  const neededByNobody = Math.min(upTo, appliedIndex, heldByPeers(state));
-  evict(log, neededByNobody, Math.min(options.cacheBytesMax, SPARE_BYTES_MAX));
+  const lastUnneeded = Math.min(upTo, appliedIndex, minPeerMatchIndex(state));
+  evict(log, lastUnneeded, Math.min(options.cacheBytesMax, UNNEEDED_CACHE_BYTES_MAX));
   evict(log, upTo, options.cacheBytesMax);
 }
 
@@ -211,13 +219,13 @@ export function trimCache(state: RaftState): void {
  * The cache limit for entries that are applied locally and stored on every peer. It is small because
  * short-lived objects are nearly free to garbage-collect, while long-lived ones must be moved and marked.
  */
-const SPARE_BYTES_MAX = 1024 * 1024;
+const UNNEEDED_CACHE_BYTES_MAX = 1024 * 1024;
 
 /**
  * Returns the last index that every peer of a leader has stored. Returns Infinity on other replicas, which
  * send no entries.
  */
-function heldByPeers({ role, progress }: RaftState): Index {
+function minPeerMatchIndex({ role, progress }: RaftState): Index {
   let index = Number.POSITIVE_INFINITY;
   if (role === 'leader') for (const { matchIndex } of progress) if (matchIndex < index) index = matchIndex;
   return index;
@@ -227,12 +235,12 @@ function heldByPeers({ role, progress }: RaftState): Index {
  * Returns the index after which entries count towards `uncommittedBytes`: the last entry that is committed or
  * was inherited from an earlier leader. Returns null if this replica is not the leader.
  */
-export function lastNotCharged({ role, commitIndex, termStartIndex }: RaftState): Index | null {
+export function uncommittedBaseIndex({ role, commitIndex, termStartIndex }: RaftState): Index | null {
   if (role !== 'leader' || termStartIndex === 0) return null;
   return commitIndex < termStartIndex ? termStartIndex - 1 : commitIndex;
 }
 
-export function tellConfiguration(context: Context, rolledBack: boolean): void {
+export function emitConfigurationChanged(context: Context, rolledBack: boolean): void {
   const latest = context.state.configurations.at(-1);
   if (latest === undefined) return;
   emit(context, { kind: 'configuration-changed', ...latest, rolledBack });

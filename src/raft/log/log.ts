@@ -1,6 +1,6 @@
 import { InvariantViolation } from '../invariant-violation.ts';
 import type { Entry, Index, Term, TermRun } from './entry.ts';
-import { entryBytes, HELD_OVERHEAD_BYTES } from './entry-size.ts';
+import { entryBytes, MEMORY_OVERHEAD_BYTES } from './entry-size.ts';
 
 /**
  * The core's in-memory view of the log: the term of every entry, stored as runs, and a cache of recent
@@ -57,7 +57,7 @@ export function isUpToDate(log: LogState, lastLogIndex: Index, lastLogTerm: Term
  * after them is beyond the end of the log or conflicts with it. Entries at or below the compaction point are
  * committed, so they count as matching.
  */
-export function countHeld(log: LogState, entries: readonly Entry[]): number {
+export function countMatching(log: LogState, entries: readonly Entry[]): number {
   const first = entries[0];
   if (first === undefined || first.index === log.lastIndex + 1) return 0;
   let held = 0;
@@ -142,12 +142,12 @@ export function bytesBetween(log: LogState, index: Index, to: Index): number {
 
 /** Returns the memory used by all cached entries. */
 export function cacheBytes(log: LogState): number {
-  return heldAfter(log, firstCachedIndex(log) - 1);
+  return memoryBytesAfter(log, firstCachedIndex(log) - 1);
 }
 
 /** Returns the memory used by the entries after `index`. All of them must be cached. */
-export function heldAfter(log: LogState, index: Index): number {
-  return heldBetween(log, index, log.lastIndex);
+export function memoryBytesAfter(log: LogState, index: Index): number {
+  return memoryBytesBetween(log, index, log.lastIndex);
 }
 
 /**
@@ -158,13 +158,13 @@ export function lastWithin(
   log: LogState,
   { from, to, bytesMax }: { readonly from: Index; readonly to: Index; readonly bytesMax: number },
 ): Index {
-  const most = bytesThrough(log, from - 1) + bytesMax;
-  if (bytesThrough(log, to) <= most) return to;
+  const limit = bytesThrough(log, from - 1) + bytesMax;
+  if (bytesThrough(log, to) <= limit) return to;
   let low = from;
   let high = to - 1;
   while (low < high) {
     const middle = (low + high + 1) >> 1;
-    if (bytesThrough(log, middle) <= most) low = middle;
+    if (bytesThrough(log, middle) <= limit) low = middle;
     else high = middle - 1;
   }
   return low;
@@ -173,8 +173,8 @@ export function lastWithin(
 /**
  * Returns the memory used by the entries after `index` up to and including `to`. All of them must be cached.
  */
-export function heldBetween(log: LogState, index: Index, to: Index): number {
-  return bytesBetween(log, index, to) + (to - index) * HELD_OVERHEAD_BYTES;
+export function memoryBytesBetween(log: LogState, index: Index, to: Index): number {
+  return bytesBetween(log, index, to) + (to - index) * MEMORY_OVERHEAD_BYTES;
 }
 
 /**
@@ -203,14 +203,14 @@ export function append(log: LogState, entry: Entry): void {
  * Extends the log to `lastIndex` with entries that exist only in the storage, taking their terms from `runs`.
  * This empties the cache.
  */
-export function extendUnread(log: LogState, runs: readonly TermRun[], lastIndex: Index): void {
+export function extendUncached(log: LogState, runs: readonly TermRun[], lastIndex: Index): void {
   for (const [position, { term, firstIndex }] of runs.entries()) {
     const to = (runs[position + 1]?.firstIndex ?? lastIndex + 1) - 1;
     if (to <= log.lastIndex) continue;
     const from = firstIndex > log.lastIndex ? firstIndex : log.lastIndex + 1;
     if (log.runs.length === 0 || lastTerm(log) !== term) log.runs.push({ term, firstIndex: from });
   }
-  forgetOldest(log, log.cache.length);
+  evictOldest(log, log.cache.length);
   log.lastIndex = lastIndex;
 }
 
@@ -234,7 +234,7 @@ export function dropPrefix(log: LogState, index: Index): void {
   const next = later[0]?.firstIndex ?? log.lastIndex + 1;
   const keepsSome = covering !== undefined && next > index + 1;
   log.runs = keepsSome ? [{ term: covering.term, firstIndex: index + 1 }, ...later] : later;
-  forgetOldest(log, Math.max(0, index - firstCachedIndex(log) + 1));
+  evictOldest(log, Math.max(0, index - firstCachedIndex(log) + 1));
   log.floorIndex = index;
   log.floorTerm = term;
 }
@@ -262,14 +262,14 @@ export function evict(log: LogState, upTo: Index, bytesMax: number): void {
   const held = cacheBytes(log);
   const first = firstCachedIndex(log);
   if (held <= bytesMax || upTo < first) return;
-  if (heldBetween(log, first - 1, upTo) * 4 < held) return;
+  if (memoryBytesBetween(log, first - 1, upTo) * 4 < held) return;
   let last = first - 1;
-  while (last < upTo && heldAfter(log, last) * 4 > bytesMax * 3) last += 1;
-  forgetOldest(log, last - first + 1);
+  while (last < upTo && memoryBytesAfter(log, last) * 4 > bytesMax * 3) last += 1;
+  evictOldest(log, last - first + 1);
 }
 
 /** Evicts up to `count` entries from the front of the cache. */
-function forgetOldest(log: LogState, count: number): void {
+function evictOldest(log: LogState, count: number): void {
   if (count === 0) return;
   log.cache.splice(0, count);
   const bytes = log.bytesThrough.splice(0, count);

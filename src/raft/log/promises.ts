@@ -16,7 +16,7 @@ import type { Index } from './entry.ts';
  * sent to the candidate: it survives a crash, so the replica cannot vote twice in one term (paper 5.2, figure
  * 2).
  */
-export function voteMayBeSaid({ durable, hardState }: RaftState): boolean {
+export function isVoteDurable({ durable, hardState }: RaftState): boolean {
   const { term, votedFor } = durable.hardState;
   return (
     term === hardState.term &&
@@ -33,7 +33,7 @@ export function voteMayBeSaid({ durable, hardState }: RaftState): boolean {
  * Returns null while the current term is not durable. A crash would then restart the replica in an older
  * term, where it could vote for a candidate that lacks the entries it acknowledged.
  */
-export function matchIndexToSay({ durable, hardState, verifiedIndex }: RaftState): Index | null {
+export function acknowledgeableIndex({ durable, hardState, verifiedIndex }: RaftState): Index | null {
   if (durable.hardState.term !== hardState.term) return null;
   return verifiedIndex < durable.index ? verifiedIndex : durable.index;
 }

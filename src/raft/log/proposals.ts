@@ -1,11 +1,11 @@
 import type { Context } from '../context.ts';
-import { takesProposals } from '../replication/disk-space.ts';
+import { hasSpaceForProposals } from '../replication/disk-space.ts';
 import type { RaftState } from '../state.ts';
-import { backlogRoom } from './backlog.ts';
+import { backlogCapacity } from './backlog.ts';
 import type { Entry, Index } from './entry.ts';
-import { heldBytes } from './entry-size.ts';
-import { heldAfter } from './log.ts';
-import { appendEntry, lastNotCharged, trimCache } from './log-changes.ts';
+import { entryMemoryBytes } from './entry-size.ts';
+import { memoryBytesAfter } from './log.ts';
+import { appendEntry, trimCache, uncommittedBaseIndex } from './log-changes.ts';
 import { payloadEntry } from './payload-entry.ts';
 import type { Proposal, ProposeResult } from './proposal.ts';
 
@@ -14,18 +14,19 @@ export function propose(context: Context, proposals: readonly Proposal[]): Propo
   const { state } = context;
   if (state.role !== 'leader') return { accepted: false, reason: 'not-leader' };
   if (state.leadershipTransfer !== null) return { accepted: false, reason: 'transferring-leadership' };
-  if (!takesProposals(state)) return { accepted: false, reason: 'overloaded', bound: 'disk-nearly-full' };
+  if (!hasSpaceForProposals(state))
+    return { accepted: false, reason: 'overloaded', bound: 'disk-nearly-full' };
   const from = state.log.lastIndex + 1;
   const entries = proposals.map((proposal, position) => entryOf(state, proposal, from + position));
   let bytes = 0;
-  for (const entry of entries) bytes += heldBytes(entry);
+  for (const entry of entries) bytes += entryMemoryBytes(entry);
   const uncommitted = uncommittedBytes(state);
   // Accept any size when nothing is uncommitted. Otherwise a command larger than the limit could never be
   // proposed.
   if (uncommitted > 0 && uncommitted + bytes > state.options.uncommittedBytesMax) {
     return { accepted: false, reason: 'overloaded', bound: 'uncommitted-bytes' };
   }
-  if (bytes > backlogRoom(state)) return { accepted: false, reason: 'overloaded', bound: 'disk-backlog' };
+  if (bytes > backlogCapacity(state)) return { accepted: false, reason: 'overloaded', bound: 'disk-backlog' };
   for (const entry of entries) appendEntry(context, entry);
   state.verifiedIndex = state.log.lastIndex;
   trimCache(state);
@@ -52,8 +53,8 @@ export function appendNoop(context: Context): void {
  * the leader's no-op. Counting them would only keep a new leader from accepting proposals until then.
  */
 export function uncommittedBytes(state: RaftState): number {
-  const before = lastNotCharged(state);
-  return before === null ? 0 : heldAfter(state.log, before);
+  const before = uncommittedBaseIndex(state);
+  return before === null ? 0 : memoryBytesAfter(state.log, before);
 }
 
 function entryOf(state: RaftState, proposal: Proposal, index: Index): Entry {

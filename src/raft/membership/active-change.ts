@@ -8,11 +8,11 @@ import { InvariantViolation } from '../invariant-violation.ts';
 import type { Index } from '../log/entry.ts';
 import { appendEntry, trimCache } from '../log/log-changes.ts';
 import { knownBoot } from '../replication/boots.ts';
-import { confirmedBy, sendHeartbeats } from '../replication/heartbeats.ts';
-import { followConfiguration } from '../replication/peers.ts';
-import { isSilent, isThere } from '../replication/presence.ts';
+import { confirmedRoundSentAt, sendHeartbeats } from '../replication/heartbeats.ts';
+import { syncPeersWithConfiguration } from '../replication/peers.ts';
+import { isInContact, isSilent } from '../replication/presence.ts';
 import type { RaftState } from '../state.ts';
-import { allAreReady, followRounds, newCatchUp, overdue } from './catch-up.ts';
+import { allAreReady, newCatchUp, overdueMembers, updateCatchUpRounds } from './catch-up.ts';
 import type { Configuration, ConfigurationId, Member } from './configuration.ts';
 import { configurationIdOf, isJoint, isMember, isRetired, isVoter, members } from './configuration.ts';
 import { currentConfiguration, markRemoved } from './membership.ts';
@@ -40,14 +40,16 @@ export function proposeMembership(
   automatic = false,
 ): MembershipResult {
   const { state } = context;
-  const refused = refusal(state, expected);
+  const refused = checkCanChange(state, expected);
   if (refused !== null) return refused;
   const before = currentConfiguration(state);
   const plan = planMembership(before, change);
   if (!plan.accepted) return plan;
-  const emptied = plan.catchUp.find((member) => isMember(before, member) && asksAnew(state, member));
-  if (emptied !== undefined) {
-    const why = `${emptied.id} lost its data and is asking to rejoin; it must be readmitted first`;
+  const wiped = plan.catchUp.find(
+    (member) => isMember(before, member) && isRejoiningAfterWipe(state, member),
+  );
+  if (wiped !== undefined) {
+    const why = `${wiped.id} lost its data and is asking to rejoin; it must be readmitted first`;
     return refuse('change-in-progress', why);
   }
 
@@ -74,7 +76,7 @@ export function proposeMembership(
     });
   }
   advanceMembership(context);
-  if (active.phase === 'catching-up') tellProgress(context, active);
+  if (active.phase === 'catching-up') emitProgress(context, active);
   return { accepted: true, changeId: active.changeId };
 }
 
@@ -83,14 +85,14 @@ export function proposeMembership(
  * which means that its disk was wiped. The old incarnation will never catch up. Readmitting the server is
  * also a membership change, so a change that waits for the old incarnation must not block it.
  */
-function asksAnew(state: RaftState, member: Member): boolean {
+function isRejoiningAfterWipe(state: RaftState, member: Member): boolean {
   if (!isSilent(state, member)) return false;
   // Count the member's own join requests as contact too, so that an older incarnation that asked earlier is
   // not mistaken for its successor.
-  const asked = state.newcomers.find((one) => sameMember(one.member, member));
+  const ownRequest = state.newcomers.find((one) => sameMember(one.member, member));
   const heardAt = Math.max(
     knownBoot(state, member)?.heardAt ?? Number.NEGATIVE_INFINITY,
-    asked?.heardAt ?? Number.NEGATIVE_INFINITY,
+    ownRequest?.heardAt ?? Number.NEGATIVE_INFINITY,
   );
   return state.newcomers.some(
     (one) =>
@@ -133,7 +135,7 @@ export function abortMembership(context: Context): MembershipResult {
       'the new configuration is already appended; wait for the change to complete, then reverse it',
     );
   }
-  if (isSucceeded(state)) return refuseSucceeded();
+  if (hasSentTimeoutNow(state)) return refuseDuringTransfer();
   if (change.phase !== 'aborting') abort(context, change, 'aborted by the operator');
   return { accepted: true, changeId: change.changeId };
 }
@@ -145,12 +147,12 @@ export function abortMembership(context: Context): MembershipResult {
  *
  * @returns Whether the change was aborted.
  */
-export function leaveJointForOldVoters(context: Context): boolean {
+export function revertJointToOldVoters(context: Context): boolean {
   const { state } = context;
   const { change } = state;
   if (change === null || change.phase !== 'joint') return false;
   const { outgoing, learners, retired, id } = currentConfiguration(state);
-  const confirmedAt = confirmedBy(state, { id, voters: outgoing, outgoing: [], learners, retired });
+  const confirmedAt = confirmedRoundSentAt(state, { id, voters: outgoing, outgoing: [], learners, retired });
   const due = (confirmedAt ?? Number.NEGATIVE_INFINITY) + state.options.electionTimeoutMinMs;
   if (due <= state.now) return false;
   abort(context, change, 'a majority of the new voters is not responding');
@@ -172,7 +174,7 @@ export function advanceMembership(context: Context): void {
   if (latest === undefined || latest.index > state.commitIndex || !ownTermIsCommitted(state)) return;
   // Append nothing while a leadership transfer target is campaigning. A change that is already committed can
   // still end.
-  const mayAppend = !isSucceeded(state);
+  const mayAppend = !hasSentTimeoutNow(state);
   if (change === null) {
     if (!isJoint(latest.configuration)) stepDownUnlessVoter(context, latest.configuration);
     else if (mayAppend) appendConfiguration(context, { ...afterJoint(latest.configuration), outgoing: [] });
@@ -211,11 +213,11 @@ export function appendConfiguration(context: Context, sets: Omit<Configuration, 
   appendEntry(context, entry);
   state.verifiedIndex = index;
   trimCache(state);
-  followConfiguration(context);
+  syncPeersWithConfiguration(context);
   return index;
 }
 
-function refusal(state: RaftState, expected: ConfigurationId | null): RefusedMembership | null {
+function checkCanChange(state: RaftState, expected: ConfigurationId | null): RefusedMembership | null {
   if (state.role !== 'leader') return refuse('not-leader', 'only the leader can change the membership');
   const latest = state.configurations[state.configurations.length - 1];
   const configuration = currentConfiguration(state);
@@ -226,7 +228,7 @@ function refusal(state: RaftState, expected: ConfigurationId | null): RefusedMem
     );
   }
   if (!ownTermIsCommitted(state)) return refuseUncommittedTerm(state);
-  if (isSucceeded(state)) return refuseSucceeded();
+  if (hasSentTimeoutNow(state)) return refuseDuringTransfer();
   if (state.change !== null || isJoint(configuration) || (latest?.index ?? 0) > state.commitIndex) {
     return refuse('change-in-progress', 'another membership change is still in progress');
   }
@@ -238,11 +240,11 @@ function refusal(state: RaftState, expected: ConfigurationId | null): RefusedMem
  * appended now could make the target lose, because voters that have the entry refuse a candidate without it
  * (paper 5.4.1). So membership changes, like proposals, wait until the transfer succeeds or times out.
  */
-export function isSucceeded({ leadershipTransfer }: RaftState): boolean {
+export function hasSentTimeoutNow({ leadershipTransfer }: RaftState): boolean {
   return leadershipTransfer?.sent === true;
 }
 
-const refuseSucceeded = (): RefusedMembership =>
+const refuseDuringTransfer = (): RefusedMembership =>
   refuse('change-in-progress', 'a leadership transfer is in progress; try again when it has ended');
 
 function refuseUncommittedTerm({ hardState }: RaftState): RefusedMembership {
@@ -259,18 +261,18 @@ function ownTermIsCommitted(state: RaftState): boolean {
 function advanceCatchUp(context: Context, change: ActiveChange): void {
   const { state } = context;
   const { catchUp, plan } = change;
-  const emptied = catchUp.find(({ member }) => asksAnew(state, member));
-  if (emptied !== undefined) {
-    abort(context, change, `${emptied.member.id} lost its data and is asking to rejoin`);
+  const wiped = catchUp.find(({ member }) => isRejoiningAfterWipe(state, member));
+  if (wiped !== undefined) {
+    abort(context, change, `${wiped.member.id} lost its data and is asking to rejoin`);
     return;
   }
-  const isNews = followRounds(state, catchUp);
-  const back = predecessorHeard(state, change);
-  if (back !== null) {
-    abort(context, change, `${back.id} (${back.incarnation}) is in contact again`);
+  const hasProgressChanged = updateCatchUpRounds(state, catchUp);
+  const returned = reachablePredecessor(state, change);
+  if (returned !== null) {
+    abort(context, change, `${returned.id} (${returned.incarnation}) is in contact again`);
     return;
   }
-  const isReady = allAreReady(state, catchUp) && (!plan.needsJoint || newQuorumIsHeard(state, change));
+  const isReady = allAreReady(state, catchUp) && (!plan.needsJoint || isNewMajorityInContact(state, change));
   if (isReady) {
     state.timers.membership = null;
     const { target, needsJoint } = plan;
@@ -279,7 +281,7 @@ function advanceCatchUp(context: Context, change: ActiveChange): void {
     return;
   }
   const wait = `for ${state.options.catchUpTimeoutMs} ms`;
-  const late = overdue(state, catchUp);
+  const late = overdueMembers(state, catchUp);
   const allCaughtUp = catchUp.every(({ caughtUp }) => caughtUp);
   if (!allCaughtUp) change.quorumBy = null;
   else change.quorumBy ??= state.now + state.options.catchUpTimeoutMs;
@@ -289,12 +291,12 @@ function advanceCatchUp(context: Context, change: ActiveChange): void {
     abort(
       context,
       change,
-      `the new majority needs ${silentVoters(state, change)}, which did not respond ${wait}`,
+      `the new majority needs ${unreachableVoterNames(state, change)}, which did not respond ${wait}`,
     );
   } else {
-    const dues = catchUp.filter((one) => !one.caughtUp).map(({ giveUpAt }) => giveUpAt);
-    state.timers.membership = Math.min(...dues, change.quorumBy ?? Number.POSITIVE_INFINITY);
-    if (isNews) tellProgress(context, change);
+    const deadlines = catchUp.filter((one) => !one.caughtUp).map(({ giveUpAt }) => giveUpAt);
+    state.timers.membership = Math.min(...deadlines, change.quorumBy ?? Number.POSITIVE_INFINITY);
+    if (hasProgressChanged) emitProgress(context, change);
   }
 }
 
@@ -302,11 +304,11 @@ function advanceCatchUp(context: Context, change: ActiveChange): void {
  * Returns the member that an automatic change is replacing if it is in contact again, or null. The
  * replacement was started because that member was silent, so it is then unnecessary.
  */
-function predecessorHeard(state: RaftState, { automatic, before, plan }: ActiveChange): Member | null {
+function reachablePredecessor(state: RaftState, { automatic, before, plan }: ActiveChange): Member | null {
   if (!automatic) return null;
   const isLeaving = (member: Member): boolean =>
     plan.target.retired.some((one) => sameMember(one, member)) && !isRetired(before, member);
-  return members(before).find((member) => isLeaving(member) && isThere(state, member)) ?? null;
+  return members(before).find((member) => isLeaving(member) && isInContact(state, member)) ?? null;
 }
 
 /**
@@ -314,14 +316,14 @@ function predecessorHeard(state: RaftState, { automatic, before, plan }: ActiveC
  * then, because afterwards it may be impossible to go back without that majority. For example, shrinking
  * three voters to two, one of which is down, could otherwise make the cluster permanently unavailable.
  */
-function newQuorumIsHeard(state: RaftState, { plan }: ActiveChange): boolean {
+function isNewMajorityInContact(state: RaftState, { plan }: ActiveChange): boolean {
   const { voters } = plan.target;
-  return voters.filter((member) => isThere(state, member)).length * 2 > voters.length;
+  return voters.filter((member) => isInContact(state, member)).length * 2 > voters.length;
 }
 
-function silentVoters(state: RaftState, { plan }: ActiveChange): string {
-  const silent = plan.target.voters.filter((member) => !isThere(state, member));
-  return silent.map(({ id }) => id).join(', ');
+function unreachableVoterNames(state: RaftState, { plan }: ActiveChange): string {
+  const unreachable = plan.target.voters.filter((member) => !isInContact(state, member));
+  return unreachable.map(({ id }) => id).join(', ');
 }
 
 function enterPhase(
@@ -332,7 +334,7 @@ function enterPhase(
 ): void {
   change.phase = phase;
   change.index = appendConfiguration(context, sets);
-  tellProgress(context, change);
+  emitProgress(context, change);
 }
 
 function abort(context: Context, change: ActiveChange, reason: string): void {
@@ -358,9 +360,9 @@ function abort(context: Context, change: ActiveChange, reason: string): void {
  * replace its own earlier incarnation. If that learner stayed, the next leader would resume the replacement.
  */
 function learnersAfterAbort({ before, plan }: ActiveChange): readonly Member[] {
-  const stoodBy = (learner: Member): boolean =>
+  const isStandbyReplacement = (learner: Member): boolean =>
     plan.catchUp.some((one) => sameMember(one, learner)) && before.voters.some(({ id }) => id === learner.id);
-  return before.learners.filter((learner) => !stoodBy(learner));
+  return before.learners.filter((learner) => !isStandbyReplacement(learner));
 }
 
 function end(context: Context, outcome: 'completed' | 'aborted', reason: string): void {
@@ -385,7 +387,7 @@ function stepDownUnlessVoter(context: Context, configuration: Configuration): vo
   if (!isMember(configuration, state.self)) markRemoved(context, configuration);
 }
 
-function tellProgress(context: Context, change: ActiveChange): void {
+function emitProgress(context: Context, change: ActiveChange): void {
   emit(context, {
     kind: 'membership-progress',
     changeId: change.changeId,

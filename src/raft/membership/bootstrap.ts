@@ -12,7 +12,7 @@ import { isVoter } from './configuration.ts';
  * normally, without delay: an empty replica has never followed a leader, so it has no vote hold-off to wait
  * out.
  */
-export function foundCluster(context: Context, clusterId: ClusterId, configuration: Configuration): void {
+export function bootstrapCluster(context: Context, clusterId: ClusterId, configuration: Configuration): void {
   const { state } = context;
   if (state.log.lastIndex > 0 || state.hardState.term > 0) {
     throw new InvariantViolation(

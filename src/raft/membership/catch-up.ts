@@ -1,5 +1,5 @@
 import { sameMember } from '../identity.ts';
-import { isThere } from '../replication/presence.ts';
+import { isInContact } from '../replication/presence.ts';
 import type { Progress } from '../replication/progress.ts';
 import type { RaftState } from '../state.ts';
 import type { Member } from './configuration.ts';
@@ -24,17 +24,17 @@ export function newCatchUp({ log, now, options }: RaftState, member: Member): Ca
 }
 
 /** Updates the catch-up round of each new member. Returns whether there is progress to report. */
-export function followRounds(state: RaftState, catchUp: readonly CatchUp[]): boolean {
-  let isNews = false;
+export function updateCatchUpRounds(state: RaftState, catchUp: readonly CatchUp[]): boolean {
+  let hasChanged = false;
   for (const one of catchUp) {
     const progress = state.progress.find(({ member }) => sameMember(member, one.member));
-    if (progress !== undefined && followRound(state, one, progress)) isNews = true;
+    if (progress !== undefined && updateCatchUpRound(state, one, progress)) hasChanged = true;
   }
-  return isNews;
+  return hasChanged;
 }
 
 /** Returns the members that have not caught up and have made no progress for `catchUpTimeoutMs`. */
-export function overdue({ now }: RaftState, catchUp: readonly CatchUp[]): Member[] {
+export function overdueMembers({ now }: RaftState, catchUp: readonly CatchUp[]): Member[] {
   return catchUp.filter((one) => !one.caughtUp && now >= one.giveUpAt).map(({ member }) => member);
 }
 
@@ -43,35 +43,35 @@ export function overdue({ now }: RaftState, catchUp: readonly CatchUp[]): Member
  * it is promoted.
  */
 export function allAreReady(state: RaftState, catchUp: readonly CatchUp[]): boolean {
-  return catchUp.every(({ caughtUp, member }) => caughtUp && isThere(state, member));
+  return catchUp.every(({ caughtUp, member }) => caughtUp && isInContact(state, member));
 }
 
 /**
  * Extends the catch-up deadlines by the time that the leader itself was paused, which must not count against
  * the new members.
  */
-export function prolongCatchUp(catchUp: readonly CatchUp[], byMs: number): void {
+export function extendCatchUpDeadlines(catchUp: readonly CatchUp[], byMs: number): void {
   for (const one of catchUp) {
     one.roundStartedAt += byMs;
     one.giveUpAt += byMs;
   }
 }
 
-function followRound(state: RaftState, one: CatchUp, progress: Progress): boolean {
+function updateCatchUpRound(state: RaftState, one: CatchUp, progress: Progress): boolean {
   const { now, options, log, commitIndex } = state;
-  if (getsFurther(one, progress)) one.giveUpAt = now + options.catchUpTimeoutMs;
+  if (recordProgress(one, progress)) one.giveUpAt = now + options.catchUpTimeoutMs;
   // A learner is sent only committed entries, so its round is not timed until the round's target is
   // committed.
   if (commitIndex < one.roundTarget) one.roundStartedAt = now;
   const isInTime = now - one.roundStartedAt <= options.electionTimeoutMinMs;
-  const was = one.caughtUp;
+  const wasCaughtUp = one.caughtUp;
   if (progress.matchIndex >= one.roundTarget) {
     one.caughtUp = isInTime;
     one.roundTarget = log.lastIndex;
     one.roundStartedAt = now;
-    return !was || !isInTime;
+    return !wasCaughtUp || !isInTime;
   }
-  if (!was || isInTime) return false;
+  if (!wasCaughtUp || isInTime) return false;
   one.caughtUp = false;
   one.giveUpAt = now + options.catchUpTimeoutMs;
   return true;
@@ -81,15 +81,15 @@ function followRound(state: RaftState, one: CatchUp, progress: Progress): boolea
  * Records the member's progress, and returns whether it got beyond its previous best. Restarting a transfer
  * does not count, so the leader does not wait forever for a snapshot that keeps failing verification.
  */
-function getsFurther(one: CatchUp, { matchIndex, transfer }: Progress): boolean {
+function recordProgress(one: CatchUp, { matchIndex, transfer }: Progress): boolean {
   const { reached } = one;
   const snapshotIndex = transfer?.snapshot.index ?? 0;
   const offset = transfer?.acknowledgedOffset ?? 0;
-  const isFurther =
+  const hasAdvanced =
     matchIndex > reached.matchIndex ||
     snapshotIndex > reached.snapshotIndex ||
     (snapshotIndex === reached.snapshotIndex && offset > reached.offset);
-  if (!isFurther) return false;
+  if (!hasAdvanced) return false;
   one.reached =
     snapshotIndex < reached.snapshotIndex
       ? { ...reached, matchIndex: Math.max(matchIndex, reached.matchIndex) }

@@ -64,12 +64,12 @@ export function members(configuration: Configuration): Member[] {
 }
 
 export function isVoter(configuration: Configuration, member: MemberId): boolean {
-  return lists(configuration.voters, member) || lists(configuration.outgoing, member);
+  return includesMember(configuration.voters, member) || includesMember(configuration.outgoing, member);
 }
 
 /** Returns whether the configuration lists the member as a voter or a learner. */
 export function isMember(configuration: Configuration, member: MemberId): boolean {
-  return isVoter(configuration, member) || lists(configuration.learners, member);
+  return isVoter(configuration, member) || includesMember(configuration.learners, member);
 }
 
 export function isJoint(configuration: Configuration): boolean {
@@ -77,18 +77,18 @@ export function isJoint(configuration: Configuration): boolean {
 }
 
 export function isRetired(configuration: Configuration, member: MemberId): boolean {
-  return lists(configuration.retired, member);
+  return includesMember(configuration.retired, member);
 }
 
 /**
  * Returns the members with this id. There are two while a server whose disk was wiped is replacing its old
  * incarnation.
  */
-export function membersNamed(configuration: Configuration, id: NodeId): Member[] {
+export function membersWithId(configuration: Configuration, id: NodeId): Member[] {
   return members(configuration).filter((member) => member.id === id);
 }
 
-function lists(set: readonly MemberId[], member: MemberId): boolean {
+function includesMember(set: readonly MemberId[], member: MemberId): boolean {
   for (const one of set) if (sameMember(one, member)) return true;
   return false;
 }

@@ -1,7 +1,7 @@
 import type { MemberId, NodeId } from '../identity.ts';
 import { sameMember } from '../identity.ts';
 import type { Configuration, Member } from './configuration.ts';
-import { isMember, isRetired, isVoter, membersNamed } from './configuration.ts';
+import { isMember, isRetired, isVoter, membersWithId } from './configuration.ts';
 import type {
   AddedMember,
   MembershipChange,
@@ -52,16 +52,16 @@ export function planMembership(
   configuration: Configuration,
   change: MembershipChange,
 ): MembershipPlan | RefusedMembership {
-  const mistake = mistakeIn(configuration, change);
-  if (mistake !== null) return { accepted: false, ...mistake };
+  const problem = validateChange(configuration, change);
+  if (problem !== null) return { accepted: false, ...problem };
   const { promote = [], demote = [], remove = [] } = change;
   const roles = new Draft(configuration);
 
   for (const id of remove) roles.remove(id);
   for (const id of promote) roles.promote(id);
   for (const id of demote) roles.demote(id);
-  for (const { role, ...member } of change.add ?? []) roles.add(plain(member), role ?? 'voter');
-  for (const { id, by } of change.replace ?? []) roles.replace(id, plain(by));
+  for (const { role, ...member } of change.add ?? []) roles.add(normalizeMember(member), role ?? 'voter');
+  for (const { id, by } of change.replace ?? []) roles.replace(id, normalizeMember(by));
   for (const changes of change.update ?? []) roles.update(changes);
 
   const target = roles.result();
@@ -85,7 +85,7 @@ export function planMembership(
     accepted: true,
     target,
     catchUp: target.voters.filter((member) => !isVoter(configuration, member)),
-    needsJoint: !samePairs(configuration.voters, target.voters),
+    needsJoint: !sameMembers(configuration.voters, target.voters),
   };
 }
 
@@ -146,12 +146,15 @@ class Draft {
     // Voters are listed first, so a voter's role takes precedence. `by` may already be a learner that is
     // waiting to take over.
     const [predecessor] = leaving;
-    const taken = (set: readonly Member[]): Member[] =>
+    const withReplacement = (set: readonly Member[]): Member[] =>
       set
         .filter((one) => !sameMember(one, by))
         .map((one) => (one === predecessor ? by : one))
         .filter((one) => !leaves(one));
-    this.#sets = { voters: taken(this.#sets.voters), learners: taken(this.#sets.learners) };
+    this.#sets = {
+      voters: withReplacement(this.#sets.voters),
+      learners: withReplacement(this.#sets.learners),
+    };
     if (by.id !== id) return;
     for (const { incarnation } of leaving) this.#retired.push({ id, incarnation });
   }
@@ -175,9 +178,9 @@ class Draft {
 
 type MembershipUpdate = NonNullable<MembershipChange['update']>[number];
 
-type Mistake = Pick<RefusedMembership, 'reason' | 'why'>;
+type Problem = Pick<RefusedMembership, 'reason' | 'why'>;
 
-function mistakeIn(configuration: Configuration, change: MembershipChange): Mistake | null {
+function validateChange(configuration: Configuration, change: MembershipChange): Problem | null {
   const { add = [], promote = [], demote = [], remove = [], replace = [], update = [] } = change;
   const named = [
     ...add.map(({ id }) => id),
@@ -187,8 +190,9 @@ function mistakeIn(configuration: Configuration, change: MembershipChange): Mist
     ...replace.flatMap(({ id, by }) => (by.id === id ? [id] : [id, by.id])),
     ...update.map(({ id }) => id),
   ];
-  const twice = named.find((id, at) => named.indexOf(id) !== at);
-  if (twice !== undefined) return mistake('contradiction', `${twice} appears more than once in the change`);
+  const duplicate = named.find((id, at) => named.indexOf(id) !== at);
+  if (duplicate !== undefined)
+    return problem('contradiction', `${duplicate} appears more than once in the change`);
 
   const known = [
     ...promote,
@@ -197,40 +201,40 @@ function mistakeIn(configuration: Configuration, change: MembershipChange): Mist
     ...replace.map(({ id }) => id),
     ...update.map(({ id }) => id),
   ];
-  const stranger = known.find((id) => membersNamed(configuration, id).length === 0);
-  if (stranger !== undefined) return mistake('unknown-member', `${stranger} is not a member`);
+  const unknownId = known.find((id) => membersWithId(configuration, id).length === 0);
+  if (unknownId !== undefined) return problem('unknown-member', `${unknownId} is not a member`);
 
   for (const one of add) {
-    if (membersNamed(configuration, one.id).some((member) => !sameMember(member, one))) {
-      return mistake('already-member', `${one.id} is already a member; use replace if its disk was wiped`);
+    if (membersWithId(configuration, one.id).some((member) => !sameMember(member, one))) {
+      return problem('already-member', `${one.id} is already a member; use replace if its disk was wiped`);
     }
   }
   for (const { id, by } of replace) {
     const isVoting = (member: Member): boolean =>
       by.id === id ? sameMember(member, by) : member.id === by.id;
     if (configuration.voters.some(isVoting)) {
-      return mistake('already-member', `${by.id} is already a voter`);
+      return problem('already-member', `${by.id} is already a voter`);
     }
-    if (by.id !== id && membersNamed(configuration, by.id).some((one) => !sameMember(one, by))) {
-      return mistake('already-member', `another incarnation of ${by.id} is a learner; remove it first`);
+    if (by.id !== id && membersWithId(configuration, by.id).some((one) => !sameMember(one, by))) {
+      return problem('already-member', `another incarnation of ${by.id} is a learner; remove it first`);
     }
-    if (isMember(configuration, by) && by.id === id && membersNamed(configuration, id).length === 1) {
-      return mistake('already-member', `${id} is already a member with this incarnation`);
+    if (isMember(configuration, by) && by.id === id && membersWithId(configuration, id).length === 1) {
+      return problem('already-member', `${id} is already a member with this incarnation`);
     }
   }
   const incoming: readonly AddedMember[] = [...add, ...replace.map(({ by }) => by)];
   const retired = incoming.find((member) => isRetired(configuration, member));
   if (retired !== undefined) {
-    return mistake('retired', `${retired.id} (${retired.incarnation}) was replaced and cannot rejoin`);
+    return problem('retired', `${retired.id} (${retired.incarnation}) was replaced and cannot rejoin`);
   }
   const large = [...incoming, ...update].find((member) => memberBytes(member) > MEMBER_BYTES_MAX);
   if (large !== undefined) {
-    return mistake('too-large', `the address and metadata of ${large.id} exceed ${MEMBER_BYTES_MAX} bytes`);
+    return problem('too-large', `the address and metadata of ${large.id} exceed ${MEMBER_BYTES_MAX} bytes`);
   }
   return null;
 }
 
-function mistake(reason: MembershipRefusal, why: string): Mistake {
+function problem(reason: MembershipRefusal, why: string): Problem {
   return { reason, why };
 }
 
@@ -239,7 +243,7 @@ function refuse(reason: MembershipRefusal, why: string): RefusedMembership {
 }
 
 /** Copies only the fields that belong in a configuration, and omits empty metadata. */
-function plain({ id, incarnation, address, metadata }: Member): Member {
+function normalizeMember({ id, incarnation, address, metadata }: Member): Member {
   return {
     id,
     incarnation,
@@ -249,19 +253,20 @@ function plain({ id, incarnation, address, metadata }: Member): Member {
 }
 
 function isUnchanged(configuration: Configuration, target: MembershipPlan['target']): boolean {
-  const text = (set: readonly Member[]): string => JSON.stringify([...set].map(plain).sort(byName));
+  const text = (set: readonly Member[]): string =>
+    JSON.stringify([...set].map(normalizeMember).sort(byIdentity));
   return (
     text(configuration.voters) === text(target.voters) &&
     text(configuration.learners) === text(target.learners)
   );
 }
 
-function byName(a: Member, b: Member): number {
+function byIdentity(a: Member, b: Member): number {
   return a.id < b.id || (a.id === b.id && a.incarnation < b.incarnation) ? -1 : 1;
 }
 
 /** Returns whether both lists contain the same members, in any order. */
-function samePairs(a: readonly MemberId[], b: readonly MemberId[]): boolean {
+function sameMembers(a: readonly MemberId[], b: readonly MemberId[]): boolean {
   return a.length === b.length && a.every((one) => b.some((other) => sameMember(one, other)));
 }
 
@@ -288,10 +293,10 @@ export function beforeJoint(
 ): MembershipPlan['target'] {
   const { outgoing: voters } = joint;
   const learners = learnersBefore.filter((one) => !voters.some((voter) => sameMember(voter, one)));
-  const stays = [...voters, ...learners];
+  const remaining = [...voters, ...learners];
   return {
     voters,
     learners,
-    retired: joint.retired.filter((one) => !stays.some((member) => sameMember(member, one))),
+    retired: joint.retired.filter((one) => !remaining.some((member) => sameMember(member, one))),
   };
 }

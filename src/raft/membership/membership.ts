@@ -5,8 +5,8 @@ import { sameMember } from '../identity.ts';
 import type { Index } from '../log/entry.ts';
 import type { RaftState } from '../state.ts';
 import type { Configuration } from './configuration.ts';
-import { emptyConfiguration, isJoint, isMember, isVoter, members, membersNamed } from './configuration.ts';
-import { noteAdmitted } from './newcomer-list.ts';
+import { emptyConfiguration, isJoint, isMember, isVoter, members, membersWithId } from './configuration.ts';
+import { markAdmitted } from './newcomer-list.ts';
 
 /**
  * Returns the configuration in effect: the latest one in the log, whether or not it is committed
@@ -47,8 +47,8 @@ export function selfIsVoter(state: RaftState): boolean {
 /** Returns whether this replica is the only voter in the current configuration. */
 export function selfIsSoleVoter(state: RaftState): boolean {
   const { voters, outgoing } = currentConfiguration(state);
-  const isOwn = (member: MemberId): boolean => sameMember(member, state.self);
-  return voters.length > 0 && voters.every(isOwn) && outgoing.every(isOwn);
+  const isSelf = (member: MemberId): boolean => sameMember(member, state.self);
+  return voters.length > 0 && voters.every(isSelf) && outgoing.every(isSelf);
 }
 
 /**
@@ -60,14 +60,14 @@ export function selfIsSoleVoter(state: RaftState): boolean {
  *     a  C_old,new  C_new = {b}    is no longer a voter, but still leads and relies on b's hold-off
  *     b  C_old,new  C_new = {b}    is the only voter, but must still honour the hold-off
  */
-export function decidesAlone(state: RaftState): boolean {
+export function canLeadAlone(state: RaftState): boolean {
   const latest = state.configurations[state.configurations.length - 1];
   if (latest === undefined || !selfIsSoleVoter(state)) return false;
-  const isOwn = (member: MemberId): boolean => sameMember(member, state.self);
+  const isSelf = (member: MemberId): boolean => sameMember(member, state.self);
   return (
     latest.index <= state.commitIndex ||
     state.configurations.every(
-      ({ configuration: { voters, outgoing } }) => voters.every(isOwn) && outgoing.every(isOwn),
+      ({ configuration: { voters, outgoing } }) => voters.every(isSelf) && outgoing.every(isSelf),
     )
   );
 }
@@ -86,11 +86,11 @@ export function configurationAt(state: RaftState, index: Index): Configuration {
 }
 
 /** Processes the configurations that became committed when the commit index advanced from `from`. */
-export function noteMembership(state: RaftState, from: Index): void {
+export function onConfigurationsCommitted(state: RaftState, from: Index): void {
   for (const { index, configuration } of state.configurations) {
     if (index <= from || index > state.commitIndex) continue;
-    if (hasPlaceIn(configuration, state.self)) state.wasMember = true;
-    noteAdmitted(state, configuration);
+    if (isEstablishedMember(configuration, state.self)) state.wasMember = true;
+    markAdmitted(state, configuration);
   }
 }
 
@@ -100,16 +100,16 @@ export function noteMembership(state: RaftState, from: Index): void {
  * that change can be aborted. If a provisional member is dropped, it does not count as removed, and asks to
  * join again.
  */
-export function hasPlaceIn(configuration: Configuration, self: MemberId): boolean {
+export function isEstablishedMember(configuration: Configuration, self: MemberId): boolean {
   if (isJoint(configuration)) return configuration.outgoing.some((one) => sameMember(one, self));
-  return isMember(configuration, self) && membersNamed(configuration, self.id).length === 1;
+  return isMember(configuration, self) && membersWithId(configuration, self.id).length === 1;
 }
 
 /**
  * Returns the id and address of the known leader, or null if no leader is known or the configuration does not
  * list it.
  */
-export function leaderToAsk(state: RaftState): { readonly id: NodeId; readonly address: string } | null {
+export function leaderContact(state: RaftState): { readonly id: NodeId; readonly address: string } | null {
   const { leader } = state;
   if (leader === null) return null;
   const listed = members(currentConfiguration(state)).find((one) => sameMember(one, leader));

@@ -1,7 +1,7 @@
 import type { Context } from '../context.ts';
 import type { MemberId } from '../identity.ts';
 import { sameMember } from '../identity.ts';
-import { appendConfiguration, isSucceeded, proposeMembership } from './active-change.ts';
+import { appendConfiguration, hasSentTimeoutNow, proposeMembership } from './active-change.ts';
 import type { Member } from './configuration.ts';
 import { currentConfiguration } from './membership.ts';
 
@@ -13,21 +13,22 @@ import { currentConfiguration } from './membership.ts';
  * may be waiting for the member whose address is out of date. In later phases the request is ignored, and the
  * member must repeat it.
  */
-export function moveMember(context: Context, who: MemberId, address: string): void {
+export function moveMember(context: Context, target: MemberId, address: string): void {
   const { state } = context;
   const { change } = state;
   if (change === null) {
-    const { id, incarnation } = who;
+    const { id, incarnation } = target;
     proposeMembership(context, { update: [{ id, incarnation, address }] }, null);
     return;
   }
   const latestIndex = state.configurations.at(-1)?.index ?? 0;
-  if (change.phase !== 'catching-up' || latestIndex > state.commitIndex || isSucceeded(state)) return;
+  if (change.phase !== 'catching-up' || latestIndex > state.commitIndex || hasSentTimeoutNow(state)) return;
   const moved = <Sets extends { readonly voters: readonly Member[]; readonly learners: readonly Member[] }>(
     sets: Sets,
   ): Sets => {
-    const follow = (member: Member): Member => (sameMember(member, who) ? { ...member, address } : member);
-    return { ...sets, voters: sets.voters.map(follow), learners: sets.learners.map(follow) };
+    const withNewAddress = (member: Member): Member =>
+      sameMember(member, target) ? { ...member, address } : member;
+    return { ...sets, voters: sets.voters.map(withNewAddress), learners: sets.learners.map(withNewAddress) };
   };
   change.before = moved(change.before);
   change.plan = { ...change.plan, target: moved(change.plan.target) };

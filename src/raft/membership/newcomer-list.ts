@@ -17,7 +17,7 @@ const NEWCOMERS_MAX = 32;
  */
 const SILENT_AFTER = 20;
 
-export function noteNewcomer(state: RaftState, newcomer: Newcomer): void {
+export function recordNewcomer(state: RaftState, newcomer: Newcomer): void {
   const others = state.newcomers.filter(
     (one) => !sameMember(one.member, newcomer.member) && silentAt(state, one) > state.now,
   );
@@ -25,22 +25,22 @@ export function noteNewcomer(state: RaftState, newcomer: Newcomer): void {
 }
 
 export function onNewcomersTimeout(state: RaftState): void {
-  silence(state, (newcomer) => silentAt(state, newcomer) === state.timers.newcomers);
+  markSilent(state, (newcomer) => silentAt(state, newcomer) === state.timers.newcomers);
 }
 
 /**
  * Marks as silent the newcomers that a committed configuration lists at their requested address, since they
  * have been admitted.
  */
-export function noteAdmitted(state: RaftState, configuration: Configuration): void {
+export function markAdmitted(state: RaftState, configuration: Configuration): void {
   if (state.timers.newcomers === null) return;
   const listed = members(configuration);
-  silence(state, ({ member, address }) =>
+  markSilent(state, ({ member, address }) =>
     listed.some((one) => sameMember(one, member) && one.address === address),
   );
 }
 
-function silence(state: RaftState, isSilent: (newcomer: Newcomer) => boolean): void {
+function markSilent(state: RaftState, isSilent: (newcomer: Newcomer) => boolean): void {
   replaceAll(
     state,
     state.newcomers.map((one) => (one.isSilent || !isSilent(one) ? one : { ...one, isSilent: true })),

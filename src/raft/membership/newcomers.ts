@@ -4,14 +4,14 @@ import type { ReplicaId } from '../identity.ts';
 import { sameMember } from '../identity.ts';
 import type { Envelope, JoinOutcome, JoinRequest } from '../message.ts';
 import { knownBoot } from '../replication/boots.ts';
-import { isSilent, isThere } from '../replication/presence.ts';
+import { isInContact, isSilent } from '../replication/presence.ts';
 import type { RaftState } from '../state.ts';
 import { proposeMembership } from './active-change.ts';
 import type { Member } from './configuration.ts';
-import { isJoint, isMember, isRetired, membersNamed } from './configuration.ts';
-import { currentConfiguration, decidesAlone, leaderToAsk } from './membership.ts';
+import { isJoint, isMember, isRetired, membersWithId } from './configuration.ts';
+import { canLeadAlone, currentConfiguration, leaderContact } from './membership.ts';
 import { moveMember } from './moved-member.ts';
-import { noteNewcomer } from './newcomer-list.ts';
+import { recordNewcomer } from './newcomer-list.ts';
 
 /**
  * Handles a request to join the cluster.
@@ -27,10 +27,10 @@ import { noteNewcomer } from './newcomer-list.ts';
 export function handleJoinRequest(context: Context, envelope: Envelope, request: JoinRequest): void {
   const { state } = context;
   const { from } = envelope;
-  const foreign = envelope.clusterId !== null && envelope.clusterId !== state.clusterId;
-  const answer = foreign ? 'other-cluster' : judge(context, from, request);
-  note(context, from, request, answer);
-  send(context, from, { kind: 'JoinAnswer', answer, boot: from.boot, leader: leaderToAsk(state) });
+  const isOtherCluster = envelope.clusterId !== null && envelope.clusterId !== state.clusterId;
+  const answer = isOtherCluster ? 'other-cluster' : decideJoin(context, from, request);
+  recordJoinRequest(context, from, request, answer);
+  send(context, from, { kind: 'JoinAnswer', answer, boot: from.boot, leader: leaderContact(state) });
 }
 
 /**
@@ -49,28 +49,28 @@ export function resumeReplacement(context: Context): void {
     );
     if (predecessor === undefined || !isSilent(state, predecessor)) continue;
     // Skip a learner that is not in contact: it may be another incarnation that has since been wiped too.
-    if (!isThere(state, learner)) continue;
+    if (!isInContact(state, learner)) continue;
     replace(context, learner);
     return;
   }
 }
 
-function judge(context: Context, from: ReplicaId, request: JoinRequest): JoinOutcome {
+function decideJoin(context: Context, from: ReplicaId, request: JoinRequest): JoinOutcome {
   const { state } = context;
   if (state.role !== 'leader') return 'ask-leader';
   const configuration = currentConfiguration(state);
-  if (isMember(configuration, from)) return judgeMember(context, from, request);
+  if (isMember(configuration, from)) return decideMemberJoin(context, from, request);
   // An uncommitted configuration can still be rolled back, and a deposed leader may have an outdated one.
   // Neither is a safe basis for refusing a node permanently.
   const latest = state.configurations[state.configurations.length - 1];
   const isSettled = latest !== undefined && latest.index <= state.commitIndex && !isJoint(configuration);
-  if (!isSettled || !leadsForSure(state)) return 'waiting-for-change';
+  if (!isSettled || !isLeadershipConfirmed(state)) return 'waiting-for-change';
   if (isRetired(configuration, from)) return 'retired';
-  const namesakes = membersNamed(configuration, from.id);
-  if (namesakes.length === 0) return 'waiting-for-operator';
-  if (namesakes.some((member) => isThere(state, member))) return 'member-is-alive';
+  const sameIdMembers = membersWithId(configuration, from.id);
+  if (sameIdMembers.length === 0) return 'waiting-for-operator';
+  if (sameIdMembers.some((member) => isInContact(state, member))) return 'member-is-alive';
   if (state.options.replacement === 'approved') return 'waiting-for-operator';
-  if (!namesakes.every((member) => isSilent(state, member))) return 'waiting-for-change';
+  if (!sameIdMembers.every((member) => isSilent(state, member))) return 'waiting-for-change';
   return replace(context, memberOf(from, request));
 }
 
@@ -79,15 +79,15 @@ function judge(context: Context, from: ReplicaId, request: JoinRequest): JoinOut
  * its address changed or it runs from a copy of the data directory, or if the configuration has no metadata
  * for it. Existing metadata is never overwritten, because an operator may have changed it.
  */
-function judgeMember(context: Context, from: ReplicaId, request: JoinRequest): JoinOutcome {
+function decideMemberJoin(context: Context, from: ReplicaId, request: JoinRequest): JoinOutcome {
   const { state } = context;
   const known = knownBoot(state, from);
   if (known !== null && known.boot !== from.boot) {
-    if (isThere(state, from)) return 'member-is-alive';
+    if (isInContact(state, from)) return 'member-is-alive';
     if (!isSilent(state, from)) return 'waiting-for-change';
     if (from.boot < known.boot) return 'boot-went-back';
   }
-  const listed = membersNamed(currentConfiguration(state), from.id).find((member) =>
+  const listed = membersWithId(currentConfiguration(state), from.id).find((member) =>
     sameMember(member, from),
   );
   if (listed === undefined) return 'listed';
@@ -109,24 +109,30 @@ function replace(context: Context, by: Member): JoinOutcome {
  * Returns whether a quorum confirmed this leader so recently that no other leader can have been elected
  * (dissertation 6.4.1).
  */
-function leadsForSure(state: RaftState): boolean {
+function isLeadershipConfirmed(state: RaftState): boolean {
   const { quorumConfirmedAt, now, options } = state;
-  if (decidesAlone(state)) return true;
+  if (canLeadAlone(state)) return true;
   return quorumConfirmedAt !== null && now - quorumConfirmedAt < options.electionTimeoutMinMs;
 }
 
-function note(context: Context, from: ReplicaId, request: JoinRequest, answer: JoinOutcome): void {
+function recordJoinRequest(
+  context: Context,
+  from: ReplicaId,
+  request: JoinRequest,
+  answer: JoinOutcome,
+): void {
   const { state } = context;
   const { address, metadata } = request;
   const member = { id: from.id, incarnation: from.incarnation };
   // A member that is in contact at its listed address is only supplying its metadata, so it is not recorded
   // as a newcomer.
-  const isWord = Object.keys(metadata).length > 0 && isThere(state, from) && isFoundAt(state, from, address);
-  if (answer === 'listed' && isWord) return;
+  const isMetadataUpdate =
+    Object.keys(metadata).length > 0 && isInContact(state, from) && isListedAt(state, from, address);
+  if (answer === 'listed' && isMetadataUpdate) return;
   const known = state.newcomers.find((one) => sameMember(one.member, from));
   if (known === undefined || known.answer !== answer)
     emit(context, { kind: 'newcomer', member, address, answer });
-  noteNewcomer(state, {
+  recordNewcomer(state, {
     member,
     boot: from.boot,
     address,
@@ -137,9 +143,9 @@ function note(context: Context, from: ReplicaId, request: JoinRequest, answer: J
   });
 }
 
-function isFoundAt(state: RaftState, who: ReplicaId, address: string): boolean {
-  const named = membersNamed(currentConfiguration(state), who.id);
-  return named.some((member) => sameMember(member, who) && member.address === address);
+function isListedAt(state: RaftState, replica: ReplicaId, address: string): boolean {
+  const named = membersWithId(currentConfiguration(state), replica.id);
+  return named.some((member) => sameMember(member, replica) && member.address === address);
 }
 
 function memberOf({ id, incarnation }: ReplicaId, { address, metadata }: JoinRequest): Member {

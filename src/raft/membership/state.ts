@@ -44,14 +44,14 @@ export interface CatchUp {
   roundStartedAt: number;
   caughtUp: boolean;
   /** The furthest position that the member has ever reached, in the log and in a snapshot transfer. */
-  reached: Reached;
+  reached: CatchUpPosition;
   /**
    * The time at which the change is aborted if the member has not caught up and makes no further progress.
    */
   giveUpAt: number;
 }
 
-interface Reached {
+interface CatchUpPosition {
   readonly matchIndex: Index;
   readonly snapshotIndex: Index;
   readonly offset: number;

@@ -1,4 +1,4 @@
-import { decidesAlone } from '../membership/membership.ts';
+import { canLeadAlone } from '../membership/membership.ts';
 import type { ProvenFreshness } from '../message.ts';
 import type { Progress } from '../replication/progress.ts';
 import type { RaftState } from '../state.ts';
@@ -31,14 +31,14 @@ export function stalenessMs(state: RaftState): number | null {
   // Nothing can be committed without a sole voter, so its commit index is always current and needs no
   // heartbeat round as proof. A leader without peers sends no periodic heartbeats.
   const { role, commitIndex, termStartIndex, now } = state;
-  if (role === 'leader' && commitIndex >= termStartIndex && decidesAlone(state)) {
-    noteFreshness(state, { at: now, index: commitIndex });
+  if (role === 'leader' && commitIndex >= termStartIndex && canLeadAlone(state)) {
+    recordFreshness(state, { at: now, index: commitIndex });
   }
   const { proven } = state.freshness;
   return proven === null ? null : now - proven.at;
 }
 
-export function noteFreshness(state: RaftState, fresh: FreshAsOf): void {
+export function recordFreshness(state: RaftState, fresh: FreshAsOf): void {
   const { freshness, appliedIndex } = state;
   const { anomalyAt } = freshness;
   if ((anomalyAt !== null && fresh.at <= anomalyAt) || fresh.at > state.now) return;
@@ -52,11 +52,11 @@ export function promoteFreshness(state: RaftState): void {
   const { applying } = freshness;
   if (applying === null || applying.index > appliedIndex) return;
   freshness.applying = null;
-  noteFreshness(state, applying);
+  recordFreshness(state, applying);
 }
 
 /** Discards all freshness proofs after a clock anomaly, because their age can no longer be measured. */
-export function forgetFreshness(state: RaftState): void {
+export function invalidateFreshness(state: RaftState): void {
   state.freshness = { ...noFreshness, sleptMs: state.freshness.sleptMs, anomalyAt: state.now };
 }
 
@@ -85,8 +85,8 @@ export function stampNow({ now, freshness }: RaftState): number {
  * Records the proof for a stamp that this follower issued in the current boot and the leader has now returned
  * with a commit index.
  */
-export function takeStampBack(state: RaftState, { stamp, index }: ProvenFreshness): void {
-  noteFreshness(state, { at: stamp - state.freshness.sleptMs, index });
+export function onStampProven(state: RaftState, { stamp, index }: ProvenFreshness): void {
+  recordFreshness(state, { at: stamp - state.freshness.sleptMs, index });
 }
 
 /**
@@ -94,7 +94,7 @@ export function takeStampBack(state: RaftState, { stamp, index }: ProvenFreshnes
  * is pending at a time; newer ones are ignored meanwhile. A leader records none until it has committed an
  * entry of its own term, because its commit index may be out of date before then (paper 8).
  */
-export function takeStamp(
+export function recordStamp(
   { commitIndex, termStartIndex, lastRound }: RaftState,
   progress: Progress,
   { boot, stamp }: { readonly boot: number; readonly stamp: number },

@@ -40,9 +40,9 @@ export function holdsLease(state: RaftState): boolean {
  * Returns the time on the leader's clock until which a follower will not vote, given its response to the
  * heartbeat sent at `sentAt`. Returns null if leases are disabled.
  */
-export function promiseEnd({ options }: RaftState, sentAt: number, promiseMs: number): number | null {
+export function holdOffEnd({ options }: RaftState, sentAt: number, holdOffMs: number): number | null {
   const { clockDriftMaxRatio } = options;
-  return clockDriftMaxRatio === null ? null : sentAt + promiseMs * (1 - clockDriftMaxRatio);
+  return clockDriftMaxRatio === null ? null : sentAt + holdOffMs * (1 - clockDriftMaxRatio);
 }
 
 /**

@@ -7,11 +7,11 @@ import { isMember } from '../membership/configuration.ts';
 import { currentConfiguration } from '../membership/membership.ts';
 import type { ReadIndexRequest, ReadIndexResponse } from '../message.ts';
 import { followCommit } from '../replication/append-entries.ts';
-import { takeAnswerForEnd } from '../replication/damage.ts';
+import { resolveMissingEnd } from '../replication/damage.ts';
 import { confirmedRound, sendHeartbeats } from '../replication/heartbeats.ts';
 import { holdsLease } from './lease.ts';
 import type { PendingRead } from './state.ts';
-import { roundToCome } from './waiting-reads.ts';
+import { nextRound } from './waiting-reads.ts';
 
 /**
  * Linearizable reads without a log write (ReadIndex, dissertation 6.4). The leader confirms, *after the read
@@ -42,8 +42,8 @@ import { roundToCome } from './waiting-reads.ts';
 export function advanceReads(context: Context): void {
   const { state } = context;
   if (state.reads.length === 0) return;
-  if (state.role === 'leader') proveReads(context);
-  else askLeader(context);
+  if (state.role === 'leader') confirmReads(context);
+  else sendReadIndexRequest(context);
 }
 
 /** Handles a ReadIndexRequest. The caller has checked that its term is the current term. */
@@ -64,7 +64,7 @@ export function handleReadIndexRequest(context: Context, from: ReplicaId, messag
   if (known?.asker?.boot === from.boot && known.readId.sequence >= readId.sequence) return;
   // A newer request replaces the member's earlier one, so each member has at most one pending read here.
   state.reads = state.reads.filter((read) => read !== known);
-  state.reads.push({ readId, asker: from, lease, round: roundToCome(state) });
+  state.reads.push({ readId, asker: from, lease, round: nextRound(state) });
 }
 
 /** Handles a ReadIndexResponse. The caller has checked that its term is the current term. */
@@ -80,7 +80,7 @@ export function handleReadIndexResponse(context: Context, from: ReplicaId, messa
   if (covered.length === 0) return;
   state.reads = state.reads.filter((read) => read.readId.sequence > readId.sequence);
   for (const { readId: granted } of covered) {
-    if (takeAnswerForEnd(context, granted, index)) continue;
+    if (resolveMissingEnd(context, granted, index)) continue;
     context.effects.push({ kind: 'read-granted', readId: granted, index });
   }
   // The index is the current leader's commit index, so advance to it now instead of waiting for the next
@@ -88,20 +88,20 @@ export function handleReadIndexResponse(context: Context, from: ReplicaId, messa
   followCommit(context, index);
 }
 
-function proveReads(context: Context): void {
+function confirmReads(context: Context): void {
   const { state } = context;
   if (state.commitIndex < state.termStartIndex) return;
-  grantProven(context);
+  grantConfirmedReads(context);
   // Keep one round in flight at a time; reads that arrive meanwhile share the next one. A periodic heartbeat
   // round counts too.
-  const underWay = state.reads.some(({ round }) => round !== null && round <= state.lastRound);
-  if (underWay || state.reads.length === 0) return;
+  const isRoundInFlight = state.reads.some(({ round }) => round !== null && round <= state.lastRound);
+  if (isRoundInFlight || state.reads.length === 0) return;
   sendHeartbeats(context);
   // A sole voter is a quorum by itself, so its round is already confirmed.
-  grantProven(context);
+  grantConfirmedReads(context);
 }
 
-function grantProven(context: Context): void {
+function grantConfirmedReads(context: Context): void {
   const { state } = context;
   const confirmed = confirmedRound(state);
   const byLease = state.reads.some(({ lease }) => lease) && holdsLease(state);
@@ -119,7 +119,7 @@ function grant(context: Context, { readId, asker }: PendingRead, index: Index): 
   else send(context, asker, { kind: 'ReadIndexResponse', term: context.state.hardState.term, readId, index });
 }
 
-function askLeader(context: Context): void {
+function sendReadIndexRequest(context: Context): void {
   const { state } = context;
   const { leader, asked, reads } = state;
   const last = reads[reads.length - 1];
@@ -127,10 +127,10 @@ function askLeader(context: Context): void {
     state.asked = null;
     return;
   }
-  const isSame = asked !== null && sameMember(asked.leader, leader);
-  if (isSame && !asked.overdue) return;
+  const isSameLeader = asked !== null && sameMember(asked.leader, leader);
+  if (isSameLeader && !asked.overdue) return;
   // A retransmission keeps the original read id, because the leader may already be confirming it.
-  const readId = isSame ? asked.readId : last.readId;
+  const readId = isSameLeader ? asked.readId : last.readId;
   const covered = reads.filter((read) => read.readId.sequence <= readId.sequence);
   state.asked = {
     readId,

@@ -20,7 +20,7 @@ export interface PendingRead {
 }
 
 /** The ReadIndexRequest that a follower or learner has in flight to the leader. */
-export interface AskedReadIndex {
+export interface InflightReadIndex {
   readonly readId: RequestId;
   readonly leader: MemberId;
   /** The time at which the request was last sent. */

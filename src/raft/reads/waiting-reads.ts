@@ -11,7 +11,7 @@ import type { RaftState } from '../state.ts';
 export function requestRead(context: Context, lease: boolean): RequestId {
   const { state } = context;
   const readId = nextRequestId(state);
-  state.reads.push({ readId, asker: null, lease, round: roundToCome(state) });
+  state.reads.push({ readId, asker: null, lease, round: nextRound(state) });
   return readId;
 }
 
@@ -34,7 +34,7 @@ export function cancelRead(state: RaftState, readId: RequestId): void {
  * Marks the ReadIndexRequest in flight for resending if it has been unanswered for a heartbeat interval.
  * Called on each heartbeat from the leader.
  */
-export function repeatQuestion({ asked, now, options }: RaftState): void {
+export function markReadIndexOverdue({ asked, now, options }: RaftState): void {
   if (asked !== null && now - asked.askedAt >= options.heartbeatIntervalMs) asked.overdue = true;
 }
 
@@ -42,21 +42,21 @@ export function repeatQuestion({ asked, now, options }: RaftState): void {
  * Drops the reads of other replicas when the leader steps down; they will ask the next leader. Local reads
  * remain pending.
  */
-export function leaveReadsToSuccessor(state: RaftState): void {
+export function resetReadsOnStepDown(state: RaftState): void {
   state.reads = state.reads.filter(({ asker }) => asker === null);
   for (const read of state.reads) read.round = null;
 }
 
 /** Makes a new leader confirm its own pending reads, which it had previously sent to the old leader. */
-export function takeReadsOver(state: RaftState): void {
+export function resetReadsOnElection(state: RaftState): void {
   state.asked = null;
-  for (const read of state.reads) read.round = roundToCome(state);
+  for (const read of state.reads) read.round = nextRound(state);
 }
 
 /**
  * Returns the leader's next heartbeat round, which is certain to be sent after any read requested so far.
  * Returns null on other replicas.
  */
-export function roundToCome({ role, lastRound }: RaftState): number | null {
+export function nextRound({ role, lastRound }: RaftState): number | null {
   return role === 'leader' ? lastRound + 1 : null;
 }

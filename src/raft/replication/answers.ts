@@ -1,7 +1,7 @@
 import type { Context } from '../context.ts';
 import { send } from '../context.ts';
 import { ownVoteIsMissing, requestVotes } from '../election/election.ts';
-import { matchIndexToSay, voteMayBeSaid } from '../log/promises.ts';
+import { acknowledgeableIndex, isVoteDurable } from '../log/promises.ts';
 import { stampNow } from '../reads/freshness.ts';
 import type { RaftState } from '../state.ts';
 
@@ -9,10 +9,10 @@ import type { RaftState } from '../state.ts';
  * Sends the vote requests, votes and acknowledgements whose state has become durable; see log/promises.ts for
  * the rules. Runs in every `takeEffects()` call.
  */
-export function sayWhatMayBeSaid(context: Context): void {
+export function sendDurableResponses(context: Context): void {
   const { state } = context;
-  if (ownVoteIsMissing(state) && voteMayBeSaid(state)) requestVotes(context);
-  if (state.owed.vote !== null && voteMayBeSaid(state)) {
+  if (ownVoteIsMissing(state) && isVoteDurable(state)) requestVotes(context);
+  if (state.owed.vote !== null && isVoteDurable(state)) {
     const { term } = state.hardState;
     send(context, state.owed.vote.candidate, { kind: 'VoteResponse', term, granted: true });
     state.owed.vote = null;
@@ -24,14 +24,14 @@ export function sayWhatMayBeSaid(context: Context): void {
 function acknowledge(context: Context): void {
   const { state } = context;
   const { acknowledgement } = state.owed;
-  const matchIndex = matchIndexToSay(state);
+  const matchIndex = acknowledgeableIndex(state);
   if (acknowledgement === null || matchIndex === null) return;
   const { leader, round, saidMatchIndex, appendOwed } = acknowledgement;
   const { verifiedIndex } = state;
   const { term } = state.hardState;
   // Acknowledge an append with no new entries immediately, and any other append as its entries become
   // durable.
-  const appendMayBeSaid = matchIndex > saidMatchIndex || (appendOwed && matchIndex === verifiedIndex);
+  const shouldAcknowledgeAppend = matchIndex > saidMatchIndex || (appendOwed && matchIndex === verifiedIndex);
   if (round > 0) {
     send(context, leader, {
       kind: 'HeartbeatResponse',
@@ -44,7 +44,7 @@ function acknowledge(context: Context): void {
       ...(state.stall.diskNearlyFull ? { nearlyFull: true } : {}),
     });
     acknowledgement.round = 0;
-  } else if (appendMayBeSaid) {
+  } else if (shouldAcknowledgeAppend) {
     send(context, leader, {
       kind: 'AppendEntriesResponse',
       accepted: true,

@@ -6,19 +6,19 @@ import type { ReplicaId } from '../identity.ts';
 import { sameMember } from '../identity.ts';
 import { InvariantViolation } from '../invariant-violation.ts';
 import { advanceCommitIndex } from '../log/applying.ts';
-import { backlogRoom } from '../log/backlog.ts';
+import { backlogCapacity } from '../log/backlog.ts';
 import type { Entry, Index } from '../log/entry.ts';
-import { entryBytes, heldBytes } from '../log/entry-size.ts';
-import { countHeld, lastIndexNotAfterTerm, termAt } from '../log/log.ts';
+import { entryBytes, entryMemoryBytes } from '../log/entry-size.ts';
+import { countMatching, lastIndexNotAfterTerm, termAt } from '../log/log.ts';
 import { appendEntry, trimCache, truncateFrom } from '../log/log-changes.ts';
-import { decidesAlone } from '../membership/membership.ts';
+import { canLeadAlone } from '../membership/membership.ts';
 import type { AppendEntries, Heartbeat } from '../message.ts';
-import { takeStampBack } from '../reads/freshness.ts';
-import { repeatQuestion } from '../reads/waiting-reads.ts';
-import type { Owed, RaftState } from '../state.ts';
+import { onStampProven } from '../reads/freshness.ts';
+import { markReadIndexOverdue } from '../reads/waiting-reads.ts';
+import type { PendingResponses, RaftState } from '../state.ts';
 import { spareBytes } from './disk-space.ts';
 
-type Acknowledgement = NonNullable<Owed['acknowledgement']>;
+type Acknowledgement = NonNullable<PendingResponses['acknowledgement']>;
 
 /**
  * The follower's side of log replication (paper 5.3). It runs the consistency check, appends the new entries,
@@ -27,13 +27,13 @@ type Acknowledgement = NonNullable<Owed['acknowledgement']>;
  */
 export function handleAppendEntries(context: Context, from: ReplicaId, message: AppendEntries): void {
   const { state } = context;
-  const acknowledgement = hearInPassing(context, from);
+  const acknowledgement = onLeaderData(context, from);
   if (state.repairing && goesPastEnd(state, message)) {
     drop(context, from.id, 'repairing');
     return;
   }
-  if (!agreesAt(state, message)) {
-    if (message.prevLogIndex <= state.settledIndex) refuseConflict(state, message.prevLogIndex);
+  if (!logMatchesAt(state, message)) {
+    if (message.prevLogIndex <= state.settledIndex) throwCommittedConflict(state, message.prevLogIndex);
     const hint = lastIndexNotAfterTerm(state.log, message.prevLogIndex, message.prevLogTerm);
     send(context, from, {
       kind: 'AppendEntriesResponse',
@@ -42,31 +42,31 @@ export function handleAppendEntries(context: Context, from: ReplicaId, message: 
       rejectedIndex: message.prevLogIndex,
       hintIndex: hint.index,
       hintTerm: hint.term,
-      ...saysIncomplete(state),
+      ...incompleteFlag(state),
     });
     return;
   }
-  const taken = takeEntries(context, message.entries);
-  if (taken < message.entries.length) {
+  const accepted = acceptEntries(context, message.entries);
+  if (accepted < message.entries.length) {
     drop(context, from.id, state.stall.diskNearlyFull ? 'disk-nearly-full' : 'disk-backlog');
   }
   // The entries may include the first configuration that makes this replica a voter, so it now needs an
   // election timer.
   if (state.timers.election === null) armElectionTimer(context);
   acknowledgement.appendOwed = true;
-  const verified = message.prevLogIndex + taken;
+  const verified = message.prevLogIndex + accepted;
   if (verified > state.verifiedIndex) state.verifiedIndex = verified;
   followCommit(context, message.leaderCommit);
 }
 
 /** Handles a heartbeat. The caller has checked that its term is the current term. */
 export function handleHeartbeat(context: Context, from: ReplicaId, message: Heartbeat): void {
-  const acknowledgement = hearLeader(context, from);
+  const acknowledgement = onLeaderContact(context, from);
   if (message.round > acknowledgement.round) acknowledgement.round = message.round;
   followCommit(context, message.leaderCommit);
   const { freshness } = message;
-  if (freshness?.boot === context.state.self.boot) takeStampBack(context.state, freshness);
-  repeatQuestion(context.state);
+  if (freshness?.boot === context.state.self.boot) onStampProven(context.state, freshness);
+  markReadIndexOverdue(context.state);
 }
 
 /**
@@ -81,7 +81,7 @@ export function refuseStaleAppend(context: Context, from: ReplicaId, message: Ap
     rejectedIndex: message.prevLogIndex,
     hintIndex: 0,
     hintTerm: 0,
-    ...saysIncomplete(context.state),
+    ...incompleteFlag(context.state),
   });
 }
 
@@ -101,7 +101,7 @@ export function refuseStaleHeartbeat(context: Context, from: ReplicaId): void {
 }
 
 /** Records recent contact with the leader of the current term: follows it and resets the election timer. */
-export function hearLeader(context: Context, from: ReplicaId): Acknowledgement {
+export function onLeaderContact(context: Context, from: ReplicaId): Acknowledgement {
   const { state } = context;
   checkOnlyLeader(state, from);
   becomeFollower(context, state.hardState.term, `${from.id} leads`);
@@ -119,9 +119,9 @@ export function hearLeader(context: Context, from: ReplicaId): Acknowledgement {
  * contact and resets the election timer. After that only heartbeats do, because they are not queued behind
  * data.
  */
-export function hearInPassing(context: Context, from: ReplicaId): Acknowledgement {
+export function onLeaderData(context: Context, from: ReplicaId): Acknowledgement {
   const { acknowledgement } = context.state.owed;
-  if (acknowledgement === null) return hearLeader(context, from);
+  if (acknowledgement === null) return onLeaderContact(context, from);
   checkOnlyLeader(context.state, from);
   return acknowledgement;
 }
@@ -144,7 +144,7 @@ function checkOnlyLeader({ role, self, owed, hardState: { term } }: RaftState, f
  * entries after the conflict are obsolete anyway.
  */
 function goesPastEnd({ log }: RaftState, { prevLogIndex, entries }: AppendEntries): boolean {
-  const next = entries[countHeld(log, entries)];
+  const next = entries[countMatching(log, entries)];
   return prevLogIndex > log.lastIndex || (next !== undefined && next.index > log.lastIndex);
 }
 
@@ -153,7 +153,7 @@ function goesPastEnd({ log }: RaftState, { prevLogIndex, entries }: AppendEntrie
  * entire boot, even after recovering, so that the leader does not mistake it for a rolled-back disk (see
  * `hasLostAcknowledgedEntries`).
  */
-function saysIncomplete({ lostEntries }: RaftState): { incomplete?: true } {
+function incompleteFlag({ lostEntries }: RaftState): { incomplete?: true } {
   return lostEntries ? { incomplete: true } : {};
 }
 
@@ -161,7 +161,7 @@ function saysIncomplete({ lostEntries }: RaftState): { incomplete?: true } {
  * Performs the AppendEntries consistency check. Entries below the compaction point are committed, so they
  * match every leader's log.
  */
-function agreesAt({ log }: RaftState, { prevLogIndex, prevLogTerm }: AppendEntries): boolean {
+function logMatchesAt({ log }: RaftState, { prevLogIndex, prevLogTerm }: AppendEntries): boolean {
   return prevLogIndex < log.floorIndex || termAt(log, prevLogIndex) === prevLogTerm;
 }
 
@@ -176,32 +176,32 @@ function agreesAt({ log }: RaftState, { prevLogIndex, prevLogTerm }: AppendEntri
  *
  * @returns The number of entries, counted from the first, that the log now contains.
  */
-function takeEntries(context: Context, entries: readonly Entry[]): number {
+function acceptEntries(context: Context, entries: readonly Entry[]): number {
   const { state } = context;
-  const held = countHeld(state.log, entries);
+  const held = countMatching(state.log, entries);
   const first = entries[held];
   if (first === undefined || entryBytes(first) > spareBytes(state)) return held;
-  if (first.index <= state.log.lastIndex) cutConflict(context, first.index);
-  let room = backlogRoom(state);
-  let taken = held;
-  for (; taken < entries.length; taken += 1) {
-    const entry = entries[taken];
+  if (first.index <= state.log.lastIndex) truncateConflict(context, first.index);
+  let capacity = backlogCapacity(state);
+  let accepted = held;
+  for (; accepted < entries.length; accepted += 1) {
+    const entry = entries[accepted];
     if (entry === undefined) break;
     const bytes = entryBytes(entry);
-    const held = heldBytes(entry);
-    if (held > room || bytes > spareBytes(state)) break;
-    if (room === Number.POSITIVE_INFINITY) room = state.options.diskBacklogBytesMax;
-    room -= held;
+    const held = entryMemoryBytes(entry);
+    if (held > capacity || bytes > spareBytes(state)) break;
+    if (capacity === Number.POSITIVE_INFINITY) capacity = state.options.diskBacklogBytesMax;
+    capacity -= held;
     if (state.stall.diskNearlyFull) state.stall.spareBytes -= bytes;
     appendEntry(context, entry);
   }
   trimCache(state);
-  return taken;
+  return accepted;
 }
 
-function cutConflict(context: Context, index: Index): void {
+function truncateConflict(context: Context, index: Index): void {
   const { state } = context;
-  if (index <= state.settledIndex) refuseConflict(state, index);
+  if (index <= state.settledIndex) throwCommittedConflict(state, index);
   if (index <= state.verifiedIndex) {
     throw new InvariantViolation(
       `the leader of term ${state.hardState.term} replaced its own entry ${index}, but a leader may only append`,
@@ -216,7 +216,7 @@ function cutConflict(context: Context, index: Index): void {
  * Reports a violation of Leader Completeness (paper 5.4.3): every leader's log must contain all committed
  * entries.
  */
-function refuseConflict(state: RaftState, index: Index): never {
+function throwCommittedConflict(state: RaftState, index: Index): never {
   throw new InvariantViolation(
     `the leader of term ${state.hardState.term} has a conflicting entry at ${index}, ` +
       `but the local log is committed up to ${state.settledIndex}`,
@@ -232,5 +232,5 @@ export function followCommit(context: Context, leaderCommit: Index): void {
   advanceCommitIndex(context, leaderCommit < verifiedIndex ? leaderCommit : verifiedIndex);
   // If the commit made this replica the only voter, the leader has removed itself and stepped down, so
   // campaign now.
-  if (decidesAlone(context.state)) armElectionTimer(context);
+  if (canLeadAlone(context.state)) armElectionTimer(context);
 }

@@ -28,7 +28,7 @@ export function knownBoot(state: RaftState, member: MemberId): KnownBoot | null 
  * started elsewhere while the original is still running. The responses go to the original's address, so the
  * copy never becomes leader, and its higher boot number must not make peers drop the original's messages.
  */
-export function noteBoot(state: RaftState, from: ReplicaId, message: RaftMessage): void {
+export function recordBoot(state: RaftState, from: ReplicaId, message: RaftMessage): void {
   if (message.kind === 'RequestPreVote' || message.kind === 'RequestVote') return;
   const known = knownBoot(state, from);
   if (known !== null && known.boot === from.boot) {
@@ -36,7 +36,7 @@ export function noteBoot(state: RaftState, from: ReplicaId, message: RaftMessage
     return;
   }
   if (known === null) {
-    forgetStrangers(state);
+    evictNonMember(state);
     state.boots.push({
       member: { id: from.id, incarnation: from.incarnation },
       boot: from.boot,
@@ -54,9 +54,9 @@ export function noteBoot(state: RaftState, from: ReplicaId, message: RaftMessage
   else restartProgress(progress, from.boot, state.log.lastIndex + 1);
 }
 
-function forgetStrangers(state: RaftState): void {
+function evictNonMember(state: RaftState): void {
   if (state.boots.length < KNOWN_MAX) return;
   const configuration = currentConfiguration(state);
-  const stranger = state.boots.findIndex(({ member }) => !isMember(configuration, member));
-  if (stranger >= 0) state.boots.splice(stranger, 1);
+  const nonMemberPosition = state.boots.findIndex(({ member }) => !isMember(configuration, member));
+  if (nonMemberPosition >= 0) state.boots.splice(nonMemberPosition, 1);
 }

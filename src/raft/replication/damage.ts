@@ -5,8 +5,8 @@ import { armElectionTimer } from '../election/election-timer.ts';
 import type { RequestId } from '../identity.ts';
 import { InvariantViolation } from '../invariant-violation.ts';
 import type { ConfigurationEntry, Index, Term, TermRun } from '../log/entry.ts';
-import { extendUnread, termAt } from '../log/log.ts';
-import { cutBeyondEnd, noteMissing, tellConfiguration } from '../log/log-changes.ts';
+import { extendUncached, termAt } from '../log/log.ts';
+import { emitConfigurationChanged, setMissing, truncateStorageToLogEnd } from '../log/log-changes.ts';
 import { cancelRead, requestRead } from '../reads/waiting-reads.ts';
 
 /**
@@ -74,7 +74,7 @@ export function advanceRecovery(context: Context): void {
   if (missing === undefined || state.repairing) return;
   const { index } = state.durable;
   if (isPastMissing(missing, { index, term: termAt(state.log, index) ?? 0 })) {
-    forgetMissing(context);
+    clearMissing(context);
   } else if (missing.index === null && state.endAsked === null) {
     state.endAsked = requestRead(context, false);
   }
@@ -91,11 +91,11 @@ export function advanceRecovery(context: Context): void {
  *
  * @returns False if `readId` is an ordinary read.
  */
-export function takeAnswerForEnd(context: Context, readId: RequestId, index: Index): boolean {
+export function resolveMissingEnd(context: Context, readId: RequestId, index: Index): boolean {
   const { state } = context;
   if (state.endAsked === null || state.endAsked.sequence !== readId.sequence) return false;
   state.endAsked = null;
-  if (state.hardState.missing !== undefined) noteMissing(state, { term: state.hardState.term, index });
+  if (state.hardState.missing !== undefined) setMissing(state, { term: state.hardState.term, index });
   return true;
 }
 
@@ -120,14 +120,14 @@ export function onRepaired(
       `the repaired log ends at ${recovered.lastIndex}, which is inconsistent with the log before the repair: it must be durable up to ${lastIndex} with nothing appended`,
     );
   }
-  extendUnread(state.log, recovered.runs, recovered.lastIndex);
+  extendUncached(state.log, recovered.runs, recovered.lastIndex);
   state.durable.index = recovered.lastIndex;
   // Writes in flight during a repair neither append nor truncate, so the repaired log stays durable when they
   // complete.
   for (const write of state.writes) write.endIndex = recovered.lastIndex;
   const later = recovered.configurations.filter(({ index }) => index > lastIndex);
   for (const { index, configuration } of later) state.configurations.push({ index, configuration });
-  if (later.length > 0) tellConfiguration(context, false);
+  if (later.length > 0) emitConfigurationChanged(context, false);
   emit(context, { kind: 'log-repaired', from: lastIndex + 1, to: recovered.lastIndex });
 }
 
@@ -140,15 +140,15 @@ export function abandonRepair(context: Context): void {
   const { state } = context;
   if (!state.repairing) return;
   state.repairing = false;
-  cutBeyondEnd(state);
+  truncateStorageToLogEnd(state);
   emit(context, { kind: 'repair-abandoned', lastIndex: state.log.lastIndex });
 }
 
-function forgetMissing(context: Context): void {
+function clearMissing(context: Context): void {
   const { state } = context;
   if (state.endAsked !== null) cancelRead(state, state.endAsked);
   state.endAsked = null;
-  noteMissing(state, null);
+  setMissing(state, null);
   emit(context, { kind: 'log-whole', lastIndex: state.log.lastIndex });
   if (state.timers.election === null) armElectionTimer(context);
 }

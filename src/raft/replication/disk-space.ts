@@ -3,7 +3,7 @@ import type { Index } from '../log/entry.ts';
 import { currentConfiguration } from '../membership/membership.ts';
 import { isQuorum } from '../membership/quorum.ts';
 import type { RaftState } from '../state.ts';
-import { isSilent, isThere } from './presence.ts';
+import { isInContact, isSilent } from './presence.ts';
 import { type Progress, progressOf } from './progress.ts';
 
 /**
@@ -27,12 +27,12 @@ import { type Progress, progressOf } from './progress.ts';
  * Returns whether the leader and a quorum have enough disk space to commit new proposals, as far as the
  * leader knows.
  */
-export function takesProposals(state: RaftState): boolean {
+export function hasSpaceForProposals(state: RaftState): boolean {
   if (state.stall.diskNearlyFull) return false;
-  return state.progress.every(({ nearlyFull }) => !nearlyFull) || aQuorumHasRoom(state);
+  return state.progress.every(({ nearlyFull }) => !nearlyFull) || quorumHasSpace(state);
 }
 
-function aQuorumHasRoom(state: RaftState): boolean {
+function quorumHasSpace(state: RaftState): boolean {
   return isQuorum(currentConfiguration(state), (member) => {
     if (sameMember(member, state.self)) return !state.stall.diskNearlyFull;
     return progressOf(state, member)?.nearlyFull === false && !isSilent(state, member);
@@ -40,14 +40,14 @@ function aQuorumHasRoom(state: RaftState): boolean {
 }
 
 /** Returns whether the other replicas that are in contact and report free disk space form a quorum. */
-export function othersHaveRoom(state: RaftState): boolean {
+export function othersHaveSpace(state: RaftState): boolean {
   return isQuorum(currentConfiguration(state), (member) => {
     const progress = progressOf(state, member);
-    return progress !== undefined && saysItHasRoom(progress) && isThere(state, member);
+    return progress !== undefined && reportsFreeSpace(progress) && isInContact(state, member);
   });
 }
 
-export function saysItHasRoom({ answeredRound, nearlyFull }: Progress): boolean {
+export function reportsFreeSpace({ answeredRound, nearlyFull }: Progress): boolean {
   return answeredRound > 0 && !nearlyFull;
 }
 
@@ -63,9 +63,9 @@ export function spareBytes({ stall }: RaftState): number {
  * Returns the last index that the leader sends to a peer whose disk is nearly full, or null if it sends no
  * entries. Only an uncommitted no-op or configuration justifies sending any.
  */
-export function lastForNearlyFull(state: RaftState): Index | null {
+export function lastIndexForNearlyFull(state: RaftState): Index | null {
   const { commitIndex, termStartIndex } = state;
   if (commitIndex < termStartIndex) return termStartIndex;
   const latest = state.configurations[state.configurations.length - 1];
-  return latest !== undefined && latest.index > commitIndex && !aQuorumHasRoom(state) ? latest.index : null;
+  return latest !== undefined && latest.index > commitIndex && !quorumHasSpace(state) ? latest.index : null;
 }

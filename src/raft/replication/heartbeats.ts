@@ -6,8 +6,8 @@ import type { Configuration } from '../membership/configuration.ts';
 import { currentConfiguration } from '../membership/membership.ts';
 import { quorumValue } from '../membership/quorum.ts';
 import type { HeartbeatResponse } from '../message.ts';
-import { noteFreshness, proveStamps, takeStamp } from '../reads/freshness.ts';
-import { promiseEnd } from '../reads/lease.ts';
+import { proveStamps, recordFreshness, recordStamp } from '../reads/freshness.ts';
+import { holdOffEnd } from '../reads/lease.ts';
 import type { RaftState } from '../state.ts';
 import { progressOf } from './progress.ts';
 import { onAcknowledged } from './replication.ts';
@@ -20,10 +20,10 @@ import { onTransferRound } from './snapshot-transfer.ts';
  */
 export function sendHeartbeats(context: Context): void {
   const { state } = context;
-  forgetDeparted(state);
+  removeDepartedPeers(state);
   state.lastRound += 1;
   state.rounds.push({ round: state.lastRound, sentAt: state.now });
-  forgetOldRounds(state);
+  pruneOldRounds(state);
   for (const { member, matchIndex, departing, provenFreshness } of state.progress) {
     // A heartbeat has no consistency check, so it must not commit entries that the receiver is not known to
     // have.
@@ -68,21 +68,21 @@ export function handleHeartbeatResponse(context: Context, from: ReplicaId, messa
   const sentAt = roundSentAt(state, message.round);
   if (sentAt !== null) {
     progress.contactAt = sentAt;
-    progress.promisedUntil = promiseEnd(state, sentAt, message.promiseMs);
+    progress.promisedUntil = holdOffEnd(state, sentAt, message.promiseMs);
   }
   confirmQuorum(context);
-  takeStamp(state, progress, { boot: from.boot, stamp: message.stamp });
+  recordStamp(state, progress, { boot: from.boot, stamp: message.stamp });
 
   // Entries sent before this round that have not arrived may be lost. They may also still be on a slow link,
   // where heartbeats can overtake them, so they are only marked as in doubt and checked with a probe. Without
   // this, a flow-control window that was lost entirely would stay full forever.
   const { round, verifiedIndex } = message;
-  const isComparing = progress.probeRound !== null && progress.probeRound >= round;
-  if (!isComparing) progress.probeRound = null;
+  const isProbeInFlight = progress.probeRound !== null && progress.probeRound >= round;
+  if (!isProbeInFlight) progress.probeRound = null;
   if (progress.mode === 'snapshot') onTransferRound(progress, round);
   else if (progress.mode === 'replicate') {
     progress.inDoubt = progress.inflight.some((sent) => sent.round < round && sent.lastIndex > verifiedIndex);
-  } else if (!isComparing) progress.inDoubt = true;
+  } else if (!isProbeInFlight) progress.inDoubt = true;
 }
 
 /**
@@ -97,7 +97,7 @@ export function confirmedRound(state: RaftState): number {
  * Returns the send time of the latest round that a quorum of `configuration` has acknowledged, or null if it
  * is unknown.
  */
-export function confirmedBy(state: RaftState, configuration: Configuration): number | null {
+export function confirmedRoundSentAt(state: RaftState, configuration: Configuration): number | null {
   return roundSentAt(state, roundConfirmedBy(state, configuration));
 }
 
@@ -121,7 +121,7 @@ function roundSentAt({ rounds }: RaftState, round: number): number | null {
  * Discards rounds older than `electionTimeoutMaxMs`, which no longer prove anything. They are removed in
  * batches because reads can create many rounds.
  */
-function forgetOldRounds({ rounds, now, options }: RaftState): void {
+function pruneOldRounds({ rounds, now, options }: RaftState): void {
   const before = now - options.electionTimeoutMaxMs;
   if ((rounds[rounds.length >> 1]?.sentAt ?? now) >= before) return;
   const kept = rounds.findIndex(({ sentAt }) => sentAt >= before);
@@ -136,7 +136,7 @@ function confirmQuorum(context: Context): void {
   if (confirmedAt !== null && (state.quorumConfirmedAt === null || confirmedAt > state.quorumConfirmedAt)) {
     state.quorumConfirmedAt = confirmedAt;
     if (state.commitIndex >= state.termStartIndex) {
-      noteFreshness(state, { at: confirmedAt, index: state.commitIndex });
+      recordFreshness(state, { at: confirmedAt, index: state.commitIndex });
     }
   }
   if (state.timers.quorum === null || state.quorumConfirmedAt === null) return;
@@ -147,11 +147,11 @@ function confirmQuorum(context: Context): void {
 /**
  * Stops tracking removed members once they have acknowledged their removal or their grace period has expired.
  */
-function forgetDeparted(state: RaftState): void {
+function removeDepartedPeers(state: RaftState): void {
   if (state.progress.every(({ departing }) => departing === null)) return;
   state.progress = state.progress.filter(({ departing, answeredRound }) => {
     if (departing === null) return true;
-    const knows = departing.toldRound !== null && answeredRound >= departing.toldRound;
-    return !knows && state.now < departing.until;
+    const knowsOfRemoval = departing.toldRound !== null && answeredRound >= departing.toldRound;
+    return !knowsOfRemoval && state.now < departing.until;
   });
 }

@@ -17,7 +17,7 @@ import { newProgress, type Progress } from './progress.ts';
  * Updates the leader's peer list to match the current configuration. Called on election and after each
  * configuration that the leader appends.
  */
-export function followConfiguration(context: Context): void {
+export function syncPeersWithConfiguration(context: Context): void {
   const { state } = context;
   const configuration = currentConfiguration(state);
   const index = state.configurations.at(-1)?.index ?? 0;
@@ -39,17 +39,17 @@ export function followConfiguration(context: Context): void {
     kept.push(progress);
   }
   state.progress = kept;
-  watchQuorum(state);
+  updateQuorumTimer(state);
   // A new peer counts as reachable only after it has acknowledged a heartbeat round, so send one immediately.
-  const hasNewcomer = kept.some(({ answeredRound, departing }) => answeredRound === 0 && departing === null);
-  if (hasNewcomer || (kept.length > 0 && state.timers.heartbeat === null)) sendHeartbeats(context);
+  const hasNewPeer = kept.some(({ answeredRound, departing }) => answeredRound === 0 && departing === null);
+  if (hasNewPeer || (kept.length > 0 && state.timers.heartbeat === null)) sendHeartbeats(context);
 }
 
 /**
  * Starts or stops the CheckQuorum timer. A sole voter needs none. A leader that is no longer the sole voter
  * gets `electionTimeoutMinMs` to reach a quorum.
  */
-function watchQuorum(state: RaftState): void {
+function updateQuorumTimer(state: RaftState): void {
   const { options, timers } = state;
   if (!options.checkQuorum || selfIsSoleVoter(state)) timers.quorum = null;
   else timers.quorum ??= state.now + options.electionTimeoutMinMs;

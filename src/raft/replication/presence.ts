@@ -19,7 +19,7 @@ import { progressOf } from './progress.ts';
  * Returns whether the member has acknowledged a heartbeat round that was sent within the last
  * `electionTimeoutMinMs`.
  */
-export function isThere(state: RaftState, member: MemberId): boolean {
+export function isInContact(state: RaftState, member: MemberId): boolean {
   if (sameMember(member, state.self)) return true;
   const contactAt = progressOf(state, member)?.contactAt ?? null;
   return contactAt !== null && state.now - contactAt < state.options.electionTimeoutMinMs;
@@ -30,7 +30,7 @@ export function isThere(state: RaftState, member: MemberId): boolean {
  * such as a vote. That message may have been delayed, so use this only where a wrong guess merely costs a
  * short delay.
  */
-export function wasHeardBefore(state: RaftState, member: MemberId): boolean {
+export function hasRecentMessageOnly(state: RaftState, member: MemberId): boolean {
   if (progressOf(state, member)?.contactAt !== null) return false;
   const heardAt = knownBoot(state, member)?.heardAt ?? null;
   return heardAt !== null && state.now - heardAt < state.options.electionTimeoutMinMs;

@@ -70,7 +70,7 @@ export interface Progress {
    * The timestamp from one of the peer's heartbeat responses, kept until a quorum confirms a later round. If
    * null, the next timestamp is recorded.
    */
-  stamped: StampedAnswer | null;
+  stamped: PendingStamp | null;
   /** The freshness proof to include in the next heartbeat to the peer. */
   provenFreshness: ProvenFreshness | null;
   /**
@@ -98,7 +98,7 @@ export interface Progress {
 }
 
 /** A follower's timestamp, and the first heartbeat round that the leader starts after receiving it. */
-export interface StampedAnswer {
+export interface PendingStamp {
   readonly boot: number;
   readonly stamp: number;
   readonly round: number;
@@ -185,7 +185,7 @@ export function newProgress(member: Member, boot: number | null, nextIndex: Inde
 }
 
 /** Records that the peer forwarded proposals whose last entry is at index `last`. */
-export function noteAwaited(progress: Progress, last: Index): void {
+export function recordForwarded(progress: Progress, last: Index): void {
   progress.awaited = { from: progress.awaited?.from ?? last, to: last };
 }
 
@@ -221,7 +221,7 @@ export function becomeProbe(progress: Progress, nextIndex: Index): void {
 export function becomeReplicate(leader: WindowOwner, progress: Progress, verifiedIndex: Index): void {
   becomeProbe(progress, verifiedIndex + 1);
   progress.mode = 'replicate';
-  noteVerified(leader, progress, verifiedIndex);
+  recordVerified(leader, progress, verifiedIndex);
 }
 
 /**
@@ -232,7 +232,7 @@ export function becomeReplicate(leader: WindowOwner, progress: Progress, verifie
  * The size of entries that are no longer cached is unknown, so they are assumed to fill the window. They were
  * evicted because a lot of data followed them, and the peer will report when they are durable.
  */
-export function noteVerified(leader: WindowOwner, progress: Progress, verifiedIndex: Index): void {
+export function recordVerified(leader: WindowOwner, progress: Progress, verifiedIndex: Index): void {
   const { log, options, lastRound } = leader;
   const lastSent = progress.inflight[progress.inflight.length - 1]?.lastIndex ?? progress.matchIndex;
   if (verifiedIndex <= lastSent) return;
@@ -244,7 +244,7 @@ export function noteVerified(leader: WindowOwner, progress: Progress, verifiedIn
   // would count against the message limit.
   const last = progress.inflight.pop();
   progress.inflightBytes -= last?.bytes ?? 0;
-  noteSent(progress, { lastIndex: verifiedIndex, bytes: bytes + (last?.bytes ?? 0), round: lastRound });
+  recordSent(progress, { lastIndex: verifiedIndex, bytes: bytes + (last?.bytes ?? 0), round: lastRound });
 }
 
 interface WindowOwner {
@@ -262,7 +262,7 @@ export function becomeSnapshot(progress: Progress, transfer: SnapshotTransfer): 
 /**
  * Returns whether the flow-control window allows another append. The last append may exceed the byte limit.
  */
-export function windowHasRoom(progress: Progress, options: RaftOptions): boolean {
+export function windowHasCapacity(progress: Progress, options: RaftOptions): boolean {
   return (
     progress.inflight.length < options.inflightMessagesMax &&
     progress.inflightBytes < options.inflightBytesMax
@@ -270,7 +270,7 @@ export function windowHasRoom(progress: Progress, options: RaftOptions): boolean
 }
 
 /** Records that an append with entries up to `lastIndex` was sent. */
-export function noteSent(
+export function recordSent(
   progress: Progress,
   sent: { readonly lastIndex: Index; readonly bytes: number; readonly round: number },
 ): void {
@@ -283,7 +283,7 @@ export function noteSent(
  * Records that the peer has durably stored all entries up to `matchIndex`. Returns false if that was already
  * known.
  */
-export function noteMatch(progress: Progress, matchIndex: Index): boolean {
+export function recordMatch(progress: Progress, matchIndex: Index): boolean {
   if (matchIndex <= progress.matchIndex) return false;
   progress.matchIndex = matchIndex;
   if (progress.nextIndex <= matchIndex) progress.nextIndex = matchIndex + 1;

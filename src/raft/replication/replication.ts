@@ -11,19 +11,19 @@ import { isVoter } from '../membership/configuration.ts';
 import { currentConfiguration } from '../membership/membership.ts';
 import type { AppendEntriesResponse, AppendRejected } from '../message.ts';
 import type { RaftState } from '../state.ts';
-import { lastForNearlyFull } from './disk-space.ts';
+import { lastIndexForNearlyFull } from './disk-space.ts';
 import type { Progress } from './progress.ts';
 import {
   becomeProbe,
   becomeReplicate,
-  noteMatch,
-  noteSent,
-  noteVerified,
   progressOf,
-  windowHasRoom,
+  recordMatch,
+  recordSent,
+  recordVerified,
+  windowHasCapacity,
 } from './progress.ts';
 import { beginTransfer, endTransferAt, sendSnapshots } from './snapshot-transfer.ts';
-import { holdsLessThanItSaid, tellBootWentBack } from './went-back.ts';
+import { hasLostAcknowledgedEntries, sendRollbackNotice } from './went-back.ts';
 
 /**
  * The leader's side of log replication (paper 5.3). `replicate` runs in every `takeEffects()` call and sends
@@ -33,7 +33,7 @@ import { holdsLessThanItSaid, tellBootWentBack } from './went-back.ts';
 export function replicate(context: Context): void {
   const { state } = context;
   for (const progress of state.progress) {
-    if (progress.nearlyFull && lastForNearlyFull(state) === null) continue;
+    if (progress.nearlyFull && lastIndexForNearlyFull(state) === null) continue;
     // A peer that needs compacted entries must be sent a snapshot. That is not worth doing for a removed
     // peer.
     if (progress.mode !== 'snapshot' && progress.nextIndex <= state.log.floorIndex) {
@@ -44,7 +44,7 @@ export function replicate(context: Context): void {
     else if (progress.mode === 'replicate') {
       const { nextIndex } = progress;
       sendEntries(context, progress);
-      tellCommitted(context, progress, progress.nextIndex > nextIndex);
+      notifyForwarderOfCommit(context, progress, progress.nextIndex > nextIndex);
     }
   }
   sendSnapshots(context);
@@ -55,11 +55,11 @@ export function replicate(context: Context): void {
  *
  * @param hasSentAppend - Whether an append with the current commit index has just been sent to the peer.
  */
-function tellCommitted(context: Context, progress: Progress, isTold: boolean): void {
+function notifyForwarderOfCommit(context: Context, progress: Progress, hasSentAppend: boolean): void {
   const { awaited } = progress;
   const { commitIndex } = context.state;
   if (awaited === null || commitIndex < awaited.from) return;
-  if (!isTold) sendAppend(context, progress, []);
+  if (!hasSentAppend) sendAppend(context, progress, []);
   progress.awaited = awaited.to > commitIndex ? { from: commitIndex + 1, to: awaited.to } : null;
 }
 
@@ -87,7 +87,7 @@ export function onAcknowledged(
   progress: Progress,
   { matchIndex, verifiedIndex }: { readonly matchIndex: Index; readonly verifiedIndex: Index },
 ): void {
-  if (noteMatch(progress, matchIndex)) {
+  if (recordMatch(progress, matchIndex)) {
     const { state } = context;
     // A peer that received a snapshot has caught up once it has all committed entries.
     if (progress.recoveringAt !== null)
@@ -102,7 +102,7 @@ export function onAcknowledged(
   if (progress.mode === 'probe' && verifiedIndex >= progress.nextIndex - 1) {
     becomeReplicate(context.state, progress, verifiedIndex);
   } else if (progress.mode === 'replicate') {
-    noteVerified(context.state, progress, verifiedIndex);
+    recordVerified(context.state, progress, verifiedIndex);
   }
 }
 
@@ -130,7 +130,7 @@ export function onLoaded(context: Context, loadId: RequestId, entries: readonly 
   );
   if (progress === undefined) return;
   progress.loading = null;
-  if (entries === null || !isOwnRange(state, progress.nextIndex, entries)) {
+  if (entries === null || !matchesLog(state, progress.nextIndex, entries)) {
     // Retry after the peer's next heartbeat response instead of immediately, because the disk may keep
     // failing for a while.
     becomeProbe(progress, progress.nextIndex);
@@ -140,7 +140,7 @@ export function onLoaded(context: Context, loadId: RequestId, entries: readonly 
   sendAppend(context, progress, entries);
   let bytes = 0;
   for (const entry of entries) bytes += entryBytes(entry);
-  noteSent(progress, { lastIndex: progress.nextIndex + entries.length - 1, bytes, round: state.lastRound });
+  recordSent(progress, { lastIndex: progress.nextIndex + entries.length - 1, bytes, round: state.lastRound });
 }
 
 /**
@@ -157,7 +157,7 @@ function onRejected(context: Context, from: ReplicaId, progress: Progress, messa
       ? message.rejectedIndex !== progress.nextIndex - 1
       : message.rejectedIndex <= progress.matchIndex || message.rejectedIndex >= progress.nextIndex;
   if (stale) return;
-  if (holdsLessThanItSaid(progress, message)) tellBootWentBack(context, from);
+  if (hasLostAcknowledgedEntries(progress, message)) sendRollbackNotice(context, from);
   const agreement = lastIndexNotAfterTerm(state.log, message.hintIndex, message.hintTerm).index;
   becomeProbe(progress, agreement < message.rejectedIndex ? agreement + 1 : message.rejectedIndex);
 }
@@ -167,7 +167,7 @@ function sendProbe(context: Context, progress: Progress): void {
   if (progress.probeRound !== null || progress.nextIndex <= log.floorIndex) return;
   // A probe can carry cached entries. None are loaded from the storage for it, because it may well be
   // rejected.
-  const endIndex = endFor(context.state, progress);
+  const endIndex = lastIndexToSend(context.state, progress);
   const batch = progress.inDoubt
     ? null
     : cachedBatch(log, progress.nextIndex, options.messageBytesMax, endIndex);
@@ -178,8 +178,12 @@ function sendProbe(context: Context, progress: Progress): void {
 function sendEntries(context: Context, progress: Progress): void {
   const { state } = context;
   const { log, options } = state;
-  const endIndex = endFor(state, progress);
-  while (progress.nextIndex <= endIndex && progress.loading === null && windowHasRoom(progress, options)) {
+  const endIndex = lastIndexToSend(state, progress);
+  while (
+    progress.nextIndex <= endIndex &&
+    progress.loading === null &&
+    windowHasCapacity(progress, options)
+  ) {
     const batch = cachedBatch(log, progress.nextIndex, options.messageBytesMax, endIndex);
     if (batch === null) {
       load(context, progress);
@@ -187,7 +191,7 @@ function sendEntries(context: Context, progress: Progress): void {
     }
     sendAppend(context, progress, batch.entries);
     const lastIndex = progress.nextIndex + batch.entries.length - 1;
-    noteSent(progress, { lastIndex, bytes: batch.bytes, round: state.lastRound });
+    recordSent(progress, { lastIndex, bytes: batch.bytes, round: state.lastRound });
   }
   if (!progress.inDoubt || progress.probeRound !== null) return;
   // Send an empty append as a probe. The peer rejects it if any earlier entries were lost.
@@ -208,10 +212,10 @@ function sendEntries(context: Context, progress: Progress): void {
  *
  * The restriction does not delay the learner's state machine, which applies only committed entries anyway.
  */
-function endFor(state: RaftState, { departing, nearlyFull, member }: Progress): Index {
+function lastIndexToSend(state: RaftState, { departing, nearlyFull, member }: Progress): Index {
   const isLearner = !isVoter(currentConfiguration(state), member);
   const endIndex = departing?.index ?? (isLearner ? state.commitIndex : state.log.lastIndex);
-  return nearlyFull ? Math.min(endIndex, lastForNearlyFull(state) ?? 0) : endIndex;
+  return nearlyFull ? Math.min(endIndex, lastIndexForNearlyFull(state) ?? 0) : endIndex;
 }
 
 function sendAppend(context: Context, progress: Progress, entries: readonly Entry[]): void {
@@ -236,12 +240,12 @@ function load(context: Context, progress: Progress): void {
     kind: 'load',
     loadId,
     from: progress.nextIndex,
-    to: Math.min(lastUncached, endFor(state, progress)),
+    to: Math.min(lastUncached, lastIndexToSend(state, progress)),
     bytesMax: state.options.messageBytesMax,
   });
 }
 
-function isOwnRange(state: RaftState, from: Index, entries: readonly Entry[]): boolean {
+function matchesLog(state: RaftState, from: Index, entries: readonly Entry[]): boolean {
   return (
     entries.length > 0 &&
     entries.every(

@@ -11,7 +11,7 @@ import type { SnapshotMeta } from '../log/snapshot.ts';
 import { sameSnapshot } from '../log/snapshot.ts';
 import type { InstallSnapshot } from '../message.ts';
 import type { RaftState } from '../state.ts';
-import { hearInPassing } from './append-entries.ts';
+import { onLeaderData } from './append-entries.ts';
 import type { ReceivingSnapshot } from './state.ts';
 
 /**
@@ -24,10 +24,10 @@ import type { ReceivingSnapshot } from './state.ts';
 /** Handles a snapshot chunk. The caller has checked that its term is the current term. */
 export function handleInstallSnapshot(context: Context, from: ReplicaId, message: InstallSnapshot): void {
   const { state } = context;
-  const acknowledgement = hearInPassing(context, from);
+  const acknowledgement = onLeaderData(context, from);
   const { snapshot } = message;
   if (snapshot.index <= state.settledIndex) {
-    refuseConflict(state, snapshot);
+    assertNoCommittedConflict(state, snapshot);
     // The follower does not need this snapshot. Its log holds the committed entries up to settledIndex, and
     // so does the leader's (paper 5.4.3), so the logs match up to the snapshot's index. An ordinary
     // acknowledgement, sent once those entries are durable, makes the leader continue from there.
@@ -39,11 +39,11 @@ export function handleInstallSnapshot(context: Context, from: ReplicaId, message
     drop(context, from.id, 'disk-nearly-full');
     return;
   }
-  const receiving = receivingOf(context, message);
+  const receiving = findOrStartTransfer(context, message);
   if (receiving === null) return;
-  if (isNews(receiving, message)) take(context, receiving, message);
+  if (hasNewData(receiving, message)) enqueueChunk(context, receiving, message);
   // Respond now only if no chunk is being written. Otherwise the response is sent when that write completes.
-  else if (receiving.handedOffset === receiving.writtenOffset) answer(context, receiving);
+  else if (receiving.handedOffset === receiving.writtenOffset) sendOffset(context, receiving);
 }
 
 /**
@@ -62,16 +62,16 @@ export function refuseStaleSnapshot(context: Context, from: ReplicaId, { snapsho
 
 export function onSnapshotWritten(context: Context, transferId: RequestId, offset: number): void {
   const { receiving } = context.state;
-  if (receiving === null || !isId(receiving, transferId)) return;
+  if (receiving === null || !hasTransferId(receiving, transferId)) return;
   if (offset !== receiving.handedOffset || offset <= receiving.writtenOffset) return;
   receiving.writtenOffset = offset;
-  answer(context, receiving);
-  handNext(context, receiving);
+  sendOffset(context, receiving);
+  submitNextChunk(context, receiving);
 }
 
 export function onSnapshotStored({ state }: Context, transferId: RequestId): void {
   const { receiving } = state;
-  if (receiving === null || !isId(receiving, transferId) || !receiving.complete) return;
+  if (receiving === null || !hasTransferId(receiving, transferId) || !receiving.complete) return;
   receiving.writtenOffset = receiving.snapshot.size;
   receiving.stored = true;
 }
@@ -81,7 +81,7 @@ export function onSnapshotStored({ state }: Context, transferId: RequestId): voi
  * next queries the offset.
  */
 export function onSnapshotFailed({ state }: Context, transferId: RequestId): void {
-  if (state.receiving !== null && isId(state.receiving, transferId)) state.receiving = null;
+  if (state.receiving !== null && hasTransferId(state.receiving, transferId)) state.receiving = null;
 }
 
 /**
@@ -96,10 +96,10 @@ export function finishReceiving(context: Context): void {
     // Wait until the range being applied has finished. It is read from the log that the snapshot is about to
     // replace, and its completion must not be reported after the restore.
     const isBusy = state.applyingIndex > state.appliedIndex;
-    if (isBusy && !overtaken(state, receiving)) return;
+    if (isBusy && !isObsolete(state, receiving)) return;
     state.receiving = null;
     install(context, receiving.snapshot);
-  } else if (!receiving.complete && (overtaken(state, receiving) || state.role === 'leader')) {
+  } else if (!receiving.complete && (isObsolete(state, receiving) || state.role === 'leader')) {
     abandon(context, receiving);
   }
 }
@@ -110,14 +110,14 @@ function install(context: Context, snapshot: SnapshotMeta): void {
   const { index, term, configuration } = snapshot;
   if (index > (state.snapshot?.index ?? 0)) state.snapshot = snapshot;
   if (index <= state.settledIndex) {
-    refuseConflict(state, snapshot);
+    assertNoCommittedConflict(state, snapshot);
     return;
   }
-  const isHeld = termAt(state.log, index) === term;
-  if (!isHeld) {
+  const logMatches = termAt(state.log, index) === term;
+  if (!logMatches) {
     // The snapshot covers only committed entries, so it cannot conflict with the current leader's log, or
     // with a prefix verified against that log.
-    if (state.role === 'leader' || index <= state.verifiedIndex) refuseReplacement(state, snapshot);
+    if (state.role === 'leader' || index <= state.verifiedIndex) throwLeaderConflict(state, snapshot);
     // End any campaign in progress, because its vote requests described the log that is being replaced.
     becomeFollower(context, state.hardState.term, 'a snapshot replaced its log');
   }
@@ -146,7 +146,10 @@ function install(context: Context, snapshot: SnapshotMeta): void {
  * A leader of a later term may have only an older snapshot, so that one is accepted. A transfer that has
  * received all its bytes is allowed to finish, because it no longer depends on any leader.
  */
-function receivingOf(context: Context, { term, snapshot }: InstallSnapshot): ReceivingSnapshot | null {
+function findOrStartTransfer(
+  context: Context,
+  { term, snapshot }: InstallSnapshot,
+): ReceivingSnapshot | null {
   const { state } = context;
   const { receiving } = state;
   if (receiving !== null && sameSnapshot(receiving.snapshot, snapshot)) {
@@ -175,26 +178,31 @@ function receivingOf(context: Context, { term, snapshot }: InstallSnapshot): Rec
  * Returns whether the chunk contains bytes not yet submitted to the storage. For an empty snapshot, the
  * leader's offset query serves as the only chunk.
  */
-function isNews(receiving: ReceivingSnapshot, { offset, data, snapshot }: InstallSnapshot): boolean {
+function hasNewData(receiving: ReceivingSnapshot, { offset, data, snapshot }: InstallSnapshot): boolean {
   if (receiving.complete) return false;
   return snapshot.size === 0 || (data.length > 0 && offset + data.length > receiving.handedOffset);
 }
 
-function take(context: Context, receiving: ReceivingSnapshot, { offset, data }: InstallSnapshot): void {
+function enqueueChunk(
+  context: Context,
+  receiving: ReceivingSnapshot,
+  { offset, data }: InstallSnapshot,
+): void {
   const { waiting } = receiving;
-  const isThere = waiting.some((chunk) => chunk.offset === offset && chunk.data.length >= data.length);
-  const room = context.state.options.snapshotChunksInflightMax;
+  const isQueued = waiting.some((chunk) => chunk.offset === offset && chunk.data.length >= data.length);
+  const queueLimit = context.state.options.snapshotChunksInflightMax;
   // If the queue is full, drop the chunk. The leader will resend it.
-  if (!isThere && (waiting.length < room || offset <= receiving.handedOffset)) waiting.push({ offset, data });
+  if (!isQueued && (waiting.length < queueLimit || offset <= receiving.handedOffset))
+    waiting.push({ offset, data });
   // If the chunk starts beyond the expected offset and nothing is being written, an earlier chunk is missing.
   // Report the expected offset.
   const isGap = offset > receiving.handedOffset && receiving.handedOffset === receiving.writtenOffset;
-  if (isGap) answer(context, receiving);
-  handNext(context, receiving);
+  if (isGap) sendOffset(context, receiving);
+  submitNextChunk(context, receiving);
 }
 
 /** Submits the next queued chunk to the storage, if the previous chunk has been written. */
-function handNext(context: Context, receiving: ReceivingSnapshot): void {
+function submitNextChunk(context: Context, receiving: ReceivingSnapshot): void {
   const { snapshot, handedOffset, writtenOffset, transferId } = receiving;
   if (handedOffset > writtenOffset || receiving.complete) return;
   const next = receiving.waiting.find(
@@ -215,7 +223,7 @@ function handNext(context: Context, receiving: ReceivingSnapshot): void {
  * Reports the written offset to the leader that is sending the snapshot. A leader of a later term must query
  * it first.
  */
-function answer(context: Context, { snapshot, writtenOffset, term }: ReceivingSnapshot): void {
+function sendOffset(context: Context, { snapshot, writtenOffset, term }: ReceivingSnapshot): void {
   const { hardState, owed } = context.state;
   if (owed.acknowledgement === null || term !== hardState.term) return;
   send(context, owed.acknowledgement.leader, {
@@ -233,11 +241,11 @@ function abandon(context: Context, receiving: ReceivingSnapshot): void {
   context.effects.push({ kind: 'abandon-snapshot', transferId: receiving.transferId });
 }
 
-function overtaken({ settledIndex }: RaftState, { snapshot }: ReceivingSnapshot): boolean {
+function isObsolete({ settledIndex }: RaftState, { snapshot }: ReceivingSnapshot): boolean {
   return snapshot.index <= settledIndex;
 }
 
-function isId({ transferId }: ReceivingSnapshot, other: RequestId): boolean {
+function hasTransferId({ transferId }: ReceivingSnapshot, other: RequestId): boolean {
   return transferId.sequence === other.sequence && transferId.boot === other.boot;
 }
 
@@ -245,15 +253,15 @@ function isId({ transferId }: ReceivingSnapshot, other: RequestId): boolean {
  * Throws if the snapshot conflicts with a committed entry in the local log. Both hold only committed entries
  * at that index, so they must agree (paper 5.4.3).
  */
-function refuseConflict(state: RaftState, { index, term }: SnapshotMeta): void {
-  const own = termAt(state.log, index);
-  if (own === null || own === term) return;
+function assertNoCommittedConflict(state: RaftState, { index, term }: SnapshotMeta): void {
+  const localTerm = termAt(state.log, index);
+  if (localTerm === null || localTerm === term) return;
   throw new InvariantViolation(
-    `the snapshot has term ${term} at index ${index}, but the local log has committed ${index}/${own}`,
+    `the snapshot has term ${term} at index ${index}, but the local log has committed ${index}/${localTerm}`,
   );
 }
 
-function refuseReplacement(state: RaftState, { index, term }: SnapshotMeta): never {
+function throwLeaderConflict(state: RaftState, { index, term }: SnapshotMeta): never {
   throw new InvariantViolation(
     `the snapshot at ${index}/${term} conflicts with the log of the leader of term ${state.hardState.term}, ` +
       `whose term at that index is ${termAt(state.log, index) ?? 'unknown'}`,

@@ -34,12 +34,12 @@ export function sendSnapshots(context: Context): void {
   const { state } = context;
   for (const progress of state.progress) {
     if (progress.transfer === null || progress.departing !== null || progress.nearlyFull) continue;
-    followFloor(state, progress, progress.transfer);
-    askHowFar(context, progress, progress.transfer);
+    switchToLatestSnapshot(state, progress, progress.transfer);
+    queryOffset(context, progress, progress.transfer);
   }
   state.timers.snapshotTransfer = null;
   for (;;) {
-    const next = nextServed(state);
+    const next = nextPeerToServe(state);
     if (next === null) return;
     const { until } = state.pacing;
     if (until !== null && until > state.now) {
@@ -63,7 +63,7 @@ export function onSnapshotLoaded(context: Context, loadId: RequestId, data: Uint
   if (data === null || data.length !== loading.length) {
     // A newer snapshot may have replaced the file, or the disk may be failing temporarily. Restart with the
     // latest snapshot after the peer's next heartbeat response.
-    tell(context, progress, transfer, 'failed');
+    emitTransferEvent(context, progress, transfer, 'failed');
     restart(state, progress);
     return;
   }
@@ -99,7 +99,7 @@ export function handleInstallSnapshotResponse(
   }
   const { transfer } = progress;
   // Ignore a late response for a transfer that has ended or been replaced.
-  if (transfer === null || !isAbout(transfer, message)) return;
+  if (transfer === null || !isSameSnapshotAs(transfer, message)) return;
   if (message.offset > transfer.snapshot.size) drop(context, from.id, 'malformed');
   else onOffset(context, progress, transfer, message.offset);
 }
@@ -127,7 +127,7 @@ export function endTransferAt(
   const { transfer } = progress;
   const { floorIndex } = context.state.log;
   if (transfer === null) return;
-  if (matchIndex >= transfer.snapshot.index) tell(context, progress, transfer, 'completed');
+  if (matchIndex >= transfer.snapshot.index) emitTransferEvent(context, progress, transfer, 'completed');
   // The peer may also have the log up to the compaction point already, if a delayed rejection started an
   // unnecessary transfer.
   else if (matchIndex < floorIndex) return;
@@ -144,25 +144,25 @@ export function endTransferAt(
 function onOffset(context: Context, progress: Progress, transfer: SnapshotTransfer, offset: number): void {
   const { now, lastRound } = context.state;
   const { acknowledgedOffset, snapshot } = transfer;
-  const isUnsure = transfer.cautious || transfer.inDoubt;
+  const mayHaveLostChunks = transfer.cautious || transfer.inDoubt;
   if (acknowledgedOffset === null) {
-    tell(context, progress, transfer, offset > 0 ? 'resumed' : transfer.begins);
+    emitTransferEvent(context, progress, transfer, offset > 0 ? 'resumed' : transfer.begins);
     transfer.progressAt = now;
-    goTo(transfer, offset);
+    resumeAt(transfer, offset);
   } else if (offset > acknowledgedOffset) {
     transfer.progressAt = now;
     transfer.cautious = false;
     transfer.inDoubt = false;
     transfer.acknowledgedOffset = offset;
     transfer.inflight = transfer.inflight.filter(({ endOffset }) => endOffset > offset);
-    if (offset > transfer.nextOffset) goTo(transfer, offset);
+    if (offset > transfer.nextOffset) resumeAt(transfer, offset);
   } else if (offset === acknowledgedOffset && transfer.inDoubt) {
     // The query was sent after the chunks and the offset has not moved, so the chunks were lost.
-    goTo(transfer, offset);
+    resumeAt(transfer, offset);
     transfer.cautious = true;
-  } else if (offset < acknowledgedOffset && (isUnsure || acknowledgedOffset === snapshot.size)) {
-    if (offset === 0) tell(context, progress, transfer, 'restarted');
-    goTo(transfer, offset);
+  } else if (offset < acknowledgedOffset && (mayHaveLostChunks || acknowledgedOffset === snapshot.size)) {
+    if (offset === 0) emitTransferEvent(context, progress, transfer, 'restarted');
+    resumeAt(transfer, offset);
     transfer.cautious = true;
   } else {
     return;
@@ -172,7 +172,7 @@ function onOffset(context: Context, progress: Progress, transfer: SnapshotTransf
   if (offset === snapshot.size) transfer.askedRound = lastRound;
 }
 
-function goTo(transfer: SnapshotTransfer, offset: number): void {
+function resumeAt(transfer: SnapshotTransfer, offset: number): void {
   transfer.acknowledgedOffset = offset;
   transfer.nextOffset = offset;
   transfer.inflight = [];
@@ -184,7 +184,7 @@ function goTo(transfer: SnapshotTransfer, offset: number): void {
  * Switches the transfer to the latest snapshot if no data has been sent yet, or if the log has been compacted
  * past the one being sent. In the second case the peer would need another snapshot afterwards anyway.
  */
-function followFloor(state: RaftState, progress: Progress, transfer: SnapshotTransfer): void {
+function switchToLatestSnapshot(state: RaftState, progress: Progress, transfer: SnapshotTransfer): void {
   const { snapshot, acknowledgedOffset } = transfer;
   const isLatest = snapshot.index === state.snapshot?.index;
   if (snapshot.index < state.log.floorIndex || (acknowledgedOffset === null && !isLatest)) {
@@ -201,7 +201,7 @@ function restart(state: RaftState, progress: Progress): void {
  * Queries the peer's offset at the start of a transfer, after a suspected loss, and once all bytes have been
  * written.
  */
-function askHowFar(context: Context, progress: Progress, transfer: SnapshotTransfer): void {
+function queryOffset(context: Context, progress: Progress, transfer: SnapshotTransfer): void {
   const { state } = context;
   const { snapshot, acknowledgedOffset, askedRound, inDoubt } = transfer;
   if (askedRound !== null) return;
@@ -219,7 +219,7 @@ function askHowFar(context: Context, progress: Progress, transfer: SnapshotTrans
 /**
  * Returns the next peer, in round-robin order, that can be sent a snapshot chunk, or null if there is none.
  */
-function nextServed(
+function nextPeerToServe(
   state: RaftState,
 ): { readonly progress: Progress; readonly transfer: SnapshotTransfer } | null {
   const { served } = state.pacing;
@@ -228,14 +228,14 @@ function nextServed(
   for (let step = 1; step <= count; step += 1) {
     const progress = state.progress[(last + step) % count];
     if (progress === undefined || progress.transfer === null || progress.departing !== null) continue;
-    if (!progress.nearlyFull && hasRoom(progress.transfer, state.options.snapshotChunksInflightMax)) {
+    if (!progress.nearlyFull && canSendChunk(progress.transfer, state.options.snapshotChunksInflightMax)) {
       return { progress, transfer: progress.transfer };
     }
   }
   return null;
 }
 
-function hasRoom(transfer: SnapshotTransfer, inflightMax: number): boolean {
+function canSendChunk(transfer: SnapshotTransfer, inflightMax: number): boolean {
   const { acknowledgedOffset, nextOffset, snapshot, loading, inflight, cautious } = transfer;
   if (acknowledgedOffset === null || loading !== null || nextOffset >= snapshot.size) return false;
   return inflight.length < (cautious ? 1 : inflightMax);
@@ -277,11 +277,11 @@ function newTransfer(state: RaftState, begins: SnapshotTransfer['begins']): Snap
   };
 }
 
-function isAbout({ snapshot }: SnapshotTransfer, message: InstallSnapshotResponse): boolean {
+function isSameSnapshotAs({ snapshot }: SnapshotTransfer, message: InstallSnapshotResponse): boolean {
   return snapshot.index === message.snapshotIndex && snapshot.term === message.snapshotTerm;
 }
 
-function tell(
+function emitTransferEvent(
   context: Context,
   progress: Progress,
   { snapshot }: SnapshotTransfer,

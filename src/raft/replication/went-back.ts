@@ -1,7 +1,7 @@
 import type { Context } from '../context.ts';
 import { send } from '../context.ts';
 import type { ReplicaId } from '../identity.ts';
-import { leaderToAsk } from '../membership/membership.ts';
+import { leaderContact } from '../membership/membership.ts';
 import type { AppendRejected, RaftMessage } from '../message.ts';
 import type { RaftState } from '../state.ts';
 import { knownBoot } from './boots.ts';
@@ -19,7 +19,7 @@ import type { Progress } from './progress.ts';
  * nothing by itself, because it may have been delayed. A response to a heartbeat that was sent after the
  * newer boot was seen does: the older boot is running now, so its data directory was copied or rolled back.
  */
-export function bootWentBack(state: RaftState, from: ReplicaId, message: RaftMessage): boolean {
+export function isBootRolledBack(state: RaftState, from: ReplicaId, message: RaftMessage): boolean {
   if (state.role !== 'leader' || message.kind !== 'HeartbeatResponse') return false;
   const known = knownBoot(state, from);
   if (known === null || from.boot >= known.boot) return false;
@@ -38,18 +38,18 @@ export function bootWentBack(state: RaftState, from: ReplicaId, message: RaftMes
  * A peer that sets `incomplete` has detected the loss and handles it itself (damage.ts). It may never regain
  * entries that it acknowledged but that were not committed, so the leader resets `earlierMatchIndex` for it.
  */
-export function holdsLessThanItSaid(
+export function hasLostAcknowledgedEntries(
   { earlierMatchIndex }: Progress,
   { rejectedIndex, hintIndex }: AppendRejected,
 ): boolean {
   return rejectedIndex >= earlierMatchIndex && hintIndex < earlierMatchIndex;
 }
 
-export function tellBootWentBack(context: Context, from: ReplicaId): void {
+export function sendRollbackNotice(context: Context, from: ReplicaId): void {
   send(context, from, {
     kind: 'JoinAnswer',
     answer: 'boot-went-back',
     boot: from.boot,
-    leader: leaderToAsk(context.state),
+    leader: leaderContact(context.state),
   });
 }

@@ -2,17 +2,25 @@ import { deepStrictEqual, match, notStrictEqual, rejects, strictEqual } from 'no
 import type { StorageIdentity } from '../contract.ts';
 import { StorageRefused } from '../errors.ts';
 import type { InPlace, Place } from './place.ts';
-import { bytesOf, commands, configuration, contentOf, sameEntries, termOf, Writer } from './requests.ts';
+import {
+  bytesOf,
+  commands,
+  configuration,
+  contentOf,
+  hardStateWithTerm,
+  sameEntries,
+  Writer,
+} from './requests.ts';
 
 const groups = ['a', 'b', '.'];
 
 /** Adopts a cluster id, and writes a log, a compaction point and a snapshot for each of several groups. */
-async function fill(place: Place): Promise<StorageIdentity> {
-  const instance = await place.open();
+async function fill(context: Place): Promise<StorageIdentity> {
+  const instance = await context.open();
   await instance.adoptCluster('00000000000000aa');
   for (const group of groups) {
     const writer = new Writer(await instance.openLog(group));
-    await writer.write({ ...termOf(2), entries: commands(1, 6, 2) });
+    await writer.write({ ...hardStateWithTerm(2), entries: commands(1, 6, 2) });
     await instance.snapshots(group).write({ index: 4, term: 2, configuration }, [Buffer.from('state')]);
     await writer.write({ floor: { index: 3, term: 2, configuration } });
   }
@@ -20,16 +28,16 @@ async function fill(place: Place): Promise<StorageIdentity> {
 }
 
 /** Conformance cases for the `forget` option, which wipes a storage only if it has the given incarnation. */
-export function forgettingFacts(inPlace: InPlace): void {
-  inPlace('lists every group that has data, if it implements `groups`', async (place) => {
-    await fill(place);
-    const told = (await place.reopen()).groups;
-    if (told !== undefined) deepStrictEqual(told.toSorted(), groups.toSorted());
+export function wipeCases(defineCase: InPlace): void {
+  defineCase('lists every group that has data, if it implements `groups`', async (context) => {
+    await fill(context);
+    const listed = (await context.reopen()).groups;
+    if (listed !== undefined) deepStrictEqual(listed.toSorted(), groups.toSorted());
   });
 
-  inPlace('is wiped and gets a new incarnation when `forget` names its incarnation', async (place) => {
-    const old = await fill(place);
-    const instance = await place.reopen({ forget: old.incarnation });
+  defineCase('is wiped and gets a new incarnation when `forget` names its incarnation', async (context) => {
+    const old = await fill(context);
+    const instance = await context.reopen({ forget: old.incarnation });
     const { identity } = instance;
     match(identity.incarnation, /^[0-9a-f]{16}$/);
     notStrictEqual(identity.incarnation, old.incarnation);
@@ -45,49 +53,49 @@ export function forgettingFacts(inPlace: InPlace): void {
         damage: null,
       });
       strictEqual(await instance.snapshots(group).latest(), null);
-      await writer.write({ ...termOf(1), entries: commands(1, 2, 1) });
+      await writer.write({ ...hardStateWithTerm(1), entries: commands(1, 2, 1) });
       await instance.snapshots(group).write({ index: 1, term: 1, configuration }, [Buffer.from('new')]);
     }
     await instance.adoptCluster('00000000000000bb');
 
     // Passing the old incarnation to `forget` again must not wipe the new storage.
-    const again = await place.reopen({ forget: old.incarnation });
-    deepStrictEqual(again.identity, { ...identity, boot: 2, clusterId: '00000000000000bb' });
+    const reopened = await context.reopen({ forget: old.incarnation });
+    deepStrictEqual(reopened.identity, { ...identity, boot: 2, clusterId: '00000000000000bb' });
     for (const group of groups) {
-      const log = await again.openLog(group);
+      const log = await reopened.openLog(group);
       sameEntries(await contentOf(log, log.recovered.lastIndex), commands(1, 2, 1));
-      const meta = await again.snapshots(group).latest();
-      strictEqual(meta === null ? '' : (await bytesOf(again.snapshots(group), meta)).toString(), 'new');
+      const meta = await reopened.snapshots(group).latest();
+      strictEqual(meta === null ? '' : (await bytesOf(reopened.snapshots(group), meta)).toString(), 'new');
     }
   });
 
-  inPlace('keeps its data when `forget` names a different incarnation', async (place) => {
-    const old = await fill(place);
-    const instance = await place.reopen({ forget: '0000000000000000' });
+  defineCase('keeps its data when `forget` names a different incarnation', async (context) => {
+    const old = await fill(context);
+    const instance = await context.reopen({ forget: '0000000000000000' });
     deepStrictEqual(instance.identity, { ...old, boot: 2 });
     const log = await instance.openLog('a');
     sameEntries(await contentOf(log, log.recovered.lastIndex), commands(4, 6, 2));
   });
 
-  inPlace('accepts `forget` before it exists and before it holds any data', async (place) => {
-    const first = (await place.open({ forget: '0000000000000000' })).identity;
+  defineCase('accepts `forget` before it exists and before it holds any data', async (context) => {
+    const first = (await context.open({ forget: '0000000000000000' })).identity;
     deepStrictEqual([first.boot, first.clusterId], [1, null]);
-    const second = (await place.reopen({ forget: first.incarnation })).identity;
+    const second = (await context.reopen({ forget: first.incarnation })).identity;
     notStrictEqual(second.incarnation, first.incarnation);
     deepStrictEqual([second.boot, second.clusterId], [1, null]);
-    deepStrictEqual((await place.reopen()).identity, { ...second, boot: 2 });
+    deepStrictEqual((await context.reopen()).identity, { ...second, boot: 2 });
   });
 
-  inPlace(
+  defineCase(
     'refuses to open for another replica or cluster, and is not wiped by their `forget`',
-    async (place) => {
-      const old = await fill(place);
-      await (await place.reopen()).close();
+    async (context) => {
+      const old = await fill(context);
+      await (await context.reopen()).close();
       const forget = old.incarnation;
       const isRefused = (error: unknown): boolean => error instanceof StorageRefused;
-      await rejects(place.storage().open({ id: 'n2', forget }), isRefused);
-      await rejects(place.storage().open({ id: 'n1', forget, clusterId: '00000000000000bb' }), isRefused);
-      deepStrictEqual((await place.open()).identity, { ...old, boot: 3 });
+      await rejects(context.storage().open({ id: 'n2', forget }), isRefused);
+      await rejects(context.storage().open({ id: 'n1', forget, clusterId: '00000000000000bb' }), isRefused);
+      deepStrictEqual((await context.open()).identity, { ...old, boot: 3 });
     },
   );
 }

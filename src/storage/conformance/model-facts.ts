@@ -10,16 +10,16 @@ const WRITES = 30;
  * Model-based cases: applies random writes, several in flight at once, and compares the log with a plain
  * array.
  */
-export function modelFacts(inPlace: InPlace): void {
+export function modelCases(defineCase: InPlace): void {
   for (const seed of [1, 2]) {
-    inPlace(
+    defineCase(
       `matches an in-memory model across several reopenings (random writes, seed ${seed})`,
-      async (place) => {
-        const random = generator(seed);
+      async (context) => {
+        const random = seededRandom(seed);
         const model = new Model(random);
         for (let round = 0; round < ROUNDS; round += 1) {
-          const writer = new Writer(await (await place.reopen()).openLog('a'));
-          await agree(writer, model);
+          const writer = new Writer(await (await context.reopen()).openLog('a'));
+          await assertMatchesModel(writer, model);
           const writes: Promise<void>[] = [];
           for (let i = 0; i < WRITES; i += 1) {
             writes.push(writer.write(model.next()));
@@ -27,13 +27,13 @@ export function modelFacts(inPlace: InPlace): void {
           }
           await Promise.all(writes);
         }
-        await agree(new Writer(await (await place.reopen()).openLog('a')), model);
+        await assertMatchesModel(new Writer(await (await context.reopen()).openLog('a')), model);
       },
     );
   }
 }
 
-async function agree({ log }: Writer, model: Model): Promise<void> {
+async function assertMatchesModel({ log }: Writer, model: Model): Promise<void> {
   const { recovered } = log;
   deepStrictEqual(recovered.hardState.term, model.term);
   deepStrictEqual([recovered.floor.index, recovered.lastIndex], [model.floor, model.lastIndex]);
@@ -90,7 +90,7 @@ class Model {
 }
 
 /** A seeded Park-Miller random number generator, so that a failure is reproducible. */
-function generator(seed: number): (below: number) => number {
+function seededRandom(seed: number): (below: number) => number {
   let state = seed;
   return (below) => {
     state = (state * 48_271) % 2_147_483_647;

@@ -30,7 +30,7 @@ export class Writer {
   }
 }
 
-export const termOf = (term: Term): Change => ({ hardState: { term, votedFor: null } });
+export const hardStateWithTerm = (term: Term): Change => ({ hardState: { term, votedFor: null } });
 
 /** Creates a command entry. The default payload spells out the entry's index and term. */
 export function command(index: Index, term: Term, payload?: Uint8Array): Entry {

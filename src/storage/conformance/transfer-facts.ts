@@ -3,7 +3,7 @@ import { sha256 } from '../../doors/digest.ts';
 import type { SnapshotMeta } from '../contract.ts';
 import { SnapshotMismatch } from '../errors.ts';
 import type { InPlace } from './place.ts';
-import { bytesOf, commands, configuration, termOf, Writer } from './requests.ts';
+import { bytesOf, commands, configuration, hardStateWithTerm, Writer } from './requests.ts';
 
 const at = (index: number, term = 1) => ({ index, term, configuration });
 
@@ -17,13 +17,13 @@ function contentOfText(text: string): { readonly size: number; readonly digest: 
  * Conformance cases for snapshots that are received from a leader, or sent to a follower while newer ones are
  * written.
  */
-export function transferFacts(inPlace: InPlace): void {
-  inPlace('accepts a snapshot that has the expected size and digest', async (place) => {
-    const snapshots = (await place.open()).snapshots('a');
+export function transferCases(defineCase: InPlace): void {
+  defineCase('accepts a snapshot that has the expected size and digest', async (context) => {
+    const snapshots = (await context.open()).snapshots('a');
     const expected = contentOfText('the state');
     const meta = await snapshots.write(at(3), [Buffer.from('the '), Buffer.from('state')], expected);
     deepStrictEqual(meta, { ...at(3), ...expected });
-    deepStrictEqual(await (await place.reopen()).snapshots('a').latest(), meta);
+    deepStrictEqual(await (await context.reopen()).snapshots('a').latest(), meta);
   });
 
   for (const [what, text, expected] of [
@@ -33,8 +33,8 @@ export function transferFacts(inPlace: InPlace): void {
     ['expected to be empty but is not', 'x', contentOfText('')],
     ['unexpectedly empty', '', contentOfText('x')],
   ] as const) {
-    inPlace(`discards a snapshot that is ${what}, and stays usable`, async (place) => {
-      const instance = await place.open();
+    defineCase(`discards a snapshot that is ${what}, and stays usable`, async (context) => {
+      const instance = await context.open();
       const snapshots = instance.snapshots('a');
       const writer = new Writer(await instance.openLog('a'));
       const before = await snapshots.write(at(2), [Buffer.from('before')]);
@@ -43,21 +43,21 @@ export function transferFacts(inPlace: InPlace): void {
       // The bad content must not replace a good snapshot at the same index either.
       await rejects(snapshots.write(at(2), chunks, expected), SnapshotMismatch);
       deepStrictEqual(await snapshots.latest(), before);
-      await writer.write({ ...termOf(1), entries: commands(1, 2, 1) });
-      const again = (await place.reopen()).snapshots('a');
-      deepStrictEqual(await again.latest(), before);
-      strictEqual((await bytesOf(again, before)).toString(), 'before');
+      await writer.write({ ...hardStateWithTerm(1), entries: commands(1, 2, 1) });
+      const reopened = (await context.reopen()).snapshots('a');
+      deepStrictEqual(await reopened.latest(), before);
+      strictEqual((await bytesOf(reopened, before)).toString(), 'before');
     });
   }
 
-  inPlace('stops reading snapshot chunks once they exceed the expected size', async (place) => {
-    const snapshots = (await place.open()).snapshots('a');
-    let asked = 0;
+  defineCase('stops reading snapshot chunks once they exceed the expected size', async (context) => {
+    const snapshots = (await context.open()).snapshots('a');
+    let chunksPulled = 0;
     let ended = false;
     function* endless(): Generator<Uint8Array> {
       try {
         for (;;) {
-          asked += 1;
+          chunksPulled += 1;
           yield Buffer.alloc(10);
         }
       } finally {
@@ -65,13 +65,13 @@ export function transferFacts(inPlace: InPlace): void {
       }
     }
     await rejects(snapshots.write(at(3), endless(), { ...contentOfText('x'), size: 95 }), SnapshotMismatch);
-    deepStrictEqual([asked, ended], [10, true]);
+    deepStrictEqual([chunksPulled, ended], [10, true]);
   });
 
-  inPlace(
+  defineCase(
     'still accepts log writes and snapshots after a source of snapshot chunks throws',
-    async (place) => {
-      const instance = await place.open();
+    async (context) => {
+      const instance = await context.open();
       const snapshots = instance.snapshots('a');
       const writer = new Writer(await instance.openLog('a'));
       const abandoned = new Error('the leader is gone');
@@ -86,40 +86,43 @@ export function transferFacts(inPlace: InPlace): void {
         );
         strictEqual(await snapshots.latest(), null);
       }
-      await writer.write({ ...termOf(1), entries: commands(1, 2, 1) });
+      await writer.write({ ...hardStateWithTerm(1), entries: commands(1, 2, 1) });
       const meta = await snapshots.write(at(3), [Buffer.from('state')]);
       deepStrictEqual(await snapshots.latest(), meta);
     },
   );
 
-  inPlace('keeps the oldest snapshot at or above the durable compaction point readable', async (place) => {
-    const instance = await place.open();
-    const snapshots = instance.snapshots('a');
-    const writer = new Writer(await instance.openLog('a'));
-    await writer.write({ ...termOf(1), entries: commands(1, 20, 1) });
-    const older = await snapshots.write(at(10), [Buffer.from('older')]);
-    const newer = await snapshots.write(at(20), [Buffer.from('newer')]);
-    strictEqual((await bytesOf(snapshots, older)).toString(), 'older');
-    await writer.write({ floor: at(10) });
-    strictEqual((await bytesOf(snapshots, older)).toString(), 'older');
-    const again = await place.reopen();
-    deepStrictEqual(await again.snapshots('a').latest(), newer);
-    strictEqual((await bytesOf(again.snapshots('a'), older)).toString(), 'older');
-
-    await new Writer(await again.openLog('a')).write({ floor: at(11) });
-    await soon(() => rejects(bytesOf(again.snapshots('a'), older), SnapshotMismatch));
-    strictEqual((await bytesOf(again.snapshots('a'), newer)).toString(), 'newer');
-    // A read that rejects with SnapshotMismatch must not fail the storage.
-    await again.snapshots('a').write(at(21), [Buffer.from('newest')]);
-  });
-
-  inPlace(
-    'retains only the oldest, the newest and the most recently read of many snapshots',
-    async (place) => {
-      const instance = await place.open();
+  defineCase(
+    'keeps the oldest snapshot at or above the durable compaction point readable',
+    async (context) => {
+      const instance = await context.open();
       const snapshots = instance.snapshots('a');
       const writer = new Writer(await instance.openLog('a'));
-      await writer.write({ ...termOf(1), entries: commands(1, 20, 1) });
+      await writer.write({ ...hardStateWithTerm(1), entries: commands(1, 20, 1) });
+      const older = await snapshots.write(at(10), [Buffer.from('older')]);
+      const newer = await snapshots.write(at(20), [Buffer.from('newer')]);
+      strictEqual((await bytesOf(snapshots, older)).toString(), 'older');
+      await writer.write({ floor: at(10) });
+      strictEqual((await bytesOf(snapshots, older)).toString(), 'older');
+      const reopened = await context.reopen();
+      deepStrictEqual(await reopened.snapshots('a').latest(), newer);
+      strictEqual((await bytesOf(reopened.snapshots('a'), older)).toString(), 'older');
+
+      await new Writer(await reopened.openLog('a')).write({ floor: at(11) });
+      await eventually(() => rejects(bytesOf(reopened.snapshots('a'), older), SnapshotMismatch));
+      strictEqual((await bytesOf(reopened.snapshots('a'), newer)).toString(), 'newer');
+      // A read that rejects with SnapshotMismatch must not fail the storage.
+      await reopened.snapshots('a').write(at(21), [Buffer.from('newest')]);
+    },
+  );
+
+  defineCase(
+    'retains only the oldest, the newest and the most recently read of many snapshots',
+    async (context) => {
+      const instance = await context.open();
+      const snapshots = instance.snapshots('a');
+      const writer = new Writer(await instance.openLog('a'));
+      await writer.write({ ...hardStateWithTerm(1), entries: commands(1, 20, 1) });
       const written: SnapshotMeta[] = [];
       const kept = async (): Promise<number[]> => {
         const indexes: number[] = [];
@@ -144,24 +147,24 @@ export function transferFacts(inPlace: InPlace): void {
         strictEqual((await bytesOf(snapshots, transferred)).toString(), 'state at 10');
       }
       await writer.write({ floor: at(3) });
-      await soon(async () => deepStrictEqual(await kept(), [10, 16]));
+      await eventually(async () => deepStrictEqual(await kept(), [10, 16]));
       await writer.write({ floor: at(11) });
-      await soon(async () => deepStrictEqual(await kept(), [16]));
-      deepStrictEqual((await (await place.reopen()).snapshots('a').latest())?.index, 16);
+      await eventually(async () => deepStrictEqual(await kept(), [16]));
+      deepStrictEqual((await (await context.reopen()).snapshots('a').latest())?.index, 16);
     },
   );
 
-  inPlace(
+  defineCase(
     'rejects reads of a snapshot that was replaced by another with the same index and term',
-    async (place) => {
-      const snapshots = (await place.open()).snapshots('a');
-      const own = await snapshots.write(at(10), [Buffer.from('own')]);
+    async (context) => {
+      const snapshots = (await context.open()).snapshots('a');
+      const local = await snapshots.write(at(10), [Buffer.from('own')]);
       const received = await snapshots.write(at(10), [Buffer.from('received')], contentOfText('received'));
-      await rejects(snapshots.read(own, { offset: 0, length: 3 }), SnapshotMismatch);
+      await rejects(snapshots.read(local, { offset: 0, length: 3 }), SnapshotMismatch);
       strictEqual((await bytesOf(snapshots, received)).toString(), 'received');
-      const again = (await place.reopen()).snapshots('a');
-      await rejects(again.read(own, { offset: 0, length: 3 }), SnapshotMismatch);
-      deepStrictEqual(await again.latest(), received);
+      const reopened = (await context.reopen()).snapshots('a');
+      await rejects(reopened.read(local, { offset: 0, length: 3 }), SnapshotMismatch);
+      deepStrictEqual(await reopened.latest(), received);
     },
   );
 
@@ -170,24 +173,27 @@ export function transferFacts(inPlace: InPlace): void {
     ['has a different term than the entry at its index', 2, 2],
     ['lies at the end of the log', 3, 1],
   ] as const) {
-    inPlace(`after reopening, returns a snapshot that ${what}, and can compact up to it`, async (place) => {
-      const instance = await place.open();
-      const writer = new Writer(await instance.openLog('a'));
-      await writer.write({ ...termOf(1), entries: commands(1, 3, 1) });
-      const meta = await instance.snapshots('a').write(at(index, term), [Buffer.from('state')]);
+    defineCase(
+      `after reopening, returns a snapshot that ${what}, and can compact up to it`,
+      async (context) => {
+        const instance = await context.open();
+        const writer = new Writer(await instance.openLog('a'));
+        await writer.write({ ...hardStateWithTerm(1), entries: commands(1, 3, 1) });
+        const meta = await instance.snapshots('a').write(at(index, term), [Buffer.from('state')]);
 
-      const again = await place.reopen();
-      deepStrictEqual(await again.snapshots('a').latest(), meta);
-      const next = new Writer(await again.openLog('a'));
-      strictEqual(next.log.recovered.lastIndex, 3);
-      // The write includes a hard state, because the snapshot's term may be higher than the durable term.
-      await next.write({ ...termOf(2), floor: at(index, term) });
-      await next.write({ entries: commands(index + 1, index + 1, 2) });
-      const third = await place.reopen();
-      deepStrictEqual(await third.snapshots('a').latest(), meta);
-      const { recovered } = await third.openLog('a');
-      deepStrictEqual([recovered.floor.index, recovered.lastIndex], [index, index + 1]);
-    });
+        const reopened = await context.reopen();
+        deepStrictEqual(await reopened.snapshots('a').latest(), meta);
+        const next = new Writer(await reopened.openLog('a'));
+        strictEqual(next.log.recovered.lastIndex, 3);
+        // The write includes a hard state, because the snapshot's term may be higher than the durable term.
+        await next.write({ ...hardStateWithTerm(2), floor: at(index, term) });
+        await next.write({ entries: commands(index + 1, index + 1, 2) });
+        const third = await context.reopen();
+        deepStrictEqual(await third.snapshots('a').latest(), meta);
+        const { recovered } = await third.openLog('a');
+        deepStrictEqual([recovered.floor.index, recovered.lastIndex], [index, index + 1]);
+      },
+    );
   }
 }
 
@@ -197,7 +203,7 @@ const TRIES = 10_000;
  * Retries `check` until it passes. A storage may delete compacted data some time after the compaction point
  * is durable. Each attempt reads the storage, which lets that deletion make progress.
  */
-async function soon(check: () => Promise<void>): Promise<void> {
+async function eventually(check: () => Promise<void>): Promise<void> {
   for (let tries = 1; ; tries += 1) {
     try {
       await check();

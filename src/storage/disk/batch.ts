@@ -2,7 +2,7 @@ import type { HardState } from '../../raft/effect.ts';
 import type { Entry, Index } from '../../raft/log/entry.ts';
 import { entryBytes } from '../../raft/log/entry-size.ts';
 import type { LogFloor, WriteRequest } from '../contract.ts';
-import { type BlockMemory, type PackedBody, packCompressed, packPlain } from './block.ts';
+import { type BlockAllocator, type PackedBody, packCompressed, packPlain } from './block.ts';
 import type { Compression } from './compression.ts';
 import type { GroupLog } from './group-log.ts';
 
@@ -62,8 +62,8 @@ export class Batch {
   accepts({ log, request }: PendingWrite): boolean {
     const { hardState, cutFrom, floor } = request;
     if (this.isFull || floor !== undefined) return false;
-    const begins = cutFrom !== undefined || hardState !== undefined;
-    return !begins || (this.#draftOf(log)?.firstIndex ?? null) === null;
+    const mustStartBlock = cutFrom !== undefined || hardState !== undefined;
+    return !mustStartBlock || (this.#draftOf(log)?.firstIndex ?? null) === null;
   }
 
   add(write: PendingWrite): void {
@@ -84,12 +84,12 @@ export class Batch {
    * Encodes and compresses the drafts, once. No write may be added afterwards. An error here fails the
    * commit.
    */
-  pack(compression: Compression, take?: BlockMemory): void {
+  pack(compression: Compression, allocate?: BlockAllocator): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
     for (const draft of this.drafts) {
       if (draft.firstIndex === null) continue;
-      const body = pack(draft, compression, take);
+      const body = pack(draft, compression, allocate);
       if (body instanceof Promise) this.#waitFor(draft, body);
       else draft.body = body;
     }
@@ -129,12 +129,12 @@ export class Batch {
 export function pack(
   { log, entries }: { readonly log: GroupLog; readonly entries: readonly Entry[] },
   compression: Compression,
-  take?: BlockMemory,
+  allocate?: BlockAllocator,
 ): PackedBody | Promise<PackedBody> {
   const compress = compression.of(log.group);
   if (compress !== null) return packCompressed(log.group, entries, compress);
   try {
-    return packPlain(log.group, entries, take);
+    return packPlain(log.group, entries, allocate);
   } catch (error) {
     return Promise.reject(error);
   }

@@ -1,5 +1,5 @@
 import { crc32 } from '../../doors/checksum.ts';
-import { readWholeLE } from '../../doors/whole-number.ts';
+import { readIntegerLE } from '../../doors/whole-number.ts';
 import type { GroupId } from '../../raft/identity.ts';
 import type { Index, Term, TermRun } from '../../raft/log/entry.ts';
 
@@ -115,8 +115,8 @@ export function writeHeader(target: Buffer, header: BlockHeader, seed: number): 
     view.setFloat64(at + 8, firstIndex, true);
     at += RUN_BYTES;
   }
-  for (let place = 0; place < header.group.length; place += 1)
-    view.setUint8(at + place, header.group.charCodeAt(place));
+  for (let position = 0; position < header.group.length; position += 1)
+    view.setUint8(at + position, header.group.charCodeAt(position));
   view.setUint32(CHECKSUM_AT, crc32(target.subarray(0, length), seed), true);
 }
 
@@ -152,12 +152,12 @@ export function parseHeader(bytes: Buffer, seed: number): ParsedHeader {
   }
   const codec = codecNames[bytes.readUInt8(5)];
   if (codec === undefined) return invalid(`the block has unknown codec ${bytes.readUInt8(5)}`);
-  const number = (position: number): number => readWholeLE(bytes, 40 + 8 * position);
+  const number = (position: number): number => readIntegerLE(bytes, 40 + 8 * position);
   // Allocate the array at its exact length. V8 gives an array grown by `push` capacity for 17 elements, and
   // an open log keeps the header of every block in memory.
   const runs = Array.from({ length: runCount }, (_, run): TermRun => {
     const at = headerLengthMin + run * RUN_BYTES;
-    return { term: readWholeLE(bytes, at), firstIndex: readWholeLE(bytes, at + 8) };
+    return { term: readIntegerLE(bytes, at), firstIndex: readIntegerLE(bytes, at + 8) };
   });
   return {
     valid: true,

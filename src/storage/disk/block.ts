@@ -1,6 +1,6 @@
 import { bufferOf } from '../../doors/buffer-of.ts';
 import { crc32 } from '../../doors/checksum.ts';
-import { nodesWithZstd, type Work } from '../../doors/work.ts';
+import { nodeVersionsWithZstd, type Work } from '../../doors/work.ts';
 import type { GroupId } from '../../raft/identity.ts';
 import { type Entry, runsOf, type Term, type TermRun } from '../../raft/log/entry.ts';
 import { decodeEntryPayload, encodeEntryPayload } from '../../raft/log/entry-codec.ts';
@@ -11,14 +11,14 @@ const ENTRY_HEAD_BYTES = 5;
 const kinds = ['command', 'noop', 'configuration', 'session'] as const;
 
 /** The input for building a block. The remaining header fields are derived from the entries. */
-export type BlockContent = BlockPlace & { readonly entries: readonly Entry[] };
+export type BlockContent = BlockPosition & { readonly entries: readonly Entry[] };
 
 /**
  * The header fields that are known only when a block is submitted, such as its number and its predecessor.
  */
-export type BlockPlace = Omit<BlockHeader, keyof PackedFacts>;
+export type BlockPosition = Omit<BlockHeader, keyof BodyInfo>;
 
-type PackedFacts = Pick<
+type BodyInfo = Pick<
   BlockHeader,
   'entryCount' | 'runs' | 'hasConfiguration' | 'codec' | 'bodyLength' | 'rawLength' | 'bodyChecksum'
 >;
@@ -28,7 +28,7 @@ type PackedFacts = Pick<
  * position in the log.
  */
 export interface PackedBody {
-  readonly facts: PackedFacts;
+  readonly info: BodyInfo;
   /** Space for the header, followed by the body. */
   readonly bytes: Buffer;
 }
@@ -45,11 +45,11 @@ export type CompressBody = (
 ) => Promise<{ readonly codec: CodecName; readonly body: Uint8Array } | null>;
 
 /** Allocates `length` uninitialized bytes for a block. */
-export type BlockMemory = (length: number) => Buffer;
+export type BlockAllocator = (length: number) => Buffer;
 
 /** Encodes entries without compression into one buffer, copying each payload once. */
-export function packPlain(group: GroupId, entries: readonly Entry[], take?: BlockMemory): PackedBody {
-  return packed(entries, 'none', written(group, entries, take));
+export function packPlain(group: GroupId, entries: readonly Entry[], allocate?: BlockAllocator): PackedBody {
+  return toPackedBody(entries, 'none', encodeBody(group, entries, allocate));
 }
 
 /** Encodes entries and compresses them, unless `compress` declines. */
@@ -58,48 +58,48 @@ export async function packCompressed(
   entries: readonly Entry[],
   compress: CompressBody,
 ): Promise<PackedBody> {
-  const raw = written(group, entries);
+  const raw = encodeBody(group, entries);
   const { runs, rawLength, start } = raw;
   const compressed = await compress(raw.bytes.subarray(start));
-  if (compressed === null) return packed(entries, 'none', raw);
+  if (compressed === null) return toPackedBody(entries, 'none', raw);
   const { codec, body } = compressed;
   const bytes = Buffer.allocUnsafe(start + body.length);
   bytes.set(body, start);
-  return packed(entries, codec, { runs, rawLength, start, bytes });
+  return toPackedBody(entries, codec, { runs, rawLength, start, bytes });
 }
 
 /**
  * Turns a packed body into a complete block. Call it only once per body, because the header is written into
  * the body's buffer.
  */
-export function seal(place: BlockPlace, { facts, bytes }: PackedBody, seed: number): SealedBlock {
+export function seal(blockPosition: BlockPosition, { info, bytes }: PackedBody, seed: number): SealedBlock {
   // Copy field by field: merging two objects with spread takes ten times as long and leaves the result in
   // V8's slow mode.
   const header: BlockHeader = {
-    group: place.group,
-    number: place.number,
-    firstIndex: place.firstIndex,
-    entryCount: facts.entryCount,
-    runs: facts.runs,
-    predecessor: place.predecessor,
-    hardStateTerm: place.hardStateTerm,
-    durableNumber: place.durableNumber,
-    voidFrom: place.voidFrom,
-    repairs: place.repairs,
-    hasConfiguration: facts.hasConfiguration,
-    commitOffset: place.commitOffset,
-    codec: facts.codec,
-    bodyLength: facts.bodyLength,
-    rawLength: facts.rawLength,
-    bodyChecksum: facts.bodyChecksum,
+    group: blockPosition.group,
+    number: blockPosition.number,
+    firstIndex: blockPosition.firstIndex,
+    entryCount: info.entryCount,
+    runs: info.runs,
+    predecessor: blockPosition.predecessor,
+    hardStateTerm: blockPosition.hardStateTerm,
+    durableNumber: blockPosition.durableNumber,
+    voidFrom: blockPosition.voidFrom,
+    repairs: blockPosition.repairs,
+    hasConfiguration: info.hasConfiguration,
+    commitOffset: blockPosition.commitOffset,
+    codec: info.codec,
+    bodyLength: info.bodyLength,
+    rawLength: info.rawLength,
+    bodyChecksum: info.bodyChecksum,
   };
   writeHeader(bytes, header, seed);
   return { header, bytes };
 }
 
 /** Builds an uncompressed block. */
-export function sealPlain({ entries, ...place }: BlockContent, seed: number): SealedBlock {
-  return seal(place, packPlain(place.group, entries), seed);
+export function sealPlain({ entries, ...blockPosition }: BlockContent, seed: number): SealedBlock {
+  return seal(blockPosition, packPlain(blockPosition.group, entries), seed);
 }
 
 /** Whether the body's length and checksum match the header. `block` holds both the header and the body. */
@@ -109,7 +109,7 @@ export function bodyIsIntact(header: BlockHeader, block: Buffer): boolean {
 }
 
 /** Whether `bytes` hold exactly the block described by `header`, with both its header and its body intact. */
-export function isWhole({ header }: Pick<SealedBlock, 'header'>, bytes: Buffer, seed: number): boolean {
+export function isIntactBlock({ header }: Pick<SealedBlock, 'header'>, bytes: Buffer, seed: number): boolean {
   const found = parseHeader(bytes, seed);
   if (!found.valid || found.header.group !== header.group || found.header.number !== header.number) {
     return false;
@@ -153,11 +153,12 @@ function bodyOf({ group, runs }: BlockHeader, block: Buffer): Buffer {
 
 function decompress({ codec, rawLength }: BlockHeader, stored: Buffer, work: Work): Promise<Uint8Array> {
   const compressor = codec === 'zstd' ? work.zstd : work.gzip;
-  if (compressor === null) throw new Error(`the block is compressed with zstd, which needs ${nodesWithZstd}`);
+  if (compressor === null)
+    throw new Error(`the block is compressed with zstd, which needs ${nodeVersionsWithZstd}`);
   return compressor.decompress(stored, rawLength);
 }
 
-interface WrittenBody {
+interface EncodedBody {
   readonly runs: readonly TermRun[];
   readonly rawLength: number;
   readonly bytes: Buffer;
@@ -165,16 +166,16 @@ interface WrittenBody {
   readonly start: number;
 }
 
-function written(
+function encodeBody(
   group: GroupId,
   entries: readonly Entry[],
-  take: BlockMemory = Buffer.allocUnsafe,
-): WrittenBody {
+  allocate: BlockAllocator = Buffer.allocUnsafe,
+): EncodedBody {
   const payloads = entries.map(encodeEntryPayload);
   const runs = fittedRunsOf(entries);
   const start = headerLength(group, runs.length);
   const rawLength = bodyLengthOf(payloads);
-  const bytes = take(start + rawLength);
+  const bytes = allocate(start + rawLength);
   writeBody(bytes, start, entries, payloads);
   return { runs, rawLength, bytes, start };
 }
@@ -185,17 +186,17 @@ function written(
  */
 function fittedRunsOf(entries: readonly Entry[]): TermRun[] {
   const first = entries[0];
-  const isOne = first !== undefined && first.term === entries.at(-1)?.term;
-  return isOne ? [{ term: first.term, firstIndex: first.index }] : runsOf(entries).slice();
+  const isSingleRun = first !== undefined && first.term === entries.at(-1)?.term;
+  return isSingleRun ? [{ term: first.term, firstIndex: first.index }] : runsOf(entries).slice();
 }
 
-function packed(
+function toPackedBody(
   entries: readonly Entry[],
   codec: CodecName,
-  { runs, rawLength, bytes, start }: WrittenBody,
+  { runs, rawLength, bytes, start }: EncodedBody,
 ): PackedBody {
   const body = bytes.subarray(start);
-  const facts = {
+  const info = {
     entryCount: entries.length,
     runs,
     hasConfiguration: entries.some(({ kind }) => kind === 'configuration'),
@@ -204,7 +205,7 @@ function packed(
     rawLength,
     bodyChecksum: crc32(body),
   };
-  return { facts, bytes };
+  return { info, bytes };
 }
 
 function bodyLengthOf(payloads: readonly Uint8Array[]): number {

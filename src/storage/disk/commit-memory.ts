@@ -4,22 +4,22 @@
  * GCs a second.
  */
 export class CommitMemory {
-  #room = new ArrayBuffer(0);
+  #buffer = new ArrayBuffer(0);
   #used = 0;
 
   /** Allocates `length` uninitialized bytes, from the arena if they fit. */
-  readonly take = (length: number): Buffer => {
+  readonly allocate = (length: number): Buffer => {
     const from = this.#used;
     this.#used += length;
-    return this.#used <= this.#room.byteLength
-      ? Buffer.from(this.#room, from, length)
+    return this.#used <= this.#buffer.byteLength
+      ? Buffer.from(this.#buffer, from, length)
       : Buffer.allocUnsafe(length);
   };
 
   /** Resets the arena. The caller must no longer use any buffer allocated so far. */
   release(): void {
-    if (this.#used > this.#room.byteLength && this.#used <= USED_BYTES_MAX)
-      this.#room = new ArrayBuffer(2 * this.#used);
+    if (this.#used > this.#buffer.byteLength && this.#used <= USED_BYTES_MAX)
+      this.#buffer = new ArrayBuffer(2 * this.#used);
     this.#used = 0;
   }
 }

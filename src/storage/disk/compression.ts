@@ -16,7 +16,7 @@ const SKIP_FACTOR_STEP = 4;
  * The compression backoff state of one group. It is kept per group because a group's commands tend to be
  * similar.
  */
-interface Luck {
+interface Backoff {
   /** The number of bytes still to store uncompressed before the next attempt. */
   skipBytes: number;
   /** The backoff multiplier of the last attempt. Reset to 1 after a body compresses well. */
@@ -31,7 +31,7 @@ interface Luck {
 export class Compression {
   readonly #codec: CodecName;
   readonly #compressor: Compressor | null;
-  readonly #luck = new Map<GroupId, Luck>();
+  readonly #backoffs = new Map<GroupId, Backoff>();
 
   /** @throws Error if the platform does not provide the codec. */
   constructor(codec: CodecName, work: Work) {
@@ -49,27 +49,27 @@ export class Compression {
 
   async #compress(group: GroupId, compressor: Compressor, raw: Buffer): ReturnType<CompressBody> {
     if (raw.length < COMPRESS_FROM_BYTES) return null;
-    const luck = this.#luckOf(group);
-    if (luck.skipBytes > 0) {
-      luck.skipBytes -= raw.length;
+    const backoff = this.#backoffOf(group);
+    if (backoff.skipBytes > 0) {
+      backoff.skipBytes -= raw.length;
       return null;
     }
     const body = await compressor.compress(raw);
     if (body.length * 8 <= raw.length * 7) {
-      luck.skipFactor = 1;
+      backoff.skipFactor = 1;
       return { codec: this.#codec, body };
     }
-    luck.skipFactor = Math.min(SKIP_FACTOR_MAX, luck.skipFactor * SKIP_FACTOR_STEP);
-    luck.skipBytes = luck.skipFactor * raw.length;
+    backoff.skipFactor = Math.min(SKIP_FACTOR_MAX, backoff.skipFactor * SKIP_FACTOR_STEP);
+    backoff.skipBytes = backoff.skipFactor * raw.length;
     return null;
   }
 
-  #luckOf(group: GroupId): Luck {
-    let luck = this.#luck.get(group);
-    if (luck === undefined) {
-      luck = { skipBytes: 0, skipFactor: 1 };
-      this.#luck.set(group, luck);
+  #backoffOf(group: GroupId): Backoff {
+    let backoff = this.#backoffs.get(group);
+    if (backoff === undefined) {
+      backoff = { skipBytes: 0, skipFactor: 1 };
+      this.#backoffs.set(group, backoff);
     }
-    return luck;
+    return backoff;
   }
 }

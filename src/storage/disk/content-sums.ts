@@ -11,7 +11,7 @@ const PIECE_BYTES = 64 * 1024;
  * be verified later without reading everything. Data that has since been corrupted is then not sent to a
  * follower, which would only notice at the end of the transfer.
  */
-export class ContentSums {
+export class ContentChecksums {
   readonly #sums: number[] = [];
   #length = 0;
 
@@ -28,7 +28,7 @@ export class ContentSums {
   }
 
   /** Widens a range to piece boundaries, giving the bytes that must be read to verify it. */
-  around({ offset, length }: { readonly offset: number; readonly length: number }): {
+  alignRange({ offset, length }: { readonly offset: number; readonly length: number }): {
     readonly offset: number;
     readonly length: number;
   } {

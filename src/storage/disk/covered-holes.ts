@@ -7,7 +7,7 @@ import { replay } from './replay.ts';
 import type { StoredBlock } from './stored-block.ts';
 
 /** A log in which recovery found holes. */
-export interface HoledLog {
+export interface LogWithHoles {
   readonly records: Records;
   readonly floor: FloorRecord | null;
   readonly holes: readonly LogHole[];
@@ -17,7 +17,7 @@ export interface HoledLog {
 }
 
 /** Entries that are missing from a log but included in a snapshot. */
-export interface Covered {
+export interface CoveredHoles {
   readonly holes: readonly Pick<LogHole, 'from' | 'to'>[];
   /** A description for an operator. */
   readonly report: string;
@@ -31,10 +31,10 @@ export interface Covered {
  *
  * @returns null if the snapshot covers no hole.
  */
-export function judgeAfterSnapshot(
-  { records, floor, holes, end, live }: HoledLog,
+export function skipCoveredHoles(
+  { records, floor, holes, end, live }: LogWithHoles,
   snapshot: SnapshotMeta | null,
-): { readonly verdict: Verdict; readonly floor: FloorRecord; readonly covered: Covered } | null {
+): { readonly verdict: Verdict; readonly floor: FloorRecord; readonly covered: CoveredHoles } | null {
   const first = holes[0]?.from ?? 0;
   if (snapshot === null || first > snapshot.index) return null;
   if (replay(live, floor).blocks.termAt(snapshot.index) !== snapshot.term) return null;
@@ -54,7 +54,7 @@ export function judgeAfterSnapshot(
  * @param index - The index of the snapshot's last entry. The log holds that entry, so a hole that starts
  *   before it also ends before it.
  */
-export function coveredUpTo(index: Index, holes: readonly LogHole[], end: LogPosition): Covered {
+export function coveredUpTo(index: Index, holes: readonly LogHole[], end: LogPosition): CoveredHoles {
   const within = holes.filter(({ from }) => from <= index);
   const report = `${describeHoles(within, { end, missing: [] })}. The snapshot at index ${index} covers the missing entries`;
   return { holes: within.map(({ from, to }) => ({ from, to })), report };

@@ -5,7 +5,7 @@ import { type LostPromises, StorageRefused } from '../errors.ts';
  *
  * @param report - Names the shard, the group and the damage.
  */
-export function damagedLog(
+export function damagedLogError(
   directory: string,
   report: string,
   lost?: Omit<LostPromises, 'what'>,

@@ -19,11 +19,11 @@ export interface Fill {
 }
 
 /** The operations that `reclaimFiles` needs from a shard. */
-export interface EmptiedShard {
+export interface ReclaimableShard {
   readonly backend: Backend;
   readonly failure: StorageFailed | null;
   /** True once the shard is being closed. */
-  readonly isEnding: boolean;
+  readonly isClosing: boolean;
   /** Returns a group's log, or null if it has not been opened by this storage instance. */
   logOf(group: GroupId): GroupLog | null;
   /**
@@ -32,7 +32,7 @@ export interface EmptiedShard {
   deadBelow(group: GroupId): number;
   /** Queues `fill` to run exclusively: the shard writes nothing else until it finishes. */
   submitFill<T>(fill: () => Promise<T>): Promise<T>;
-  begin(logs: readonly GroupLog[]): Promise<void>;
+  writeOpenRecords(logs: readonly GroupLog[]): Promise<void>;
   fill(fills: readonly Fill[]): Promise<void>;
 }
 
@@ -49,21 +49,21 @@ export interface EmptiedShard {
  * Replay applies them last, so they override whatever remains of the old blocks. The gap in the block numbers
  * before them looks the same as in any repaired log (see recover.ts).
  */
-export async function emptyFiles(shard: EmptiedShard): Promise<void> {
+export async function reclaimFiles(shard: ReclaimableShard): Promise<void> {
   const { backend } = shard;
-  if (shard.isEnding || shard.failure !== null) return;
+  if (shard.isClosing || shard.failure !== null) return;
   const logOf = (group: GroupId): GroupLog | null => shard.logOf(group);
-  for (const group of new Set(backend.heldFiles().flatMap(({ highest }) => [...highest.keys()]))) {
+  for (const group of new Set(backend.pinnedFiles().flatMap(({ highest }) => [...highest.keys()]))) {
     if (logOf(group) === null) await backend.dropBelow(group, shard.deadBelow(group));
   }
-  let left = findStragglers(backend.heldFiles(), logOf);
-  while (left.length > 0 && !shard.isEnding && shard.failure === null) {
-    const moves = await nextMoves(left);
+  let remaining = findStragglers(backend.pinnedFiles(), logOf);
+  while (remaining.length > 0 && !shard.isClosing && shard.failure === null) {
+    const moves = await nextMoves(remaining);
     const moving = shard.submitFill(() => move(shard, moves));
-    for (const { log } of moves) log.hold(moving);
+    for (const { log } of moves) log.track(moving);
     const moved = await moving;
     for (const [log, lowestNumber] of moved) await backend.dropBelow(log.group, lowestNumber);
-    left = left.filter(({ log }) => isMovable(shard, log) && !moved.has(log));
+    remaining = remaining.filter(({ log }) => isMovable(shard, log) && !moved.has(log));
   }
 }
 
@@ -73,15 +73,15 @@ interface Move extends Straggler, Fill {}
 /** Reads the next entries to move, up to the size of one commit. */
 async function nextMoves(stragglers: readonly Straggler[]): Promise<Move[]> {
   const moves: Move[] = [];
-  let left = MOVE_BYTES;
+  let remaining = MOVE_BYTES;
   for (const { log, upTo } of stragglers) {
-    if (left <= 0) break;
+    if (remaining <= 0) break;
     const range = firstRange(log, upTo);
     // Read errors are ignored: truncated or compacted entries need no moving, and an unreadable log has
     // already failed.
-    const entries = range === null ? [] : await log.read({ ...range, bytesMax: left }).catch(() => []);
+    const entries = range === null ? [] : await log.read({ ...range, bytesMax: remaining }).catch(() => []);
     moves.push({ log, upTo, entries });
-    for (const entry of entries) left -= entryBytes(entry);
+    for (const entry of entries) remaining -= entryBytes(entry);
   }
   return moves;
 }
@@ -90,15 +90,15 @@ async function nextMoves(stragglers: readonly Straggler[]): Promise<Move[]> {
  * @returns the logs that no longer need their old blocks, each with the lowest block number that it still
  *   needs.
  */
-async function move(shard: EmptiedShard, moves: readonly Move[]): Promise<Map<GroupLog, number>> {
+async function move(shard: ReclaimableShard, moves: readonly Move[]): Promise<Map<GroupLog, number>> {
   const movable = moves.filter(({ log }) => isMovable(shard, log));
   for (const { log, upTo, entries } of movable) {
     // The last block gives the end of the log even if it has no entries, so an open record must supersede it.
     const isEndOld = entries.length === 0 && log.end.number <= upTo;
     if (isEndOld) log.openRecord ??= { cutFrom: log.end.index + 1, voidFrom: log.nextNumber };
   }
-  await shard.begin(movable.map(({ log }) => log));
-  const fills = movable.map((one) => ({ log: one.log, entries: stillThere(one) }));
+  await shard.writeOpenRecords(movable.map(({ log }) => log));
+  const fills = movable.map((one) => ({ log: one.log, entries: entriesStillToMove(one) }));
   await shard.fill(fills.filter(({ entries }) => entries.length > 0));
   const moved = movable.filter(({ log, upTo }) => log.end.number > upTo && firstRange(log, upTo) === null);
   return new Map(moved.map(({ log }) => [log, log.blocks.dropThrough(log.floor.index, log.end.number)]));
@@ -108,7 +108,7 @@ async function move(shard: EmptiedShard, moves: readonly Move[]): Promise<Map<Gr
  * Returns the entries that still live in old blocks. Others may have been replaced or compacted since they
  * were read.
  */
-function stillThere({ log, upTo, entries }: Move): Entry[] {
+function entriesStillToMove({ log, upTo, entries }: Move): Entry[] {
   return entries.filter(({ index }) => {
     const piece = index > log.floor.index ? log.blocks.find(index) : null;
     return piece !== null && piece.block.header.number <= upTo;
@@ -118,7 +118,7 @@ function stillThere({ log, upTo, entries }: Move): Entry[] {
 /**
  * Whether the log's entries may still be moved. It may have been closed and reopened as a different object.
  */
-function isMovable(shard: EmptiedShard, log: GroupLog): boolean {
+function isMovable(shard: ReclaimableShard, log: GroupLog): boolean {
   return shard.logOf(log.group) === log && log.isMovable;
 }
 

@@ -1,10 +1,11 @@
 import type { Incarnation } from '../../raft/identity.ts';
 import type { Index } from '../../raft/log/entry.ts';
+import { platformKey } from '../../raft/option-mistakes.ts';
 import type { SnapshotStorage } from '../contract.ts';
 import type { StorageFailed } from '../errors.ts';
 import { seedOf } from './identity-file.ts';
 import { SnapshotFiles } from './snapshot-files.ts';
-import { nodeStorageDoors, type StorageDoors } from './storage-doors.ts';
+import { nodeStoragePlatform, type StoragePlatform } from './storage-doors.ts';
 
 export interface FileSnapshotsOptions {
   /** The directory for the snapshots of one group. It is created if it is missing. */
@@ -14,7 +15,9 @@ export interface FileSnapshotsOptions {
   /** Returns the error to reject with once the storage has failed or is closed, and null until then. */
   readonly failure: () => StorageFailed | null;
   /** The disk interface to use. Defaults to the real file system. */
-  readonly doors?: Pick<StorageDoors, 'disk'> | undefined;
+  readonly platform?: Pick<StoragePlatform, 'disk'> | undefined;
+  /** @deprecated Use `platform`, which takes precedence. */
+  readonly doors?: Pick<StoragePlatform, 'disk'> | undefined;
 }
 
 /** The snapshots of one group, stored as files. */
@@ -36,6 +39,6 @@ export interface FileSnapshots extends SnapshotStorage {
  */
 export function fileSnapshots(options: FileSnapshotsOptions): FileSnapshots {
   const { directory, incarnation, failure } = options;
-  const { disk } = options.doors ?? nodeStorageDoors();
+  const { disk } = options[platformKey(options)] ?? nodeStoragePlatform();
   return new SnapshotFiles(disk, { directory, seed: seedOf(incarnation), failure });
 }

@@ -16,7 +16,7 @@ import type {
 import { type LostPromises, StorageFailed, StorageRefused } from '../errors.ts';
 import { refuseBadName } from '../names.ts';
 import { asRefusal } from './as-refusal.ts';
-import { damagedLog } from './damaged-log.ts';
+import { damagedLogError } from './damaged-log.ts';
 import { describeVerdict } from './describe-verdict.ts';
 import type { FileStorageSettings } from './file-storage-settings.ts';
 import { type FloorRecord, writeFloor } from './floor-file.ts';
@@ -24,14 +24,14 @@ import type { GroupLog } from './group-log.ts';
 import { groupsIn, readRecords } from './group-records.ts';
 import { HardStateFiles } from './hard-state-file.ts';
 import { type IdentityRecord, writeIdentity } from './identity-file.ts';
-import { type Judgement, judgeOpening } from './judge-opening.ts';
-import { latestReadable } from './latest-readable.ts';
-import { MarkFile } from './mark-file.ts';
+import { classifyLog, type LogClassification } from './judge-opening.ts';
+import { latestReadableConfiguration } from './latest-readable.ts';
+import { WatermarkFile } from './mark-file.ts';
 import { refuseMissingCodec } from './missing-codec.ts';
-import { openedLog } from './opened-log.ts';
+import { openGroupLog } from './opened-log.ts';
 import { type OpenedShard, openShard, shardName } from './opened-shard.ts';
 import { hardStateOf, type Records, type RefusedVerdict, recover, type Verdict } from './recover.ts';
-import { reopenedLog } from './reopened-log.ts';
+import { reopenGroupLog } from './reopened-log.ts';
 import { Scrub } from './scrub.ts';
 import type { Commit, ShardHost } from './shard-host.ts';
 import { shardNumberOf } from './shard-number.ts';
@@ -47,7 +47,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
   #hardStates: HardStateFiles | null = null;
   #hasHardState = true;
   readonly #lostHardStates = new Map<GroupId, string>();
-  #marks: MarkFile | null = null;
+  #marks: WatermarkFile | null = null;
   #space: SpaceWatch | null = null;
   readonly #shards: OpenedShard[] = [];
   readonly #opened = new Set<GroupId>();
@@ -58,9 +58,9 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
   readonly #scrub: Scrub;
   readonly #snapshots = new Map<GroupId, SnapshotFiles>();
   #failure: StorageFailed | null = null;
-  #tellFailed: (failure: StorageFailed) => void = () => {};
+  #resolveFailed: (failure: StorageFailed) => void = () => {};
   readonly failed = new Promise<StorageFailed>((resolve) => {
-    this.#tellFailed = resolve;
+    this.#resolveFailed = resolve;
   });
   #closing: Promise<void> | null = null;
   readonly #counts = { writes: 0, blocks: 0, syncs: 0, bytesWritten: 0, rawBytes: 0 };
@@ -74,7 +74,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     this.#identity = found.identity;
     this.seed = found.seed;
     this.#lock = found.lock;
-    this.#scrub = new Scrub(settings.doors.clock, settings.scrub, () => [...this.#logs.values()]);
+    this.#scrub = new Scrub(settings.platform.clock, settings.scrub, () => [...this.#logs.values()]);
   }
 
   /**
@@ -99,7 +99,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
       await instance.#files().hardStates.settle();
       for (const { shard } of instance.#shards) await shard.backend.settle();
       const identity = { ...found.identity, boot: found.identity.boot + 1 };
-      await writeIdentity(settings.doors.disk, settings.directory, identity);
+      await writeIdentity(settings.platform.disk, settings.directory, identity);
       instance.#identity = identity;
       instance.#scrub.start();
       return instance;
@@ -110,9 +110,9 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
   }
 
   get identity(): StorageIdentity {
-    const { id, incarnation, boot, clusterId, putAside: aside } = this.#identity;
-    if (aside === undefined) return { id, incarnation, boot, clusterId };
-    const putAside = { directory: `${this.#settings.directory}/${aside.folder}`, why: aside.why };
+    const { id, incarnation, boot, clusterId, putAside: quarantine } = this.#identity;
+    if (quarantine === undefined) return { id, incarnation, boot, clusterId };
+    const putAside = { directory: `${this.#settings.directory}/${quarantine.folder}`, why: quarantine.why };
     return { id, incarnation, boot, clusterId, putAside };
   }
 
@@ -143,27 +143,31 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     refuseBadName('group', group);
     if (this.#opened.has(group)) throw new Error(`the log of group ${group} is already open`);
     const used = this.#closedLogs.get(group);
-    if (used !== undefined) return this.#openAgain(used, options);
+    if (used !== undefined) return this.#reopenLog(used, options);
     this.#opened.add(group);
     const { shard, found } = this.#shardOf(group);
-    const judgement = await this.#judgeToOpen(group, options).catch((error: unknown) => {
+    const classification = await this.#classifyForOpen(group, options).catch((error: unknown) => {
       this.#opened.delete(group);
       throw asRefusal(this.#settings.directory, error);
     });
-    const { verdict, dead } = judgement;
+    const { verdict, dead } = classification;
     if (isRefused(verdict)) {
       this.#opened.delete(group);
-      const concerned = this.isShared ? [group] : this.groups;
-      throw this.#refusal(group, verdict, await this.#lostPromises(concerned));
+      const affectedGroups = this.isShared ? [group] : this.groups;
+      throw this.#refusal(group, verdict, await this.#lostPromises(affectedGroups));
     }
-    const log = await openedLog({ shard, found, group, label: this.#placeOf(group) }, verdict, judgement);
+    const log = await openGroupLog(
+      { shard, found, group, label: this.#labelOf(group) },
+      verdict,
+      classification,
+    );
     if (verdict.kind === 'clean') {
       // A shared storage defers the open record until the log's first write, to avoid one sync each for
       // hundreds of logs.
-      if (!this.isShared) await shard.submitFill(() => shard.begin([log]));
+      if (!this.isShared) await shard.submitFill(() => shard.writeOpenRecords([log]));
       if (dead !== null) shard.compact(group, dead);
     }
-    found.forget(group);
+    found.release(group);
     this.#logs.set(group, log);
     return log;
   }
@@ -178,9 +182,9 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
   }
 
   /** Starts reporting free disk space to the callback. Call it at most once. */
-  watchSpace(tell: (space: StorageSpace) => void): void {
+  watchSpace(onSpace: (space: StorageSpace) => void): void {
     if (this.#settings.reserveBytes === 0) return;
-    this.#space = new SpaceWatch(this.#settings, tell);
+    this.#space = new SpaceWatch(this.#settings, onSpace);
   }
 
   snapshots(group: GroupId): SnapshotStorage {
@@ -201,7 +205,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
   // ---- ShardHost implementation
 
   get work() {
-    return this.#settings.doors.work;
+    return this.#settings.platform.work;
   }
 
   get codec() {
@@ -229,7 +233,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     if (this.#failure === null) {
       this.#failure = this.failureOf(what, cause);
       for (const { shard } of this.#shards) shard.rejectQueued(this.#failure);
-      if (this.#closing === null) this.#tellFailed(this.#failure);
+      if (this.#closing === null) this.#resolveFailed(this.#failure);
     }
     return this.#failure;
   }
@@ -239,8 +243,8 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
   }
 
   async saveFloor(group: GroupId, floor: FloorRecord): Promise<void> {
-    const { directory, doors } = this.#settings;
-    await writeFloor(doors.disk, { directory, group }, floor, this.seed);
+    const { directory, platform } = this.#settings;
+    await writeFloor(platform.disk, { directory, group }, floor, this.seed);
     this.#files().marks.set(group, { lowestNumber: floor.lowestNumber });
   }
 
@@ -248,16 +252,16 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     return this.#snapshotsOf(group).dropBelow(index);
   }
 
-  mark(group: GroupId, durableNumber: number): void {
+  advanceWatermark(group: GroupId, durableNumber: number): void {
     this.#files().marks.set(group, { durableNumber });
   }
 
-  prepareMark(group: GroupId, durableNumber: number): void {
+  prepareWatermark(group: GroupId, durableNumber: number): void {
     this.#files().marks.prepare(group, durableNumber);
   }
 
   now(): number {
-    return this.#settings.doors.clock.now();
+    return this.#settings.platform.clock.now();
   }
 
   written(writes: number): void {
@@ -283,7 +287,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
 
   // ---- opening
 
-  async #openAgain(log: GroupLog, { snapshot }: OpenLogOptions): Promise<GroupLog> {
+  async #reopenLog(log: GroupLog, { snapshot }: OpenLogOptions): Promise<GroupLog> {
     const { group } = log;
     this.#opened.add(group);
     this.#closedLogs.delete(group);
@@ -293,9 +297,9 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
       ...identity,
       boot: identity.boot + 1,
     }));
-    const again = await reopenedLog(this.#shardOf(group).shard, log, snapshot);
-    this.#logs.set(group, again);
-    return again;
+    const reopened = await reopenGroupLog(this.#shardOf(group).shard, log, snapshot);
+    this.#logs.set(group, reopened);
+    return reopened;
   }
 
   /**
@@ -303,11 +307,11 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
    * previous one.
    */
   async #changeIdentity(what: string, change: (identity: IdentityRecord) => IdentityRecord): Promise<void> {
-    const { doors, directory } = this.#settings;
+    const { platform, directory } = this.#settings;
     while (this.#identityWriting !== null) await this.#identityWriting.catch(() => {});
     const identity = change(this.#identity);
     try {
-      this.#identityWriting = writeIdentity(doors.disk, directory, identity);
+      this.#identityWriting = writeIdentity(platform.disk, directory, identity);
       await this.#identityWriting;
     } catch (cause) {
       throw this.fail(`${what} could not be made durable`, cause);
@@ -319,8 +323,8 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
 
   async #openFiles({ isNew }: { readonly isNew: boolean }): Promise<void> {
     const settings = this.#settings;
-    const { directory, doors, shards } = settings;
-    const { disk, clock } = doors;
+    const { directory, platform, shards } = settings;
+    const { disk, clock } = platform;
     const names = await disk.list(directory);
     // The hard-state files are created before the identity file. Recreating lost ones would wrongly claim
     // that the replica never voted.
@@ -328,13 +332,13 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     this.#hardStates = this.#hasHardState
       ? await HardStateFiles.open(disk, directory, this.seed)
       : HardStateFiles.lost();
-    this.#marks = await MarkFile.open(disk, `${directory}/mark`, this.seed, {
+    this.#marks = await WatermarkFile.open(disk, `${directory}/mark`, this.seed, {
       clock,
       onFailed: (cause) => this.fail('the durability watermark could not be written', cause),
     });
     for (let number = 0; number < shards; number += 1) {
-      const isThere = isNew || names.includes(shardName(number));
-      const shardOptions = { ...settings, seed: this.seed, number, isThere };
+      const folderExists = isNew || names.includes(shardName(number));
+      const shardOptions = { ...settings, seed: this.seed, number, folderExists };
       this.#shards.push(await openShard(shardOptions, this.#marks, this));
     }
     await disk.syncDirectory(directory);
@@ -359,7 +363,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
 
   async #refuseDamage(): Promise<void> {
     for (const group of this.groups) {
-      const { verdict } = await this.#judge(group);
+      const { verdict } = await this.#classify(group);
       if (verdict.kind === 'tail-lost') this.#shardOf(group).lostNumbers.set(group, verdict.lost.to);
       // In a shared storage the other groups keep working, so this group is refused only when its log is
       // opened.
@@ -368,43 +372,43 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     }
     if (this.#hasHardState || this.#settings.logOnly === true) return;
     // The replica may have voted even though it never had an entry.
-    throw damagedLog(this.#settings.directory, bothFilesMissing, { configurations: [] });
+    throw damagedLogError(this.#settings.directory, bothFilesMissing, { configurations: [] });
   }
 
   async #lostPromises(groups: readonly GroupId[]): Promise<Omit<LostPromises, 'what'>> {
     const configurations: (Configuration | null)[] = [];
     for (const group of groups) {
       const { shard, found } = this.#shardOf(group);
-      const { records, floor } = await this.#judge(group);
+      const { records, floor } = await this.#classify(group);
       const snapshot = await this.#snapshotsOf(group).latest();
       configurations.push(
-        await latestReadable({ records, floor, snapshot, found: found.wholeOf(group) }, shard),
+        await latestReadableConfiguration({ records, floor, snapshot, found: found.intactOf(group) }, shard),
       );
     }
     return { configurations };
   }
 
   #refuseMissingCodec(): void {
-    const { directory, doors } = this.#settings;
+    const { directory, platform } = this.#settings;
     for (const group of this.groups) {
       const { lowestNumber } = this.#files().marks.find(group);
       const blocks = this.#shardOf(group).found.of(group);
-      refuseMissingCodec(blocks, { directory, group, lowestNumber }, doors.work);
+      refuseMissingCodec(blocks, { directory, group, lowestNumber }, platform.work);
     }
   }
 
-  async #judge(
+  async #classify(
     group: GroupId,
     { isNew = false }: Pick<OpenLogOptions, 'isNew'> = {},
   ): Promise<{ verdict: Verdict; records: Records; floor: FloorRecord | null }> {
-    const { directory, doors } = this.#settings;
-    const places = { disk: doors.disk, directory, seed: this.seed, ...this.#files() };
+    const { directory, platform } = this.#settings;
+    const places = { disk: platform.disk, directory, seed: this.seed, ...this.#files() };
     const { records: found, floor } = await readRecords(group, places, this.#shardOf(group).found);
     const records: Records = isNew ? { ...found, hardState: { kind: 'none' } } : found;
     const verdict = recover(records);
     if (this.#settings.logOnly !== true || verdict.kind !== 'hard-state-lost')
       return { verdict, records, floor };
-    this.#lostHardStates.set(group, `${this.#placeOf(group)}: ${describeVerdict(verdict)}`);
+    this.#lostHardStates.set(group, `${this.#labelOf(group)}: ${describeVerdict(verdict)}`);
     const assumed = { ...records, hardState: hardStateOf(records) };
     return { verdict: recover(assumed), records: assumed, floor };
   }
@@ -413,13 +417,13 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
    * @returns the classification, plus `dead`: the data that the durable compaction point made obsolete, or
    *   null if there is no compaction point.
    */
-  async #judgeToOpen(
+  async #classifyForOpen(
     group: GroupId,
     { snapshot, ...options }: OpenLogOptions,
-  ): Promise<Judgement & { readonly dead: Pick<FloorRecord, 'index' | 'lowestNumber'> | null }> {
-    const { verdict, records, floor } = await this.#judge(group, options);
+  ): Promise<LogClassification & { readonly dead: Pick<FloorRecord, 'index' | 'lowestNumber'> | null }> {
+    const { verdict, records, floor } = await this.#classify(group, options);
     const { found } = this.#shardOf(group);
-    const judgement = await judgeOpening({
+    const classification = await classifyLog({
       verdict,
       records,
       floor,
@@ -428,17 +432,17 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
       latest: () => this.#snapshotsOf(group).latest(),
       damagedAhead: () => this.#snapshotsOf(group).damagedAhead,
     });
-    if (floor === null) return { ...judgement, dead: null };
-    const index = Math.min(floor.index, judgement.floor?.index ?? 0);
-    return { ...judgement, dead: { index, lowestNumber: floor.lowestNumber } };
+    if (floor === null) return { ...classification, dead: null };
+    const index = Math.min(floor.index, classification.floor?.index ?? 0);
+    return { ...classification, dead: { index, lowestNumber: floor.lowestNumber } };
   }
 
   #refusal(group: GroupId, verdict: RefusedVerdict, lost: Omit<LostPromises, 'what'>): StorageRefused {
     const what = this.#hasHardState ? describeVerdict(verdict) : bothFilesMissing;
-    return damagedLog(this.#settings.directory, `${this.#placeOf(group)}: ${what}`, lost);
+    return damagedLogError(this.#settings.directory, `${this.#labelOf(group)}: ${what}`, lost);
   }
 
-  #placeOf(group: GroupId): string {
+  #labelOf(group: GroupId): string {
     return `shard ${this.#shardNumberOf(group)}, group ${group}`;
   }
 
@@ -473,13 +477,13 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     if (snapshots === undefined) {
       const directory = `${this.#settings.directory}/snapshots-${group}`;
       const options = { directory, seed: this.seed, failure: () => this.#failure };
-      snapshots = new SnapshotFiles(this.#settings.doors.disk, options);
+      snapshots = new SnapshotFiles(this.#settings.platform.disk, options);
       this.#snapshots.set(group, snapshots);
     }
     return snapshots;
   }
 
-  #files(): { readonly hardStates: HardStateFiles; readonly marks: MarkFile } {
+  #files(): { readonly hardStates: HardStateFiles; readonly marks: WatermarkFile } {
     if (this.#hardStates === null || this.#marks === null) throw new Error('the storage is not open yet');
     return { hardStates: this.#hardStates, marks: this.#marks };
   }

@@ -1,6 +1,6 @@
 import type { CodecName } from './block-header.ts';
 import type { ScrubPace } from './scrub.ts';
-import type { StorageDoors } from './storage-doors.ts';
+import type { StoragePlatform } from './storage-doors.ts';
 
 /** The options of a file storage, with defaults filled in. */
 export interface FileStorageSettings {
@@ -12,7 +12,7 @@ export interface FileStorageSettings {
   readonly scrub: ScrubPace;
   /** The free space to keep in reserve. null selects the default, which depends on the size of the disk. */
   readonly reserveBytes: number | null;
-  readonly doors: StorageDoors;
+  readonly platform: StoragePlatform;
   /**
    * Set when only the log is needed, from a copy on which no replica will run. The log is verified in full
    * when opened, because damage found later could not be repaired. It opens even if term and vote are lost,

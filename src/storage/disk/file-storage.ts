@@ -1,8 +1,8 @@
 import { resolve } from 'node:path';
 import type { DirectoryLock } from '../../doors/disk.ts';
-import { nodesWithZstd } from '../../doors/work.ts';
+import { nodeVersionsWithZstd } from '../../doors/work.ts';
 import type { NodeId } from '../../raft/identity.ts';
-import { isOptions, shown, unknownOptions } from '../../raft/option-mistakes.ts';
+import { formatValue, isOptions, platformKey, unknownOptions } from '../../raft/option-mistakes.ts';
 import type { Storage, StorageOpenRequest } from '../contract.ts';
 import { StorageRefused } from '../errors.ts';
 import { refuseBadName } from '../names.ts';
@@ -10,7 +10,7 @@ import { asRefusal } from './as-refusal.ts';
 import { type CodecName, codecs } from './block-header.ts';
 import { FileStorageInstance } from './file-storage-instance.ts';
 import type { FileStorageSettings } from './file-storage-settings.ts';
-import { forgetStorage } from './forget.ts';
+import { wipeStorage } from './forget.ts';
 import {
   FORMAT_VERSION,
   type FoundIdentity,
@@ -19,8 +19,8 @@ import {
   seedOf,
 } from './identity-file.ts';
 import { parentOf } from './parent-of.ts';
-import { finishPuttingAside, quarantineStorage } from './put-aside.ts';
-import { nodeStorageDoors, type StorageDoors } from './storage-doors.ts';
+import { finishQuarantine, quarantineStorage } from './put-aside.ts';
+import { nodeStoragePlatform, type StoragePlatform } from './storage-doors.ts';
 
 export const SEGMENT_BYTES = 64 * 1024 * 1024;
 const SEGMENT_BYTES_MIN = 512;
@@ -77,7 +77,9 @@ export interface FileStorageOptions {
    * The platform interfaces (clock, disk and so on). Defaults to the real ones; a simulation supplies its
    * own.
    */
-  readonly doors?: StorageDoors | undefined;
+  readonly platform?: StoragePlatform | undefined;
+  /** @deprecated Use `platform`, which takes precedence. */
+  readonly doors?: StoragePlatform | undefined;
 }
 
 /**
@@ -96,14 +98,14 @@ export function fileStorage(options: FileStorageOptions): Storage {
  * @throws StorageRefused (`wrong-options`).
  */
 export function fileStorageSettings(options: FileStorageOptions): FileStorageSettings {
-  const mistakes = mistakesIn(options);
-  if (mistakes.length > 0) {
-    throw new StorageRefused('wrong-options', `invalid storage options:\n${mistakes.join('\n')}`);
+  const problems = validateOptions(options);
+  if (problems.length > 0) {
+    throw new StorageRefused('wrong-options', `invalid storage options:\n${problems.join('\n')}`);
   }
   return {
     // Resolve the path now, because the working directory may change later. A custom platform's paths are not
     // local, so they are left unchanged.
-    directory: options.doors === undefined ? resolve(options.directory) : options.directory,
+    directory: options[platformKey(options)] === undefined ? resolve(options.directory) : options.directory,
     backend: options.backend ?? 'files',
     codec: options.codec ?? 'none',
     shards: options.shards ?? 1,
@@ -113,7 +115,7 @@ export function fileStorageSettings(options: FileStorageOptions): FileStorageSet
       bytesPerSecond: options.scrubBytesPerSecond ?? SCRUB_BYTES_PER_SECOND,
     },
     reserveBytes: options.reserveBytes ?? null,
-    doors: options.doors ?? nodeStorageDoors(),
+    platform: options[platformKey(options)] ?? nodeStoragePlatform(),
   };
 }
 
@@ -127,23 +129,23 @@ export async function openDirectory(
   request: StorageOpenRequest,
 ): Promise<FileStorageInstance> {
   const settings = request.isShared === true ? { ...given, isShared: request.isShared } : given;
-  const { directory, doors } = settings;
+  const { directory, platform } = settings;
   refuseBadName('id', request.id);
   try {
-    await doors.disk.makeDirectory(directory);
-    await doors.disk.syncDirectory(parentOf(directory));
-    const lock = await doors.disk.lock(directory);
+    await platform.disk.makeDirectory(directory);
+    await platform.disk.syncDirectory(parentOf(directory));
+    const lock = await platform.disk.lock(directory);
     try {
-      const found = await readIdentity(doors.disk, directory);
-      if (found.kind === 'found') refuseOthers(settings, request, found.identity);
+      const found = await readIdentity(platform.disk, directory);
+      if (found.kind === 'found') refuseMismatch(settings, request, found.identity);
       const instance = await openFound(settings, request, found, lock).catch(async (error: unknown) => {
         if (request.putAside !== true || !(error instanceof StorageRefused)) throw error;
         const { lostPromises } = error;
         if (lostPromises === null) throw error;
         const clusterId = found.kind === 'found' ? found.identity.clusterId : null;
         // Keep the cluster id, so that the new incarnation can only be admitted to the same cluster.
-        const begun = { ...newIdentity(settings, request.id), clusterId };
-        const identity = await quarantineStorage(settings, begun, lostPromises.what);
+        const fresh = { ...newIdentity(settings, request.id), clusterId };
+        const identity = await quarantineStorage(settings, fresh, lostPromises.what);
         return openIdentity(settings, identity, { isNew: true, lock });
       });
       if (request.onSpace !== undefined) instance.watchSpace(request.onSpace);
@@ -183,10 +185,10 @@ async function openFound(
   const identity = known ?? newIdentity(settings, request.id, before?.putAside);
   if (before === null) return openIdentity(settings, identity, { isNew: true, lock });
   if (identity.boot > 0) return openIdentity(settings, identity, { isNew: false, lock });
-  const isToBeMoved = identity.putAside?.isMoved === false;
-  if (!isToBeMoved) await forgetStorage(settings, identity);
-  const rid = isToBeMoved ? await finishPuttingAside(settings, identity) : identity;
-  return openIdentity(settings, rid, { isNew: true, lock });
+  const isQuarantinePending = identity.putAside?.isMoved === false;
+  if (!isQuarantinePending) await wipeStorage(settings, identity);
+  const cleared = isQuarantinePending ? await finishQuarantine(settings, identity) : identity;
+  return openIdentity(settings, cleared, { isNew: true, lock });
 }
 
 function openIdentity(
@@ -201,11 +203,11 @@ function openIdentity(
  * @param putAside - The record of an earlier quarantine, which every later identity in the directory keeps.
  */
 function newIdentity(
-  { doors, shards, backend }: FileStorageSettings,
+  { platform, shards, backend }: FileStorageSettings,
   id: NodeId,
   putAside?: IdentityRecord['putAside'],
 ): IdentityRecord {
-  const incarnation = Buffer.from(doors.random.bytes(8)).toString('hex');
+  const incarnation = Buffer.from(platform.random.bytes(8)).toString('hex');
   const fresh = { format: FORMAT_VERSION, id, incarnation, boot: 0, clusterId: null, shards, backend };
   return putAside === undefined ? fresh : { ...fresh, putAside };
 }
@@ -214,7 +216,7 @@ function newIdentity(
  * Refuses a directory with a different format, replica id or cluster id, or one that was created with a
  * different backend or shard count.
  */
-function refuseOthers(
+function refuseMismatch(
   { directory, shards, backend }: FileStorageSettings,
   request: StorageOpenRequest,
   identity: IdentityRecord,
@@ -251,7 +253,7 @@ function refuseOthers(
 }
 
 /** The names of all options. The type makes a missing one a compile error. */
-const KNOWN: Readonly<Record<keyof FileStorageOptions, true>> = {
+const KNOWN_OPTIONS: Readonly<Record<keyof FileStorageOptions, true>> = {
   directory: true,
   backend: true,
   codec: true,
@@ -260,58 +262,61 @@ const KNOWN: Readonly<Record<keyof FileStorageOptions, true>> = {
   scrubIntervalMs: true,
   scrubBytesPerSecond: true,
   reserveBytes: true,
+  platform: true,
   doors: true,
 };
 
-function mistakesIn(options: FileStorageOptions): string[] {
-  if (!isOptions(options)) return [`- expected an object of options, found ${shown(options)}`];
+function validateOptions(options: FileStorageOptions): string[] {
+  if (!isOptions(options)) return [`- expected an object of options, found ${formatValue(options)}`];
   const { directory, backend, codec, shards, segmentBytes, reserveBytes } = options;
-  const mistakes = unknownOptions(options, Object.keys(KNOWN), '- ');
-  if (options.doors !== undefined && !isOptions(options.doors)) {
-    mistakes.push(`- doors: found ${shown(options.doors)}, expected an object`);
+  const problems = unknownOptions(options, Object.keys(KNOWN_OPTIONS), '- ');
+  const key = platformKey(options);
+  const platform = options[key];
+  if (platform !== undefined && !isOptions(platform)) {
+    problems.push(`- ${key}: found ${formatValue(platform)}, expected an object`);
   }
   if (typeof directory !== 'string' || directory === '')
-    mistakes.push(`- directory: found ${shown(directory)}, expected a path`);
+    problems.push(`- directory: found ${formatValue(directory)}, expected a path`);
   if (backend !== undefined && backend !== 'files' && backend !== 'level') {
-    mistakes.push(`- backend: found ${shown(backend)}, expected "files" or "level"`);
+    problems.push(`- backend: found ${formatValue(backend)}, expected "files" or "level"`);
   }
-  const { work } = isOptions(options.doors) ? options.doors : nodeStorageDoors();
+  const { work } = isOptions(platform) ? platform : nodeStoragePlatform();
   if (codec !== undefined && !(typeof codec === 'string' && Object.hasOwn(codecs, codec))) {
-    mistakes.push(`- codec: found ${shown(codec)}, expected "none", "gzip" or "zstd"`);
+    problems.push(`- codec: found ${formatValue(codec)}, expected "none", "gzip" or "zstd"`);
   } else if (codec === 'zstd' && work.zstd === null) {
-    mistakes.push(`- codec: "zstd" needs ${nodesWithZstd}; this Node does not have it`);
+    problems.push(`- codec: "zstd" needs ${nodeVersionsWithZstd}; this Node does not have it`);
   }
   if (shards !== undefined && !(Number.isInteger(shards) && shards >= 1 && shards <= 64)) {
-    mistakes.push(`- shards: found ${shown(shards)}, expected an integer from 1 to 64`);
+    problems.push(`- shards: found ${formatValue(shards)}, expected an integer from 1 to 64`);
   }
   if (
     segmentBytes !== undefined &&
     !(Number.isSafeInteger(segmentBytes) && segmentBytes >= SEGMENT_BYTES_MIN)
   ) {
-    mistakes.push(
-      `- segmentBytes: found ${shown(segmentBytes)}, expected an integer of at least ${SEGMENT_BYTES_MIN}`,
+    problems.push(
+      `- segmentBytes: found ${formatValue(segmentBytes)}, expected an integer of at least ${SEGMENT_BYTES_MIN}`,
     );
   }
   if (reserveBytes !== undefined && !(Number.isSafeInteger(reserveBytes) && reserveBytes >= 0)) {
-    mistakes.push(`- reserveBytes: found ${shown(reserveBytes)}, expected an integer of at least 0`);
+    problems.push(`- reserveBytes: found ${formatValue(reserveBytes)}, expected an integer of at least 0`);
   }
-  return [...mistakes, ...mistakesInScrub(options)];
+  return [...problems, ...validateScrubOptions(options)];
 }
 
-function mistakesInScrub({ scrubIntervalMs, scrubBytesPerSecond }: FileStorageOptions): string[] {
-  const mistakes: string[] = [];
-  const isWithin = (value: number, least: number, most: number): boolean =>
-    Number.isSafeInteger(value) && value >= least && value <= most;
+function validateScrubOptions({ scrubIntervalMs, scrubBytesPerSecond }: FileStorageOptions): string[] {
+  const problems: string[] = [];
+  const isWithin = (value: number, min: number, max: number): boolean =>
+    Number.isSafeInteger(value) && value >= min && value <= max;
   if (scrubIntervalMs !== undefined && !isWithin(scrubIntervalMs, 0, SCRUB_INTERVAL_MS_MAX)) {
-    mistakes.push(
-      `- scrubIntervalMs: found ${shown(scrubIntervalMs)}, expected an integer from 0 to ${SCRUB_INTERVAL_MS_MAX}`,
+    problems.push(
+      `- scrubIntervalMs: found ${formatValue(scrubIntervalMs)}, expected an integer from 0 to ${SCRUB_INTERVAL_MS_MAX}`,
     );
   }
   const bytesMax = Number.MAX_SAFE_INTEGER;
   if (scrubBytesPerSecond !== undefined && !isWithin(scrubBytesPerSecond, 1024, bytesMax)) {
-    mistakes.push(
-      `- scrubBytesPerSecond: found ${shown(scrubBytesPerSecond)}, expected an integer of at least 1024`,
+    problems.push(
+      `- scrubBytesPerSecond: found ${formatValue(scrubBytesPerSecond)}, expected an integer of at least 1024`,
     );
   }
-  return mistakes;
+  return problems;
 }

@@ -31,11 +31,11 @@ export async function readFloor(
 
 export function writeFloor(
   disk: Disk,
-  place: { readonly directory: string; readonly group: GroupId },
+  target: { readonly directory: string; readonly group: GroupId },
   floor: FloorRecord,
   seed: number,
 ): Promise<void> {
-  return replaceRecordFile(disk, { directory: place.directory, name: nameOf(place.group) }, floor, seed);
+  return replaceRecordFile(disk, { directory: target.directory, name: nameOf(target.group) }, floor, seed);
 }
 
 function nameOf(group: GroupId): string {

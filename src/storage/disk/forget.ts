@@ -5,7 +5,7 @@ import { type IdentityRecord, writeIdentity } from './identity-file.ts';
 import { eraseShard } from './scan-shard.ts';
 
 /** Matches the metadata files next to the shard and snapshot folders, including their temporary names. */
-const FILES = /^(hard-state-[12]|mark|floor-[^~]+~?)$/;
+const METADATA_FILES = /^(hard-state-[12]|mark|floor-[^~]+~?)$/;
 const SNAPSHOTS = /^snapshots-/;
 
 /**
@@ -17,9 +17,9 @@ const SNAPSHOTS = /^snapshots-/;
  * @param identity - The new identity, with boot number 0. An attempt interrupted by a crash may already have
  *   written it. It is written again because an earlier process's rename may exist only in the page cache.
  */
-export async function forgetStorage(settings: FileStorageSettings, identity: IdentityRecord): Promise<void> {
-  const { directory, doors, shards } = settings;
-  const { disk } = doors;
+export async function wipeStorage(settings: FileStorageSettings, identity: IdentityRecord): Promise<void> {
+  const { directory, platform, shards } = settings;
+  const { disk } = platform;
   await writeIdentity(disk, directory, identity);
   for (let number = 0; number < shards; number += 1) {
     const folder = `${directory}/shard-${number}`;
@@ -29,7 +29,7 @@ export async function forgetStorage(settings: FileStorageSettings, identity: Ide
   for (const name of await disk.list(directory)) {
     if (SNAPSHOTS.test(name)) await removeFiles(disk, `${directory}/${name}`, /./);
   }
-  await removeFiles(disk, directory, FILES);
+  await removeFiles(disk, directory, METADATA_FILES);
 }
 
 /**

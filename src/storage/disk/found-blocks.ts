@@ -36,7 +36,7 @@ export class FoundBlocks {
   }
 
   /** Returns a group's intact blocks in number order. */
-  wholeOf(group: GroupId): StoredBlock[] {
+  intactOf(group: GroupId): StoredBlock[] {
     return this.of(group)
       .filter((block) => block.intact)
       .sort((a, b) => a.header.number - b.header.number);
@@ -47,10 +47,10 @@ export class FoundBlocks {
    */
   liveOf(group: GroupId, numbers: readonly number[]): StoredBlock[] {
     const live = new Set(numbers);
-    return this.wholeOf(group).filter(({ header }) => live.has(header.number));
+    return this.intactOf(group).filter(({ header }) => live.has(header.number));
   }
 
-  forget(group: GroupId): void {
+  release(group: GroupId): void {
     this.#byGroup.delete(group);
   }
 }

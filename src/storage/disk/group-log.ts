@@ -79,9 +79,9 @@ export class GroupLog implements LogStorage {
   readonly damaged = new Set<StoredBlock>();
   /** The error that failed this log but not the rest of the storage, or null if there is none. */
   #ownFailure: StorageFailed | null = null;
-  #tellFailed: (failure: StorageFailed) => void = () => {};
+  #resolveFailed: (failure: StorageFailed) => void = () => {};
   readonly failed = new Promise<StorageFailed>((resolve) => {
-    this.#tellFailed = resolve;
+    this.#resolveFailed = resolve;
   });
   /** The most recently submitted operation. Operations finish in order, so it finishes last. */
   #last: Promise<unknown> = Promise.resolve();
@@ -129,38 +129,38 @@ export class GroupLog implements LogStorage {
    * Whether the log's entries may be moved to newer files. A failed or damaged log is left as it was found.
    */
   get isMovable(): boolean {
-    const isAsFound = this.openRecord !== null && this.recovered.damage !== null;
-    return this.failure === null && this.isFloorOnDisk && !isAsFound && this.holes().length === 0;
+    const isUntouchedDamage = this.openRecord !== null && this.recovered.damage !== null;
+    return this.failure === null && this.isFloorOnDisk && !isUntouchedDamage && this.holes().length === 0;
   }
 
   write(request: WriteRequest): Promise<void> {
     if (this.#ownFailure !== null) return Promise.reject(this.#ownFailure);
     const queued = this.#queued;
-    const mistake =
-      this.#mistakeInForgetting(request) ??
+    const problem =
+      this.#validateDamageIsRecorded(request) ??
       mistakeIn(request, {
         ownTerm: this.#queuedHardState.term,
         floorIndex: queued.floorIndex,
         lastIndex: queued.lastIndex,
         termAt: (index) => queued.termAt(index),
       });
-    if (mistake !== null) return Promise.reject(this.#shard.fail(mistake, undefined));
+    if (problem !== null) return Promise.reject(this.#shard.fail(problem, undefined));
     const { hardState, cutFrom, entries, floor } = request;
     if (this.#endsDamage(request)) this.#isQueuedDamaged = false;
     if (hardState !== undefined) this.#queuedHardState = hardState;
     if (cutFrom !== undefined) queued.cutFrom(cutFrom);
     for (const entry of entries) queued.append(entry);
     if (floor !== undefined) this.#queued = queued.withFloor(floor);
-    return this.hold(this.#shard.submit(this, request));
+    return this.track(this.#shard.submit(this, request));
   }
 
   repair(entries: readonly Entry[]): Promise<RecoveredLog | null> {
     if (this.#ownFailure !== null) return Promise.reject(this.#ownFailure);
-    return this.hold(this.#shard.submitRepair(this, entries));
+    return this.track(this.#shard.submitRepair(this, entries));
   }
 
   /** Registers `work` as the log's latest operation, so that `idle` waits for it. */
-  hold<T>(work: Promise<T>): Promise<T> {
+  track<T>(work: Promise<T>): Promise<T> {
     this.#last = work;
     return work;
   }
@@ -193,12 +193,12 @@ export class GroupLog implements LogStorage {
   async read({ from, to, bytesMax }: { from: Index; to: Index; bytesMax: number }): Promise<Entry[]> {
     const entries: Entry[] = [];
     let bytes = 0;
-    let ahead: ReadonlyMap<StoredBlock, Buffer> | null = null;
+    let prefetched: ReadonlyMap<StoredBlock, Buffer> | null = null;
     for (let index = from; index <= to; ) {
       let block = this.#blockOf(index);
-      if (block !== null && (ahead === null || (ahead.size > 0 && !ahead.has(block.block)))) {
+      if (block !== null && (prefetched === null || (prefetched.size > 0 && !prefetched.has(block.block)))) {
         const range = { from: index, to, bytesMax: bytesMax - bytes };
-        ahead = await readAhead((at) => this.#blockOf(at), range, this.#shard.backend);
+        prefetched = await readAhead((at) => this.#blockOf(at), range, this.#shard.backend);
         // Look the block up again: it may have been removed or moved during the read.
         block = this.#blockOf(index);
       }
@@ -206,7 +206,7 @@ export class GroupLog implements LogStorage {
         if (entries.length > 0) return entries;
         throw this.failure ?? new EntriesGone(`group ${this.group} holds no durable entry ${index}`);
       }
-      const found = await this.#entriesOf(block, index, ahead?.get(block.block));
+      const found = await this.#entriesOf(block, index, prefetched?.get(block.block));
       if (found === null) {
         if (entries.length > 0) return entries;
         // The entry may have moved to another block, so look it up again.
@@ -239,7 +239,7 @@ export class GroupLog implements LogStorage {
     // still be live.
     const index = Math.min(Math.max(firstIndex, this.floor.index + 1), lastIndex);
     if (this.#blockOf(index)?.block !== block) return this.failure === null;
-    return this.#unlessGone(block, index, () => checkBlock(block, this.#shard)).then(
+    return this.#readUnlessRemoved(block, index, () => checkBlock(block, this.#shard)).then(
       () => true,
       () => false,
     );
@@ -249,7 +249,7 @@ export class GroupLog implements LogStorage {
    * Rejects a write to a damaged log unless the hard state records that entries are missing. That record must
    * be durable before entries after the damage are overwritten.
    */
-  #mistakeInForgetting({ hardState }: WriteRequest): string | null {
+  #validateDamageIsRecorded({ hardState }: WriteRequest): string | null {
     if (!this.#isQueuedDamaged || (hardState ?? this.#queuedHardState).missing !== undefined) return null;
     return 'a write to a damaged log needs a hard state that records the missing entries';
   }
@@ -276,16 +276,16 @@ export class GroupLog implements LogStorage {
   #entriesOf(
     { block }: LiveBlock<StoredBlock>,
     index: Index,
-    ahead: Buffer | undefined,
+    prefetched: Buffer | undefined,
   ): Promise<Entry[] | null> {
-    return this.#unlessGone(block, index, () => entriesOf(block, this.#shard, ahead));
+    return this.#readUnlessRemoved(block, index, () => entriesOf(block, this.#shard, prefetched));
   }
 
   /**
    * Runs a read of `block`, and fails the log or storage if it throws. Returns null instead if the block no
    * longer holds `index`, because the entry was compacted, truncated or moved in the meantime.
    */
-  async #unlessGone<T>(block: StoredBlock, index: Index, body: () => Promise<T>): Promise<T | null> {
+  async #readUnlessRemoved<T>(block: StoredBlock, index: Index, body: () => Promise<T>): Promise<T | null> {
     const { header } = block;
     if (this.failure !== null) throw this.failure;
     try {
@@ -301,7 +301,7 @@ export class GroupLog implements LogStorage {
   #failAlone(block: StoredBlock, what: string, cause: unknown): StorageFailed {
     this.damaged.add(block);
     this.#ownFailure ??= this.#shard.failureOf(what, cause);
-    this.#tellFailed(this.#ownFailure);
+    this.#resolveFailed(this.#ownFailure);
     return this.#ownFailure;
   }
 }

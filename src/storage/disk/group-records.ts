@@ -4,21 +4,21 @@ import type { BlockHeader } from './block-header.ts';
 import { type FloorRecord, readFloor } from './floor-file.ts';
 import type { FoundBlocks } from './found-blocks.ts';
 import type { HardStateFiles } from './hard-state-file.ts';
-import type { MarkFile } from './mark-file.ts';
+import type { WatermarkFile } from './mark-file.ts';
 import type { IntactBlock, Records } from './recover.ts';
 
 /** The directory and open metadata files from which a group's recovery records are read. */
-export interface RecordPlaces {
+export interface RecordSources {
   readonly disk: Disk;
   readonly directory: string;
   readonly seed: number;
   readonly hardStates: HardStateFiles;
-  readonly marks: MarkFile;
+  readonly marks: WatermarkFile;
 }
 
 /** Returns the groups that have any data on disk, sorted. `shards` holds the scan result of each shard. */
 export function groupsIn(
-  { hardStates, marks }: Pick<RecordPlaces, 'hardStates' | 'marks'>,
+  { hardStates, marks }: Pick<RecordSources, 'hardStates' | 'marks'>,
   shards: readonly { readonly found: FoundBlocks }[],
 ): GroupId[] {
   const found = shards.flatMap((shard) => shard.found.groups);
@@ -31,7 +31,7 @@ export function groupsIn(
  */
 export async function readRecords(
   group: GroupId,
-  { disk, directory, seed, hardStates, marks }: RecordPlaces,
+  { disk, directory, seed, hardStates, marks }: RecordSources,
   found: FoundBlocks,
 ): Promise<{ readonly records: Records; readonly floor: FloorRecord | null }> {
   const mark = marks.find(group);
@@ -40,7 +40,7 @@ export async function readRecords(
   const isLost = record !== 'damaged' && (record?.lowestNumber ?? 0) < mark.lowestNumber;
   const floor = isLost ? 'damaged' : record;
   const records: Records = {
-    blocks: found.of(group).map((block) => (block.intact ? factsOf(block.header) : block)),
+    blocks: found.of(group).map((block) => (block.intact ? toIntactBlock(block.header) : block)),
     stray: found.stray.after(group),
     hardState: hardStates.find(group),
     markedNumber: mark.durableNumber,
@@ -53,7 +53,7 @@ export async function readRecords(
  * Copies the header fields that recovery needs, one by one. A log may have a million blocks, and object
  * spread would take several times the time and memory.
  */
-function factsOf(header: BlockHeader): IntactBlock {
+function toIntactBlock(header: BlockHeader): IntactBlock {
   return {
     intact: true,
     number: header.number,

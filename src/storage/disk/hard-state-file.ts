@@ -13,7 +13,7 @@ interface Slot {
   readonly hardState: HardState;
 }
 
-type Held = Slot | 'damaged' | null;
+type SlotContent = Slot | 'damaged' | null;
 
 /**
  * Stores the term and vote of every group in two files. Each update is written and synced in one file, then
@@ -28,7 +28,7 @@ type Held = Slot | 'damaged' | null;
 export class HardStateFiles {
   /** The two files, or null if both are lost, in which case nothing can be written. */
   readonly #copies: readonly [SlotFile, SlotFile] | null;
-  readonly #slots: Held[] = [];
+  readonly #slots: SlotContent[] = [];
   /** The current sequence number of each slot. The next update uses one more. */
   readonly #numbers: number[] = [];
   #writing: Promise<void> = Promise.resolve();
@@ -62,10 +62,10 @@ export class HardStateFiles {
     );
     const files = new HardStateFiles([first.file, second.file]);
     const [a, b] = [first.records, second.records];
-    for (let place = 0; place < Math.max(a.length, b.length); place += 1) {
-      const pair = [heldBy(a[place]), heldBy(b[place])] as const;
-      files.#slots.push(better(pair));
-      files.#numbers.push(numberToGoOnFrom(pair));
+    for (let slotIndex = 0; slotIndex < Math.max(a.length, b.length); slotIndex += 1) {
+      const both = [contentOf(a[slotIndex]), contentOf(b[slotIndex])] as const;
+      files.#slots.push(newerCopy(both));
+      files.#numbers.push(resumeNumber(both));
     }
     return files;
   }
@@ -95,14 +95,14 @@ export class HardStateFiles {
    * slot, so all such groups report `damaged`.
    */
   find(group: GroupId): FoundHardState {
-    const slot = this.#slots[this.#placeOf(group)];
+    const slot = this.#slots[this.#slotIndexOf(group)];
     if (isSlot(slot)) return { kind: 'found', hardState: slot.hardState };
     return this.#slots.includes('damaged') ? { kind: 'damaged' } : { kind: 'none' };
   }
 
   /** Rewrites the loaded hard states durably to both files. Call it before relying on them. */
   settle(): Promise<void> {
-    return this.#enqueue(this.groups.map((group) => this.#placeOf(group)));
+    return this.#enqueue(this.groups.map((group) => this.#slotIndexOf(group)));
   }
 
   /**
@@ -110,10 +110,10 @@ export class HardStateFiles {
    * write share the next syncs.
    */
   write(group: GroupId, hardState: HardState): Promise<void> {
-    const place = this.#placeOf(group);
-    this.#slots[place] = { group, number: 0, hardState };
-    this.#numbers[place] ??= 0;
-    return this.#enqueue([place]);
+    const slotIndex = this.#slotIndexOf(group);
+    this.#slots[slotIndex] = { group, number: 0, hardState };
+    this.#numbers[slotIndex] ??= 0;
+    return this.#enqueue([slotIndex]);
   }
 
   async close(): Promise<void> {
@@ -121,26 +121,26 @@ export class HardStateFiles {
     await Promise.allSettled((this.#copies ?? []).map((copy) => copy.close()));
   }
 
-  #enqueue(places: readonly number[]): Promise<void> {
-    if (places.length === 0) return Promise.resolve();
+  #enqueue(slotIndexes: readonly number[]): Promise<void> {
+    if (slotIndexes.length === 0) return Promise.resolve();
     const isNext = this.#waiting.length === 0;
-    this.#waiting.push(...places);
+    this.#waiting.push(...slotIndexes);
     if (isNext) this.#writing = this.#writing.then(() => this.#writeBoth(this.#waiting.splice(0)));
     return this.#writing;
   }
 
-  async #writeBoth(places: readonly number[]): Promise<void> {
+  async #writeBoth(slotIndexes: readonly number[]): Promise<void> {
     const copies = this.#copies;
     if (copies === null) throw new Error('both hard-state files are missing');
-    for (const place of places) this.#numbers[place] = (this.#numbers[place] ?? 0) + 1;
-    for (const turn of [0, 1]) {
+    for (const slotIndex of slotIndexes) this.#numbers[slotIndex] = (this.#numbers[slotIndex] ?? 0) + 1;
+    for (const pass of [0, 1]) {
       const touched = new Set<SlotFile>();
-      for (const place of places) {
-        const slot = this.#slots[place];
-        const number = this.#numbers[place] ?? 0;
+      for (const slotIndex of slotIndexes) {
+        const slot = this.#slots[slotIndex];
+        const number = this.#numbers[slotIndex] ?? 0;
         if (!isSlot(slot)) continue;
-        const copy = copies[(number + turn) % 2 === 1 ? 0 : 1];
-        await copy.write(place, { ...slot, number });
+        const copy = copies[(number + pass) % 2 === 1 ? 0 : 1];
+        await copy.write(slotIndex, { ...slot, number });
         touched.add(copy);
       }
       for (const copy of touched) await copy.sync();
@@ -148,22 +148,22 @@ export class HardStateFiles {
   }
 
   /** Returns the index of a group's slot, or the next free index if it has none. */
-  #placeOf(group: GroupId): number {
-    const place = this.#slots.findIndex((slot) => isSlot(slot) && slot.group === group);
-    return place === -1 ? this.#slots.length : place;
+  #slotIndexOf(group: GroupId): number {
+    const slotIndex = this.#slots.findIndex((slot) => isSlot(slot) && slot.group === group);
+    return slotIndex === -1 ? this.#slots.length : slotIndex;
   }
 }
 
-function heldBy(record: DecodedRecord | undefined): Held {
+function contentOf(record: DecodedRecord | undefined): SlotContent {
   if (record === undefined || record.kind === 'blank') return null;
   return record.kind === 'invalid' ? 'damaged' : (record.value as Slot);
 }
 
-function isSlot(held: Held | undefined): held is Slot {
-  return held !== undefined && held !== null && held !== 'damaged';
+function isSlot(content: SlotContent | undefined): content is Slot {
+  return content !== undefined && content !== null && content !== 'damaged';
 }
 
-function better([a, b]: readonly [Held, Held]): Held {
+function newerCopy([a, b]: readonly [SlotContent, SlotContent]): SlotContent {
   if (isSlot(a)) return isSlot(b) && b.number > a.number ? b : a;
   if (isSlot(b)) return b;
   // The first update reaches the second file only after it is durable in the first. If the second is blank,
@@ -175,10 +175,10 @@ function better([a, b]: readonly [Held, Held]): Held {
  * Chooses a slot's sequence number so that the next update starts with the file whose durability is
  * uncertain. Odd numbers start with the first file.
  */
-function numberToGoOnFrom([a, b]: readonly [Held, Held]): number {
+function resumeNumber([a, b]: readonly [SlotContent, SlotContent]): number {
   const highest = Math.max(isSlot(a) ? a.number : 0, isSlot(b) ? b.number : 0);
   if (isSlot(a) && isSlot(b) && a.number === b.number) return highest;
-  const isFirstUnsure = isSlot(a) ? isSlot(b) && a.number > b.number : true;
+  const isFirstUncertain = isSlot(a) ? isSlot(b) && a.number > b.number : true;
   const next = highest + 1;
-  return (next % 2 === 1) === isFirstUnsure ? highest : highest + 1;
+  return (next % 2 === 1) === isFirstUncertain ? highest : highest + 1;
 }

@@ -1,7 +1,7 @@
 import type { LogPosition, SnapshotMeta } from '../contract.ts';
-import { type Covered, judgeAfterSnapshot } from './covered-holes.ts';
+import { type CoveredHoles, skipCoveredHoles } from './covered-holes.ts';
 import type { FloorRecord } from './floor-file.ts';
-import { judgeBeforeSnapshot, judgeWithoutSnapshot } from './lost-snapshot.ts';
+import { classifyDamagedSnapshot, classifyLostSnapshot } from './lost-snapshot.ts';
 import type { Records, Verdict } from './recover.ts';
 import type { StoredBlock } from './stored-block.ts';
 
@@ -31,12 +31,12 @@ export interface FoundGroup {
 /**
  * How a log should be opened, taking its blocks, its floor (compaction point) and its snapshots into account.
  */
-export interface Judgement {
+export interface LogClassification {
   readonly verdict: Verdict;
   /** Where the log starts: the compaction point stored on disk, or the snapshot that is used in its place. */
   readonly floor: FloorRecord | null;
   /** The missing entries that a snapshot covers, or null if there are none. */
-  readonly covered: Covered | null;
+  readonly covered: CoveredHoles | null;
   /** The compaction point stored on disk if its snapshot is lost, and null otherwise. */
   readonly lostFloor: FloorRecord | null;
 }
@@ -45,20 +45,20 @@ export interface Judgement {
  * Refines the verdict on a log's blocks using its snapshots. A snapshot may cover missing entries, or may
  * itself be missing or damaged.
  */
-export async function judgeOpening(found: FoundGroup): Promise<Judgement> {
+export async function classifyLog(found: FoundGroup): Promise<LogClassification> {
   const { records, verdict, floor, snapshot } = found;
-  const asFound: Judgement = { verdict, floor, covered: null, lostFloor: null };
+  const asFound: LogClassification = { verdict, floor, covered: null, lostFloor: null };
   if (verdict.kind === 'hard-state-lost' || verdict.kind === 'floor-lost') return asFound;
   if (snapshot !== undefined) {
-    const without = judgeWithoutSnapshot(records, floor, snapshot);
-    if (without !== null) return { ...asFound, ...without, lostFloor: floor };
+    const withoutSnapshot = classifyLostSnapshot(records, floor, snapshot);
+    if (withoutSnapshot !== null) return { ...asFound, ...withoutSnapshot, lostFloor: floor };
   }
   if (verdict.kind === 'clean' && snapshot !== undefined) {
-    return { ...asFound, verdict: judgeBeforeSnapshot(verdict, found.damagedAhead()) ?? verdict };
+    return { ...asFound, verdict: classifyDamagedSnapshot(verdict, found.damagedAhead()) ?? verdict };
   }
   if (verdict.kind !== 'holes') return asFound;
   const { holes, end, live } = verdict;
-  const holed = { records, floor, holes, end, live: found.liveOf(live) };
+  const logWithHoles = { records, floor, holes, end, live: found.liveOf(live) };
   const latest = snapshot === undefined ? await found.latest() : snapshot;
-  return { ...asFound, ...judgeAfterSnapshot(holed, latest) };
+  return { ...asFound, ...skipCoveredHoles(logWithHoles, latest) };
 }

@@ -15,7 +15,7 @@ import type { StoredBlock } from './stored-block.ts';
  *
  * @param found - The log's intact blocks, in number order.
  */
-export async function latestReadable(
+export async function latestReadableConfiguration(
   {
     records,
     floor,
@@ -27,11 +27,11 @@ export async function latestReadable(
     readonly snapshot: SnapshotMeta | null;
     readonly found: readonly StoredBlock[];
   },
-  by: { readonly backend: Backend; readonly work: Work },
+  reader: { readonly backend: Backend; readonly work: Work },
 ): Promise<Configuration | null> {
   const known: { index: Index; configuration: Configuration | null }[] = [];
   for (const one of [floor, snapshot]) if (one !== null) known.push(one);
-  const verdict = recover({ ...records, floor, hardState: ofAnyTerm });
+  const verdict = recover({ ...records, floor, hardState: maxTermHardState });
   if ('live' in verdict) {
     const live = new Set(verdict.live);
     const { blocks, end } = replay(
@@ -39,7 +39,7 @@ export async function latestReadable(
       floor,
     );
     const range = { floorIndex: floor?.index ?? 0, lastIndex: end.index };
-    known.push(...(await readConfigurations(by, blocks, range).catch(() => [])));
+    known.push(...(await readConfigurations(reader, blocks, range).catch(() => [])));
   }
   const [latest] = known.sort((a, b) => b.index - a.index);
   return latest?.configuration ?? null;
@@ -50,7 +50,7 @@ export async function latestReadable(
  * Its term is not a small integer, so sharing a shape would make V8 box the terms of all objects that start
  * with `term`.
  */
-const ofAnyTerm = {
+const maxTermHardState = {
   kind: 'found',
   hardState: { votedFor: null, term: Number.MAX_SAFE_INTEGER },
 } as const;

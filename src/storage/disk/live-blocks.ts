@@ -16,7 +16,7 @@ export interface LiveBlock<B extends { readonly header: ReplayedHeader }> {
   readonly firstIndex: Index;
   readonly lastIndex: Index;
   /** The last epoch in which these entries were certainly part of the log. See `LiveBlocks`. */
-  readonly age: number;
+  readonly epoch: number;
 }
 
 /** A range of entries that no block provides. `anchor` is null if no known term identifies them. */
@@ -48,17 +48,17 @@ export function lastBefore(gaps: readonly { readonly from: Index }[], end: { rea
  */
 export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
   #pieces: LiveBlock<B>[] = [];
-  #age = 0;
+  #epoch = 0;
   /**
    * The entries of the current epoch whose index and term are known although no block provides them, in
    * order.
    */
-  #named: LogPosition[] = [];
+  #knownPositions: LogPosition[] = [];
   /** An entry known to be committed, which is therefore in the log whatever happens to the blocks. */
   #committed: LogPosition | null;
   /** True if some piece is uncertain and no entry above it is known. */
   #isUnanchored = false;
-  #hasDoubts = false;
+  #hasUncertainPieces = false;
 
   /** @param committed - An entry that is certainly in the log, even if no block provides it. */
   constructor(committed: LogPosition | null = null) {
@@ -68,11 +68,11 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
   /** Applies a normal block: truncates the log at the block's first index, then appends its entries. */
   add(block: B): void {
     const { firstIndex, entryCount } = block.header;
-    const hasCut = this.cutFrom(firstIndex);
+    const hasTruncated = this.cutFrom(firstIndex);
     if (entryCount > 0) {
-      this.#pieces.push({ block, firstIndex, lastIndex: firstIndex + entryCount - 1, age: this.#age });
+      this.#pieces.push({ block, firstIndex, lastIndex: firstIndex + entryCount - 1, epoch: this.#epoch });
     }
-    if (this.#hasDoubts && (hasCut || this.#isUnanchored)) this.#settleDoubts();
+    if (this.#hasUncertainPieces && (hasTruncated || this.#isUnanchored)) this.#resolveUncertainPieces();
   }
 
   /**
@@ -85,50 +85,51 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
     const from = this.#positionOf((piece) => piece.lastIndex >= firstIndex);
     const to = this.#positionOf((piece) => piece.firstIndex > lastIndex);
     const [lowest, highest] = [this.#pieces[from], this.#pieces[to - 1]];
-    const placed: LiveBlock<B>[] = [{ block, firstIndex, lastIndex, age: this.#age }];
+    const replacement: LiveBlock<B>[] = [{ block, firstIndex, lastIndex, epoch: this.#epoch }];
     // Only the first and last overlapping pieces, which may be the same one, can extend beyond the repair.
     if (lowest !== undefined && lowest.firstIndex < firstIndex) {
-      placed.unshift({ ...lowest, lastIndex: firstIndex - 1 });
+      replacement.unshift({ ...lowest, lastIndex: firstIndex - 1 });
     }
     if (highest !== undefined && highest.lastIndex > lastIndex) {
-      placed.push({ ...highest, firstIndex: lastIndex + 1 });
+      replacement.push({ ...highest, firstIndex: lastIndex + 1 });
     }
-    this.#pieces.splice(from, to - from, ...placed);
-    if (this.#hasDoubts) this.#settleDoubts();
+    this.#pieces.splice(from, to - from, ...replacement);
+    if (this.#hasUncertainPieces) this.#resolveUncertainPieces();
   }
 
   /** Truncates the log from `index` on, and returns whether anything was removed. */
   cutFrom(index: Index): boolean {
-    let hasCut = (this.#named.at(-1)?.index ?? 0) >= index;
-    if (hasCut) this.#named = this.#named.filter((position) => position.index < index);
+    let hasTruncated = (this.#knownPositions.at(-1)?.index ?? 0) >= index;
+    if (hasTruncated)
+      this.#knownPositions = this.#knownPositions.filter((position) => position.index < index);
     let last = this.#pieces.at(-1);
     while (last !== undefined && last.firstIndex >= index) {
-      hasCut = true;
+      hasTruncated = true;
       this.#pieces.pop();
       last = this.#pieces.at(-1);
     }
     if (last !== undefined && last.lastIndex >= index) {
-      hasCut = true;
+      hasTruncated = true;
       this.#pieces[this.#pieces.length - 1] = { ...last, lastIndex: index - 1 };
     }
-    return hasCut;
+    return hasTruncated;
   }
 
   /**
    * Records that blocks are missing at this point of the replay. After them the log ended at `end`; term 0
    * means that the term is unknown.
    */
-  lose(end: LogPosition): void {
-    this.#age += 1;
-    this.#named = [];
+  noteLostBlocks(end: LogPosition): void {
+    this.#epoch += 1;
+    this.#knownPositions = [];
     this.cutFrom(end.index + 1);
-    this.name(end);
+    this.notePosition(end);
   }
 
   /** Records that the log contains an entry with this index and term, even if no block provides it. */
-  name({ index, term }: LogPosition): void {
-    if (term > 0) this.#named.push({ index, term });
-    this.#settleDoubts();
+  notePosition({ index, term }: LogPosition): void {
+    if (term > 0) this.#knownPositions.push({ index, term });
+    this.#resolveUncertainPieces();
   }
 
   /**
@@ -137,7 +138,7 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
   drop(block: B, end: LogPosition): void {
     const isLast = this.#pieces.at(-1)?.block === block;
     this.#pieces = this.#pieces.filter((piece) => piece.block !== block);
-    if (isLast) this.name(end);
+    if (isLast) this.notePosition(end);
   }
 
   /**
@@ -157,7 +158,7 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
       if (piece === undefined) break;
       if (index < piece.firstIndex) high = middle - 1;
       else if (index > piece.lastIndex) low = middle + 1;
-      else return piece.age === this.#age ? piece : null;
+      else return piece.epoch === this.#epoch ? piece : null;
     }
     return null;
   }
@@ -175,7 +176,7 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
 
   /** Returns the pieces that are certainly part of the log, in index order. */
   held(): LiveBlock<B>[] {
-    return this.#pieces.filter(({ age }) => age === this.#age);
+    return this.#pieces.filter(({ epoch }) => epoch === this.#epoch);
   }
 
   /**
@@ -184,17 +185,17 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
    */
   gaps({ floorIndex, lastIndex }: { readonly floorIndex: Index; readonly lastIndex: Index }): Gap[] {
     const gaps: Gap[] = [];
-    const named = new Map(this.#known().map((position) => [position.index, position]));
+    const positions = new Map(this.#known().map((position) => [position.index, position]));
     let next = floorIndex + 1;
     for (const piece of this.held()) {
       if (piece.firstIndex > next) {
         const after = { index: piece.firstIndex, term: termIn(piece, piece.firstIndex) };
         const to = piece.firstIndex - 1;
-        gaps.push({ from: next, to, anchor: named.get(to) ?? after });
+        gaps.push({ from: next, to, anchor: positions.get(to) ?? after });
       }
       next = Math.max(next, piece.lastIndex + 1);
     }
-    if (next <= lastIndex) gaps.push({ from: next, to: lastIndex, anchor: named.get(lastIndex) ?? null });
+    if (next <= lastIndex) gaps.push({ from: next, to: lastIndex, anchor: positions.get(lastIndex) ?? null });
     return gaps;
   }
 
@@ -229,23 +230,23 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
 
   clear(): void {
     this.#pieces = [];
-    this.#named = [];
+    this.#knownPositions = [];
     this.#committed = null;
-    this.#hasDoubts = false;
+    this.#hasUncertainPieces = false;
   }
 
   /** Returns the entries whose terms are known without a block, in order. */
   #known(): LogPosition[] {
     const committed = this.#committed;
-    if (committed === null) return [...this.#named];
+    if (committed === null) return [...this.#knownPositions];
     const isBefore = ({ index }: LogPosition): boolean => index < committed.index;
     const isAfter = ({ index }: LogPosition): boolean => index > committed.index;
-    return [...this.#named.filter(isBefore), committed, ...this.#named.filter(isAfter)];
+    return [...this.#knownPositions.filter(isBefore), committed, ...this.#knownPositions.filter(isAfter)];
   }
 
   /** Returns the position of the first piece that matches, or the number of pieces if none does. */
-  #positionOf(isSo: (piece: LiveBlock<B>) => boolean): number {
-    const position = this.#pieces.findIndex(isSo);
+  #positionOf(predicate: (piece: LiveBlock<B>) => boolean): number {
+    const position = this.#pieces.findIndex(predicate);
     return position === -1 ? this.#pieces.length : position;
   }
 
@@ -253,25 +254,27 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
    * Confirms uncertain pieces, from the highest index down. Confirming one piece also confirms all lower
    * pieces of its epoch.
    */
-  #settleDoubts(): void {
-    if (this.#age === 0) return;
-    const sure = new Set([this.#age]);
-    const named = this.#known();
+  #resolveUncertainPieces(): void {
+    if (this.#epoch === 0) return;
+    const confirmedEpochs = new Set([this.#epoch]);
+    const positions = this.#known();
     const settled: LiveBlock<B>[] = [];
     let above: Term | null = null;
-    this.#hasDoubts = false;
+    this.#hasUncertainPieces = false;
     this.#isUnanchored = false;
     for (const piece of this.#pieces.toReversed()) {
-      while ((named.at(-1)?.index ?? 0) >= piece.lastIndex) above = named.pop()?.term ?? above;
-      const upTo: Index | null = sure.has(piece.age) ? piece.lastIndex : lastOfTerm(piece, above);
+      while ((positions.at(-1)?.index ?? 0) >= piece.lastIndex) above = positions.pop()?.term ?? above;
+      const upTo: Index | null = confirmedEpochs.has(piece.epoch)
+        ? piece.lastIndex
+        : lastOfTerm(piece, above);
       if (upTo === null || upTo < piece.lastIndex) {
         settled.push(upTo === null ? piece : { ...piece, firstIndex: upTo + 1 });
-        this.#hasDoubts = true;
+        this.#hasUncertainPieces = true;
         if (above === null) this.#isUnanchored = true;
       }
       if (upTo === null) continue;
-      sure.add(piece.age);
-      settled.push({ ...piece, lastIndex: upTo, age: this.#age });
+      confirmedEpochs.add(piece.epoch);
+      settled.push({ ...piece, lastIndex: upTo, epoch: this.#epoch });
       above = termIn(piece, piece.firstIndex);
     }
     this.#pieces = settled.reverse();

@@ -24,7 +24,7 @@ import { type Records, recover, type Verdict } from './recover.ts';
  * @param snapshot - The newest intact snapshot, or null if there is none.
  * @returns null if the floor's snapshot is not lost.
  */
-export function judgeWithoutSnapshot(
+export function classifyLostSnapshot(
   records: Records,
   floor: FloorRecord | null,
   snapshot: SnapshotMeta | null,
@@ -50,7 +50,7 @@ function isLost(floor: FloorRecord, snapshot: SnapshotMeta | null): boolean {
  *
  * @returns null if the log reaches the snapshot: it holds that entry, or one of a later term (paper 5.4.3).
  */
-export function judgeBeforeSnapshot(
+export function classifyDamagedSnapshot(
   verdict: Extract<Verdict, { readonly kind: 'clean' }>,
   damaged: LogPosition | null,
 ): Verdict | null {

@@ -6,26 +6,26 @@ import { SlotFile } from './slot-file.ts';
 const IDLE_MS = 10;
 
 /** The durability watermark of one group: the blocks that are known to be durable and acknowledged. */
-export interface Mark {
+export interface Watermark {
   /** The number of the highest durable block. */
   readonly durableNumber: number;
   /** The lowest block number that survived the last compaction, or 0 if the log was never compacted. */
   readonly lowestNumber: number;
 }
 
-const noMark: Mark = { durableNumber: 0, lowestNumber: 0 };
+const noWatermark: Watermark = { durableNumber: 0, lowestNumber: 0 };
 
 /** The state of one group's two slots in the watermark file. */
 interface Slots {
   readonly group: GroupId;
   /** The index of the first of the two slots. */
-  place: number;
-  mark: Mark;
+  firstSlot: number;
+  mark: Watermark;
   /** Which of the two slots was written last, 0 or 1. */
-  turn: number;
-  isUnwritten: boolean;
+  lastWritten: number;
+  isDirty: boolean;
   /** The watermark that is expected to be set next, already encoded for the file. */
-  prepared: { readonly mark: Mark; readonly bytes: Buffer } | null;
+  prepared: { readonly mark: Watermark; readonly bytes: Buffer } | null;
 }
 
 /**
@@ -36,14 +36,14 @@ interface Slots {
  * period and on close. It is therefore exact after a process kill, and at most slightly stale after power
  * loss. Each group alternates between two slots, because a write may be torn.
  */
-export class MarkFile {
+export class WatermarkFile {
   readonly #file: SlotFile;
   readonly #clock: Clock;
   readonly #onFailed: (error: unknown) => void;
   readonly #slots = new Map<GroupId, Slots>();
   /** The groups whose watermark has changed but is not written yet, oldest change first. */
-  readonly #unwritten: Slots[] = [];
-  #nextPlace = 0;
+  readonly #dirty: Slots[] = [];
+  #nextSlot = 0;
   #writing: Promise<void> | null = null;
   #written = false;
   #timer: TimerHandle | null = null;
@@ -59,20 +59,20 @@ export class MarkFile {
     disk: Disk,
     path: string,
     seed: number,
-    doors: { readonly clock: Clock; readonly onFailed: (error: unknown) => void },
-  ): Promise<MarkFile> {
+    platform: { readonly clock: Clock; readonly onFailed: (error: unknown) => void },
+  ): Promise<WatermarkFile> {
     const { file, records } = await SlotFile.open(disk, path, seed);
-    const marks = new MarkFile(file, doors.clock, doors.onFailed);
-    marks.#nextPlace = records.length + (records.length % 2);
+    const marks = new WatermarkFile(file, platform.clock, platform.onFailed);
+    marks.#nextSlot = records.length + (records.length % 2);
     for (const [slot, record] of records.entries()) {
       if (record.kind !== 'value') continue;
-      const { group, durableNumber, lowestNumber } = record.value as Mark & { readonly group: GroupId };
+      const { group, durableNumber, lowestNumber } = record.value as Watermark & { readonly group: GroupId };
       const slots = marks.#slots.get(group) ?? marks.#add(group, 0);
-      slots.place = slot - (slot % 2);
+      slots.firstSlot = slot - (slot % 2);
       const other = slots.mark;
       if (durableNumber < other.durableNumber || lowestNumber < other.lowestNumber) continue;
       slots.mark = { durableNumber, lowestNumber };
-      slots.turn = slot % 2;
+      slots.lastWritten = slot % 2;
     }
     return marks;
   }
@@ -82,24 +82,24 @@ export class MarkFile {
   }
 
   /** Returns a group's watermark, which is all zero if none is known. */
-  find(group: GroupId): Mark {
-    return this.#slots.get(group)?.mark ?? noMark;
+  find(group: GroupId): Watermark {
+    return this.#slots.get(group)?.mark ?? noWatermark;
   }
 
   /**
    * Advances a group's watermark and writes it in the background. The caller must never decrease either
    * number.
    */
-  set(group: GroupId, moved: Partial<Mark>): void {
-    const slots = this.#slots.get(group) ?? this.#add(group, this.#takePlace());
+  set(group: GroupId, moved: Partial<Watermark>): void {
+    const slots = this.#slots.get(group) ?? this.#add(group, this.#allocateSlots());
     // Copy field by field, because this runs for every block and merging with spread takes three times as
     // long.
     slots.mark = {
       durableNumber: moved.durableNumber ?? slots.mark.durableNumber,
       lowestNumber: moved.lowestNumber ?? slots.mark.lowestNumber,
     };
-    if (!slots.isUnwritten) this.#unwritten.push(slots);
-    slots.isUnwritten = true;
+    if (!slots.isDirty) this.#dirty.push(slots);
+    slots.isDirty = true;
     if (this.#writing === null) this.#writeNext();
     this.#timer ??= this.#clock.setTimer(IDLE_MS, () => this.#onIdle());
   }
@@ -134,17 +134,17 @@ export class MarkFile {
    * supersedes earlier ones.
    */
   #writeNext(): void {
-    const slots = this.#unwritten.shift();
+    const slots = this.#dirty.shift();
     if (slots === undefined) return;
     const { group, mark, prepared } = slots;
     const bytes =
       prepared !== null && isSame(prepared.mark, mark) ? prepared.bytes : this.#encode(group, mark);
-    slots.isUnwritten = false;
+    slots.isDirty = false;
     slots.prepared = null;
-    slots.turn = 1 - slots.turn;
+    slots.lastWritten = 1 - slots.lastWritten;
     this.#writing = this.#file
-      .writeEncoded(slots.place + slots.turn, bytes)
-      .then(this.#onWritten, this.#onNotWritten);
+      .writeEncoded(slots.firstSlot + slots.lastWritten, bytes)
+      .then(this.#onWritten, this.#onWriteFailed);
   }
 
   readonly #onWritten = (): void => {
@@ -153,24 +153,24 @@ export class MarkFile {
     this.#writeNext();
   };
 
-  readonly #onNotWritten = (error: unknown): void => {
+  readonly #onWriteFailed = (error: unknown): void => {
     this.#writing = null;
     this.#onFailed(error);
   };
 
-  #encode(group: GroupId, { durableNumber, lowestNumber }: Mark): Buffer {
+  #encode(group: GroupId, { durableNumber, lowestNumber }: Watermark): Buffer {
     return this.#file.encode({ group, durableNumber, lowestNumber });
   }
 
-  #add(group: GroupId, place: number): Slots {
-    const slots = { group, place, mark: noMark, turn: 1, isUnwritten: false, prepared: null };
+  #add(group: GroupId, firstSlot: number): Slots {
+    const slots = { group, firstSlot, mark: noWatermark, lastWritten: 1, isDirty: false, prepared: null };
     this.#slots.set(group, slots);
     return slots;
   }
 
-  #takePlace(): number {
-    this.#nextPlace += 2;
-    return this.#nextPlace - 2;
+  #allocateSlots(): number {
+    this.#nextSlot += 2;
+    return this.#nextSlot - 2;
   }
 
   /** Syncs the file if nothing was written since the timer was set, and otherwise restarts the timer. */
@@ -186,6 +186,6 @@ export class MarkFile {
   }
 }
 
-function isSame(a: Mark, b: Mark): boolean {
+function isSame(a: Watermark, b: Watermark): boolean {
   return a.durableNumber === b.durableNumber && a.lowestNumber === b.lowestNumber;
 }

@@ -1,4 +1,4 @@
-import { nodesWithZstd, type Work } from '../../doors/work.ts';
+import { nodeVersionsWithZstd, type Work } from '../../doors/work.ts';
 import type { GroupId } from '../../raft/identity.ts';
 import { StorageRefused } from '../errors.ts';
 import type { ScannedBlock } from './backends/backend.ts';
@@ -26,6 +26,6 @@ export function refuseMissingCodec(
   throw new StorageRefused(
     'missing-codec',
     `${directory}: ${count} blocks of group ${group}, from block ${first} on, are compressed with zstd, which this ` +
-      `Node does not have. Open it with ${nodesWithZstd}.`,
+      `Node does not have. Open it with ${nodeVersionsWithZstd}.`,
   );
 }

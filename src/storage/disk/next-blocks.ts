@@ -1,6 +1,6 @@
 import type { Index, Term } from '../../raft/log/entry.ts';
 import type { Draft } from './batch.ts';
-import { type BlockPlace, type SealedBlock, seal } from './block.ts';
+import { type BlockPosition, type SealedBlock, seal } from './block.ts';
 import type { GroupLog } from './group-log.ts';
 
 /** One block of a commit, together with the log it belongs to. */
@@ -19,12 +19,12 @@ export function sealDrafts(drafts: readonly Draft[], seed: number): NextBlock[] 
   for (const { log, firstIndex, entries, body } of drafts) {
     if (firstIndex === null) continue;
     if (body === null) throw new Error(`a block of group ${log.group} cannot be sealed before it is packed`);
-    const place = placeOf(log, { firstIndex, repairs: false, commitOffset });
-    const block = seal(place, body, seed);
+    const position = nextBlockPosition(log, { firstIndex, repairs: false, commitOffset });
+    const block = seal(position, body, seed);
     const last = entries.at(-1);
     const index = last?.index ?? firstIndex - 1;
     log.nextNumber += 1;
-    log.end = { number: place.number, index, term: last?.term ?? termBefore(log, firstIndex) };
+    log.end = { number: position.number, index, term: last?.term ?? termBefore(log, firstIndex) };
     sealed.push({ log, block });
     commitOffset += block.bytes.length;
   }
@@ -32,10 +32,10 @@ export function sealDrafts(drafts: readonly Draft[], seed: number): NextBlock[] 
 }
 
 /** Returns the header fields that position a log's next block. */
-export function placeOf(
+export function nextBlockPosition(
   log: GroupLog,
-  { firstIndex, repairs, commitOffset }: Pick<BlockPlace, 'firstIndex' | 'repairs' | 'commitOffset'>,
-): BlockPlace {
+  { firstIndex, repairs, commitOffset }: Pick<BlockPosition, 'firstIndex' | 'repairs' | 'commitOffset'>,
+): BlockPosition {
   return {
     group: log.group,
     number: log.nextNumber,

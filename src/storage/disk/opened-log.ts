@@ -4,14 +4,14 @@ import type { LogDamage } from '../contract.ts';
 import { describeLostSnapshot, describeVerdict } from './describe-verdict.ts';
 import type { FloorRecord } from './floor-file.ts';
 import { GroupLog } from './group-log.ts';
-import type { Judgement } from './judge-opening.ts';
+import type { LogClassification } from './judge-opening.ts';
 import type { OpenedShard } from './opened-shard.ts';
 import type { OpenVerdict } from './recover.ts';
-import { latestKnown, recoveredLog } from './recovered-log.ts';
+import { latestKnownConfiguration, recoveredLog } from './recovered-log.ts';
 import { replay } from './replay.ts';
 
 /** Identifies one group's log, together with its shard and that shard's scan result. */
-export interface LogPlace extends Pick<OpenedShard, 'shard' | 'found'> {
+export interface LogSource extends Pick<OpenedShard, 'shard' | 'found'> {
   readonly group: GroupId;
   /** Names the shard and group in messages for an operator. */
   readonly label: string;
@@ -22,30 +22,31 @@ export interface LogPlace extends Pick<OpenedShard, 'shard' | 'found'> {
  *
  * @throws StorageFailed if a configuration entry cannot be read.
  */
-export async function openedLog(
-  { shard, found, group, label }: LogPlace,
+export async function openGroupLog(
+  { shard, found, group, label }: LogSource,
   verdict: OpenVerdict,
-  { floor, lostFloor, covered }: Judgement,
+  { floor, lostFloor, covered }: LogClassification,
 ): Promise<GroupLog> {
   const { hardState, end, lastIndex, cutFrom, nextNumber, voidFrom } = verdict;
   const live = found.liveOf(group, verdict.live);
   const { blocks } = lostFloor === null ? replay(live, floor) : replay(live, lostFloor, floor);
   blocks.cutFrom(cutFrom);
   const { index, term, configuration } = floor ?? { index: 0, term: 0, configuration: null };
-  const told = covered === null ? {} : { covered: { ...covered, report: `${label}: ${covered.report}` } };
+  const coveredDamage =
+    covered === null ? {} : { covered: { ...covered, report: `${label}: ${covered.report}` } };
   const failed = (cause: unknown): never => {
     throw shard.fail(`a configuration of group ${group} cannot be read`, cause);
   };
   const lost = lostFloor && {
     floor: lostFloor,
-    configuration: await latestKnown(shard, blocks, { floor: lostFloor, end }).catch(failed),
+    configuration: await latestKnownConfiguration(shard, blocks, { floor: lostFloor, end }).catch(failed),
   };
   const recovered = await recoveredLog(shard, blocks, {
     hardState,
     floor: { index, term, configuration },
     lastIndex,
     damage: damageOf({ label, unreadable: found.unreadable }, verdict, lost),
-    ...told,
+    ...coveredDamage,
   }).catch(failed);
   const openRecord = { cutFrom, voidFrom };
   return new GroupLog(shard, group, {

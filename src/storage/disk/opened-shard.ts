@@ -1,12 +1,12 @@
 import type { GroupId } from '../../raft/identity.ts';
 import type { Backend } from './backends/backend.ts';
 import { makeBackend } from './backends/make-backend.ts';
-import { puttingAsideFirst, unreadableShard } from './backends/unreadable.ts';
+import { quarantineBeforeWrite, unreadableShard } from './backends/unreadable.ts';
 import type { FileStorageSettings } from './file-storage-settings.ts';
 import { FoundBlocks } from './found-blocks.ts';
-import type { MarkFile } from './mark-file.ts';
-import { freeFolder } from './put-aside.ts';
-import { noFolder, scanShard } from './scan-shard.ts';
+import type { WatermarkFile } from './mark-file.ts';
+import { freeQuarantineFolder } from './put-aside.ts';
+import { describeMissingFolder, scanShard } from './scan-shard.ts';
 import { Shard } from './shard.ts';
 import type { ShardHost } from './shard-host.ts';
 
@@ -17,15 +17,15 @@ export interface OpenedShard {
   readonly lostNumbers: Map<GroupId, number>;
 }
 
-export interface ShardPlace
-  extends Pick<FileStorageSettings, 'directory' | 'doors' | 'backend' | 'segmentBytes' | 'logOnly'> {
+export interface ShardOptions
+  extends Pick<FileStorageSettings, 'directory' | 'platform' | 'backend' | 'segmentBytes' | 'logOnly'> {
   readonly seed: number;
   readonly number: number;
   /**
    * Whether the shard's folder exists. It is created before the identity file, so a missing folder was lost
    * with all its content.
    */
-  readonly isThere: boolean;
+  readonly folderExists: boolean;
 }
 
 export function shardName(number: number): string {
@@ -37,21 +37,25 @@ export function shardName(number: number): string {
  * not even a missing folder is recreated, so the evidence of damage stays until the replica starts relying on
  * what is left.
  */
-export async function openShard(place: ShardPlace, marks: MarkFile, host: ShardHost): Promise<OpenedShard> {
-  const backend = place.isThere ? await backendOf(place) : null;
-  const name = shardName(place.number);
+export async function openShard(
+  options: ShardOptions,
+  marks: WatermarkFile,
+  host: ShardHost,
+): Promise<OpenedShard> {
+  const backend = options.folderExists ? await backendOf(options) : null;
+  const name = shardName(options.number);
   const scan =
     backend === null
-      ? unreadableShard(noFolder(name))
-      : await scanShard(backend, name, { isThorough: place.logOnly === true });
+      ? unreadableShard(describeMissingFolder(name))
+      : await scanShard(backend, name, { isFullScan: options.logOnly === true });
   const lostNumbers = new Map<GroupId, number>();
   const replace = async (): Promise<Backend> => {
-    await markLost(lostNumbers, marks);
+    await recordLostTails(lostNumbers, marks);
     if (host.failure !== null) throw host.failure;
-    return backend === null ? begin(place) : putAside(backend, place);
+    return backend === null ? createEmptyShard(options) : quarantineShard(backend, options);
   };
-  const isWhole = backend !== null && scan.unreadable === null;
-  const used = isWhole ? backend : puttingAsideFirst(backend, replace);
+  const isReadable = backend !== null && scan.unreadable === null;
+  const used = isReadable ? backend : quarantineBeforeWrite(backend, replace);
   return { shard: new Shard(used, host), found: new FoundBlocks(scan), lostNumbers };
 }
 
@@ -61,33 +65,39 @@ export async function openShard(place: ShardPlace, marks: MarkFile, host: ShardH
  * is missing. After a crash at any later step, recovery still finds the tail lost. If a group never had that
  * block, the only cost is that it recovers its log from a leader.
  */
-async function markLost(lostNumbers: ReadonlyMap<GroupId, number>, marks: MarkFile): Promise<void> {
+async function recordLostTails(
+  lostNumbers: ReadonlyMap<GroupId, number>,
+  marks: WatermarkFile,
+): Promise<void> {
   for (const [group, lost] of lostNumbers) {
     marks.set(group, { durableNumber: Math.max(lost, marks.find(group).durableNumber) });
   }
   await marks.settle();
 }
 
-async function putAside(backend: Backend, { directory, doors, number }: ShardPlace): Promise<Backend> {
-  const { disk } = doors;
-  const folder = `${directory}/${await freeFolder(disk, directory)}`;
+async function quarantineShard(
+  backend: Backend,
+  { directory, platform, number }: ShardOptions,
+): Promise<Backend> {
+  const { disk } = platform;
+  const folder = `${directory}/${await freeQuarantineFolder(disk, directory)}`;
   await disk.makeDirectory(folder);
   await disk.syncDirectory(directory);
-  await backend.putAside(`${folder}/${shardName(number)}`);
+  await backend.quarantine(`${folder}/${shardName(number)}`);
   await disk.syncDirectory(folder);
   await disk.syncDirectory(directory);
   return backend;
 }
 
-async function begin(place: ShardPlace): Promise<Backend> {
-  const backend = await backendOf(place);
-  await place.doors.disk.syncDirectory(place.directory);
-  await backend.scan({ isThorough: false });
+async function createEmptyShard(options: ShardOptions): Promise<Backend> {
+  const backend = await backendOf(options);
+  await options.platform.disk.syncDirectory(options.directory);
+  await backend.scan({ isFullScan: false });
   return backend;
 }
 
-async function backendOf(place: ShardPlace): Promise<Backend> {
-  const folder = `${place.directory}/${shardName(place.number)}`;
-  await place.doors.disk.makeDirectory(folder);
-  return makeBackend(place, folder, place.seed);
+async function backendOf(options: ShardOptions): Promise<Backend> {
+  const folder = `${options.directory}/${shardName(options.number)}`;
+  await options.platform.disk.makeDirectory(folder);
+  return makeBackend(options, folder, options.seed);
 }

@@ -1,5 +1,5 @@
 /** Returns the parent of a directory, which must be synced to make the directory's name durable. */
 export function parentOf(directory: string): string {
-  const cut = directory.replace(/\/+$/, '').lastIndexOf('/');
-  return cut === -1 ? '.' : cut === 0 ? '/' : directory.slice(0, cut);
+  const slash = directory.replace(/\/+$/, '').lastIndexOf('/');
+  return slash === -1 ? '.' : slash === 0 ? '/' : directory.slice(0, slash);
 }

@@ -25,39 +25,39 @@ export async function quarantineStorage(
   identity: IdentityRecord,
   why: string,
 ): Promise<IdentityRecord> {
-  const { directory, doors } = settings;
-  const { disk } = doors;
-  const folder = await freeFolder(disk, directory);
+  const { directory, platform } = settings;
+  const { disk } = platform;
+  const folder = await freeQuarantineFolder(disk, directory);
   await disk.makeDirectory(`${directory}/${folder}`);
   await copyIdentity(disk, directory, folder);
   await disk.syncDirectory(directory);
-  const begun = { ...identity, putAside: { folder, why, isMoved: false } };
-  await writeIdentity(disk, directory, begun);
-  return finishPuttingAside(settings, begun);
+  const pending = { ...identity, putAside: { folder, why, isMoved: false } };
+  await writeIdentity(disk, directory, pending);
+  return finishQuarantine(settings, pending);
 }
 
 /**
  * Moves the remaining old files into the quarantine folder, then sets `isMoved`. No new files are created
  * under the old names until that is recorded.
  */
-export async function finishPuttingAside(
-  { directory, doors }: FileStorageSettings,
+export async function finishQuarantine(
+  { directory, platform }: FileStorageSettings,
   identity: IdentityRecord,
 ): Promise<IdentityRecord> {
-  const { disk } = doors;
-  const { putAside: aside } = identity;
-  if (aside === undefined || aside.isMoved) return identity;
-  const to = `${directory}/${aside.folder}`;
+  const { disk } = platform;
+  const { putAside: quarantine } = identity;
+  if (quarantine === undefined || quarantine.isMoved) return identity;
+  const to = `${directory}/${quarantine.folder}`;
   const moved = await disk.list(to);
   for (const name of await disk.list(directory)) {
     if (!PARTS.test(name)) continue;
-    if (moved.includes(name)) throw inTheWay(directory, `${aside.folder}/${name}`);
+    if (moved.includes(name)) throw nameConflictError(directory, `${quarantine.folder}/${name}`);
     await disk.rename(`${directory}/${name}`, `${to}/${name}`);
   }
   // A rename is durable once its target folder is synced. This also syncs the renames of an earlier process.
   await disk.syncDirectory(to);
   await disk.syncDirectory(directory);
-  const done = { ...identity, putAside: { ...aside, isMoved: true } };
+  const done = { ...identity, putAside: { ...quarantine, isMoved: true } };
   await writeIdentity(disk, directory, done);
   return done;
 }
@@ -66,7 +66,7 @@ export async function finishPuttingAside(
  * Returns the first `damaged-N` name that is unused, or whose folder holds only the remains of an attempt
  * interrupted by a crash.
  */
-export async function freeFolder(disk: Disk, directory: string): Promise<string> {
+export async function freeQuarantineFolder(disk: Disk, directory: string): Promise<string> {
   const names = await disk.list(directory);
   for (let number = 1; ; number += 1) {
     const folder = `damaged-${number}`;
@@ -91,7 +91,7 @@ async function copyIdentity(disk: Disk, directory: string, folder: string): Prom
   await disk.syncDirectory(`${directory}/${folder}`);
 }
 
-function inTheWay(directory: string, name: string): StorageRefused {
+function nameConflictError(directory: string, name: string): StorageRefused {
   return new StorageRefused(
     'damaged',
     `${directory}: cannot quarantine the damaged storage, because ${name} already exists. Move it elsewhere.`,

@@ -11,7 +11,7 @@ import { entriesOf, type StoredBlock } from './stored-block.ts';
  * @throws Error if such a block cannot be read.
  */
 export async function readConfigurations(
-  by: { readonly backend: Backend; readonly work: Work },
+  reader: { readonly backend: Backend; readonly work: Work },
   blocks: LiveBlocks<StoredBlock>,
   range: { readonly floorIndex: Index; readonly lastIndex: Index },
 ): Promise<ConfigurationEntry[]> {
@@ -20,7 +20,7 @@ export async function readConfigurations(
     if (!block.header.hasConfiguration || firstIndex > range.lastIndex) continue;
     const from = Math.max(firstIndex, range.floorIndex + 1);
     const to = Math.min(lastIndex, range.lastIndex);
-    for (const entry of await entriesOf(block, by)) {
+    for (const entry of await entriesOf(block, reader)) {
       if (entry.kind === 'configuration' && entry.index >= from && entry.index <= to) {
         configurations.push(entry);
       }

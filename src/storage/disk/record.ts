@@ -67,14 +67,14 @@ export function decodeRecord(bytes: Buffer, seed: number): DecodedRecord {
  */
 export async function replaceRecordFile(
   disk: Disk,
-  place: { readonly directory: string; readonly name: string },
+  target: { readonly directory: string; readonly name: string },
   value: unknown,
   seed: number,
 ): Promise<void> {
-  const path = `${place.directory}/${place.name}`;
+  const path = `${target.directory}/${target.name}`;
   // Group names cannot contain `~`, so the temporary name cannot collide with another group's file.
-  const aside = `${path}~`;
-  const file = await disk.open(aside, { create: true });
+  const tempPath = `${path}~`;
+  const file = await disk.open(tempPath, { create: true });
   try {
     await file.truncate(0);
     await file.write(0, encodeRecord(value, seed));
@@ -82,8 +82,8 @@ export async function replaceRecordFile(
   } finally {
     await file.close();
   }
-  await disk.rename(aside, path);
-  await disk.syncDirectory(place.directory);
+  await disk.rename(tempPath, path);
+  await disk.syncDirectory(target.directory);
 }
 
 /** Reads the record in a file. The result is `blank` if the file does not exist. */

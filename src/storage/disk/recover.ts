@@ -158,7 +158,7 @@ export function recover(records: Records): Verdict {
   const intact = new Map<number, IntactBlock>();
   for (const block of blocks) if (block.intact) intact.set(block.number, block);
   const voided = voidedBy([...intact.values()]);
-  const isThere = (number: number): boolean => intact.has(number) || voided(number);
+  const isAccountedFor = (number: number): boolean => intact.has(number) || voided(number);
   const durable = durableNumber(records, [...intact.values()], first);
 
   let kept = durable;
@@ -180,17 +180,17 @@ export function recover(records: Records): Verdict {
 
   const seen = blocks.reduce((highest, { number }) => Math.max(highest, number), kept);
   const found = { live, floor, below, hardState, nextNumber: seen + 1 };
-  const missing = missingRanges(first, durable, isThere);
+  const missing = missingRanges(first, durable, isAccountedFor);
   const highest = live.at(-1)?.number ?? first - 1;
   const lastMissing = missing.at(-1);
   if (lastMissing !== undefined && lastMissing.to > highest) {
     const why = `block ${durable} was durable, but the last block found is ${highest}`;
     return { kind: 'tail-lost', lost: lastMissing, why, ...openingWithoutTail(lastMissing.from, found) };
   }
-  const changed = blocks.some((block) => !block.intact && !block.torn && block.number > kept);
+  const hasCorruptBlock = blocks.some((block) => !block.intact && !block.torn && block.number > kept);
   // A group without a hard state never had a block, so the damaged bytes cannot be its own.
   const strayDamage = records.stray === 'damaged' && records.hardState.kind === 'found';
-  if (changed || strayDamage) {
+  if (hasCorruptBlock || strayDamage) {
     const lost = { from: kept + 1, to: Math.max(kept + 1, seen) };
     const why =
       'the data after the last intact block was corrupted after it was written, and may have been acknowledged';
@@ -272,20 +272,20 @@ export function voidedBy(
  */
 function durableNumber(records: Records, blocks: readonly IntactBlock[], first: number): number {
   const { floor } = records;
-  const floorTold = floor === null || floor === 'damaged' ? 0 : floor.durableNumber;
-  let durable = Math.max(first - 1, records.markedNumber, floorTold);
+  const durableAtFloor = floor === null || floor === 'damaged' ? 0 : floor.durableNumber;
+  let durable = Math.max(first - 1, records.markedNumber, durableAtFloor);
   for (const block of blocks) {
-    const told = block.voidFrom > 0 ? block.number - 1 : block.durableNumber;
-    if (told > durable) durable = told;
+    const durableAtBlock = block.voidFrom > 0 ? block.number - 1 : block.durableNumber;
+    if (durableAtBlock > durable) durable = durableAtBlock;
   }
   return durable;
 }
 
 /** Returns the maximal ranges of block numbers within `from` .. `to` (inclusive) that are missing. */
-function missingRanges(from: number, to: number, isThere: (number: number) => boolean): NumberRange[] {
+function missingRanges(from: number, to: number, isAccountedFor: (number: number) => boolean): NumberRange[] {
   const ranges: { from: number; to: number }[] = [];
   for (let number = from; number <= to; number += 1) {
-    if (isThere(number)) continue;
+    if (isAccountedFor(number)) continue;
     const last = ranges.at(-1);
     if (last !== undefined && last.to === number - 1) last.to = number;
     else ranges.push({ from: number, to: number });

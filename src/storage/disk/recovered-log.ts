@@ -15,7 +15,7 @@ import type { StoredBlock } from './stored-block.ts';
  * @throws Error if such a block cannot be read.
  */
 export async function recoveredLog(
-  by: { readonly backend: Backend; readonly work: Work },
+  reader: { readonly backend: Backend; readonly work: Work },
   blocks: LiveBlocks<StoredBlock>,
   known: {
     readonly hardState: HardState;
@@ -26,7 +26,7 @@ export async function recoveredLog(
   },
 ): Promise<RecoveredLog> {
   const range = { floorIndex: known.floor.index, lastIndex: known.lastIndex };
-  const configurations = await readConfigurations(by, blocks, range);
+  const configurations = await readConfigurations(reader, blocks, range);
   return { ...known, runs: blocks.runs(range), configurations };
 }
 
@@ -36,12 +36,12 @@ export async function recoveredLog(
  *
  * @throws Error if a block with a configuration entry cannot be read.
  */
-export async function latestKnown(
-  by: { readonly backend: Backend; readonly work: Work },
+export async function latestKnownConfiguration(
+  reader: { readonly backend: Backend; readonly work: Work },
   blocks: LiveBlocks<StoredBlock>,
   { floor, end }: { readonly floor: LogFloor; readonly end: { readonly index: Index } },
 ): Promise<Configuration | null> {
   const range = { floorIndex: floor.index, lastIndex: end.index };
-  const configurations = await readConfigurations(by, blocks, range);
+  const configurations = await readConfigurations(reader, blocks, range);
   return configurations.at(-1)?.configuration ?? floor.configuration;
 }

@@ -1,15 +1,15 @@
 import type { Configuration } from '../../raft/membership/configuration.ts';
 import type { CoveredDamage, LogDamage, SnapshotMeta } from '../contract.ts';
-import { persistently } from './backends/unreadable.ts';
+import { retryOnIoError } from './backends/unreadable.ts';
 import { coveredUpTo } from './covered-holes.ts';
 import { describeHoles, describeLostSnapshot } from './describe-verdict.ts';
 import { GroupLog } from './group-log.ts';
 import { isHole, lastBefore } from './live-blocks.ts';
-import { latestKnown, recoveredLog } from './recovered-log.ts';
+import { latestKnownConfiguration, recoveredLog } from './recovered-log.ts';
 import type { Shard } from './shard.ts';
 import { checkBlock } from './stored-block.ts';
 
-const nothing = { index: 0, term: 0, configuration: null } as const;
+const emptyStart = { index: 0, term: 0, configuration: null } as const;
 
 /**
  * Reopens a log that this storage instance has already used. Its state is still in memory, so nothing is
@@ -18,7 +18,7 @@ const nothing = { index: 0, term: 0, configuration: null } as const;
  *
  * @param snapshot - See `OpenLogOptions.snapshot`.
  */
-export async function reopenedLog(
+export async function reopenGroupLog(
   shard: Shard,
   log: GroupLog,
   snapshot: SnapshotMeta | null | undefined,
@@ -33,23 +33,23 @@ export async function reopenedLog(
   }
   for (const block of log.damaged) {
     // Check the block again, because the disk error may have been transient.
-    const isThere = await persistently(() => checkBlock(block, shard)).then(
+    const isReadable = await retryOnIoError(() => checkBlock(block, shard)).then(
       (read) => 'value' in read,
       () => false,
     );
-    if (!isThere) blocks.drop(block, end);
+    if (!isReadable) blocks.drop(block, end);
   }
   const isSnapshotLost = snapshot !== undefined && log.floor.index > (snapshot?.index ?? 0);
   if (isSnapshotLost) blocks.commit(log.floor);
   const covered = isSnapshotLost ? null : coveredOf(log, snapshot ?? null);
-  const start = isSnapshotLost || covered !== null ? (snapshot ?? nothing) : log.floor;
+  const start = isSnapshotLost || covered !== null ? (snapshot ?? emptyStart) : log.floor;
   const { index, term, configuration } = start;
   const holes = blocks.gaps({ floorIndex: index, lastIndex: end.index }).filter(isHole);
   const failed = (cause: unknown): never => {
     throw shard.fail(`a configuration of group ${group} cannot be read`, cause);
   };
   const known: Configuration | null = isSnapshotLost
-    ? await latestKnown(shard, blocks, { floor: log.floor, end }).catch(failed)
+    ? await latestKnownConfiguration(shard, blocks, { floor: log.floor, end }).catch(failed)
     : null;
   const why = isSnapshotLost ? `${describeLostSnapshot(log.floor)}; ` : '';
   const damage: LogDamage = {

@@ -41,10 +41,10 @@ export function replay<B extends { readonly header: ReplayedHeader }>(
   for (const [position, block] of live.entries()) {
     const { number, firstIndex, entryCount, predecessor, repairs } = block.header;
     if (!continues(block.header, end, { isFirst: position === 0, floorIndex })) {
-      blocks.lose(predecessor);
+      blocks.noteLostBlocks(predecessor);
       end = predecessor.index > floorIndex ? predecessor : atFloor(predecessor.number);
-    } else if (isNameless(end, floorIndex) && predecessor.index === end.index && predecessor.term > 0) {
-      blocks.name(predecessor);
+    } else if (hasUnknownTerm(end, floorIndex) && predecessor.index === end.index && predecessor.term > 0) {
+      blocks.notePosition(predecessor);
       end = predecessor;
     }
     if (repairs) {
@@ -65,7 +65,7 @@ export function replay<B extends { readonly header: ReplayedHeader }>(
  * Whether the term at the log's end is unknown, which happens when a block truncated the log inside a missing
  * range.
  */
-function isNameless({ index, term }: LogEnd, floorIndex: Index): boolean {
+function hasUnknownTerm({ index, term }: LogEnd, floorIndex: Index): boolean {
   return term === 0 && index > floorIndex;
 }
 
@@ -84,6 +84,6 @@ function continues(
   if (isFirst || predecessor.index <= floorIndex) {
     return firstIndex <= end.index + 1 || firstIndex + entryCount - 1 <= floorIndex;
   }
-  const agrees = predecessor.term === end.term || isNameless(end, floorIndex);
+  const agrees = predecessor.term === end.term || hasUnknownTerm(end, floorIndex);
   return predecessor.index === end.index && agrees && firstIndex <= end.index + 1;
 }

@@ -12,17 +12,17 @@ export async function scanShard(backend: Backend, name: string, options: ScanOpt
     return await closingOnFailure(backend, () => backend.scan(options));
   } catch (error) {
     if (!isDamagedDatabase(error)) throw error;
-    return unreadableShard(noDatabase(name, rootOf(error).message));
+    return unreadableShard(describeUnreadableDatabase(name, rootCause(error).message));
   }
 }
 
 /** Describes a missing shard folder, for an operator. */
-export function noFolder(name: string): string {
+export function describeMissingFolder(name: string): string {
   return `${name} is missing, along with all of its blocks`;
 }
 
 /** Describes a shard database that cannot be read, for an operator. */
-export function noDatabase(name: string, why: string): string {
+export function describeUnreadableDatabase(name: string, why: string): string {
   return `the database in ${name} cannot be read, so all of its blocks are missing: ${why}`;
 }
 
@@ -58,7 +58,7 @@ async function closingOnFailure<T>(backend: Backend, body: () => Promise<T>): Pr
 }
 
 /** Returns the innermost cause of an error, because abstract-level wraps the errors of LevelDB. */
-function rootOf(error: unknown): Error {
+function rootCause(error: unknown): Error {
   let root = error as Error;
   while (root.cause instanceof Error) root = root.cause;
   return root;

@@ -24,7 +24,7 @@ export class Scrub {
   #timer: TimerHandle | null = null;
   /** Ends the current rate-limiting pause early. */
   #resume: () => void = () => {};
-  #passing: Promise<void> = Promise.resolve();
+  #currentPass: Promise<void> = Promise.resolve();
   #stopped = false;
 
   constructor(clock: Clock, pace: ScrubPace, logs: () => readonly GroupLog[]) {
@@ -36,7 +36,7 @@ export class Scrub {
   start(): void {
     if (this.#stopped || this.#pace.intervalMs === 0) return;
     this.#timer = this.#clock.setTimer(this.#pace.intervalMs, () => {
-      this.#passing = this.#pass().then(() => this.start());
+      this.#currentPass = this.#pass().then(() => this.start());
     });
   }
 
@@ -45,11 +45,11 @@ export class Scrub {
     this.#stopped = true;
     if (this.#timer !== null) this.#clock.clearTimer(this.#timer);
     this.#resume();
-    await this.#passing;
+    await this.#currentPass;
   }
 
   async #pass(): Promise<void> {
-    let left = this.#pace.bytesPerSecond;
+    let budget = this.#pace.bytesPerSecond;
     for (const log of this.#logs()) {
       for (const piece of log.blocks.held()) {
         if (this.#stopped) return;
@@ -60,10 +60,10 @@ export class Scrub {
           this.#stopped = true;
           return;
         }
-        left -= piece.block.header.bodyLength;
-        while (left <= 0 && !this.#stopped) {
+        budget -= piece.block.header.bodyLength;
+        while (budget <= 0 && !this.#stopped) {
           await this.#pause();
-          left += this.#pace.bytesPerSecond;
+          budget += this.#pace.bytesPerSecond;
         }
       }
     }

@@ -28,7 +28,7 @@ export interface ShardHost {
   saveHardState(group: GroupId, hardState: HardState): Promise<void>;
   saveFloor(group: GroupId, floor: FloorRecord): Promise<void>;
   dropSnapshotsBelow(group: GroupId, index: Index): Promise<void>;
-  mark(group: GroupId, durableNumber: number): void;
+  advanceWatermark(group: GroupId, durableNumber: number): void;
   /** Returns a group's log, or null if it has not been opened by this storage instance. */
   logOf(group: GroupId): GroupLog | null;
   /**
@@ -39,7 +39,7 @@ export interface ShardHost {
    * Announces the durability watermark that will be set if the current commit succeeds, so that it can be
    * encoded early.
    */
-  prepareMark(group: GroupId, durableNumber: number): void;
+  prepareWatermark(group: GroupId, durableNumber: number): void;
   /** Returns the current time in milliseconds, for measuring `Commit.tookMs`. */
   now(): number;
   written(writes: number): void;

@@ -3,18 +3,18 @@ import type { GroupId } from '../../raft/identity.ts';
 import type { Entry, Index } from '../../raft/log/entry.ts';
 import type { LogFloor, RecoveredLog, WriteRequest } from '../contract.ts';
 import type { StorageFailed } from '../errors.ts';
-import { mistakeInRepair } from '../repair-mistake.ts';
+import { validateRepair } from '../repair-mistake.ts';
 import type { Backend, BlockLocation } from './backends/backend.ts';
 import { Batch, type Draft, type PendingWrite, pack } from './batch.ts';
 import { type SealedBlock, seal, sealPlain } from './block.ts';
 import { CommitMemory } from './commit-memory.ts';
 import { Compression } from './compression.ts';
 import { describeHoles } from './describe-verdict.ts';
-import { type EmptiedShard, emptyFiles, type Fill } from './empty-files.ts';
+import { type Fill, type ReclaimableShard, reclaimFiles } from './empty-files.ts';
 import type { FloorRecord } from './floor-file.ts';
 import type { GroupLog, LogShard } from './group-log.ts';
 import { lastBefore } from './live-blocks.ts';
-import { type NextBlock, placeOf, sealDrafts, termBefore } from './next-blocks.ts';
+import { type NextBlock, nextBlockPosition, sealDrafts, termBefore } from './next-blocks.ts';
 import { openRecordContent } from './open-record.ts';
 import { recoveredLog } from './recovered-log.ts';
 import type { ShardHost } from './shard-host.ts';
@@ -31,7 +31,7 @@ const PACKED_AHEAD = 2;
  */
 interface PendingFill {
   /** Runs the job, and returns a function that resolves its caller's promise. */
-  readonly make: () => Promise<() => void>;
+  readonly run: () => Promise<() => void>;
   readonly reject: (error: Error) => void;
 }
 
@@ -43,7 +43,7 @@ interface PendingFill {
  * A batch that can accept no more writes is encoded and compressed immediately. Its block headers depend on
  * the preceding blocks, so they are written only when the batch reaches the front of the queue.
  */
-export class Shard implements LogShard, EmptiedShard {
+export class Shard implements LogShard, ReclaimableShard {
   readonly backend: Backend;
   readonly #host: ShardHost;
   readonly #compression: Compression;
@@ -52,11 +52,11 @@ export class Shard implements LogShard, EmptiedShard {
   /** The queued jobs in execution order. New writes may join the last one. */
   #queue: (Batch | PendingFill)[] = [];
   /** The number of writes in the commit that is in progress. */
-  #underWay = 0;
+  #inFlight = 0;
   #running: Promise<void> | null = null;
   #compaction: Promise<void> = Promise.resolve();
-  #willEmptyFiles = false;
-  isEnding = false;
+  #isReclaimScheduled = false;
+  isClosing = false;
 
   constructor(backend: Backend, host: ShardHost) {
     this.backend = backend;
@@ -94,7 +94,7 @@ export class Shard implements LogShard, EmptiedShard {
   }
 
   get pending(): number {
-    return this.#queue.reduce((sum, turn) => sum + requestsOf(turn).length, this.#underWay);
+    return this.#queue.reduce((sum, job) => sum + requestsOf(job).length, this.#inFlight);
   }
 
   fail(what: string, cause: unknown): StorageFailed {
@@ -118,17 +118,17 @@ export class Shard implements LogShard, EmptiedShard {
     const { failure } = this.#host;
     if (failure !== null) return Promise.reject(failure);
     return new Promise((resolve, reject) => {
-      const make = async (): Promise<() => void> => {
+      const run = async (): Promise<() => void> => {
         const result = await fill();
         return () => resolve(result);
       };
-      this.#queue.push({ make, reject });
+      this.#queue.push({ run, reject });
       this.#running ??= this.#run();
     });
   }
 
   /** Writes the pending open records of the given logs with one append. Call it only from a queued job. */
-  async begin(logs: readonly GroupLog[]): Promise<void> {
+  async writeOpenRecords(logs: readonly GroupLog[]): Promise<void> {
     const records: { readonly log: GroupLog; readonly cutFrom: Index; readonly block: SealedBlock }[] = [];
     let commitOffset = 0;
     for (const log of logs) {
@@ -153,7 +153,7 @@ export class Shard implements LogShard, EmptiedShard {
         cutFrom > log.end.index
           ? { ...log.end, number }
           : { number, index: cutFrom - 1, term: termBefore(log, cutFrom) };
-      this.#host.mark(log.group, number);
+      this.#host.advanceWatermark(log.group, number);
     }
   }
 
@@ -166,10 +166,14 @@ export class Shard implements LogShard, EmptiedShard {
     let commitOffset = 0;
     for (const { log, entries } of fills) {
       const body = await pack({ log, entries }, this.#compression);
-      const place = placeOf(log, { firstIndex: entries[0]?.index ?? 0, repairs: true, commitOffset });
-      const block = seal(place, body, this.#host.seed);
+      const blockPosition = nextBlockPosition(log, {
+        firstIndex: entries[0]?.index ?? 0,
+        repairs: true,
+        commitOffset,
+      });
+      const block = seal(blockPosition, body, this.#host.seed);
       log.nextNumber += 1;
-      log.end = { ...log.end, number: place.number };
+      log.end = { ...log.end, number: blockPosition.number };
       sealed.push({ log, block });
       commitOffset += block.bytes.length;
     }
@@ -191,7 +195,7 @@ export class Shard implements LogShard, EmptiedShard {
         this.#host.fail('data made obsolete by a snapshot could not be deleted', cause);
       }
     });
-    this.#emptyFilesSoon();
+    this.#scheduleReclaim();
   }
 
   /**
@@ -199,7 +203,7 @@ export class Shard implements LogShard, EmptiedShard {
    * file reclamation permanently.
    */
   async idle(): Promise<void> {
-    this.isEnding = true;
+    this.isClosing = true;
     await this.#running;
     await this.#compaction;
   }
@@ -209,16 +213,16 @@ export class Shard implements LogShard, EmptiedShard {
    * commit.
    */
   rejectQueued(failure: StorageFailed): void {
-    for (const turn of this.#queue.splice(0)) for (const { reject } of requestsOf(turn)) reject(failure);
+    for (const job of this.#queue.splice(0)) for (const { reject } of requestsOf(job)) reject(failure);
   }
 
   /** Schedules file reclamation after all pending deletions, so that it runs once for several compactions. */
-  #emptyFilesSoon(): void {
-    if (this.#willEmptyFiles) return;
-    this.#willEmptyFiles = true;
+  #scheduleReclaim(): void {
+    if (this.#isReclaimScheduled) return;
+    this.#isReclaimScheduled = true;
     this.#compaction = this.#compaction.then(async () => {
-      this.#willEmptyFiles = false;
-      await emptyFiles(this).catch((cause: unknown) => {
+      this.#isReclaimScheduled = false;
+      await reclaimFiles(this).catch((cause: unknown) => {
         this.#host.fail('mostly obsolete segment files could not be reclaimed', cause);
       });
     });
@@ -242,8 +246,8 @@ export class Shard implements LogShard, EmptiedShard {
     for (let position = 0; position < PACKED_AHEAD && position < queue.length; position += 1) {
       const batch = queue[position];
       if (!(batch instanceof Batch)) continue;
-      const isJoined = position === queue.length - 1 && !batch.isFull;
-      if (!isJoined) batch.pack(this.#compression);
+      const isStillOpen = position === queue.length - 1 && !batch.isFull;
+      if (!isStillOpen) batch.pack(this.#compression);
     }
   }
 
@@ -255,36 +259,36 @@ export class Shard implements LogShard, EmptiedShard {
   async #run(): Promise<void> {
     // Yield once, so that all writes submitted in the same synchronous run share the first commit.
     await null;
-    for (let turn = this.#queue.shift(); turn !== undefined; turn = this.#queue.shift()) {
+    for (let job = this.#queue.shift(); job !== undefined; job = this.#queue.shift()) {
       try {
-        const tell = await this.#beginTurn(turn);
+        const resolveJob = await this.#startJob(job);
         this.#memory?.release();
         // Resolve even if another shard has failed in the meantime, because this commit is durable.
-        this.#underWay = 0;
-        tell();
+        this.#inFlight = 0;
+        resolveJob();
       } catch (cause) {
-        this.#failTurn(turn, cause);
+        this.#failJob(job, cause);
       }
     }
     this.#running = null;
   }
 
   /** Starts a job. When it is done, the result is a function that resolves its callers' promises. */
-  #beginTurn(turn: Batch | PendingFill): Promise<() => void> {
-    this.#underWay = requestsOf(turn).length;
-    if (turn instanceof Batch) turn.pack(this.#compression, this.#memory?.take);
+  #startJob(job: Batch | PendingFill): Promise<() => void> {
+    this.#inFlight = requestsOf(job).length;
+    if (job instanceof Batch) job.pack(this.#compression, this.#memory?.allocate);
     this.#packAhead();
-    return turn instanceof Batch ? this.#commit(turn) : turn.make();
+    return job instanceof Batch ? this.#commit(job) : job.run();
   }
 
-  #failTurn(turn: Batch | PendingFill, cause: unknown): void {
+  #failJob(job: Batch | PendingFill, cause: unknown): void {
     const failure = this.#host.fail('a write or sync failed, so what reached the disk is unknown', cause);
-    this.#underWay = 0;
-    for (const { reject } of requestsOf(turn)) reject(failure);
+    this.#inFlight = 0;
+    for (const { reject } of requestsOf(job)) reject(failure);
   }
 
   async #commit(batch: Batch): Promise<() => void> {
-    if (batch.drafts.some(needsMoreThanItsBlock)) await this.#writeWhatGoesFirst(batch.drafts);
+    if (batch.drafts.some(hasPrerequisites)) await this.#writePrerequisites(batch.drafts);
     if (batch.packing !== null) await batch.packing;
     const sealed = sealDrafts(batch.drafts, this.#host.seed);
     if (sealed.length > 0) await this.#append(sealed);
@@ -293,31 +297,31 @@ export class Shard implements LogShard, EmptiedShard {
     return batch.resolve;
   }
 
-  async #writeWhatGoesFirst(drafts: readonly Draft[]): Promise<void> {
+  async #writePrerequisites(drafts: readonly Draft[]): Promise<void> {
     // A block is submitted only after the hard state of its term is durable. A block with a higher term than
     // the hard state then proves that the hard state was lost, so recovery never has to guess a vote.
     await Promise.all(
       drafts.map(({ log, hardState }) => hardState && this.#host.saveHardState(log.group, hardState)),
     );
     for (const { log, hardState } of drafts) log.hardState = hardState ?? log.hardState;
-    await this.begin(drafts.map(({ log }) => log));
+    await this.writeOpenRecords(drafts.map(({ log }) => log));
   }
 
   async #repair(log: GroupLog, entries: readonly Entry[]): Promise<RecoveredLog | null> {
     const last = entries.at(-1)?.index ?? 0;
     const hole = log.holes().find(({ from, to }) => from <= last && last <= to);
     if (hole === undefined) return null;
-    const mistake = mistakeInRepair(entries, hole, log.termAt(hole.from - 1));
-    if (mistake !== null) throw this.#host.fail(mistake, undefined);
-    await this.begin([log]);
+    const problem = validateRepair(entries, hole, log.termAt(hole.from - 1));
+    if (problem !== null) throw this.#host.fail(problem, undefined);
+    await this.writeOpenRecords([log]);
     await this.fill([{ log, entries }]);
-    const recovered = await this.#whatIsKnownOf(log);
+    const recovered = await this.#currentStateOf(log);
     log.onRepaired(recovered);
     this.#host.written(1);
     return recovered;
   }
 
-  async #whatIsKnownOf(log: GroupLog): Promise<RecoveredLog> {
+  async #currentStateOf(log: GroupLog): Promise<RecoveredLog> {
     const { hardState, floor, end } = log;
     const holes = log.holes();
     const report = `${log.label}: ${describeHoles(holes, { end, missing: [] })}`;
@@ -332,11 +336,11 @@ export class Shard implements LogShard, EmptiedShard {
 
   #append(sealed: readonly NextBlock[]): Promise<void> {
     const beganAt = this.#host.now();
-    const prepareMarks = (): void => {
-      for (const { log, block } of sealed) this.#host.prepareMark(log.group, block.header.number);
+    const prepareWatermarks = (): void => {
+      for (const { log, block } of sealed) this.#host.prepareWatermark(log.group, block.header.number);
     };
     return this.backend
-      .append(sealed.map(blockOf), prepareMarks)
+      .append(sealed.map(blockOf), prepareWatermarks)
       .then((locations) => this.#onDurable(sealed, locations, this.#host.now() - beganAt));
   }
 
@@ -354,7 +358,7 @@ export class Shard implements LogShard, EmptiedShard {
       log.durableNumber = block.header.number;
       bytes += block.bytes.length;
       rawBytes += block.bytes.length - block.header.bodyLength + block.header.rawLength;
-      this.#host.mark(log.group, block.header.number);
+      this.#host.advanceWatermark(log.group, block.header.number);
     }
     this.#host.synced({ blocks: sealed.length, bytes, rawBytes, tookMs });
   }
@@ -385,10 +389,10 @@ export class Shard implements LogShard, EmptiedShard {
 
 const blockOf = ({ block }: NextBlock): SealedBlock => block;
 
-const needsMoreThanItsBlock = ({ log, hardState }: Draft): boolean =>
+const hasPrerequisites = ({ log, hardState }: Draft): boolean =>
   hardState !== null || log.openRecord !== null;
 
 /** Returns the requests that are waiting for a job. */
-function requestsOf(turn: Batch | PendingFill): readonly { readonly reject: (error: Error) => void }[] {
-  return turn instanceof Batch ? turn.writes : [turn];
+function requestsOf(job: Batch | PendingFill): readonly { readonly reject: (error: Error) => void }[] {
+  return job instanceof Batch ? job.writes : [job];
 }

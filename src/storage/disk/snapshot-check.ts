@@ -1,14 +1,14 @@
 import { sha256 } from '../../doors/digest.ts';
 import type { SnapshotMeta } from '../contract.ts';
-import { ContentSums } from './content-sums.ts';
+import { ContentChecksums } from './content-sums.ts';
 import { contentOffset, readSnapshotRecord, snapshotName } from './snapshot-record.ts';
 
 const READ_BYTES = 1024 * 1024;
 
 export type CheckedSnapshot =
-  | { readonly isWhole: true; readonly meta: SnapshotMeta; readonly sums: ContentSums }
+  | { readonly isIntact: true; readonly meta: SnapshotMeta; readonly sums: ContentChecksums }
   /** A damaged snapshot. `meta` is its metadata record, or null if that is unreadable too. */
-  | { readonly isWhole: false; readonly meta: SnapshotMeta | null; readonly why: string };
+  | { readonly isIntact: false; readonly meta: SnapshotMeta | null; readonly why: string };
 
 /**
  * Verifies a snapshot file: its metadata record must match its name, and its entire content must match the
@@ -19,27 +19,27 @@ export async function checkSnapshot(
   seed: number,
   read: (offset: number, length: number) => Promise<Uint8Array>,
 ): Promise<CheckedSnapshot> {
-  const changed = (meta: SnapshotMeta | null, why: string): CheckedSnapshot => ({
-    isWhole: false,
+  const corrupt = (meta: SnapshotMeta | null, why: string): CheckedSnapshot => ({
+    isIntact: false,
     meta,
     why,
   });
   const meta = await readSnapshotRecord(read, seed);
-  if (meta === null) return changed(null, 'its metadata record cannot be read');
+  if (meta === null) return corrupt(null, 'its metadata record cannot be read');
   if (snapshotName(meta) !== name)
-    return changed(meta, `its metadata record belongs to ${snapshotName(meta)}`);
+    return corrupt(meta, `its metadata record belongs to ${snapshotName(meta)}`);
   const contentAt = contentOffset(meta);
   const digest = sha256();
-  const sums = new ContentSums();
+  const sums = new ContentChecksums();
   for (let offset = 0; offset < meta.size; offset += READ_BYTES) {
     const length = Math.min(READ_BYTES, meta.size - offset);
     const bytes = await read(contentAt + offset, length);
     if (bytes.length < length)
-      return changed(meta, `it ends at byte ${offset + bytes.length} of ${meta.size}`);
+      return corrupt(meta, `it ends at byte ${offset + bytes.length} of ${meta.size}`);
     digest.update(bytes);
     sums.add(bytes);
   }
   return digest.finish() === meta.digest
-    ? { isWhole: true, meta, sums }
-    : changed(meta, 'its digest does not match');
+    ? { isIntact: true, meta, sums }
+    : corrupt(meta, 'its digest does not match');
 }

@@ -6,19 +6,19 @@ import type { LogPosition, SnapshotStorage } from '../contract.ts';
 import { SnapshotDamaged, SnapshotMismatch, StorageFailed } from '../errors.ts';
 import { type ExpectedContent, refuseLongerContent, refuseOtherContent } from '../expected-content.ts';
 import { rangeWithin, type SnapshotRange } from '../snapshot-range.ts';
-import type { ContentSums } from './content-sums.ts';
+import type { ContentChecksums } from './content-sums.ts';
 import { encodeRecord } from './record.ts';
 import { checkSnapshot } from './snapshot-check.ts';
 import {
   contentOffset,
   isSnapshotName,
-  placeOfName,
+  parseSnapshotName,
   readSnapshotRecord,
-  type SnapshotPlace,
+  type SnapshotPosition,
   snapshotName,
 } from './snapshot-record.ts';
 
-const ASIDE = '.new';
+const TEMP_SUFFIX = '.new';
 /**
  * A snapshot is synced each time this many bytes are written, because one sync of gigabytes would delay the
  * log's syncs.
@@ -50,7 +50,7 @@ export class SnapshotFiles implements SnapshotStorage {
    */
   #damagedAhead: LogPosition | null = null;
   /** The per-piece checksums of the verified snapshots, by file name. */
-  readonly #sums = new Map<string, { readonly meta: SnapshotMeta; readonly sums: ContentSums }>();
+  readonly #sums = new Map<string, { readonly meta: SnapshotMeta; readonly sums: ContentChecksums }>();
   /** The highest durable compaction point passed to `dropBelow`. */
   #floor: Index = 0;
   /** The file name of the most recently read snapshot. */
@@ -58,22 +58,22 @@ export class SnapshotFiles implements SnapshotStorage {
   readonly #held = new Set<{ readonly name: string }>();
   /** The snapshot writes that have not resolved yet. Pruning does not delete their files. */
   readonly #writes = new Set<{ readonly name: string }>();
-  #thinning: Promise<void> = Promise.resolve();
+  #pruning: Promise<void> = Promise.resolve();
   #folderIsDurable = false;
   #cleared: Promise<void> | null = null;
-  #asides = 0;
+  #tempCount = 0;
   /**
    * The number of renames so far; `#durableRenames` counts the synced ones. It starts at 1 because an earlier
    * process may have left an unsynced rename.
    */
   #renames = 1;
   #durableRenames = 0;
-  readonly #underWay = new Set<Promise<unknown>>();
+  readonly #inFlight = new Set<Promise<unknown>>();
 
   /** `options.failure` returns the error to reject with once the storage has failed or is closed. */
   constructor(
     disk: Disk,
-    place: {
+    options: {
       readonly directory: string;
       /** The initial value of this storage's record checksums. */
       readonly seed: number;
@@ -81,9 +81,9 @@ export class SnapshotFiles implements SnapshotStorage {
     },
   ) {
     this.#disk = disk;
-    this.#directory = place.directory;
-    this.#seed = place.seed;
-    this.#failure = place.failure;
+    this.#directory = options.directory;
+    this.#seed = options.seed;
+    this.#failure = options.failure;
   }
 
   async latest(): Promise<SnapshotMeta | null> {
@@ -92,7 +92,7 @@ export class SnapshotFiles implements SnapshotStorage {
     for (const name of (await this.#names()).reverse()) {
       if (this.#verified !== null && snapshotName(this.#verified) === name) return this.#verified;
       const meta = await this.#verify(name);
-      if (meta === 'changed') this.#damagedAhead ??= placeOfName(name);
+      if (meta === 'changed') this.#damagedAhead ??= parseSnapshotName(name);
       if (meta === 'missing' || meta === 'changed') continue;
       this.#verified = meta;
       return meta;
@@ -115,8 +115,8 @@ export class SnapshotFiles implements SnapshotStorage {
     if (![...this.#held].some((hold) => hold.name === name)) this.#lastRead = name;
     const file = await this.#openIfThere(name);
     if (file === null) throw new SnapshotMismatch(`${this.#path(name)} is no longer retained`);
-    return closing(file, async () => {
-      if (!(await this.#holds(file, meta))) {
+    return withFile(file, async () => {
+      if (!(await this.#isFileOf(file, meta))) {
         throw new SnapshotMismatch(`${this.#path(name)} is not the snapshot with digest ${meta.digest}`);
       }
       return this.#readContent(file, meta, { offset, length });
@@ -128,18 +128,18 @@ export class SnapshotFiles implements SnapshotStorage {
     const name = snapshotName(meta);
     const known = this.#sums.get(name);
     const sums = known !== undefined && sameSnapshot(known.meta, meta) ? known.sums : null;
-    const wider = length === 0 || sums === null ? range : sums.around(range);
+    const wider = length === 0 || sums === null ? range : sums.alignRange(range);
     const bytes = await this.#step(`reading ${name}`, () =>
       file.read(contentOffset(meta) + wider.offset, wider.length),
     );
     const first = offset - wider.offset;
-    const isThere = bytes.length >= first + length;
-    const isRight = sums === null || (bytes.length === wider.length && sums.match(wider.offset, bytes));
-    if (isThere && isRight) return bytes.subarray(first, first + length);
+    const isComplete = bytes.length >= first + length;
+    const isIntact = sums === null || (bytes.length === wider.length && sums.match(wider.offset, bytes));
+    if (isComplete && isIntact) return bytes.subarray(first, first + length);
     // Clear the cached verification, so that the next call to `latest` reads the whole snapshot again.
     if (this.#verified !== null && sameSnapshot(this.#verified, meta)) this.#verified = null;
     throw new SnapshotDamaged(
-      isThere
+      isComplete
         ? `${this.#path(name)} was corrupted after it was written, in or near bytes ${offset} to ${offset + length} of its content`
         : `${this.#path(name)} ends before byte ${offset + length} of its content`,
     );
@@ -150,12 +150,12 @@ export class SnapshotFiles implements SnapshotStorage {
     this.#held.add(hold);
     const release = (): void => {
       // Prune in the background. Files that cannot be deleted now are deleted by a later prune.
-      if (this.#held.delete(hold)) this.#thin().catch(() => {});
+      if (this.#held.delete(hold)) this.#prune().catch(() => {});
     };
     try {
       // A prune that started before this hold may still delete the file. If the file exists afterwards, it
       // will stay.
-      await this.#thinning.catch(() => {});
+      await this.#pruning.catch(() => {});
       await this.read(meta, { offset: 0, length: 0 });
     } catch (error) {
       release();
@@ -165,7 +165,7 @@ export class SnapshotFiles implements SnapshotStorage {
   }
 
   async write(
-    at: SnapshotPlace,
+    at: SnapshotPosition,
     chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
     expected?: ExpectedContent,
   ): Promise<SnapshotMeta> {
@@ -175,7 +175,7 @@ export class SnapshotFiles implements SnapshotStorage {
       const meta = await this.#write(write.name, { at, chunks, expected });
       if (this.#verified !== null && snapshotName(this.#verified) >= write.name) return meta;
       this.#verified = meta;
-      await this.#thin();
+      await this.#prune();
       return meta;
     } finally {
       this.#writes.delete(write);
@@ -185,14 +185,14 @@ export class SnapshotFiles implements SnapshotStorage {
   /** Deletes the snapshots below a newly durable compaction point, but never the only intact one. */
   async dropBelow(index: Index): Promise<void> {
     this.#floor = Math.max(this.#floor, index);
-    await this.#thin();
+    await this.#prune();
   }
 
   /**
    * Resolves when the disk operations in flight have settled. No new ones start once the storage has failed.
    */
   async idle(): Promise<void> {
-    await Promise.allSettled([...this.#underWay]);
+    await Promise.allSettled([...this.#inFlight]);
   }
 
   /**
@@ -225,7 +225,7 @@ export class SnapshotFiles implements SnapshotStorage {
   }
 
   async #removeLeftovers(): Promise<void> {
-    for (const name of (await this.#list()) ?? []) if (name.endsWith(ASIDE)) await this.#remove(name);
+    for (const name of (await this.#list()) ?? []) if (name.endsWith(TEMP_SUFFIX)) await this.#remove(name);
   }
 
   async #syncNames(): Promise<void> {
@@ -237,18 +237,18 @@ export class SnapshotFiles implements SnapshotStorage {
   async #write(name: string, content: NewContent): Promise<SnapshotMeta> {
     await this.#makeFolder();
     await this.#prepare();
-    this.#asides += 1;
-    const aside = `${name}.${this.#asides}${ASIDE}`;
+    this.#tempCount += 1;
+    const tempName = `${name}.${this.#tempCount}${TEMP_SUFFIX}`;
     let meta: SnapshotMeta;
     try {
-      const file = await this.#step(`opening ${aside}`, () =>
-        this.#disk.open(this.#path(aside), { create: true }),
+      const file = await this.#step(`opening ${tempName}`, () =>
+        this.#disk.open(this.#path(tempName), { create: true }),
       );
-      meta = await closing(file, () => this.#stream(file, content));
-      await this.#rename(aside, name);
+      meta = await withFile(file, () => this.#stream(file, content));
+      await this.#rename(tempName, name);
     } catch (error) {
       // If this fails, the temporary file is deleted at the next open.
-      await this.#remove(aside).catch(() => {});
+      await this.#remove(tempName).catch(() => {});
       throw error;
     }
     await this.#syncNames();
@@ -265,9 +265,9 @@ export class SnapshotFiles implements SnapshotStorage {
   }
 
   /** Deletes unneeded snapshots. Runs are serialized, because two could try to delete the same file. */
-  #thin(): Promise<void> {
-    this.#thinning = this.#thinning.catch(() => {}).then(() => this.#removeSuperfluous());
-    return this.#thinning;
+  #prune(): Promise<void> {
+    this.#pruning = this.#pruning.catch(() => {}).then(() => this.#removeSuperfluous());
+    return this.#pruning;
   }
 
   /**
@@ -315,11 +315,11 @@ export class SnapshotFiles implements SnapshotStorage {
     return meta;
   }
 
-  #rename(aside: string, name: string): Promise<void> {
-    return this.#step(`renaming ${aside}`, () => {
+  #rename(tempName: string, name: string): Promise<void> {
+    return this.#step(`renaming ${tempName}`, () => {
       this.#renames += 1;
       if (this.#verified !== null && snapshotName(this.#verified) === name) this.#verified = null;
-      return this.#disk.rename(this.#path(aside), this.#path(name));
+      return this.#disk.rename(this.#path(tempName), this.#path(name));
     });
   }
 
@@ -327,18 +327,18 @@ export class SnapshotFiles implements SnapshotStorage {
   async #verify(name: string): Promise<SnapshotMeta | 'missing' | 'changed'> {
     const file = await this.#openIfThere(name);
     if (file === null) return 'missing';
-    const checked = await closing(file, () =>
+    const checked = await withFile(file, () =>
       checkSnapshot(name, this.#seed, (offset, length) =>
         this.#step(`reading ${name}`, () => file.read(offset, length)),
       ),
     );
-    if (!checked.isWhole) return 'changed';
+    if (!checked.isIntact) return 'changed';
     this.#sums.set(name, checked);
     return checked.meta;
   }
 
   /** Whether an open file holds exactly this snapshot, and not a replacement with the same index and term. */
-  async #holds(file: DiskFile, meta: SnapshotMeta): Promise<boolean> {
+  async #isFileOf(file: DiskFile, meta: SnapshotMeta): Promise<boolean> {
     const known = this.#verified;
     if (known !== null && sameSnapshot(known, meta)) return true;
     const found = await this.#recordOf(file);
@@ -375,18 +375,18 @@ export class SnapshotFiles implements SnapshotStorage {
    * Runs one disk operation and wraps its error in StorageFailed. Throws without running it once the storage
    * has failed or is closed.
    */
-  async #step<T>(what: string, take: () => Promise<T>): Promise<T> {
+  async #step<T>(what: string, operation: () => Promise<T>): Promise<T> {
     const failure = this.#failure();
     if (failure !== null) throw failure;
-    const step = take();
-    this.#underWay.add(step);
+    const step = operation();
+    this.#inFlight.add(step);
     try {
       return await step;
     } catch (cause) {
       const why = cause instanceof Error ? cause.message : String(cause);
       throw new StorageFailed(`${this.#directory}: ${what} failed: ${why}`, { cause });
     } finally {
-      this.#underWay.delete(step);
+      this.#inFlight.delete(step);
     }
   }
 
@@ -396,12 +396,12 @@ export class SnapshotFiles implements SnapshotStorage {
 }
 
 interface NewContent {
-  readonly at: SnapshotPlace;
+  readonly at: SnapshotPosition;
   readonly chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
   readonly expected: ExpectedContent | undefined;
 }
 
-async function closing<T>(file: DiskFile, body: () => Promise<T>): Promise<T> {
+async function withFile<T>(file: DiskFile, body: () => Promise<T>): Promise<T> {
   try {
     return await body();
   } finally {

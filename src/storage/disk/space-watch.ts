@@ -7,12 +7,12 @@ import type { FileStorageSettings } from './file-storage-settings.ts';
  * The interval between free-space checks. While the disk is nearly full a timer drives them, since there may
  * be no writes.
  */
-const ASK_EVERY_MS = 1_000;
+const POLL_INTERVAL_MS = 1_000;
 /** However little space is left, writes trigger a check at most once per 1/64 of the reserve written. */
-const ASK_OFTENEST = 64;
+const POLLS_PER_RESERVE_MAX = 64;
 const RESERVE_BYTES = 128 * 1024 * 1024;
 /** The default reserve is at most the disk size divided by this. */
-const RESERVE_OF_DISK = 20;
+const RESERVE_DISK_DIVISOR = 20;
 
 /**
  * Monitors the free space on the storage's disk, so that a shortage is known before a write fails. Writes
@@ -26,36 +26,36 @@ export class SpaceWatch {
   readonly #directory: string;
   /** The configured reserve, or null for the default. */
   readonly #reserveBytes: number | null;
-  readonly #tell: (space: StorageSpace) => void;
+  readonly #onSpace: (space: StorageSpace) => void;
   #nearlyFull = false;
-  #isAsking = false;
+  #isPolling = false;
   #isStopped = false;
   #timer: TimerHandle | null = null;
   /** The time at which the last check finished. */
-  #answeredAt: number;
+  #polledAt: number;
   #bytesSince = 0;
-  #askAfterBytes = Number.POSITIVE_INFINITY;
+  #pollAfterBytes = Number.POSITIVE_INFINITY;
 
   constructor(
-    settings: Pick<FileStorageSettings, 'directory' | 'reserveBytes' | 'doors'>,
-    tell: (space: StorageSpace) => void,
+    settings: Pick<FileStorageSettings, 'directory' | 'reserveBytes' | 'platform'>,
+    onSpace: (space: StorageSpace) => void,
   ) {
-    this.#disk = settings.doors.disk;
-    this.#clock = settings.doors.clock;
+    this.#disk = settings.platform.disk;
+    this.#clock = settings.platform.clock;
     this.#directory = settings.directory;
     this.#reserveBytes = settings.reserveBytes;
-    this.#tell = tell;
-    this.#answeredAt = this.#clock.now();
-    this.#ask();
+    this.#onSpace = onSpace;
+    this.#polledAt = this.#clock.now();
+    this.#poll();
   }
 
   /** Records that `bytes` were written to the disk, and starts a check if one is due. */
   written(bytes: number): void {
     this.#bytesSince += bytes;
-    if (this.#isAsking || this.#isStopped) return;
+    if (this.#isPolling || this.#isStopped) return;
     const isDue =
-      this.#bytesSince >= this.#askAfterBytes || this.#clock.now() - this.#answeredAt >= ASK_EVERY_MS;
-    if (isDue) this.#ask();
+      this.#bytesSince >= this.#pollAfterBytes || this.#clock.now() - this.#polledAt >= POLL_INTERVAL_MS;
+    if (isDue) this.#poll();
   }
 
   stop(): void {
@@ -64,28 +64,28 @@ export class SpaceWatch {
     this.#timer = null;
   }
 
-  #ask(): void {
-    this.#isAsking = true;
+  #poll(): void {
+    this.#isPolling = true;
     // Bytes written from now on may be counted twice, which only makes the next check slightly early.
     this.#bytesSince = 0;
     this.#disk.space(this.#directory).then(
-      ({ freeBytes, totalBytes }) => this.#answered(freeBytes, totalBytes),
+      ({ freeBytes, totalBytes }) => this.#onMeasured(freeBytes, totalBytes),
       // If the disk cannot report its free space, the previous state is kept.
-      () => this.#asked(),
+      () => this.#finishPoll(),
     );
   }
 
-  #answered(freeBytes: number, totalBytes: number): void {
+  #onMeasured(freeBytes: number, totalBytes: number): void {
     if (this.#isStopped) return;
     const reserveBytes =
-      this.#reserveBytes ?? Math.min(RESERVE_BYTES, Math.floor(totalBytes / RESERVE_OF_DISK));
+      this.#reserveBytes ?? Math.min(RESERVE_BYTES, Math.floor(totalBytes / RESERVE_DISK_DIVISOR));
     // Require 1.5 times the reserve to recover. Without this hysteresis the state would flip with every
     // deleted file.
     const enoughBytes = reserveBytes + Math.ceil(reserveBytes / 2);
     this.#nearlyFull = freeBytes < (this.#nearlyFull ? enoughBytes : reserveBytes);
-    this.#askAfterBytes = Math.max(freeBytes - reserveBytes, reserveBytes / ASK_OFTENEST);
-    this.#asked();
-    this.#tell({
+    this.#pollAfterBytes = Math.max(freeBytes - reserveBytes, reserveBytes / POLLS_PER_RESERVE_MAX);
+    this.#finishPoll();
+    this.#onSpace({
       directory: this.#directory,
       freeBytes,
       reserveBytes,
@@ -94,16 +94,16 @@ export class SpaceWatch {
     });
   }
 
-  #asked(): void {
-    this.#isAsking = false;
-    this.#answeredAt = this.#clock.now();
-    if (this.#nearlyFull && !this.#isStopped) this.#askLater();
+  #finishPoll(): void {
+    this.#isPolling = false;
+    this.#polledAt = this.#clock.now();
+    if (this.#nearlyFull && !this.#isStopped) this.#schedulePoll();
   }
 
-  #askLater(): void {
-    this.#timer ??= this.#clock.setTimer(ASK_EVERY_MS, () => {
+  #schedulePoll(): void {
+    this.#timer ??= this.#clock.setTimer(POLL_INTERVAL_MS, () => {
       this.#timer = null;
-      if (!this.#isAsking) this.#ask();
+      if (!this.#isPolling) this.#poll();
     });
   }
 }

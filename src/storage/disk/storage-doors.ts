@@ -13,7 +13,7 @@ import type { Work } from '../../doors/work.ts';
  * The platform interfaces through which a file storage accesses time, randomness, disk, worker threads and
  * LevelDB.
  */
-export interface StorageDoors {
+export interface StoragePlatform {
   readonly clock: Clock;
   readonly random: Random;
   readonly disk: Disk;
@@ -22,7 +22,7 @@ export interface StorageDoors {
 }
 
 /** Returns the real Node.js implementations of the storage's platform interfaces. */
-export function nodeStorageDoors(): StorageDoors {
+export function nodeStoragePlatform(): StoragePlatform {
   return {
     clock: nodeClock(),
     random: nodeRandom(),
@@ -31,3 +31,9 @@ export function nodeStorageDoors(): StorageDoors {
     openDatabase: nodeOpenDatabase(),
   };
 }
+
+/** @deprecated Use `StoragePlatform`. */
+export type StorageDoors = StoragePlatform;
+
+/** @deprecated Use `nodeStoragePlatform`. */
+export const nodeStorageDoors: () => StoragePlatform = nodeStoragePlatform;

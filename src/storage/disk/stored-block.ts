@@ -1,7 +1,7 @@
 import type { Work } from '../../doors/work.ts';
 import type { Entry } from '../../raft/log/entry.ts';
 import type { Backend, BlockLocation } from './backends/backend.ts';
-import { bodyIsIntact, isWhole, readEntries } from './block.ts';
+import { bodyIsIntact, isIntactBlock, readEntries } from './block.ts';
 import type { BlockHeader } from './block-header.ts';
 
 /** The header and location of a block that was intact when it was scanned or written. */
@@ -21,10 +21,11 @@ export interface StoredBlock {
 export async function entriesOf(
   block: StoredBlock,
   { backend, work }: { readonly backend: Backend; readonly work: Work },
-  ahead?: Buffer,
+  prefetched?: Buffer,
 ): Promise<Entry[]> {
   const isIntact = (found: Buffer): boolean => bodyIsIntact(block.header, found);
-  const bytes = ahead !== undefined && isIntact(ahead) ? ahead : await bytesOf(block, backend, isIntact);
+  const bytes =
+    prefetched !== undefined && isIntact(prefetched) ? prefetched : await bytesOf(block, backend, isIntact);
   return readEntries(block.header, bytes, work);
 }
 
@@ -37,7 +38,7 @@ export async function checkBlock(
   block: StoredBlock,
   { backend, seed }: { readonly backend: Backend; readonly seed: number },
 ): Promise<void> {
-  await bytesOf(block, backend, (found) => isWhole(block, found, seed));
+  await bytesOf(block, backend, (found) => isIntactBlock(block, found, seed));
 }
 
 async function bytesOf(
@@ -49,9 +50,9 @@ async function bytesOf(
     const bytes = await backend.read(location);
     if (isIntact(bytes)) return bytes;
   } catch (error) {
-    await backend.doubt(location);
+    await backend.flagDamaged(location);
     throw error;
   }
-  await backend.doubt(location);
+  await backend.flagDamaged(location);
   throw new Error('the block checksum does not match');
 }

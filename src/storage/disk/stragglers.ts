@@ -1,5 +1,5 @@
 import type { GroupId } from '../../raft/identity.ts';
-import type { HeldFile } from './backends/backend.ts';
+import type { PinnedFile } from './backends/backend.ts';
 import { headerLength } from './block-header.ts';
 import type { GroupLog } from './group-log.ts';
 
@@ -7,7 +7,7 @@ import type { GroupLog } from './group-log.ts';
  * Files are reclaimed only if at most this fraction of their bytes must be rewritten. This bounds the extra
  * writes to 1/8, and the size of a shard to about eight times its live data.
  */
-const NEEDED_PART_MAX = 1 / 8;
+const LIVE_FRACTION_MAX = 1 / 8;
 /**
  * The approximate limit on the bytes rewritten in one round. The copies take disk space, which may be scarce,
  * until the old files are deleted.
@@ -28,32 +28,32 @@ export interface Straggler {
  * @param logOf - Returns null for a log that is not open. The files that such a log needs are skipped.
  */
 export function findStragglers(
-  files: readonly HeldFile[],
+  files: readonly PinnedFile[],
   logOf: (group: GroupId) => GroupLog | null,
 ): Straggler[] {
-  const known = new Map<GroupId, Needs | null>();
-  const needsOf = (group: GroupId): Needs | null => {
+  const known = new Map<GroupId, LiveBytes | null>();
+  const liveBytesOf = (group: GroupId): LiveBytes | null => {
     const log = known.has(group) ? null : logOf(group);
-    if (!known.has(group)) known.set(group, log?.isMovable === true ? new Needs(log) : null);
+    if (!known.has(group)) known.set(group, log?.isMovable === true ? new LiveBytes(log) : null);
     return known.get(group) ?? null;
   };
-  let [bytes, needed, isAny] = [0, 0, false];
+  let [bytes, needed, hasChosen] = [0, 0, false];
   for (const file of files) {
-    if ([...file.highest.keys()].some((group) => needsOf(group) === null)) continue;
+    if ([...file.highest.keys()].some((group) => liveBytesOf(group) === null)) continue;
     bytes += file.bytes;
-    for (const [group, number] of file.highest) needed += needsOf(group)?.addUpTo(number) ?? 0;
-    if (needed > bytes * NEEDED_PART_MAX) continue;
-    if (isAny && needed > MOVED_BYTES) break;
-    for (const needs of known.values()) needs?.choose();
-    isAny = true;
+    for (const [group, number] of file.highest) needed += liveBytesOf(group)?.addUpTo(number) ?? 0;
+    if (needed > bytes * LIVE_FRACTION_MAX) continue;
+    if (hasChosen && needed > MOVED_BYTES) break;
+    for (const liveBytes of known.values()) liveBytes?.choose();
+    hasChosen = true;
   }
-  return [...known.values()].flatMap((needs) =>
-    needs === null || needs.upTo === 0 ? [] : [{ log: needs.log, upTo: needs.upTo }],
+  return [...known.values()].flatMap((liveBytes) =>
+    liveBytes === null || liveBytes.upTo === 0 ? [] : [{ log: liveBytes.log, upTo: liveBytes.upTo }],
   );
 }
 
 /** Sums the sizes of one log's live blocks, in block number order. */
-class Needs {
+class LiveBytes {
   readonly log: GroupLog;
   upTo = 0;
   readonly #blocks: readonly { readonly number: number; readonly bytes: number }[];

@@ -7,7 +7,7 @@ import type { Stray } from './recover.ts';
  * a gap in its block numbers.
  */
 export class StrayBytes {
-  readonly #afterWhole = new Map<GroupId, Stray>();
+  readonly #afterLastIntact = new Map<GroupId, Stray>();
   #all: Stray = 'none';
 
   get all(): Stray {
@@ -16,18 +16,18 @@ export class StrayBytes {
 
   /** Returns the worst kind of stray bytes after the group's last intact block. */
   after(group: GroupId): Stray {
-    return this.#afterWhole.get(group) ?? this.#all;
+    return this.#afterLastIntact.get(group) ?? this.#all;
   }
 
   /** Records that the next bytes of the shard are an intact block of this group. */
-  passWhole(group: GroupId): void {
-    this.#afterWhole.set(group, 'none');
+  addIntactBlock(group: GroupId): void {
+    this.#afterLastIntact.set(group, 'none');
   }
 
   /** Records that the next bytes of the shard belong to no identifiable block. */
-  pass(stray: Stray): void {
+  addStray(stray: Stray): void {
     this.#all = worse(this.#all, stray);
-    for (const [group, known] of this.#afterWhole) this.#afterWhole.set(group, worse(known, stray));
+    for (const [group, known] of this.#afterLastIntact) this.#afterLastIntact.set(group, worse(known, stray));
   }
 }
 

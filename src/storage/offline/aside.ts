@@ -3,10 +3,10 @@ import { parentOf } from '../disk/parent-of.ts';
 import { RecoveryRefused } from '../errors.ts';
 import { codeOf, namesIn, removeFolder } from './folder-tree.ts';
 
-const ASIDE = '.partial';
+const STAGING_SUFFIX = '.partial';
 
 /** The temporary folders in which a result is built before it is published. */
-export interface Aside {
+export interface Staging {
   /** The folder that is renamed to the target on success. */
   readonly result: string;
   /** A folder for temporary copies. It is always deleted afterwards. */
@@ -19,7 +19,7 @@ export interface Aside {
  */
 export interface Built<T> {
   readonly value: T;
-  readonly show: boolean;
+  readonly publish: boolean;
 }
 
 /**
@@ -29,46 +29,46 @@ export interface Built<T> {
  *
  * @throws RecoveryRefused (`target-exists`, `wrong-options`), and any error that `build` throws.
  */
-export async function buildAside<T>(
+export async function buildStaged<T>(
   disk: Disk,
   target: string,
-  build: (aside: Aside) => Promise<Built<T>>,
+  build: (staging: Staging) => Promise<Built<T>>,
 ): Promise<T> {
   const out = withoutSlash(target);
-  const aside = `${out}${ASIDE}`;
+  const staging = `${out}${STAGING_SUFFIX}`;
   await refuseWithoutFolder(disk, parentOf(out));
   await refuseUnlessEmpty(disk, out, 'Choose a folder that does not exist yet.');
   await refuseUnlessEmpty(
     disk,
-    aside,
+    staging,
     'It belongs to a run that was killed or is still in progress. Remove it if no run is in progress.',
   );
-  const result = `${aside}/result`;
+  const result = `${staging}/result`;
   try {
     await disk.makeDirectory(result);
-    const built = await build({ result, scratch: `${aside}/scratch` });
-    if (built.show) await show(disk, result, out);
+    const built = await build({ result, scratch: `${staging}/scratch` });
+    if (built.publish) await publish(disk, result, out);
     return built.value;
   } finally {
     // If the cleanup fails, either an earlier disk error is already being thrown or the next run reports the
     // leftover.
-    await forget(disk, aside).catch(() => {});
+    await removeDurably(disk, staging).catch(() => {});
   }
 }
 
 /** Deletes a folder and syncs its parent, so that power loss cannot bring it back. */
-async function forget(disk: Disk, folder: string): Promise<void> {
+async function removeDurably(disk: Disk, folder: string): Promise<void> {
   await removeFolder(disk, folder);
   await disk.syncDirectory(parentOf(folder));
 }
 
-async function show(disk: Disk, result: string, out: string): Promise<void> {
+async function publish(disk: Disk, result: string, out: string): Promise<void> {
   await rename(disk, result, out);
   try {
     await disk.syncDirectory(parentOf(out));
   } catch (error) {
     // The rename may not survive power loss, so remove the result rather than let it be relied on.
-    await forget(disk, out).catch(() => {});
+    await removeDurably(disk, out).catch(() => {});
     throw error;
   }
 }

@@ -96,10 +96,10 @@ async function verify(
   if (size > end + BACKUP_TRAILER_BYTES) {
     throw damaged(path, `it has extra data after its end at byte ${end + BACKUP_TRAILER_BYTES}`);
   }
-  const whole = backupDigest();
-  for await (const bytes of bytesOf(file, { from: 0, to: end, signal })) whole.update(bytes);
+  const digest = backupDigest();
+  for await (const bytes of bytesOf(file, { from: 0, to: end, signal })) digest.update(bytes);
   const trailer = await readBuffer(file, path, end, BACKUP_TRAILER_BYTES);
-  if (!encodeBackupTrailer(whole).equals(trailer)) throw damaged(path, 'its checksum does not match');
+  if (!encodeBackupTrailer(digest).equals(trailer)) throw damaged(path, 'its checksum does not match');
 }
 
 async function* bytesOf(

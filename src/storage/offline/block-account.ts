@@ -1,17 +1,17 @@
 import { type BlockHeader, type CodecName, headerLength } from '../disk/block-header.ts';
 import type { Finding } from './finding.ts';
-import type { JudgedGroup, StoppedDirectory } from './stopped-directory.ts';
+import type { ClassifiedGroup, StoppedDirectory } from './stopped-directory.ts';
 
 /** Statistics on one group's intact blocks, including those that are no longer part of the log. */
-export interface BlockAccount {
+export interface BlockSummary {
   readonly count: number;
   readonly entries: number;
   /** The total size on disk, including headers. */
   readonly bytes: number;
-  readonly codecs: readonly CodecAccount[];
+  readonly codecs: readonly CodecSummary[];
 }
 
-export interface CodecAccount {
+export interface CodecSummary {
   readonly codec: CodecName;
   readonly blocks: number;
   /** The total size of the block bodies as stored. `rawBytes` is their size without compression. */
@@ -19,8 +19,8 @@ export interface CodecAccount {
   readonly rawBytes: number;
 }
 
-export function accountOfBlocks({ group, shard }: JudgedGroup): BlockAccount {
-  const headers = shard.found.wholeOf(group).map(({ header }) => header);
+export function summarizeBlocks({ group, shard }: ClassifiedGroup): BlockSummary {
+  const headers = shard.found.intactOf(group).map(({ header }) => header);
   const sum = (of: readonly BlockHeader[], value: (header: BlockHeader) => number): number =>
     of.reduce((total, header) => total + value(header), 0);
   const codecs = [...new Set(headers.map(({ codec }) => codec))].sort();
@@ -29,36 +29,45 @@ export function accountOfBlocks({ group, shard }: JudgedGroup): BlockAccount {
     entries: sum(headers, ({ entryCount }) => entryCount),
     bytes: sum(headers, ({ runs, bodyLength }) => headerLength(group, runs.length) + bodyLength),
     codecs: codecs.map((codec) => {
-      const those = headers.filter((header) => header.codec === codec);
+      const withCodec = headers.filter((header) => header.codec === codec);
       return {
         codec,
-        blocks: those.length,
-        storedBytes: sum(those, ({ bodyLength }) => bodyLength),
-        rawBytes: sum(those, ({ rawLength }) => rawLength),
+        blocks: withCodec.length,
+        storedBytes: sum(withCodec, ({ bodyLength }) => bodyLength),
+        rawBytes: sum(withCodec, ({ rawLength }) => rawLength),
       };
     }),
   };
 }
 
 /** Returns a finding for each of a group's blocks that is identifiable but torn or corrupt. */
-export function brokenBlocks({ group, shard, floor }: JudgedGroup): Finding[] {
+export function brokenBlocks({ group, shard, floor }: ClassifiedGroup): Finding[] {
   return shard.found.of(group).flatMap((block): Finding[] => {
     if (block.intact) return [];
     const { number, torn } = block;
     const at = { shard: shard.number, group, blocks: { from: number, to: number } };
     const isDead = number < (floor?.lowestNumber ?? 0);
-    const changed = `block ${number} was corrupted after it was written`;
+    const corrupted = `block ${number} was corrupted after it was written`;
     return torn
       ? [{ kind: 'note', ...at, what: `block ${number} was left incomplete by an interrupted write` }]
-      : [{ kind: 'damage', ...at, what: isDead ? `${changed}; it is no longer part of the log` : changed }];
+      : [
+          {
+            kind: 'damage',
+            ...at,
+            what: isDead ? `${corrupted}; it is no longer part of the log` : corrupted,
+          },
+        ];
   });
 }
 
 /** Decodes every intact block of a group, and returns a finding for each one that fails. */
-export async function undecodableBlocks(stopped: StoppedDirectory, judged: JudgedGroup): Promise<Finding[]> {
-  const { group, shard } = judged;
+export async function undecodableBlocks(
+  stopped: StoppedDirectory,
+  classified: ClassifiedGroup,
+): Promise<Finding[]> {
+  const { group, shard } = classified;
   const findings: Finding[] = [];
-  const blocks = shard.found.wholeOf(group);
+  const blocks = shard.found.intactOf(group);
   for (const [done, block] of blocks.entries()) {
     stopped.step({ doing: `decoding blocks of group ${group}`, done, all: blocks.length });
     try {

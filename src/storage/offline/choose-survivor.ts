@@ -1,6 +1,6 @@
 import type { Index } from '../../raft/log/entry.ts';
 import type { LogPosition } from '../contract.ts';
-import { agreementOf, compareLogs, type HeldLog, lastOf, termHeldAt } from './held-log.ts';
+import { compareLogs, type HeldLog, lastMatchingIndex, lastOf, termAtIndex } from './held-log.ts';
 
 /** The log chosen for recovering a cluster, and the entries of other logs that it lacks. */
 export interface Choice {
@@ -45,18 +45,18 @@ export function chooseSurvivor(logs: readonly HeldLog[]): Choice {
     index: 0,
     term: 0,
   });
-  const holdsIt = (log: HeldLog): boolean => termHeldAt(log, snapshot.index) === snapshot.term;
+  const containsSnapshot = (log: HeldLog): boolean => termAtIndex(log, snapshot.index) === snapshot.term;
   let chosen = -1;
   let best: HeldLog | undefined;
   for (const [position, log] of logs.entries()) {
-    if (!holdsIt(log) || (best !== undefined && compareLogs(log, best) <= 0)) continue;
+    if (!containsSnapshot(log) || (best !== undefined && compareLogs(log, best) <= 0)) continue;
     best = log;
     chosen = position;
   }
   if (best === undefined) throw new Error('there is no log to choose');
   const leftOut: LeftOut[] = [];
   for (const [by, log] of logs.entries()) {
-    const from = agreementOf(best, log) + 1;
+    const from = lastMatchingIndex(best, log) + 1;
     if (from <= log.lastIndex) leftOut.push({ by, from, to: lastOf(log) });
   }
   return { chosen, leftOut };

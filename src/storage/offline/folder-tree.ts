@@ -1,5 +1,5 @@
 import type { Disk } from '../../doors/disk.ts';
-import { persistently } from '../disk/backends/unreadable.ts';
+import { retryOnIoError } from '../disk/backends/unreadable.ts';
 
 const COPY_BYTES = 1024 * 1024;
 
@@ -37,10 +37,10 @@ export class UnreadableFile extends Error {
 export async function copyFolder(
   disk: Disk,
   paths: { readonly from: string; readonly to: string },
-  options: { readonly without?: RegExp; readonly signal?: AbortSignal | undefined } = {},
+  options: { readonly exclude?: RegExp; readonly signal?: AbortSignal | undefined } = {},
 ): Promise<void> {
   const { from, to } = paths;
-  const { folders, files } = await treeOf(disk, from, options.without);
+  const { folders, files } = await treeOf(disk, from, options.exclude);
   for (const path of ['', ...folders]) await disk.makeDirectory(`${to}${path}`);
   for (const path of files)
     await copyFile(disk, { from: `${from}${path}`, to: `${to}${path}` }, options.signal);
@@ -52,10 +52,10 @@ interface Tree {
   readonly files: string[];
 }
 
-async function treeOf(disk: Disk, folder: string, without?: RegExp): Promise<Tree> {
+async function treeOf(disk: Disk, folder: string, exclude?: RegExp): Promise<Tree> {
   const tree: Tree = { folders: [], files: [] };
   for (const name of await disk.list(folder)) {
-    if (without?.test(name) === true) continue;
+    if (exclude?.test(name) === true) continue;
     const path = `/${name}`;
     if (!(await isFolder(disk, `${folder}${path}`))) {
       tree.files.push(path);
@@ -108,7 +108,7 @@ async function copyFile(
 }
 
 async function read<T>(path: string, body: () => Promise<T>): Promise<T> {
-  const done = await persistently(body);
+  const done = await retryOnIoError(body);
   if ('error' in done) throw new UnreadableFile(path, done.error);
   return done.value;
 }

@@ -5,7 +5,7 @@ import { voidedBy } from '../disk/recover.ts';
 import { replay } from '../disk/replay.ts';
 import type { StoredBlock } from '../disk/stored-block.ts';
 import { InspectionRefused } from '../errors.ts';
-import type { JudgedGroup, StoppedDirectory } from './stopped-directory.ts';
+import type { ClassifiedGroup, StoppedDirectory } from './stopped-directory.ts';
 
 /** A range of log indexes, inclusive at both ends. */
 export interface EntryRange {
@@ -34,14 +34,14 @@ export async function* entriesIn(
     const found = groups === '' ? 'it holds no group yet' : `it holds ${groups}. Choose one with --group`;
     throw new InspectionRefused('not-a-storage', `${stopped.directory} holds no group ${group}; ${found}`);
   }
-  const judged = await stopped.judge(group);
-  const floorIndex = judged.floor?.index ?? 0;
+  const classified = await stopped.classify(group);
+  const floorIndex = classified.floor?.index ?? 0;
   if (from <= floorIndex) {
     const range = { from, to: Math.min(to, floorIndex) };
     yield { kind: 'missing', range, why: `compacted into a snapshot: the log begins at ${floorIndex + 1}` };
   }
   let next = Math.max(from, floorIndex + 1);
-  for (const { block, firstIndex, lastIndex } of blocksOf(judged).held()) {
+  for (const { block, firstIndex, lastIndex } of blocksOf(classified).held()) {
     const [first, last] = [Math.max(firstIndex, next), Math.min(lastIndex, to)];
     if (first > last) continue;
     if (first > next)
@@ -49,7 +49,7 @@ export async function* entriesIn(
     stopped.step({ doing: `reading entries of group ${group}`, done: first - from, all: to - from + 1 });
     const { number } = block.header;
     try {
-      for (const entry of await stopped.entriesOf(judged.shard, block)) {
+      for (const entry of await stopped.entriesOf(classified.shard, block)) {
         if (entry.index >= first && entry.index <= last) yield { kind: 'entry', entry, block: number };
       }
     } catch (error) {
@@ -59,8 +59,8 @@ export async function* entriesIn(
     next = last + 1;
   }
   if (next <= to) {
-    const isEnd = judged.verdict.kind === 'clean';
-    const why = isEnd ? `the log ends at ${judged.verdict.end.index}` : 'no intact block contains them';
+    const isEnd = classified.verdict.kind === 'clean';
+    const why = isEnd ? `the log ends at ${classified.verdict.end.index}` : 'no intact block contains them';
     yield { kind: 'missing', range: { from: next, to }, why };
   }
 }
@@ -69,12 +69,12 @@ export async function* entriesIn(
  * Returns the blocks to read entries from: the live blocks of a clean log, or all intact blocks of a damaged
  * log that are not void or obsolete.
  */
-function blocksOf({ group, shard, verdict, floor }: JudgedGroup): LiveBlocks<StoredBlock> {
+function blocksOf({ group, shard, verdict, floor }: ClassifiedGroup): LiveBlocks<StoredBlock> {
   if (verdict.kind === 'clean') return replay(shard.found.liveOf(group, verdict.live), floor).blocks;
-  const whole = shard.found.wholeOf(group);
+  const intactBlocks = shard.found.intactOf(group);
   const blocks = new LiveBlocks<StoredBlock>();
-  const isVoid = voidedBy(whole.map(({ header }) => header));
-  for (const block of whole) {
+  const isVoid = voidedBy(intactBlocks.map(({ header }) => header));
+  for (const block of intactBlocks) {
     const { number, repairs } = block.header;
     if (number < (floor?.lowestNumber ?? 1) || isVoid(number)) continue;
     // Missing blocks are deliberately not recorded, because that would hide the earlier entries as uncertain.

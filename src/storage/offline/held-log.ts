@@ -12,7 +12,7 @@ export interface HeldLog {
 }
 
 /** Returns the term at an index, or null if the index is below the compaction point or beyond the end. */
-export function termHeldAt(log: HeldLog, index: Index): Term | null {
+export function termAtIndex(log: HeldLog, index: Index): Term | null {
   if (index < log.floor.index || index > log.lastIndex) return null;
   return runAt(log, index).term;
 }
@@ -35,13 +35,13 @@ export function compareLogs(a: HeldLog, b: HeldLog): number {
  * two logs with an entry of the same index and term agree up to it. The result is at least the index of
  * `log`'s snapshot, because any different entry that `other` has up to there was never committed.
  */
-export function agreementOf(log: HeldLog, other: HeldLog): Index {
+export function lastMatchingIndex(log: HeldLog, other: HeldLog): Index {
   let index = Math.min(log.lastIndex, other.lastIndex);
   const lowest = Math.max(log.floor.index, other.floor.index, log.snapshot.index);
   while (index >= lowest) {
-    const [own, others] = [runAt(log, index), runAt(other, index)];
-    if (own.term === others.term) return index;
-    index = Math.max(own.firstIndex, others.firstIndex) - 1;
+    const [run, otherRun] = [runAt(log, index), runAt(other, index)];
+    if (run.term === otherRun.term) return index;
+    index = Math.max(run.firstIndex, otherRun.firstIndex) - 1;
   }
   return log.snapshot.index;
 }

@@ -2,7 +2,7 @@ import type { GroupId } from '../../raft/identity.ts';
 import { contentOffset } from '../disk/snapshot-record.ts';
 import { LogRecords, parseRecords, REGISTRY } from '../log-records.ts';
 import { entriesIn } from './found-entries.ts';
-import { accountOfSnapshots } from './snapshot-account.ts';
+import { summarizeSnapshots } from './snapshot-account.ts';
 import type { StoppedDirectory } from './stopped-directory.ts';
 
 /**
@@ -12,17 +12,17 @@ import type { StoppedDirectory } from './stopped-directory.ts';
 export async function recordsIn(stopped: StoppedDirectory): Promise<LogRecords> {
   const records = new LogRecords();
   if (!stopped.groups.includes(REGISTRY)) return records;
-  const { latest, snapshots } = await accountOfSnapshots(stopped, REGISTRY);
+  const { latest, snapshots } = await summarizeSnapshots(stopped, REGISTRY);
   const file = snapshots.findLast(({ damage }) => damage === null)?.file;
   if (latest !== null && file !== undefined) {
     const opened = await stopped.disk.open(`${stopped.directory}/${file}`);
     const content = opened.read(contentOffset(latest), latest.size).finally(() => opened.close());
-    records.take(parseRecords(await content));
+    records.apply(parseRecords(await content));
   }
   const range = { from: (latest?.index ?? 0) + 1, to: Number.MAX_SAFE_INTEGER };
   for await (const found of entriesIn(stopped, REGISTRY, range)) {
     if (found.kind === 'entry' && found.entry.kind === 'command') {
-      records.take(parseRecords(found.entry.payload));
+      records.apply(parseRecords(found.entry.payload));
     }
   }
   return records;

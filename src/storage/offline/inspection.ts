@@ -5,16 +5,16 @@ import type { LogPosition, SnapshotMeta } from '../contract.ts';
 import { describeLostSnapshot, describeVerdict } from '../disk/describe-verdict.ts';
 import type { FloorRecord } from '../disk/floor-file.ts';
 import type { IdentityRecord } from '../disk/identity-file.ts';
-import { type Judgement, judgeOpening } from '../disk/judge-opening.ts';
+import { classifyLog, type LogClassification } from '../disk/judge-opening.ts';
 import type { Verdict } from '../disk/recover.ts';
 import type { LogRecord } from '../log-records.ts';
-import { accountOfBlocks, type BlockAccount, brokenBlocks, undecodableBlocks } from './block-account.ts';
+import { type BlockSummary, brokenBlocks, summarizeBlocks, undecodableBlocks } from './block-account.ts';
 import type { Finding } from './finding.ts';
 import { recordsIn } from './hosted-groups.ts';
 import { findingsInSlots } from './slot-findings.ts';
-import { accountOfSnapshots, type SnapshotAccount } from './snapshot-account.ts';
+import { type SnapshotSummary, summarizeSnapshots } from './snapshot-account.ts';
 import {
-  type JudgedGroup,
+  type ClassifiedGroup,
   type ReadingOptions,
   type StoppedDirectory,
   withStoppedDirectory,
@@ -49,8 +49,8 @@ export interface GroupInspection {
     readonly to: Index;
     readonly runs: readonly TermRun[];
   } | null;
-  readonly blocks: BlockAccount;
-  readonly snapshots: readonly SnapshotAccount[];
+  readonly blocks: BlockSummary;
+  readonly snapshots: readonly SnapshotSummary[];
 }
 
 /**
@@ -80,18 +80,22 @@ export function inspectDirectory(
     const records = await recordsIn(found);
     for (const group of found.groups) {
       const record = records.of(group);
-      const judged = await found.judge(group);
-      const { snapshots, latest, findings: inSnapshots } = await accountOfSnapshots(found, group);
-      const opening = await judgeOpening({
-        ...judged,
-        liveOf: (numbers) => judged.shard.found.liveOf(group, numbers),
+      const classified = await found.classify(group);
+      const { snapshots, latest, findings: inSnapshots } = await summarizeSnapshots(found, group);
+      const opening = await classifyLog({
+        ...classified,
+        liveOf: (numbers) => classified.shard.found.liveOf(group, numbers),
         snapshot: latest,
         latest: async () => latest,
         damagedAhead: () => damagedAhead(snapshots, latest),
       });
-      groups.push({ ...inspectGroup(judged, opening, snapshots), record });
-      const inGroup = [...findingsInOpening(judged, opening), ...brokenBlocks(judged), ...inSnapshots];
-      if (decode) inGroup.push(...(await undecodableBlocks(found, judged)));
+      groups.push({ ...inspectGroup(classified, opening, snapshots), record });
+      const inGroup = [
+        ...findingsInOpening(classified, opening),
+        ...brokenBlocks(classified),
+        ...inSnapshots,
+      ];
+      if (decode) inGroup.push(...(await undecodableBlocks(found, classified)));
       findings.push(...(record === null || record.use === 'live' ? inGroup : inGroup.map(asNote)));
     }
     return { directory, identity: found.identity, groups, findings };
@@ -107,7 +111,7 @@ function asNote(finding: Finding): Finding {
 }
 
 function damagedAhead(
-  snapshots: readonly SnapshotAccount[],
+  snapshots: readonly SnapshotSummary[],
   latest: SnapshotMeta | null,
 ): LogPosition | null {
   const ahead = snapshots.filter(({ damage, index }) => damage !== null && index > (latest?.index ?? 0));
@@ -115,11 +119,11 @@ function damagedAhead(
 }
 
 function inspectGroup(
-  judged: JudgedGroup,
-  { verdict, floor: start }: Judgement,
-  snapshots: readonly SnapshotAccount[],
+  classified: ClassifiedGroup,
+  { verdict, floor: start }: LogClassification,
+  snapshots: readonly SnapshotSummary[],
 ): Omit<GroupInspection, 'record'> {
-  const { group, shard, hardState, floor } = judged;
+  const { group, shard, hardState, floor } = classified;
   return {
     group,
     shard: shard.number,
@@ -130,7 +134,7 @@ function inspectGroup(
       verdict.kind === 'clean'
         ? { from: (start?.index ?? 0) + 1, to: verdict.end.index, runs: verdict.runs }
         : null,
-    blocks: accountOfBlocks(judged),
+    blocks: summarizeBlocks(classified),
     snapshots,
   };
 }
@@ -148,7 +152,7 @@ function findingsInShards({ shards }: StoppedDirectory): Finding[] {
 }
 
 /** Returns the damage that opening the log would report, with its location. */
-function findingsInOpening({ group, shard }: JudgedGroup, opening: Judgement): Finding[] {
+function findingsInOpening({ group, shard }: ClassifiedGroup, opening: LogClassification): Finding[] {
   const { verdict, covered, lostFloor } = opening;
   const at = { kind: 'damage', shard: shard.number, group } as const;
   const findings: Finding[] = [];

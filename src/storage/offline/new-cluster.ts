@@ -6,33 +6,33 @@ import type { StorageInstance } from '../contract.ts';
 import { openDirectory, SEGMENT_BYTES } from '../disk/file-storage.ts';
 import type { FileStorageInstance } from '../disk/file-storage-instance.ts';
 import { noScrub } from '../disk/scrub.ts';
-import type { StorageDoors } from '../disk/storage-doors.ts';
+import type { StoragePlatform } from '../disk/storage-doors.ts';
 import type { NewMember } from './new-members.ts';
 
 /** The term, snapshot and entries with which every member of a new cluster starts. */
-export interface Beginning {
+export interface InitialState {
   readonly group: GroupId;
   /** The term of the initial hard state, which has no vote. It is higher than the term of every entry. */
   readonly term: Term;
   /** The snapshot after which the log starts, or null if the log starts at index 1. */
-  readonly snapshot: BeginningSnapshot | null;
+  readonly snapshot: InitialSnapshot | null;
   /** Yields the entries after the snapshot in order, in batches. It is called once for each member. */
-  entries(founding: Founding): AsyncIterable<readonly Entry[]>;
+  entries(bootstrap: ClusterBootstrap): AsyncIterable<readonly Entry[]>;
 }
 
-export interface BeginningSnapshot {
+export interface InitialSnapshot {
   readonly meta: Omit<SnapshotMeta, 'configuration'>;
   /** Yields the snapshot's content. It is called once for each member. */
   chunks(): AsyncIterable<Uint8Array>;
 }
 
 /** The id and initial configuration of a new cluster. */
-export interface Founding {
+export interface ClusterBootstrap {
   readonly clusterId: ClusterId;
   readonly configuration: Configuration;
 }
 
-export interface NewCluster extends Founding {
+export interface NewCluster extends ClusterBootstrap {
   readonly group: GroupId;
   readonly members: readonly (NewMember & { readonly incarnation: Incarnation })[];
   /** The position of the last entry, which all members hold. */
@@ -54,16 +54,16 @@ export interface NewCluster extends Founding {
  *   be left behind.
  */
 export async function writeNewCluster(
-  beginning: Beginning,
+  initialState: InitialState,
   options: {
     readonly folder: string;
     readonly members: readonly NewMember[];
     readonly backend: 'files' | 'level';
     readonly shards: number;
-    readonly doors: StorageDoors;
+    readonly platform: StoragePlatform;
   },
 ): Promise<NewCluster> {
-  const { doors, backend, shards } = options;
+  const { platform, backend, shards } = options;
   const opened: FileStorageInstance[] = [];
   try {
     for (const { id } of options.members) {
@@ -76,18 +76,18 @@ export async function writeNewCluster(
         segmentBytes: SEGMENT_BYTES,
         scrub: noScrub,
         reserveBytes: 0,
-        doors,
+        platform,
       } as const;
       opened.push(await openDirectory(settings, { id }));
     }
     const members = options.members.map(({ id, address }, position) => {
       return { id, address, incarnation: opened[position]?.identity.incarnation ?? '' };
     });
-    const clusterId = Buffer.from(doors.random.bytes(8)).toString('hex');
-    const founding = { clusterId, configuration: configurationOf(members, beginning.snapshot) };
+    const clusterId = Buffer.from(platform.random.bytes(8)).toString('hex');
+    const bootstrap = { clusterId, configuration: configurationOf(members, initialState.snapshot) };
     let last = { index: 0, term: 0 };
-    for (const instance of opened) last = await writeMember(instance, beginning, founding);
-    return { ...founding, group: beginning.group, members, last };
+    for (const instance of opened) last = await writeMember(instance, initialState, bootstrap);
+    return { ...bootstrap, group: initialState.group, members, last };
   } finally {
     // Everything written is already durable, so errors on close are ignored.
     await Promise.allSettled(opened.map((instance) => instance.close()));
@@ -98,28 +98,28 @@ export async function writeNewCluster(
  * Builds the new cluster's configuration. Its id is derived from the entry that it replaces: entry 1, or the
  * snapshot's last entry.
  */
-function configurationOf(voters: NewCluster['members'], snapshot: BeginningSnapshot | null): Configuration {
+function configurationOf(voters: NewCluster['members'], snapshot: InitialSnapshot | null): Configuration {
   const at = snapshot === null ? { index: 1, term: 1 } : snapshot.meta;
   return { id: configurationIdOf(at), voters, outgoing: [], learners: [], retired: [] };
 }
 
 async function writeMember(
   instance: FileStorageInstance,
-  beginning: Beginning,
-  founding: Founding,
+  initialState: InitialState,
+  bootstrap: ClusterBootstrap,
 ): Promise<NewCluster['last']> {
-  await instance.adoptCluster(founding.clusterId);
-  return writeBeginning(instance, beginning, founding);
+  await instance.adoptCluster(bootstrap.clusterId);
+  return writeInitialState(instance, initialState, bootstrap);
 }
 
 /**
  * Writes the initial state into the group's log, which must be empty. It is durable when the promise
  * resolves.
  */
-export async function writeBeginning(
+export async function writeInitialState(
   instance: StorageInstance,
-  { group, term, snapshot, entries }: Beginning,
-  founding: Founding,
+  { group, term, snapshot, entries }: InitialState,
+  bootstrap: ClusterBootstrap,
 ): Promise<NewCluster['last']> {
   const { boot } = instance.identity;
   let sequence = 0;
@@ -131,14 +131,14 @@ export async function writeBeginning(
   await log.write({ writeId: nextId(), hardState: { term, votedFor: null }, entries: [] });
   let last = { index: 0, term: 0 };
   if (snapshot !== null) {
-    const { index, term: ofTerm, size, digest } = snapshot.meta;
-    const { configuration } = founding;
-    const at = { index, term: ofTerm, configuration };
+    const { index, term: snapshotTerm, size, digest } = snapshot.meta;
+    const { configuration } = bootstrap;
+    const at = { index, term: snapshotTerm, configuration };
     await instance.snapshots(group).write(at, snapshot.chunks(), { size, digest });
     await log.write({ writeId: nextId(), entries: [], floor: at });
-    last = { index, term: ofTerm };
+    last = { index, term: snapshotTerm };
   }
-  for await (const piece of entries(founding)) {
+  for await (const piece of entries(bootstrap)) {
     await log.write({ writeId: nextId(), entries: piece });
     last = piece.at(-1) ?? last;
   }

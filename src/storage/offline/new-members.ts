@@ -19,22 +19,22 @@ const ID = /^[A-Za-z0-9._-]{1,64}$/;
  * @throws RecoveryRefused (`wrong-options`), listing every problem.
  */
 export function refuseBadMembers(members: readonly NewMember[]): void {
-  const mistakes: string[] = [];
-  if (members.length === 0) mistakes.push('- members: expected at least one');
+  const problems: string[] = [];
+  if (members.length === 0) problems.push('- members: expected at least one');
   for (const [position, { id, address }] of members.entries()) {
     const at = `members[${position}]`;
     const before = members.slice(0, position);
     if (!ID.test(id) || /^\.+$/.test(id)) {
-      mistakes.push(
+      problems.push(
         `- ${at}.id: ${JSON.stringify(id)} is not a valid id; expected 1 to 64 characters of A-Z a-z 0-9 . _ -`,
       );
-    } else if (before.some((one) => one.id === id)) mistakes.push(`- ${at}.id: ${id} is listed twice`);
+    } else if (before.some((one) => one.id === id)) problems.push(`- ${at}.id: ${id} is listed twice`);
     if (typeof address !== 'string' || address === '') {
-      mistakes.push(`- ${at}.address: expected the address on which its transport will listen`);
+      problems.push(`- ${at}.address: expected the address on which its transport will listen`);
     } else if (before.some((one) => one.address === address)) {
-      mistakes.push(`- ${at}.address: ${address} is listed twice`);
+      problems.push(`- ${at}.address: ${address} is listed twice`);
     }
   }
-  if (mistakes.length === 0) return;
-  throw new RecoveryRefused('wrong-options', `invalid members:\n${mistakes.join('\n')}`);
+  if (problems.length === 0) return;
+  throw new RecoveryRefused('wrong-options', `invalid members:\n${problems.join('\n')}`);
 }

@@ -1,15 +1,16 @@
 import { resolve } from 'node:path';
 import type { DirectoryLock } from '../../doors/disk.ts';
 import type { ClusterId } from '../../raft/identity.ts';
+import { platformKey } from '../../raft/option-mistakes.ts';
 import type { FoundIdentity, IdentityRecord } from '../disk/identity-file.ts';
-import { nodeStorageDoors, type StorageDoors } from '../disk/storage-doors.ts';
+import { nodeStoragePlatform, type StoragePlatform } from '../disk/storage-doors.ts';
 import { RecoveryRefused } from '../errors.ts';
-import { buildAside } from './aside.ts';
+import { buildStaged } from './aside.ts';
 import { codeOf } from './folder-tree.ts';
 import { type NewCluster, writeNewCluster } from './new-cluster.ts';
 import { type NewMember, refuseBadMembers } from './new-members.ts';
-import { beginningOf } from './recovered-log.ts';
-import { accountOf, type RecoveryAccount } from './recovery-account.ts';
+import { initialStateOf } from './recovered-log.ts';
+import { buildRecoveryReport, type RecoveryAccount } from './recovery-account.ts';
 import { identityIn, inspect, type Survivor, withCopy } from './survivor.ts';
 
 export interface RecoverOptions {
@@ -38,7 +39,9 @@ export interface RecoverOptions {
    * The platform interfaces (clock, disk and so on). Defaults to the real ones; a simulation supplies its
    * own.
    */
-  readonly doors?: StorageDoors | undefined;
+  readonly platform?: StoragePlatform | undefined;
+  /** @deprecated Use `platform`, which takes precedence. */
+  readonly doors?: StoragePlatform | undefined;
 }
 
 export interface Recovery {
@@ -66,39 +69,39 @@ export interface Recovery {
  */
 export async function recoverCluster(options: RecoverOptions): Promise<Recovery> {
   const { survivors: directories, out, members, group, confirm, signal } = options;
-  const { doors = nodeStorageDoors() } = options;
+  const platform = options[platformKey(options)] ?? nodeStoragePlatform();
   refuseBadMembers(members);
   if (directories.length === 0) {
     throw new RecoveryRefused('wrong-options', 'survivors: expected at least one directory');
   }
   for (const directory of directories) refuseWithin(out, directory);
   // Check the directories before locking them, because taking a lock creates a folder.
-  for (const directory of directories) await identityIn(doors, directory);
-  return withLocks(doors, directories, async () => {
-    const found = await Promise.all(directories.map((directory) => identityIn(doors, directory)));
-    return buildAside<Recovery>(doors.disk, out, async ({ result: folder, scratch }) => {
-      const by = { doors, scratch, signal, group };
+  for (const directory of directories) await identityIn(platform, directory);
+  return withLocks(platform, directories, async () => {
+    const found = await Promise.all(directories.map((directory) => identityIn(platform, directory)));
+    return buildStaged<Recovery>(platform.disk, out, async ({ result: folder, scratch }) => {
+      const context = { platform, scratch, signal, group };
       const survivors: Survivor[] = [];
       for (const [position, directory] of directories.entries()) {
-        survivors.push(await inspect(directory, found[position] ?? { kind: 'none' }, by));
+        survivors.push(await inspect(directory, found[position] ?? { kind: 'none' }, context));
       }
-      const account = accountOf(onlyCluster(survivors), survivors, members);
-      if (confirm !== account.phrase) return { value: { account, cluster: null }, show: false };
+      const account = buildRecoveryReport(onlyCluster(survivors), survivors, members);
+      if (confirm !== account.phrase) return { value: { account, cluster: null }, publish: false };
       const { directory } = account.chosen;
       const identity = identityOf(found[directories.indexOf(directory)]);
       const term = 1 + Math.max(...survivors.map(({ held }) => held?.hardState.term ?? 0));
-      const cluster = await withCopy(directory, identity, by, (copy) => {
+      const cluster = await withCopy(directory, identity, context, (copy) => {
         const { backend, shards } = identity;
-        return writeNewCluster(beginningOf(copy, { term, signal }), {
+        return writeNewCluster(initialStateOf(copy, { term, signal }), {
           folder,
           members,
           backend,
           shards,
-          doors,
+          platform,
         });
       });
       signal?.throwIfAborted();
-      return { value: { account, cluster }, show: true };
+      return { value: { account, cluster }, publish: true };
     });
   });
 }
@@ -118,22 +121,22 @@ function refuseWithin(out: string, directory: string): void {
 
 /** Runs `body` with all directories locked, so that no replica can run or start on them. */
 export async function withLocks<T>(
-  doors: StorageDoors,
+  platform: StoragePlatform,
   directories: readonly string[],
   body: () => Promise<T>,
 ): Promise<T> {
   const locks: DirectoryLock[] = [];
   try {
-    for (const directory of directories) locks.push(await lock(doors, directory));
+    for (const directory of directories) locks.push(await lock(platform, directory));
     return await body();
   } finally {
     await Promise.allSettled(locks.map((held) => held.release()));
   }
 }
 
-async function lock(doors: StorageDoors, directory: string): Promise<DirectoryLock> {
+async function lock(platform: StoragePlatform, directory: string): Promise<DirectoryLock> {
   try {
-    return await doors.disk.lock(directory);
+    return await platform.disk.lock(directory);
   } catch (cause) {
     if (codeOf(cause) === 'ELOCKED') {
       throw new RecoveryRefused(
@@ -169,11 +172,11 @@ function onlyCluster(survivors: readonly Survivor[]): ClusterId {
         `${directory} does not belong to a cluster yet. Leave it out.`,
       );
     }
-    const twin = known.get(`${id}/${incarnation}`);
-    if (twin !== undefined) {
+    const duplicate = known.get(`${id}/${incarnation}`);
+    if (duplicate !== undefined) {
       throw new RecoveryRefused(
         'wrong-options',
-        `${twin} and ${directory} are copies of the same replica, ${id} (${incarnation}). Pass only the newer one.`,
+        `${duplicate} and ${directory} are copies of the same replica, ${id} (${incarnation}). Pass only the newer one.`,
       );
     }
     known.set(`${id}/${incarnation}`, directory);

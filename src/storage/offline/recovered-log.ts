@@ -1,5 +1,5 @@
 import type { Entry } from '../../raft/log/entry.ts';
-import type { Beginning, Founding } from './new-cluster.ts';
+import type { ClusterBootstrap, InitialState } from './new-cluster.ts';
 import type { OpenedCopy } from './survivor.ts';
 
 const READ_BYTES = 1024 * 1024;
@@ -15,10 +15,10 @@ const READ_BYTES = 1024 * 1024;
  * membership changes are void: the new configuration is in force from the first entry in all logs, and any
  * change to it comes after all recovered entries.
  */
-export function beginningOf(
+export function initialStateOf(
   { held, log, snapshots }: OpenedCopy,
   options: { readonly term: number; readonly signal: AbortSignal | undefined },
-): Beginning {
+): InitialState {
   const { group, snapshot } = held;
   const { signal, term } = options;
   async function* chunks(): AsyncGenerator<Uint8Array> {
@@ -30,20 +30,20 @@ export function beginningOf(
       yield chunk;
     }
   }
-  async function* entries(founding: Founding): AsyncGenerator<readonly Entry[]> {
+  async function* entries(bootstrap: ClusterBootstrap): AsyncGenerator<readonly Entry[]> {
     const to = held.log.lastIndex;
     for (let from = held.log.snapshot.index + 1; from <= to; ) {
       signal?.throwIfAborted();
       const piece = await log.read({ from, to, bytesMax: READ_BYTES });
       from += piece.length;
-      yield piece.map((entry) => renewed(entry, founding));
+      yield piece.map((entry) => replaceConfiguration(entry, bootstrap));
     }
   }
   return { group, term, snapshot: snapshot === null ? null : { meta: snapshot, chunks }, entries };
 }
 
-function renewed(entry: Entry, founding: Founding): Entry {
+function replaceConfiguration(entry: Entry, bootstrap: ClusterBootstrap): Entry {
   if (entry.kind !== 'configuration') return entry;
   const { index, term } = entry;
-  return index === 1 ? { ...entry, ...founding } : { kind: 'noop', index, term };
+  return index === 1 ? { ...entry, ...bootstrap } : { kind: 'noop', index, term };
 }

@@ -47,7 +47,7 @@ export interface RecoveryAccount {
  *
  * @throws RecoveryRefused (`damaged`, `several-groups`, `nothing-to-recover`).
  */
-export function accountOf(
+export function buildRecoveryReport(
   clusterId: ClusterId,
   survivors: readonly Survivor[],
   members: readonly NewMember[],
@@ -109,12 +109,12 @@ function quorumAmong(
   survivors: readonly SoundSurvivor[],
   { configuration }: Held,
 ): Pick<RecoveryAccount, 'isQuorum' | 'voters'> {
-  const isThere = (member: MemberId): boolean =>
+  const hasSurvived = (member: MemberId): boolean =>
     survivors.some(
       ({ identity }) => identity.id === member.id && identity.incarnation === member.incarnation,
     );
   const { voters, outgoing } = configuration;
-  const isMajority = (set: readonly MemberId[]): boolean => 2 * set.filter(isThere).length > set.length;
+  const isMajority = (set: readonly MemberId[]): boolean => 2 * set.filter(hasSurvived).length > set.length;
   return {
     isQuorum: isMajority(voters) && (outgoing.length === 0 || isMajority(outgoing)),
     voters: {

@@ -1,7 +1,8 @@
+import { platformKey } from '../../raft/option-mistakes.ts';
 import type { BackupHeader } from '../backup-format.ts';
-import { nodeStorageDoors, type StorageDoors } from '../disk/storage-doors.ts';
+import { nodeStoragePlatform, type StoragePlatform } from '../disk/storage-doors.ts';
 import { RecoveryRefused } from '../errors.ts';
-import { buildAside } from './aside.ts';
+import { buildStaged } from './aside.ts';
 import { withBackup } from './backup-file.ts';
 import { type NewCluster, writeNewCluster } from './new-cluster.ts';
 import { type NewMember, refuseBadMembers } from './new-members.ts';
@@ -26,7 +27,9 @@ export interface RestoreOptions {
    * The platform interfaces (clock, disk and so on). Defaults to the real ones; a simulation supplies its
    * own.
    */
-  readonly doors?: StorageDoors | undefined;
+  readonly platform?: StoragePlatform | undefined;
+  /** @deprecated Use `platform`, which takes precedence. */
+  readonly doors?: StoragePlatform | undefined;
 }
 
 export interface RestoredCluster extends NewCluster {
@@ -48,19 +51,25 @@ export interface RestoredCluster extends NewCluster {
  */
 export async function restoreBackup(options: RestoreOptions): Promise<RestoredCluster> {
   const { backup: path, out, members, backend = 'files', shards = 1, signal } = options;
-  const { doors = nodeStorageDoors() } = options;
+  const platform = options[platformKey(options)] ?? nodeStoragePlatform();
   refuseBadMembers(members);
   if (!Number.isInteger(shards) || shards < 1 || shards > 64) {
     throw new RecoveryRefused('wrong-options', `shards: found ${String(shards)}, expected 1 to 64`);
   }
-  return withBackup(doors.disk, path, signal, (backup) =>
-    buildAside(doors.disk, out, async ({ result }) => {
+  return withBackup(platform.disk, path, signal, (backup) =>
+    buildStaged(platform.disk, out, async ({ result }) => {
       const { group, index, term, size, digest } = backup.header;
       const snapshot = { meta: { index, term, size, digest }, chunks: () => backup.content() };
-      const beginning = { group, term: term + 1, snapshot, entries: noEntries };
-      const cluster = await writeNewCluster(beginning, { folder: result, members, backend, shards, doors });
+      const initialState = { group, term: term + 1, snapshot, entries: noEntries };
+      const cluster = await writeNewCluster(initialState, {
+        folder: result,
+        members,
+        backend,
+        shards,
+        platform,
+      });
       signal?.throwIfAborted();
-      return { value: { ...cluster, backup: backup.header }, show: true };
+      return { value: { ...cluster, backup: backup.header }, publish: true };
     }),
   );
 }

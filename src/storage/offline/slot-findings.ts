@@ -15,8 +15,8 @@ export async function findingsInSlots(stopped: StoppedDirectory): Promise<Findin
   const missing = [...hardStateNames, 'mark'].filter((name) => !names.includes(name));
   return [
     ...missing.map((file): Finding => ({ kind: 'damage', file, what: `the file ${file} is missing` })),
-    ...(missing.some(isCopy) ? [] : await findingsInHardStates(stopped)),
-    ...(await findingsInMarks(stopped)),
+    ...(missing.some(isHardStateFile) ? [] : await findingsInHardStates(stopped)),
+    ...(await findingsInWatermarks(stopped)),
   ];
 }
 
@@ -26,14 +26,14 @@ async function findingsInHardStates(stopped: StoppedDirectory): Promise<Finding[
     await slotsOf(stopped, hardStateNames[1]),
   ];
   const findings: Finding[] = [];
-  for (let place = 0; place < Math.max(first.length, second.length); place += 1) {
+  for (let slotIndex = 0; slotIndex < Math.max(first.length, second.length); slotIndex += 1) {
     for (const [file, slot, other] of [
-      [hardStateNames[0], first[place], second[place]],
-      [hardStateNames[1], second[place], first[place]],
+      [hardStateNames[0], first[slotIndex], second[slotIndex]],
+      [hardStateNames[1], second[slotIndex], first[slotIndex]],
     ] as const) {
       const why = slot?.kind === 'invalid' ? 'damaged' : isGone(slot, other) ? 'gone' : null;
       if (why !== null)
-        findings.push(lostCopy(file, `the copy of term and vote in slot ${place} is ${why}`, other));
+        findings.push(lostCopy(file, `the copy of term and vote in slot ${slotIndex} is ${why}`, other));
     }
   }
   return findings;
@@ -48,12 +48,12 @@ function isGone(slot: DecodedRecord | undefined, other: DecodedRecord | undefine
   return other?.kind === 'value' && (other.value as { readonly number: number }).number > 1;
 }
 
-async function findingsInMarks(stopped: StoppedDirectory): Promise<Finding[]> {
+async function findingsInWatermarks(stopped: StoppedDirectory): Promise<Finding[]> {
   const slots = await slotsOf(stopped, 'mark');
-  return slots.flatMap((slot, place) => {
+  return slots.flatMap((slot, slotIndex) => {
     if (slot.kind !== 'invalid') return [];
-    const other = slots[place % 2 === 0 ? place + 1 : place - 1];
-    return [lostCopy('mark', `the durability watermark in slot ${place} is damaged`, other)];
+    const other = slots[slotIndex % 2 === 0 ? slotIndex + 1 : slotIndex - 1];
+    return [lostCopy('mark', `the durability watermark in slot ${slotIndex} is damaged`, other)];
   });
 }
 
@@ -70,6 +70,6 @@ async function slotsOf(stopped: StoppedDirectory, name: string): Promise<readonl
   return records;
 }
 
-function isCopy(name: string): boolean {
+function isHardStateFile(name: string): boolean {
   return (hardStateNames as readonly string[]).includes(name);
 }

@@ -2,13 +2,13 @@ import type { GroupId } from '../../raft/identity.ts';
 import type { Index, Term } from '../../raft/log/entry.ts';
 import type { SnapshotMeta } from '../contract.ts';
 import { checkSnapshot } from '../disk/snapshot-check.ts';
-import { isSnapshotName, placeOfName } from '../disk/snapshot-record.ts';
+import { isSnapshotName, parseSnapshotName } from '../disk/snapshot-record.ts';
 import type { Finding } from './finding.ts';
 import { namesIn } from './folder-tree.ts';
 import type { StoppedDirectory } from './stopped-directory.ts';
 
 /** The result of checking one snapshot file of a group. */
-export interface SnapshotAccount {
+export interface SnapshotSummary {
   /** The path of the file, relative to the storage directory. */
   readonly file: string;
   readonly index: Index;
@@ -20,17 +20,17 @@ export interface SnapshotAccount {
 }
 
 /** Reads and verifies every snapshot of a group in full, in index order. */
-export async function accountOfSnapshots(
+export async function summarizeSnapshots(
   stopped: StoppedDirectory,
   group: GroupId,
 ): Promise<{
-  readonly snapshots: SnapshotAccount[];
+  readonly snapshots: SnapshotSummary[];
   /** The newest intact snapshot, or null if there is none. */
   readonly latest: SnapshotMeta | null;
   readonly findings: Finding[];
 }> {
   const folder = `snapshots-${group}`;
-  const snapshots: SnapshotAccount[] = [];
+  const snapshots: SnapshotSummary[] = [];
   const findings: Finding[] = [];
   let latest: SnapshotMeta | null = null;
   const names = (await namesIn(stopped.disk, `${stopped.directory}/${folder}`)) ?? [];
@@ -48,26 +48,26 @@ export async function accountOfSnapshots(
       });
       continue;
     }
-    const { account, meta } = await accountOf(stopped, { file, name, group });
-    snapshots.push(account);
+    const { summary, meta } = await summarizeSnapshot(stopped, { file, name, group });
+    snapshots.push(summary);
     if (meta !== null && meta.index >= (latest?.index ?? 0)) latest = meta;
-    if (account.damage !== null) {
+    if (summary.damage !== null) {
       findings.push({
         kind: 'damage',
         group,
         file,
-        what: `the snapshot ${file} is damaged: ${account.damage}`,
+        what: `the snapshot ${file} is damaged: ${summary.damage}`,
       });
     }
   }
   return { snapshots, latest, findings };
 }
 
-async function accountOf(
+async function summarizeSnapshot(
   stopped: StoppedDirectory,
   { file, name, group }: { readonly file: string; readonly name: string; readonly group: GroupId },
-): Promise<{ readonly account: SnapshotAccount; readonly meta: SnapshotMeta | null }> {
-  const { index, term } = placeOfName(name);
+): Promise<{ readonly summary: SnapshotSummary; readonly meta: SnapshotMeta | null }> {
+  const { index, term } = parseSnapshotName(name);
   const opened = await stopped.disk.open(`${stopped.directory}/${file}`);
   try {
     const all = await opened.size();
@@ -75,10 +75,10 @@ async function accountOf(
       stopped.step({ doing: `checking snapshot ${index} of group ${group}, bytes`, done: offset, all });
       return opened.read(offset, length);
     });
-    const damage = checked.isWhole ? null : checked.why;
+    const damage = checked.isIntact ? null : checked.why;
     return {
-      account: { file, index, term, size: checked.meta?.size ?? null, damage },
-      meta: checked.isWhole ? checked.meta : null,
+      summary: { file, index, term, size: checked.meta?.size ?? null, damage },
+      meta: checked.isIntact ? checked.meta : null,
     };
   } finally {
     await opened.close();

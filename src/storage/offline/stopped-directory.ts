@@ -1,5 +1,5 @@
 import type { DirectoryLock, Disk } from '../../doors/disk.ts';
-import { isForWantOfSpace } from '../../doors/free-space.ts';
+import { isOutOfSpaceError } from '../../doors/free-space.ts';
 import type { GroupId } from '../../raft/identity.ts';
 import type { Entry } from '../../raft/log/entry.ts';
 import type { Backend, Scan } from '../disk/backends/backend.ts';
@@ -8,14 +8,14 @@ import { unreadableShard } from '../disk/backends/unreadable.ts';
 import { SEGMENT_BYTES } from '../disk/file-storage.ts';
 import type { FloorRecord } from '../disk/floor-file.ts';
 import { FoundBlocks } from '../disk/found-blocks.ts';
-import { groupsIn, type RecordPlaces, readRecords } from '../disk/group-records.ts';
+import { groupsIn, type RecordSources, readRecords } from '../disk/group-records.ts';
 import { HardStateFiles, hardStateNames } from '../disk/hard-state-file.ts';
 import { FORMAT_VERSION, type IdentityRecord, readIdentity, seedOf } from '../disk/identity-file.ts';
-import { MarkFile } from '../disk/mark-file.ts';
+import { WatermarkFile } from '../disk/mark-file.ts';
 import { type FoundHardState, type Records, recover, type Verdict } from '../disk/recover.ts';
-import { noDatabase, noFolder, scanShard } from '../disk/scan-shard.ts';
+import { describeMissingFolder, describeUnreadableDatabase, scanShard } from '../disk/scan-shard.ts';
 import { shardNumberOf } from '../disk/shard-number.ts';
-import type { StorageDoors } from '../disk/storage-doors.ts';
+import type { StoragePlatform } from '../disk/storage-doors.ts';
 import { entriesOf, type StoredBlock } from '../disk/stored-block.ts';
 import { InspectionRefused } from '../errors.ts';
 import { codeOf, copyFolder, namesIn, removeFolder } from './folder-tree.ts';
@@ -30,7 +30,7 @@ export interface Progress {
 
 export interface ReadingOptions {
   /** The platform interfaces: the real ones, except in simulations. */
-  readonly doors: StorageDoors;
+  readonly platform: StoragePlatform;
   /**
    * A temporary folder, which must not exist yet and is deleted afterwards. LevelDB shards are copied there,
    * because opening a LevelDB modifies it.
@@ -50,7 +50,7 @@ export interface StoppedShard {
 }
 
 /** One group's on-disk state, with the recovery verdict on it. */
-export interface JudgedGroup {
+export interface ClassifiedGroup {
   readonly group: GroupId;
   readonly shard: StoppedShard;
   /**
@@ -67,7 +67,7 @@ export interface JudgedGroup {
  * A directory whose identity file is missing or damaged. Its other files cannot be verified, because their
  * checksums are seeded from the identity.
  */
-export interface NamelessDirectory {
+export interface UnidentifiedDirectory {
   readonly directory: string;
   readonly identity: null;
   readonly damage: string;
@@ -82,13 +82,13 @@ export interface NamelessDirectory {
 export async function withStoppedDirectory<T>(
   directory: string,
   options: ReadingOptions,
-  use: (found: StoppedDirectory | NamelessDirectory) => Promise<T>,
+  use: (found: StoppedDirectory | UnidentifiedDirectory) => Promise<T>,
 ): Promise<T> {
-  const disk = readOnlyDisk(options.doors.disk);
+  const disk = readOnlyDisk(options.platform.disk);
   try {
     const names = await namesOf(disk, directory);
     const lock = await disk.lock(directory);
-    return await released(directory, lock, async () => {
+    return await withLock(directory, lock, async () => {
       const identity = await identityOf(disk, directory, names);
       if (typeof identity === 'string') return use({ directory, identity: null, damage: identity });
       const stopped = new StoppedDirectory(directory, identity, disk, options);
@@ -112,7 +112,7 @@ export class StoppedDirectory {
   readonly seed: number;
   readonly shards: StoppedShard[] = [];
   readonly #options: ReadingOptions;
-  #places: RecordPlaces | null = null;
+  #sources: RecordSources | null = null;
 
   constructor(directory: string, identity: IdentityRecord, disk: Disk, options: ReadingOptions) {
     this.directory = directory;
@@ -125,9 +125,9 @@ export class StoppedDirectory {
   async read(): Promise<void> {
     const { directory, disk, seed } = this;
     const hardStates = await HardStateFiles.open(disk, directory, seed);
-    const { clock } = this.#options.doors;
-    const marks = await MarkFile.open(disk, `${directory}/mark`, seed, { clock, onFailed: () => {} });
-    this.#places = { disk, directory, seed, hardStates, marks };
+    const { clock } = this.#options.platform;
+    const marks = await WatermarkFile.open(disk, `${directory}/mark`, seed, { clock, onFailed: () => {} });
+    this.#sources = { disk, directory, seed, hardStates, marks };
     const { shards } = this.identity;
     for (let number = 0; number < shards; number += 1) {
       this.step({ doing: 'reading shards', done: number, all: shards });
@@ -140,7 +140,7 @@ export class StoppedDirectory {
     return groupsIn(this.#opened(), this.shards);
   }
 
-  async judge(group: GroupId): Promise<JudgedGroup> {
+  async classify(group: GroupId): Promise<ClassifiedGroup> {
     const shard = this.shards[shardNumberOf(group, this.identity.shards)];
     if (shard === undefined) throw new Error(`there is no shard for group ${group}`);
     const { hardStates } = this.#opened();
@@ -158,7 +158,7 @@ export class StoppedDirectory {
    * @throws Error if they cannot be read or decoded.
    */
   entriesOf({ backend }: StoppedShard, block: StoredBlock): Promise<Entry[]> {
-    return entriesOf(block, { backend, work: this.#options.doors.work });
+    return entriesOf(block, { backend, work: this.#options.platform.work });
   }
 
   /**
@@ -172,36 +172,36 @@ export class StoppedDirectory {
   }
 
   async close(): Promise<void> {
-    const places = this.#places;
-    const closing = [places?.hardStates.close(), places?.marks.close()];
+    const sources = this.#sources;
+    const closing = [sources?.hardStates.close(), sources?.marks.close()];
     await Promise.allSettled([...closing, ...this.shards.map(({ backend }) => backend.close())]);
-    await removeFolder(this.#options.doors.disk, this.#options.scratch);
+    await removeFolder(this.#options.platform.disk, this.#options.scratch);
   }
 
   async #readShard(number: number): Promise<StoppedShard> {
     const name = `shard-${number}`;
     const path = `${this.directory}/${name}`;
-    const isThere = (await namesIn(this.disk, path)) !== null;
+    const folderExists = (await namesIn(this.disk, path)) !== null;
     const { backend } = this.identity;
     // A LevelDB opens as soon as it is constructed, so it must point into the scratch folder even if the
     // shard is missing.
     const folder = backend === 'level' ? `${this.#options.scratch}/${name}` : path;
-    if (backend === 'level' && isThere) await this.#copy(name, folder);
-    const doors = { ...this.#options.doors, disk: this.disk };
-    const opened = makeBackend({ backend, segmentBytes: SEGMENT_BYTES, doors }, folder, this.seed);
+    if (backend === 'level' && folderExists) await this.#copy(name, folder);
+    const platform = { ...this.#options.platform, disk: this.disk };
+    const opened = makeBackend({ backend, segmentBytes: SEGMENT_BYTES, platform }, folder, this.seed);
     const shard = (scan: Scan): StoppedShard => {
       const broken = scan.unreadable?.replaceAll(this.#options.scratch, this.directory) ?? null;
       return { number, backend: opened, found: new FoundBlocks(scan), broken };
     };
-    if (!isThere) {
-      return shard(unreadableShard(noFolder(name)));
+    if (!folderExists) {
+      return shard(unreadableShard(describeMissingFolder(name)));
     }
     try {
-      return shard(await scanShard(opened, name, { isThorough: true }));
+      return shard(await scanShard(opened, name, { isFullScan: true }));
     } catch (error) {
       const why = this.#whyBroken(error);
       if (why === null) throw error;
-      return shard(unreadableShard(noDatabase(name, why)));
+      return shard(unreadableShard(describeUnreadableDatabase(name, why)));
     }
   }
 
@@ -210,7 +210,7 @@ export class StoppedDirectory {
    * system error.
    */
   #whyBroken(error: unknown): string | null {
-    const cause = rootOf(error);
+    const cause = rootCause(error);
     // Every file of the shard was copied, so a file that LevelDB cannot find is missing from the original
     // too.
     const isDamage = cause.code === 'LEVEL_CORRUPTION' || cause.code === 'LEVEL_IO_ERROR';
@@ -219,11 +219,11 @@ export class StoppedDirectory {
   }
 
   async #copy(name: string, to: string): Promise<void> {
-    const { scratch, signal, doors } = this.#options;
+    const { scratch, signal, platform } = this.#options;
     try {
-      await copyFolder(doors.disk, { from: `${this.directory}/${name}`, to }, { signal });
+      await copyFolder(platform.disk, { from: `${this.directory}/${name}`, to }, { signal });
     } catch (cause) {
-      if (!isForWantOfSpace(cause)) throw cause;
+      if (!isOutOfSpaceError(cause)) throw cause;
       throw new InspectionRefused(
         'no-room',
         `${this.directory}: LevelDB writes when it is opened, so ${name} must be read from a copy, but there is no ` +
@@ -233,9 +233,9 @@ export class StoppedDirectory {
     }
   }
 
-  #opened(): RecordPlaces {
-    if (this.#places === null) throw new Error('the directory has not been read yet');
-    return this.#places;
+  #opened(): RecordSources {
+    if (this.#sources === null) throw new Error('the directory has not been read yet');
+    return this.#sources;
   }
 }
 
@@ -266,7 +266,7 @@ async function identityOf(
     if (await hasLog(disk, directory, names)) {
       return 'the identity file is missing, but there is a log. Without it nothing else can be checked';
     }
-    throw notAStorage(await describeOther(disk, directory, names));
+    throw notAStorage(await describeNonStorage(disk, directory, names));
   }
   const { format } = found.identity;
   if (format === FORMAT_VERSION) return found.identity;
@@ -290,7 +290,7 @@ async function hasLog(disk: Disk, directory: string, names: readonly string[]): 
   return false;
 }
 
-async function describeOther(disk: Disk, directory: string, names: readonly string[]): Promise<string> {
+async function describeNonStorage(disk: Disk, directory: string, names: readonly string[]): Promise<string> {
   const some = names.slice(0, 3).join(', ');
   const inner: string[] = [];
   for (const name of names.slice(0, 100)) {
@@ -301,7 +301,7 @@ async function describeOther(disk: Disk, directory: string, names: readonly stri
   return `${directory} is not a replica's directory: it has no identity file, and contains ${some}. ${advice}`;
 }
 
-async function released<T>(directory: string, lock: DirectoryLock, body: () => Promise<T>): Promise<T> {
+async function withLock<T>(directory: string, lock: DirectoryLock, body: () => Promise<T>): Promise<T> {
   let result: T;
   try {
     result = await body();
@@ -352,7 +352,7 @@ function asRefusal(directory: string, error: unknown): unknown {
  * Returns the innermost cause of an error, because abstract-level and `StorageRefused` both wrap the errors
  * of LevelDB.
  */
-function rootOf(error: unknown): Error & { readonly code?: string } {
+function rootCause(error: unknown): Error & { readonly code?: string } {
   let root = error as Error;
   while (root.cause instanceof Error) root = root.cause;
   return root;

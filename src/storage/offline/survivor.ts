@@ -5,12 +5,12 @@ import type { Configuration } from '../../raft/membership/configuration.ts';
 import { emptyConfiguration } from '../../raft/membership/configuration.ts';
 import { reconcile } from '../../raft/start.ts';
 import type { LogStorage, SnapshotStorage } from '../contract.ts';
-import { damagedLog } from '../disk/damaged-log.ts';
+import { damagedLogError } from '../disk/damaged-log.ts';
 import { openDirectory, SEGMENT_BYTES } from '../disk/file-storage.ts';
 import type { FileStorageInstance } from '../disk/file-storage-instance.ts';
 import { type FoundIdentity, type IdentityRecord, readIdentity } from '../disk/identity-file.ts';
 import { noScrub } from '../disk/scrub.ts';
-import type { StorageDoors } from '../disk/storage-doors.ts';
+import type { StoragePlatform } from '../disk/storage-doors.ts';
 import { RecoveryRefused, StorageFailed, StorageRefused } from '../errors.ts';
 import { type LogRecord, LogRecords, openRegistry, REGISTRY } from '../log-records.ts';
 import { codeOf, copyFolder, namesIn, removeFolder, UnreadableFile } from './folder-tree.ts';
@@ -56,7 +56,7 @@ export interface OpenedCopy {
 
 /** The options for copying and opening a survivor's directory. */
 export interface CopyOptions {
-  readonly doors: StorageDoors;
+  readonly platform: StoragePlatform;
   readonly scratch: string;
   readonly signal: AbortSignal | undefined;
   /** The group to open, or undefined if the directory should hold only one. */
@@ -71,11 +71,11 @@ const NOT_COPIED = /^(lock|damaged-\d+)$/;
  *
  * @throws RecoveryRefused if the directory is unreadable or has no identity file.
  */
-export async function identityIn(doors: StorageDoors, directory: string): Promise<FoundIdentity> {
+export async function identityIn(platform: StoragePlatform, directory: string): Promise<FoundIdentity> {
   let found: FoundIdentity;
   try {
-    const names = await namesIn(doors.disk, directory);
-    found = names?.includes('identity') ? await readIdentity(doors.disk, directory) : { kind: 'none' };
+    const names = await namesIn(platform.disk, directory);
+    found = names?.includes('identity') ? await readIdentity(platform.disk, directory) : { kind: 'none' };
   } catch (cause) {
     throw new RecoveryRefused('unreadable', `${directory}: ${(cause as Error).message}`, { cause });
   }
@@ -96,41 +96,52 @@ export async function identityIn(doors: StorageDoors, directory: string): Promis
 export async function withCopy<T>(
   directory: string,
   identity: IdentityRecord,
-  by: CopyOptions,
+  options: CopyOptions,
   use: (copy: OpenedCopy) => Promise<T>,
 ): Promise<T> {
-  const { doors, scratch, signal } = by;
+  const { platform, scratch, signal } = options;
   try {
-    await copyFolder(doors.disk, { from: directory, to: scratch }, { without: NOT_COPIED, signal });
+    await copyFolder(platform.disk, { from: directory, to: scratch }, { exclude: NOT_COPIED, signal });
     const { id, backend, shards } = identity;
-    const place = { directory: scratch, backend, shards, segmentBytes: SEGMENT_BYTES, doors } as const;
-    const settings = { ...place, codec: 'none', scrub: noScrub, reserveBytes: 0, logOnly: true } as const;
+    const location = { directory: scratch, backend, shards, segmentBytes: SEGMENT_BYTES, platform } as const;
+    const settings = { ...location, codec: 'none', scrub: noScrub, reserveBytes: 0, logOnly: true } as const;
     // Open it as shared, so that damage to another group's log does not matter.
     const instance = await openDirectory(settings, { id, isShared: true });
     try {
-      const { group, log: name, record } = await wantedGroup(directory, instance, by.group);
+      const { group, log: name, record } = await wantedGroup(directory, instance, options.group);
       const log = await instance.openLog(name);
       const { damage, hardState } = log.recovered;
-      if (damage !== null) throw damagedLog(scratch, damage.report);
-      if (hardState.missing !== undefined) throw damagedLog(scratch, lackOf(hardState.missing));
+      if (damage !== null) throw damagedLogError(scratch, damage.report);
+      if (hardState.missing !== undefined)
+        throw damagedLogError(scratch, describeMissingEntries(hardState.missing));
       const snapshots = instance.snapshots(name);
-      const held = heldBy(group, log.recovered, await snapshots.latest());
-      const own = {
+      const held = recoverableStateOf(group, log.recovered, await snapshots.latest());
+      const groupIdentity = {
         ...identity,
         clusterId: record?.clusterId ?? identity.clusterId,
         incarnation: record?.incarnation ?? identity.incarnation,
       };
-      return await use({ held, log, snapshots, lost: instance.lostHardStateOf(name), identity: own });
+      return await use({
+        held,
+        log,
+        snapshots,
+        lost: instance.lostHardStateOf(name),
+        identity: groupIdentity,
+      });
     } finally {
       await instance.close();
     }
   } finally {
-    await removeFolder(doors.disk, scratch);
+    await removeFolder(platform.disk, scratch);
   }
 }
 
 /** Inspects one survivor. A storage on which a replica would refuse to start is reported as damaged. */
-export async function inspect(directory: string, found: FoundIdentity, by: CopyOptions): Promise<Survivor> {
+export async function inspect(
+  directory: string,
+  found: FoundIdentity,
+  options: CopyOptions,
+): Promise<Survivor> {
   if (found.kind !== 'found') {
     return { directory, identity: null, held: null, damage: `${directory}: its identity file is damaged` };
   }
@@ -143,25 +154,29 @@ export async function inspect(directory: string, found: FoundIdentity, by: CopyO
     return { directory, identity, held: null, damage };
   }
   try {
-    const { held, lost, identity: own } = await withCopy(directory, found.identity, by, async (copy) => copy);
-    const { format: _ofOwn, ...inGroup } = own;
+    const {
+      held,
+      lost,
+      identity: groupIdentity,
+    } = await withCopy(directory, found.identity, options, async (copy) => copy);
+    const { format: _groupFormat, ...inGroup } = groupIdentity;
     const damage = lost === null ? null : `${directory}: ${lost}`;
     return { directory, identity: inGroup, held, damage };
   } catch (error) {
     // The error names the temporary copy, so substitute the path that the operator knows.
-    const told = (what: Error): string => what.message.replaceAll(by.scratch, directory);
+    const messageOf = (what: Error): string => what.message.replaceAll(options.scratch, directory);
     if (error instanceof StorageRefused && error.reason === 'missing-codec') {
-      throw new RecoveryRefused('unreadable', told(error), { cause: error });
+      throw new RecoveryRefused('unreadable', messageOf(error), { cause: error });
     }
     if (!isDamage(error)) throw error;
-    return { directory, identity, held: null, damage: told(error) };
+    return { directory, identity, held: null, damage: messageOf(error) };
   }
 }
 
 /**
  * Describes a log that is intact, but may lack entries that its replica acknowledged before earlier damage.
  */
-function lackOf({ term, index }: MissingEntries): string {
+function describeMissingEntries({ term, index }: MissingEntries): string {
   const upTo = index === null ? `of terms up to ${term}` : `up to entry ${index} of term ${term}`;
   return `entries ${upTo} were lost to earlier damage, and have not yet been restored from the other members`;
 }
@@ -202,10 +217,10 @@ async function wantedGroup(
   }
   const log = groups.get(group);
   if (log !== undefined) return { group, log, record: records.of(log) };
-  const was = records.all.some((record) => record.group === group) ? `, which was removed,` : '';
+  const removedNote = records.all.some((record) => record.group === group) ? `, which was removed,` : '';
   throw new RecoveryRefused(
     'nothing-to-recover',
-    `${directory} holds no data of group ${group}${was} and its groups are: ${names.join(', ') || 'none'}. Leave it out, or choose another group.`,
+    `${directory} holds no data of group ${group}${removedNote} and its groups are: ${names.join(', ') || 'none'}. Leave it out, or choose another group.`,
   );
 }
 
@@ -214,7 +229,11 @@ async function wantedGroup(
  *
  * @throws StorageRefused (`damaged`) if some entries are in neither the log nor the snapshot.
  */
-function heldBy(group: GroupId, recovered: LogStorage['recovered'], snapshot: SnapshotMeta | null): Held {
+function recoverableStateOf(
+  group: GroupId,
+  recovered: LogStorage['recovered'],
+  snapshot: SnapshotMeta | null,
+): Held {
   if (recovered.floor.index > (snapshot?.index ?? 0)) {
     throw new StorageRefused(
       'damaged',

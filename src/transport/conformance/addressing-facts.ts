@@ -1,11 +1,11 @@
 import { deepStrictEqual, strictEqual } from 'node:assert/strict';
 import { heartbeat } from './messages.ts';
-import { endOfTurn, type InWorld, type Replica } from './world.ts';
+import { endOfTurn, type Replica, type TestCase } from './world.ts';
 
 /** Conformance cases for which peer a message reaches. */
-export function addressingFacts(inWorld: InWorld): void {
-  inWorld('drops and counts a message to an unknown peer', async (world) => {
-    const [a, b] = await world.pair();
+export function addressingCases(testCase: TestCase): void {
+  testCase('drops and counts a message to an unknown peer', async (world) => {
+    const [a, b] = await world.openPair();
     a.transport.setPeers([]);
     const before = a.transport.stats();
     a.transport.send(a.envelope(b, heartbeat(1)));
@@ -13,24 +13,24 @@ export function addressingFacts(inWorld: InWorld): void {
     strictEqual(a.transport.stats().messagesSent, before.messagesSent);
   });
 
-  inWorld(
+  testCase(
     "does not deliver to a different replica that listens at the recipient's address",
     async (world) => {
-      const [a, b] = await world.pair();
+      const [a, b] = await world.openPair();
       const other = await world.open('other');
-      a.know([b, { id: 'astray', incarnation: null, address: other.address }]);
+      a.setPeers([b, { id: 'astray', incarnation: null, address: other.address }]);
       for (let round = 1; round <= 5; round += 1) {
         a.transport.send(a.envelope({ id: 'astray', incarnation: null }, heartbeat(round)));
         await world.reach(a, b);
       }
       strictEqual(other.received.length, 0);
-      a.know([b, other]);
+      a.setPeers([b, other]);
       await world.reach(a, other);
     },
   );
 
-  inWorld('is reachable at the address that it reports', async (world) => {
-    const [a, b] = await world.pair();
+  testCase('is reachable at the address that it reports', async (world) => {
+    const [a, b] = await world.openPair();
     const at = b.transport.address;
     strictEqual(at === a.transport.address, false);
     a.transport.setPeers([{ id: b.id, incarnation: null, address: at }]);
@@ -38,107 +38,110 @@ export function addressingFacts(inWorld: InWorld): void {
     strictEqual(b.transport.address, at);
   });
 
-  inWorld("sends to a peer's new address after it moves, and no longer to the old one", async (world) => {
-    const [a, b] = await world.pair();
+  testCase("sends to a peer's new address after it moves, and no longer to the old one", async (world) => {
+    const [a, b] = await world.openPair();
     const moved = await world.open(b.id);
-    a.know([moved]);
+    a.setPeers([moved]);
     await world.reach(a, moved);
     strictEqual(b.received.length, 0);
-    a.know([b]);
+    a.setPeers([b]);
     await world.reach(a, b);
     strictEqual(moved.received.length, 0);
   });
 
-  inWorld('delivers to the addressed incarnation when two peers share an id', async (world) => {
+  testCase('delivers to the addressed incarnation when two peers share an id', async (world) => {
     const a = await world.open('a');
-    const [b, double] = [await world.open('b'), await world.open('b', { incarnation: OTHER })];
-    a.know([b, double]);
+    const [b, duplicate] = [await world.open('b'), await world.open('b', { incarnation: OTHER })];
+    a.setPeers([b, duplicate]);
     await world.reach(a, b);
-    await world.reach(a, double);
+    await world.reach(a, duplicate);
     await sendSome(a, b);
     await world.until(() => b.received.length > 0, 'a message to arrive at the addressed incarnation');
-    strictEqual(double.received.length, 0);
+    strictEqual(duplicate.received.length, 0);
   });
 
-  inWorld(
+  testCase(
     'falls back to the peer listed without an incarnation when no incarnation matches',
     async (world) => {
       const a = await world.open('a');
-      const [b, double] = [await world.open('b'), await world.open('b', { incarnation: OTHER })];
-      a.know([b, { id: 'b', incarnation: null, address: double.address }]);
-      await world.reach(a, double, { id: 'b', incarnation: UNLISTED });
+      const [b, duplicate] = [await world.open('b'), await world.open('b', { incarnation: OTHER })];
+      a.setPeers([b, { id: 'b', incarnation: null, address: duplicate.address }]);
+      await world.reach(a, duplicate, { id: 'b', incarnation: UNLISTED });
       await world.reach(a, b);
-      strictEqual(double.received.length, 0);
+      strictEqual(duplicate.received.length, 0);
     },
   );
 
-  inWorld(
+  testCase(
     'treats the recipient as unknown when its id is listed only with other incarnations',
     async (world) => {
-      const [a, b] = await world.pair();
+      const [a, b] = await world.openPair();
       const before = a.transport.stats();
       a.transport.send(a.envelope({ id: b.id, incarnation: UNLISTED }, heartbeat(1)));
       strictEqual(a.transport.stats().droppedUnknownPeer, before.droppedUnknownPeer + 1);
       strictEqual(a.transport.stats().messagesSent, before.messagesSent);
-      a.know([b, { id: b.id, incarnation: UNLISTED, address: b.address }]);
+      a.setPeers([b, { id: b.id, incarnation: UNLISTED, address: b.address }]);
       await world.reach(a, b, { id: b.id, incarnation: UNLISTED });
     },
   );
 
-  inWorld('sends to the first peer with the id when the envelope has no incarnation', async (world) => {
+  testCase('sends to the first peer with the id when the envelope has no incarnation', async (world) => {
     const a = await world.open('a');
-    const [b, double] = [await world.open('b'), await world.open('b', { incarnation: OTHER })];
+    const [b, duplicate] = [await world.open('b'), await world.open('b', { incarnation: OTHER })];
     const anyB = { id: 'b', incarnation: null };
-    a.know([b, double]);
+    a.setPeers([b, duplicate]);
     await world.reach(a, b, anyB);
-    strictEqual(double.received.length, 0);
-    a.know([double, b]);
-    await world.reach(a, double, anyB);
+    strictEqual(duplicate.received.length, 0);
+    a.setPeers([duplicate, b]);
+    await world.reach(a, duplicate, anyB);
     strictEqual(b.received.length, 0);
   });
 
-  inWorld('reaches one process through two peer entries that differ only in incarnation', async (world) => {
-    const [a, b] = await world.pair();
-    a.know([{ id: b.id, incarnation: OTHER, address: b.address }, b]);
+  testCase('reaches one process through two peer entries that differ only in incarnation', async (world) => {
+    const [a, b] = await world.openPair();
+    a.setPeers([{ id: b.id, incarnation: OTHER, address: b.address }, b]);
     for (let round = 0; round < 5; round += 1) {
       await world.reach(a, b);
       await world.reach(a, b, { id: b.id, incarnation: OTHER });
     }
-    deepStrictEqual(lossesOf(a), []);
-    deepStrictEqual(lossesOf(b), []);
+    deepStrictEqual(disconnectReasons(a), []);
+    deepStrictEqual(disconnectReasons(b), []);
   });
 
-  inWorld('receives from two processes with the same id without disconnecting either', async (world) => {
+  testCase('receives from two processes with the same id without disconnecting either', async (world) => {
     const c = await world.open('c');
-    const [b, double] = [await world.open('b'), await world.open('b', { incarnation: OTHER })];
-    for (const one of [b, double]) one.know([c]);
+    const [b, duplicate] = [await world.open('b'), await world.open('b', { incarnation: OTHER })];
+    for (const one of [b, duplicate]) one.setPeers([c]);
     for (let round = 0; round < 5; round += 1) {
       await world.reach(b, c);
-      await world.reach(double, c);
+      await world.reach(duplicate, c);
     }
-    deepStrictEqual([...lossesOf(b), ...lossesOf(double), ...lossesOf(c)], []);
+    deepStrictEqual([...disconnectReasons(b), ...disconnectReasons(duplicate), ...disconnectReasons(c)], []);
   });
 
-  inWorld('lets two incarnations of one id reach each other', async (world) => {
-    const [b, heir] = [await world.open('b'), await world.open('b', { incarnation: OTHER })];
-    for (const one of [b, heir]) one.know([b, heir]);
-    await world.reach(b, heir);
-    await world.reach(heir, b);
+  testCase('lets two incarnations of one id reach each other', async (world) => {
+    const [b, successor] = [await world.open('b'), await world.open('b', { incarnation: OTHER })];
+    for (const one of [b, successor]) one.setPeers([b, successor]);
+    await world.reach(b, successor);
+    await world.reach(successor, b);
   });
 
-  inWorld('keeps its connections when setPeers() is called repeatedly with the same peers', async (world) => {
-    const [a, b] = await world.pair();
-    for (let round = 1; round <= 100; round += 1) {
-      a.know([b]);
-      a.transport.send(a.envelope(b, heartbeat(round)));
-    }
-    await world.until(() => b.received.length >= 100, '100 heartbeats to arrive');
-    strictEqual(b.received.length, 100);
-    deepStrictEqual(lossesOf(a), []);
-  });
+  testCase(
+    'keeps its connections when setPeers() is called repeatedly with the same peers',
+    async (world) => {
+      const [a, b] = await world.openPair();
+      for (let round = 1; round <= 100; round += 1) {
+        a.setPeers([b]);
+        a.transport.send(a.envelope(b, heartbeat(round)));
+      }
+      await world.until(() => b.received.length >= 100, '100 heartbeats to arrive');
+      strictEqual(b.received.length, 100);
+      deepStrictEqual(disconnectReasons(a), []);
+    },
+  );
 
-  inWorld('is unaffected by later changes to the array passed to setPeers()', async (world) => {
-    const [a, b] = await world.pair();
+  testCase('is unaffected by later changes to the array passed to setPeers()', async (world) => {
+    const [a, b] = await world.openPair();
     const peers = [{ id: b.id, incarnation: b.incarnation, address: b.address }];
     a.transport.setPeers(peers);
     peers.length = 0;
@@ -158,7 +161,7 @@ async function sendSome(from: Replica, to: Replica): Promise<void> {
 }
 
 /** Returns the reasons of the replica's `disconnected` events. */
-const lossesOf = ({ events }: Replica): string[] =>
+const disconnectReasons = ({ events }: Replica): string[] =>
   events.flatMap((event) => (event.kind === 'disconnected' ? [event.reason] : []));
 
 const OTHER = '00000000000000bb';

@@ -1,12 +1,12 @@
 import { deepStrictEqual, ok, strictEqual } from 'node:assert/strict';
 import type { Envelope } from '../../raft/message.ts';
 import { append, heartbeat, oneOfEachKind, pattern, query } from './messages.ts';
-import type { InWorld } from './world.ts';
+import type { TestCase } from './world.ts';
 
 /** Conformance cases for delivery: a message either arrives unchanged, or is dropped and counted. */
-export function deliveryFacts(inWorld: InWorld): void {
-  inWorld('delivers every kind of message unchanged', async (world) => {
-    const [a, b] = await world.pair();
+export function deliveryCases(testCase: TestCase): void {
+  testCase('delivers every kind of message unchanged', async (world) => {
+    const [a, b] = await world.openPair();
     for (const message of oneOfEachKind) {
       const sent = a.envelope(b, message);
       a.transport.send(sent);
@@ -15,8 +15,8 @@ export function deliveryFacts(inWorld: InWorld): void {
     }
   });
 
-  inWorld('delivers asynchronously, and shares no memory with the sender', async (world) => {
-    const [a, b] = await world.pair();
+  testCase('delivers asynchronously, and shares no memory with the sender', async (world) => {
+    const [a, b] = await world.openPair();
     const payload = new Uint8Array([1, 2, 3]);
     a.transport.send(a.envelope(b, append([payload])));
     strictEqual(b.received.length, 0, 'send() called receive() synchronously');
@@ -25,8 +25,8 @@ export function deliveryFacts(inWorld: InWorld): void {
     deepStrictEqual(b.received[0]?.message, append([new Uint8Array([1, 2, 3])]));
   });
 
-  inWorld('delivers an envelope with a null cluster id and a null incarnation', async (world) => {
-    const [a, b] = await world.pair();
+  testCase('delivers an envelope with a null cluster id and a null incarnation', async (world) => {
+    const [a, b] = await world.openPair();
     const sent: Envelope = {
       ...a.envelope(b, query),
       clusterId: null,
@@ -37,8 +37,8 @@ export function deliveryFacts(inWorld: InWorld): void {
     deepStrictEqual(b.received[0], sent);
   });
 
-  inWorld('delivers and counts each message of a burst exactly once', async (world) => {
-    const [a, b] = await world.pair();
+  testCase('delivers and counts each message of a burst exactly once', async (world) => {
+    const [a, b] = await world.openPair();
     const before = {
       sent: a.transport.stats().messagesSent,
       received: b.transport.stats().messagesReceived,
@@ -55,8 +55,8 @@ export function deliveryFacts(inWorld: InWorld): void {
     await world.until(() => a.transport.stats().queuedBytes === 0, 'the queue to empty');
   });
 
-  inWorld('delivers large messages intact, in both directions at once', async (world) => {
-    const [a, b] = await world.pair();
+  testCase('delivers large messages intact, in both directions at once', async (world) => {
+    const [a, b] = await world.openPair();
     const large = append([pattern(1_000_000), pattern(1), pattern(300_000)]);
     a.transport.send(a.envelope(b, large));
     b.transport.send(b.envelope(a, large));
@@ -65,8 +65,8 @@ export function deliveryFacts(inWorld: InWorld): void {
     deepStrictEqual(b.received[0]?.message, large);
   });
 
-  inWorld('drops and counts a message to a peer that has closed', async (world) => {
-    const [a, b] = await world.pair();
+  testCase('drops and counts a message to a peer that has closed', async (world) => {
+    const [a, b] = await world.openPair();
     await b.close();
     const before = a.transport.stats().droppedDisconnected;
     await world.until(() => {
@@ -75,8 +75,8 @@ export function deliveryFacts(inWorld: InWorld): void {
     }, 'a message to the closed peer to be dropped');
   });
 
-  inWorld('drops a message that the wire format forbids, and reports why', async (world) => {
-    const [a, b] = await world.pair();
+  testCase('drops a message that the wire format forbids, and reports why', async (world) => {
+    const [a, b] = await world.openPair();
     a.transport.send(
       a.envelope(b, { kind: 'Heartbeat', term: -1, round: 1, leaderCommit: 0, freshness: null }),
     );

@@ -1,21 +1,21 @@
 import { ok, rejects, strictEqual } from 'node:assert/strict';
 import { TransportFailed } from '../errors.ts';
 import { heartbeat } from './messages.ts';
-import { endOfTurn, type InWorld, identityOf } from './world.ts';
+import { endOfTurn, identityOf, type TestCase } from './world.ts';
 
 /** Conformance cases for opening and closing an endpoint. */
-export function lifecycleFacts(inWorld: InWorld): void {
-  inWorld('reaches a peer that restarts at the same address', async (world) => {
-    const [a, b] = await world.pair();
+export function lifecycleCases(testCase: TestCase): void {
+  testCase('reaches a peer that restarts at the same address', async (world) => {
+    const [a, b] = await world.openPair();
     await b.close();
     const again = await world.open(b.id, { at: b.address });
-    again.know([a]);
+    again.setPeers([a]);
     await world.reach(a, again);
     await world.reach(again, a);
   });
 
-  inWorld('delivers nothing to a closed endpoint', async (world) => {
-    const [a, b] = await world.pair();
+  testCase('delivers nothing to a closed endpoint', async (world) => {
+    const [a, b] = await world.openPair();
     a.transport.send(a.envelope(b, heartbeat(1)));
     await b.close();
     const count = b.received.length;
@@ -26,11 +26,11 @@ export function lifecycleFacts(inWorld: InWorld): void {
     strictEqual(b.received.length, count);
   });
 
-  inWorld(
+  testCase(
     'never throws from send(), even before open, after close or when sending to itself',
     async (world) => {
-      const [a, b] = await world.pair();
-      a.know([a, b]);
+      const [a, b] = await world.openPair();
+      a.setPeers([a, b]);
       a.transport.send(a.envelope(a, heartbeat(1)));
       const unopened = world.fixture.endpoint();
       unopened.setPeers([{ id: b.id, incarnation: null, address: b.address }]);
@@ -42,8 +42,8 @@ export function lifecycleFacts(inWorld: InWorld): void {
     },
   );
 
-  inWorld('can be opened only once, and closed any number of times', async (world) => {
-    const [a] = await world.pair();
+  testCase('can be opened only once, and closed any number of times', async (world) => {
+    const [a] = await world.openPair();
     const local = { identity: identityOf('again'), receive: () => {}, observe: () => {} };
     await rejects(a.transport.open(local), TransportFailed);
     await a.close();
@@ -51,8 +51,8 @@ export function lifecycleFacts(inWorld: InWorld): void {
     await rejects(a.transport.open(local), TransportFailed);
   });
 
-  inWorld('fails to open with an "in use" error when the address is taken', async (world) => {
-    const [a] = await world.pair();
+  testCase('fails to open with an "in use" error when the address is taken', async (world) => {
+    const [a] = await world.openPair();
     const second = world.fixture.endpoint(a.address);
     const local = { identity: identityOf('second'), receive: () => {}, observe: () => {} };
     await rejects(second.open(local), (error) => {

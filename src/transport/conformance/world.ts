@@ -20,7 +20,7 @@ export interface ConformanceFixture {
 }
 
 /** Registers one conformance case, which runs with its own endpoints. */
-export type InWorld = (fact: string, body: (world: World) => Promise<void>) => void;
+export type TestCase = (title: string, body: (world: World) => Promise<void>) => void;
 
 /** The endpoints of one conformance case. */
 export class World {
@@ -47,11 +47,11 @@ export class World {
   }
 
   /** Opens two replicas that are connected to each other and have empty `received` lists. */
-  async pair(): Promise<[Replica, Replica]> {
+  async openPair(): Promise<[Replica, Replica]> {
     const a = await this.open('a');
     const b = await this.open('b');
-    a.know([b]);
-    b.know([a]);
+    a.setPeers([b]);
+    b.setPeers([a]);
     await this.reach(a, b);
     await this.reach(b, a);
     return [a, b];
@@ -62,22 +62,24 @@ export class World {
    * flight, and clears `to.received`. `recipient` overrides the id and incarnation that the probes are
    * addressed to.
    */
-  async reach(from: Replica, to: Replica, named: Envelope['to'] = to): Promise<void> {
+  async reach(from: Replica, to: Replica, recipient: Envelope['to'] = to): Promise<void> {
     const arrived = (kind: Message['kind']): boolean =>
       to.received.some((envelope) => sameMember(envelope.from, from) && envelope.message.kind === kind);
     await this.until(() => {
-      from.transport.send(from.envelope(named, query));
+      from.transport.send(from.envelope(recipient, query));
       return arrived('BootstrapQuery');
     }, `${from.id} to reach ${to.id}`);
-    from.transport.send(from.envelope(named, { kind: 'BootstrapAnswer', empty: true, otherMembers: null }));
+    from.transport.send(
+      from.envelope(recipient, { kind: 'BootstrapAnswer', empty: true, otherMembers: null }),
+    );
     await this.until(() => arrived('BootstrapAnswer'), `the last probe of ${from.id} to arrive at ${to.id}`);
     to.received = [];
   }
 
-  async until(condition: () => boolean, what: string): Promise<void> {
+  async until(condition: () => boolean, description: string): Promise<void> {
     const deadline = clock.now() + WAIT_MAX_MS;
     while (!condition()) {
-      ok(clock.now() < deadline, `waited ${WAIT_MAX_MS} ms for ${what}`);
+      ok(clock.now() < deadline, `waited ${WAIT_MAX_MS} ms for ${description}`);
       if (this.fixture.settle) await this.fixture.settle();
       else await new Promise<void>((resolve) => clock.setTimer(1, resolve));
     }
@@ -111,7 +113,7 @@ export class Replica implements Peer {
     return this.transport.address;
   }
 
-  know(peers: readonly Peer[]): void {
+  setPeers(peers: readonly Peer[]): void {
     this.transport.setPeers(peers.map(({ id, incarnation, address }) => ({ id, incarnation, address })));
   }
 

@@ -13,7 +13,7 @@ const client = connect({
   tls: () => ({ key: read('client.key'), cert: read('client.pem'), ca: read('ca.pem') }),
 });
 
-const told = { acknowledged: {}, failures: [] };
+const report = { acknowledged: {}, failures: [] };
 let isStopped = false;
 let lastAt = null;
 let longestGapMs = 0;
@@ -23,10 +23,10 @@ async function write(writer) {
     try {
       await client.propose({ writer, number });
     } catch (error) {
-      told.failures.push(`${writer} ${number}: ${error.message}`);
+      report.failures.push(`${writer} ${number}: ${error.message}`);
       return;
     }
-    told.acknowledged[writer] = number;
+    report.acknowledged[writer] = number;
     const now = performance.now();
     if (lastAt === null) process.send('writing');
     else longestGapMs = Math.max(longestGapMs, now - lastAt);
@@ -37,15 +37,15 @@ async function write(writer) {
 }
 
 const writing = Array.from({ length: Number(writers) }, (_, writer) => write(`w${writer}`));
-process.on('message', async (asked) => {
-  if (asked === 'gap') {
+process.on('message', async (request) => {
+  if (request === 'gap') {
     process.send(longestGapMs);
     longestGapMs = 0;
     return;
   }
   isStopped = true;
   await Promise.all(writing);
-  process.send({ ...told, applied: await client.read() });
+  process.send({ ...report, applied: await client.read() });
   await client.close();
   process.disconnect();
 });

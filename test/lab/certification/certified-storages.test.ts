@@ -19,16 +19,16 @@ describe('certification of the file storage', () => {
     'recovers cleanly from every power loss and reports every loss from damage: $backend, $codec, $shards shards',
     async ({ seed, ...options }) => {
       // Use the smallest segments, so that compaction deletes some of them.
-      const factory: StorageFactory = (doors) =>
-        fileStorage({ directory: '/data', segmentBytes: 512, doors, ...options });
+      const factory: StorageFactory = (platform) =>
+        fileStorage({ directory: '/data', segmentBytes: 512, platform, ...options });
       const result = await certify(factory, {
         seed,
         crashStates: CRASH_STATES,
         damagedStates: DAMAGED_STATES,
       });
-      const told = formatCertification(result);
-      expect(result.failure, told).toBeNull();
-      console.log(`${options.backend}, ${options.codec}, ${options.shards} shards: ${told}`);
+      const report = formatCertification(result);
+      expect(result.failure, report).toBeNull();
+      console.log(`${options.backend}, ${options.codec}, ${options.shards} shards: ${report}`);
       expect(result.crashes.states).toBeGreaterThanOrEqual(CRASH_STATES);
       expect(result.damages.states).toBeGreaterThanOrEqual(DAMAGED_STATES);
       expect(result.crashes.completeMoments).toBeGreaterThan(result.crashes.moments / 2);
@@ -36,11 +36,11 @@ describe('certification of the file storage', () => {
       // Unnecessary reports are allowed only for segments: the damaged bytes could belong to a block that is
       // newer than the durability watermark, even if all other blocks are obsolete.
       for (const path of Object.keys(inVain)) expect(path).toMatch(/\.blocks$/);
-      const countTold = (kind: DamageKind): number => {
+      const countReported = (kind: DamageKind): number => {
         const ofKind = Object.entries(verdicts[kind] ?? {});
         return ofKind.reduce((sum, [verdict, count]) => (verdict === 'clean' ? sum : sum + count), 0);
       };
-      expect(countTold('flipped bit')).toBeGreaterThan(100);
+      expect(countReported('flipped bit')).toBeGreaterThan(100);
       expect(verdicts['flipped bit']?.clean).toBeGreaterThan(100);
       // A storage that cannot be opened is always quarantined. A corrupt database never is, because peers can
       // repair its log.
@@ -51,8 +51,8 @@ describe('certification of the file storage', () => {
       // Indexed segments are not verified on open, so damage in them is detected only on read.
       expect(result.damages.foundByReading > 0).toBe(!isLevel);
       expect(Object.keys(verdicts['a corrupt database'] ?? {})).toEqual(isLevel ? ['lost tail'] : []);
-      expect(countTold('records vanished') > 10).toBe(isLevel);
-      expect(countTold('a changed value') > 100).toBe(isLevel);
+      expect(countReported('records vanished') > 10).toBe(isLevel);
+      expect(countReported('a changed value') > 100).toBe(isLevel);
     },
     300_000,
   );
@@ -63,15 +63,15 @@ describe('certification of the file storage', () => {
   });
 
   it('gives the same report for the same seed, and a different report for another seed', async () => {
-    const tell = async (seed: number): Promise<string> => {
-      const factory: StorageFactory = (doors) => fileStorage({ directory: '/data', doors });
+    const reportFor = async (seed: number): Promise<string> => {
+      const factory: StorageFactory = (platform) => fileStorage({ directory: '/data', platform });
       const result = await certify(factory, { seed, crashStates: 300, damagedStates: 300 });
       // The default segments are large enough that this also covers preallocation with zeros.
       expect(result.failure).toBeNull();
       return formatCertification(result);
     };
-    const told = await tell(1);
-    expect(await tell(1)).toBe(told);
-    expect(await tell(2)).not.toBe(told);
+    const report = await reportFor(1);
+    expect(await reportFor(1)).toBe(report);
+    expect(await reportFor(2)).not.toBe(report);
   });
 });

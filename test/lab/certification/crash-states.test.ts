@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { crashStates } from '../../../lab/certification/crash-states.ts';
 import { emptyImage, type Image } from '../../../lab/certification/image.ts';
 import { imageKey } from '../../../lab/certification/image-key.ts';
-import { Medium } from '../../../lab/certification/medium.ts';
-import { mediumDatabases } from '../../../lab/certification/medium-databases.ts';
-import { mediumDisk } from '../../../lab/certification/medium-disk.ts';
+import { DiskModel } from '../../../lab/certification/medium.ts';
+import { modelDatabases } from '../../../lab/certification/medium-databases.ts';
+import { modelDisk } from '../../../lab/certification/medium-disk.ts';
 import { Process } from '../../../lab/certification/process.ts';
 import { SimulatedRandom } from '../../../lab/world/simulated/random.ts';
 import type { Disk } from '../../../src/doors/disk.ts';
@@ -12,18 +12,18 @@ import type { Disk } from '../../../src/doors/disk.ts';
 const bytes = (text: string): Uint8Array => Buffer.from(text);
 
 /** Formats an image as `name=content` for each file and `name/` for each folder. */
-function told({ folders, files }: Image): string {
+function describeImage({ folders, files }: Image): string {
   const contents = [...files].map(([path, content]) => `${path.slice(1)}=${Buffer.from(content).toString()}`);
   return [...folders.map((path) => `${path.slice(1)}/`), ...contents].join(' ');
 }
 
 /** Returns the distinct disk states that a power loss could leave after `work`, sorted. */
-async function leftAfter(work: (disk: Disk) => Promise<void>, statesMax = 1000): Promise<string[]> {
-  const medium = new Medium(emptyImage);
-  await work(mediumDisk(medium, new Process()));
-  const { states, complete } = crashStates(medium, SimulatedRandom.fromSeed(1), statesMax);
+async function statesAfter(work: (disk: Disk) => Promise<void>, statesMax = 1000): Promise<string[]> {
+  const model = new DiskModel(emptyImage);
+  await work(modelDisk(model, new Process()));
+  const { states, complete } = crashStates(model, SimulatedRandom.fromSeed(1), statesMax);
   expect(complete).toBe(statesMax >= 1000);
-  return [...new Set(states.map(({ image }) => told(image)))].sort();
+  return [...new Set(states.map(({ image }) => describeImage(image)))].sort();
 }
 
 async function durableFile(disk: Disk, path: string, content: string): Promise<void> {
@@ -36,30 +36,30 @@ async function durableFile(disk: Disk, path: string, content: string): Promise<v
 
 describe('crash states after power loss', () => {
   it('a fully synced disk has exactly one state', async () => {
-    expect(await leftAfter((disk) => durableFile(disk, '/a', 'one'))).toEqual(['a=one']);
+    expect(await statesAfter((disk) => durableFile(disk, '/a', 'one'))).toEqual(['a=one']);
   });
 
   it('a synced file in an unsynced folder is either complete or absent', async () => {
-    const left = await leftAfter(async (disk) => {
+    const states = await statesAfter(async (disk) => {
       const file = await disk.open('/a', { create: true });
       await file.write(0, bytes('one'));
       await file.sync();
     });
-    expect(left).toEqual(['', 'a=one']);
+    expect(states).toEqual(['', 'a=one']);
   });
 
   it('any subset of two unsynced writes may survive, because they reach the disk in any order', async () => {
-    const left = await leftAfter(async (disk) => {
+    const states = await statesAfter(async (disk) => {
       await durableFile(disk, '/a', 'oooo');
       const file = await disk.open('/a');
       await file.write(0, bytes('X'));
       await file.write(3, bytes('Y'));
     });
-    expect(left).toEqual(['a=XooY', 'a=Xooo', 'a=oooY', 'a=oooo']);
+    expect(states).toEqual(['a=XooY', 'a=Xooo', 'a=oooY', 'a=oooo']);
   });
 
   it('a sync covers only the writes issued before it was called', async () => {
-    const left = await leftAfter(async (disk) => {
+    const states = await statesAfter(async (disk) => {
       await durableFile(disk, '/a', 'oooo');
       const file = await disk.open('/a');
       await file.write(0, bytes('X'));
@@ -67,86 +67,86 @@ describe('crash states after power loss', () => {
       await file.write(3, bytes('Y'));
       await sync;
     });
-    expect(left).toEqual(['a=XooY', 'a=Xooo']);
+    expect(states).toEqual(['a=XooY', 'a=Xooo']);
   });
 
   it('a rename without a folder sync leaves either the complete old file or the complete new one', async () => {
-    const left = await leftAfter(async (disk) => {
+    const states = await statesAfter(async (disk) => {
       await durableFile(disk, '/a', 'old');
       await durableFile(disk, '/a~', 'new');
       await disk.rename('/a~', '/a');
     });
-    expect(left).toEqual(['a=new', 'a=old a~=new']);
+    expect(states).toEqual(['a=new', 'a=old a~=new']);
   });
 
   it('a rename before the file is synced leaves the new name with possibly partial content', async () => {
-    const left = await leftAfter(async (disk) => {
+    const states = await statesAfter(async (disk) => {
       await durableFile(disk, '/a', 'old');
       const file = await disk.open('/a~', { create: true });
       await file.write(0, bytes('new'));
       await disk.rename('/a~', '/a');
       await disk.syncDirectory('/');
     });
-    expect(left).toEqual(['a=', 'a=\0\0\0', 'a=n', 'a=ne', 'a=new']);
+    expect(states).toEqual(['a=', 'a=\0\0\0', 'a=n', 'a=ne', 'a=new']);
   });
 
   it('any subset of the changes in one folder may survive, including a later one without an earlier one', async () => {
-    const left = await leftAfter(async (disk) => {
+    const states = await statesAfter(async (disk) => {
       await durableFile(disk, '/a', '1');
       await durableFile(disk, '/b', '2');
       await disk.remove('/a');
       await disk.remove('/b');
     });
-    expect(left).toEqual(['', 'a=1', 'a=1 b=2', 'b=2']);
+    expect(states).toEqual(['', 'a=1', 'a=1 b=2', 'b=2']);
   });
 
   it('a folder that is lost takes all its files with it', async () => {
-    const left = await leftAfter(async (disk) => {
+    const states = await statesAfter(async (disk) => {
       await disk.makeDirectory('/folder');
       const file = await disk.open('/folder/a', { create: true });
       await file.write(0, bytes('1'));
       await file.sync();
       await disk.syncDirectory('/folder');
     });
-    expect(left).toEqual(['', 'folder/ folder/a=1']);
+    expect(states).toEqual(['', 'folder/ folder/a=1']);
   });
 
   it('too many states are sampled, including the states with no change and with all changes kept', async () => {
-    const left = await leftAfter(async (disk) => {
+    const states = await statesAfter(async (disk) => {
       for (let number = 0; number < 12; number += 1) {
         await disk.makeDirectory(`/${number}`);
         await disk.syncDirectory('/');
         await (await disk.open(`/${number}/a`, { create: true })).close();
       }
     }, 64);
-    expect(left.length).toBe(64);
-    expect(left.filter((one) => !one.includes('='))).toHaveLength(1);
-    expect(left.filter((one) => one.split('=').length === 13)).toHaveLength(1);
+    expect(states.length).toBe(64);
+    expect(states.filter((one) => !one.includes('='))).toHaveLength(1);
+    expect(states.filter((one) => one.split('=').length === 13)).toHaveLength(1);
   });
 
   it('a database keeps its synced batches and a prefix of the later ones', async () => {
-    const medium = new Medium(emptyImage);
+    const model = new DiskModel(emptyImage);
     const process = new Process();
-    await mediumDisk(medium, process).makeDirectory('/db');
-    await mediumDisk(medium, process).syncDirectory('/');
-    const database = mediumDatabases(medium, process)('/db');
+    await modelDisk(model, process).makeDirectory('/db');
+    await modelDisk(model, process).syncDirectory('/');
+    const database = modelDatabases(model, process)('/db');
     await database.put(bytes('a'), bytes('1'));
     await database.batch([{ type: 'put', key: bytes('b'), value: bytes('2') }], { sync: true } as never);
     await database.put(bytes('c'), bytes('3'));
     await database.clear();
-    const { states } = crashStates(medium, SimulatedRandom.fromSeed(1), 100);
+    const { states } = crashStates(model, SimulatedRandom.fromSeed(1), 100);
     const counts = states.map(({ image }) => image.databases.get('/db')?.batches.length);
     expect(counts).toEqual([2, 3, 4]);
     expect(new Set(states.map(({ image }) => imageKey(image))).size).toBe(3);
   });
 
   it('each state has a human-readable description', async () => {
-    const medium = new Medium(emptyImage);
-    const disk = mediumDisk(medium, new Process());
+    const model = new DiskModel(emptyImage);
+    const disk = modelDisk(model, new Process());
     await durableFile(disk, '/a', 'oooo');
     await (await disk.open('/a')).write(0, bytes('X'));
     await disk.rename('/a', '/b');
-    const { states } = crashStates(medium, SimulatedRandom.fromSeed(1), 100);
+    const { states } = crashStates(model, SimulatedRandom.fromSeed(1), 100);
     expect(states.map((state) => state.describe())).toEqual([
       "/a without its unsynced writes; 'rename /a to /b' did not happen",
       "/a without its unsynced writes; 'rename /a to /b' happened",

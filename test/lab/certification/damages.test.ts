@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Damage } from '../../../lab/certification/damage.ts';
-import { flips, largeDamages, missingFiles } from '../../../lab/certification/damages.ts';
+import { bitFlips, largeDamages, missingFiles } from '../../../lab/certification/damages.ts';
 import type { Image } from '../../../lab/certification/image.ts';
 import { RecordedDatabase } from '../../../lab/certification/recorded-database.ts';
 import { SimulatedRandom } from '../../../lab/world/simulated/random.ts';
@@ -27,7 +27,7 @@ function read({ image }: Damage): string {
 describe('generated damages', () => {
   it('flip each bit of each small file in turn, and leave the rest of the disk unchanged', () => {
     const image = imageOf({ '/a': 'ab', '/b': 'c' });
-    const damages = flips(image, random()).map((make) => make());
+    const damages = bitFlips(image, random()).map((make) => make());
     expect(damages).toHaveLength(24);
     const contents = damages.map(({ image: { files } }) => [...files.values()].join(','));
     expect(new Set(contents).size).toBe(24);
@@ -38,18 +38,18 @@ describe('generated damages', () => {
 
   it('flip one bit in every non-zero byte of a large file, and in a sample of the other bytes', () => {
     const long = imageOf({ '/a': `${'\0'.repeat(20_000)}end` });
-    const damages = flips(long, random()).map((make) => make());
+    const damages = bitFlips(long, random()).map((make) => make());
     expect(damages.length).toBeGreaterThan(400);
     for (const at of [20_000, 20_001, 20_002]) {
-      expect(damages.filter(({ what }) => what.includes(`byte ${at} `))).toHaveLength(1);
+      expect(damages.filter(({ description }) => description.includes(`byte ${at} `))).toHaveLength(1);
     }
   });
 
   it('delete a file, zero it or its sectors, and truncate it', () => {
     const image = imageOf({ '/a': 'x'.repeat(600) });
     expect(missingFiles(image).map(({ image: { files } }) => files.size)).toEqual([0]);
-    const told = largeDamages(image, random()).map(({ what }) => what);
-    expect(told).toEqual([
+    const descriptions = largeDamages(image, random()).map(({ description }) => description);
+    expect(descriptions).toEqual([
       '/a reads as zeros',
       'the sector at 0 of /a reads as zeros',
       'the sector at 512 of /a reads as zeros',

@@ -14,7 +14,7 @@ const after: Workload = [...fill, ...fill, ...fill, 'append to all', 'compact', 
 export function certifyOldFiles(states: CertifyOptions): Promise<Certification> {
   return certifyAfter(
     after,
-    (doors) => fileStorage({ directory: '/data', segmentBytes: 4096, doors }),
+    (platform) => fileStorage({ directory: '/data', segmentBytes: 4096, platform }),
     states,
   );
 }

@@ -5,13 +5,13 @@ import { wholeFileStorage } from './whole-file-storage.ts';
 
 const failureOf = async (factory: StorageFactory, crashStates = 1_000) => {
   const result = await certify(factory, { crashStates, damagedStates: 1_000 });
-  return { failure: result.failure, inVain: result.damages.inVain, told: formatCertification(result) };
+  return { failure: result.failure, inVain: result.damages.inVain, report: formatCertification(result) };
 };
 
 describe('certification of a third-party storage', () => {
   it('passes if the storage is correct', async () => {
-    const { failure, told } = await failureOf(wholeFileStorage);
-    expect(failure, told).toBeNull();
+    const { failure, report } = await failureOf(wholeFileStorage);
+    expect(failure, report).toBeNull();
   });
 
   it('fails if the storage never syncs', async () => {
@@ -39,10 +39,10 @@ describe('certification of a third-party storage', () => {
   });
 
   it('reports a storage that refuses to open because of damage in a file that it does not need', async () => {
-    const careful: StorageFactory = (doors) => ({
+    const careful: StorageFactory = (platform) => ({
       open: async (request) => {
-        const instance = await wholeFileStorage(doors).open(request);
-        const spare = await doors.disk.open('/data/spare', { create: true });
+        const instance = await wholeFileStorage(platform).open(request);
+        const spare = await platform.disk.open('/data/spare', { create: true });
         const found = Buffer.from(await spare.read(0, 5)).toString();
         if (found !== '' && found !== 'spare') throw new StorageRefused('damaged', `the spare says ${found}`);
         await spare.write(0, Buffer.from('spare'));
@@ -50,10 +50,10 @@ describe('certification of a third-party storage', () => {
       },
     });
     // Skip the crash states, because power loss can tear the spare file and make this storage refuse to open.
-    const { failure, inVain, told } = await failureOf(careful, 0);
+    const { failure, inVain, report } = await failureOf(careful, 0);
     expect(failure).toBeNull();
     expect(Object.keys(inVain)).toEqual(['/data/spare']);
-    expect(told).toMatch(/unnecessary damage reports for \/data\/spare: \d+/);
+    expect(report).toMatch(/unnecessary damage reports for \/data\/spare: \d+/);
   });
 
   it('fails if the storage hangs', async () => {

@@ -11,11 +11,16 @@ import type {
 } from '../../../src/storage/index.ts';
 import { memoryStorage, StorageRefused } from '../../../src/storage/index.ts';
 
-type Place = Parameters<SnapshotStorage['write']>[0];
+type SnapshotPosition = Parameters<SnapshotStorage['write']>[0];
 type Event =
   | { readonly kind: 'adopt'; readonly clusterId: string }
   | { readonly kind: 'write'; readonly group: string; readonly request: WriteRequest }
-  | { readonly kind: 'snapshot'; readonly group: string; readonly at: Place; readonly content: Uint8Array };
+  | {
+      readonly kind: 'snapshot';
+      readonly group: string;
+      readonly at: SnapshotPosition;
+      readonly content: Uint8Array;
+    };
 
 interface State {
   readonly incarnation: string;
@@ -42,7 +47,7 @@ export function wholeFileStorage({ disk, random }: Pick<StorageDoors, 'disk' | '
       await file.save();
       if (!isUsed) await (await disk.open('/data/used', { create: true })).close();
       await disk.syncDirectory('/data');
-      return new Twin(file, await replayed(file.state, request.id));
+      return new WholeFileInstance(file, await replayed(file.state, request.id));
     },
   };
 }
@@ -50,7 +55,7 @@ export function wholeFileStorage({ disk, random }: Pick<StorageDoors, 'disk' | '
 class StateFile {
   state: State;
   readonly #disk: Disk;
-  #turn: Promise<void> = Promise.resolve();
+  #queue: Promise<void> = Promise.resolve();
 
   constructor(disk: Disk, state: State) {
     this.#disk = disk;
@@ -59,11 +64,11 @@ class StateFile {
 
   /** Appends an event and saves the file. Calls are processed one at a time, in order. */
   add(event: Event): Promise<void> {
-    this.#turn = this.#turn.then(() => {
+    this.#queue = this.#queue.then(() => {
       this.state = { ...this.state, events: [...this.state.events, event] };
       return this.save();
     });
-    return this.#turn;
+    return this.#queue;
   }
 
   async save(): Promise<void> {
@@ -107,7 +112,7 @@ async function replayed({ incarnation, events }: State, id: string): Promise<Sto
   return storage.open({ id });
 }
 
-class Twin implements StorageInstance {
+class WholeFileInstance implements StorageInstance {
   readonly failed = new Promise<never>(() => {});
   readonly #file: StateFile;
   readonly #memory: StorageInstance;

@@ -6,28 +6,28 @@ import { History } from '../../../lab/workload/history.ts';
 import type { Observation } from '../../../src/node/observing/observation.ts';
 
 /** A checker that reports a violation for every observation and counts how often it is called. */
-class Objector implements Checker {
+class FailingChecker implements Checker {
   readonly property = 'nothing happens';
-  asked = 0;
+  calls = 0;
   readonly name: string;
   constructor(name: string) {
     this.name = name;
   }
   observe({ atMs }: { atMs: number }): Violation {
-    this.asked += 1;
-    return { checker: this.name, sentence: 'something happened', atMs };
+    this.calls += 1;
+    return { checker: this.name, message: 'something happened', atMs };
   }
   finish(atMs: number): Violation {
     return this.observe({ atMs });
   }
 }
 
-class Content implements Checker {
+class PassingChecker implements Checker {
   readonly name = 'content';
   readonly property = 'anything may happen';
-  asked = 0;
+  calls = 0;
   observe(): null {
-    this.asked += 1;
+    this.calls += 1;
     return null;
   }
   finish(): null {
@@ -36,13 +36,17 @@ class Content implements Checker {
 }
 
 test('a checker that reported a violation is not called again, while the other checkers still are', () => {
-  const [first, second, content] = [new Objector('first'), new Objector('second'), new Content()];
-  const set = new CheckerSet([content, first, second]);
+  const [first, second, passing] = [
+    new FailingChecker('first'),
+    new FailingChecker('second'),
+    new PassingChecker(),
+  ];
+  const set = new CheckerSet([passing, first, second]);
   const crash = { atMs: 5, replica: 'n1', kind: 'crashed', power: false } as const;
   expect(set.observe(crash)).toMatchObject({ checker: 'first', atMs: 5 });
   expect(set.observe(crash)).toBe(null);
   expect(set.finish(9)).toBe(null);
-  expect([first.asked, second.asked, content.asked]).toEqual([1, 1, 3]);
+  expect([first.calls, second.calls, passing.calls]).toEqual([1, 1, 3]);
   expect(set.violations.map(({ checker }) => checker)).toEqual(['first', 'second']);
   expect(set.results().map(({ name, passed }) => [name, passed])).toEqual([
     ['content', true],
@@ -52,15 +56,15 @@ test('a checker that reported a violation is not called again, while the other c
 });
 
 test('a checker with `watches` receives only those replica observations, plus all machine events', () => {
-  const watchful = Object.assign(new Content(), { watches: ['stopped'] as const });
-  const set = new CheckerSet([watchful]);
-  const seen = (observation: Observation): null | Violation =>
+  const selective = Object.assign(new PassingChecker(), { watches: ['stopped'] as const });
+  const set = new CheckerSet([selective]);
+  const observe = (observation: Observation): null | Violation =>
     set.observe({ atMs: 1, replica: 'n1', kind: 'replica', observation });
-  seen({ kind: 'persisted', writeId: { boot: 1, sequence: 1 } });
-  expect(watchful.asked).toBe(0);
-  seen({ kind: 'stopped', error: null });
+  observe({ kind: 'persisted', writeId: { boot: 1, sequence: 1 } });
+  expect(selective.calls).toBe(0);
+  observe({ kind: 'stopped', error: null });
   set.observe({ atMs: 2, replica: 'n1', kind: 'wiped' });
-  expect(watchful.asked).toBe(2);
+  expect(selective.calls).toBe(2);
 });
 
 test('the standard checkers have unique kebab-case names', () => {

@@ -1,10 +1,10 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { ConfigurationOverlap } from '../../../lab/checkers/configuration-overlap.ts';
-import { disjointQuorums, isQuorum, mayFollow, pairOf } from '../../../lab/checkers/quorums.ts';
+import { disjointQuorums, identityKey, isQuorum, mayFollow } from '../../../lab/checkers/quorums.ts';
 import type { Configuration } from '../../../src/raft/membership/configuration.ts';
 import { vote } from './messages.ts';
-import { sentence } from './sentence.ts';
+import { violationMessage } from './sentence.ts';
 import { configured, floorAt, memberOf, noop, type Stream, snapshotAt, votersOf } from './stream.ts';
 
 const joint = (id: string, incoming: readonly string[], outgoing: readonly string[]): Configuration => ({
@@ -13,14 +13,14 @@ const joint = (id: string, incoming: readonly string[], outgoing: readonly strin
 });
 
 describe('configuration-overlap', () => {
-  const found = (tell: (stream: Stream) => Stream): string | null =>
-    sentence(new ConfigurationOverlap(), tell);
+  const check = (feed: (stream: Stream) => Stream): string | null =>
+    violationMessage(new ConfigurationOverlap(), feed);
   const leads = { role: 'leader', term: 2 } as const;
   /**
    * Sets up n1 as leader of term 2, elected by n1 and n2, with entry 1 (voters n1, n2, n3) and entry 2
    * committed.
    */
-  const led = (stream: Stream): Stream =>
+  const withLeader = (stream: Stream): Stream =>
     stream
       .opened('n1')
       .opened('n2')
@@ -34,15 +34,17 @@ describe('configuration-overlap', () => {
 
   test('reports a change of voters without a joint configuration', () => {
     const single = votersOf('3.2', 'n1', 'n2', 'n3', 'n4');
-    expect(found((stream) => appends(led(stream), 3, single).step('n1', { ...leads, commit: 3 }))).toBe(
+    expect(
+      check((stream) => appends(withLeader(stream), 3, single).step('n1', { ...leads, commit: 3 })),
+    ).toBe(
       'n1 marked configuration 3.2 as committed, voters n1 n2 n3 n4, which may not follow 1.1: voters n1 n2 n3',
     );
   });
 
   test('reports a joint configuration followed by voters that match neither of its two sets', () => {
     const through = (last: Configuration): string | null =>
-      found((stream) => {
-        appends(led(stream), 3, joint('3.2', ['n1', 'n2', 'n3', 'n4'], ['n1', 'n2', 'n3']));
+      check((stream) => {
+        appends(withLeader(stream), 3, joint('3.2', ['n1', 'n2', 'n3', 'n4'], ['n1', 'n2', 'n3']));
         stream.step('n1', { ...leads, commit: 3 });
         return appends(stream, 4, last).step('n1', { ...leads, commit: 4 });
       });
@@ -52,32 +54,32 @@ describe('configuration-overlap', () => {
   });
 
   test('reports a configuration whose id does not match the index and term of its entry', () => {
-    expect(found((stream) => appends(led(stream), 3, votersOf('1.1', 'n1', 'n2', 'n3')))).toBe(
+    expect(check((stream) => appends(withLeader(stream), 3, votersOf('1.1', 'n1', 'n2', 'n3')))).toBe(
       'n1 wrote configuration 1.1 as entry 3 of term 2, but the id does not match that index and term',
     );
   });
 
   test('reports a replica that does not use the latest configuration in its log', () => {
-    const goesBy = (configuration: Configuration): string | null =>
-      found((stream) =>
-        appends(led(stream), 3, joint('3.2', ['n1'], ['n1', 'n2', 'n3'])).step('n1', {
+    const uses = (configuration: Configuration): string | null =>
+      check((stream) =>
+        appends(withLeader(stream), 3, joint('3.2', ['n1'], ['n1', 'n2', 'n3'])).step('n1', {
           ...leads,
           commit: 2,
           configuration,
         }),
       );
-    expect(goesBy(votersOf('1.1', 'n1', 'n2', 'n3'))).toBe(
+    expect(uses(votersOf('1.1', 'n1', 'n2', 'n3'))).toBe(
       'n1 uses configuration 1.1, but the latest in its log is 3.2: voters n1 with outgoing n1 n2 n3',
     );
-    expect(goesBy(joint('3.2', ['n1'], ['n1', 'n2', 'n3']))).toBe(null);
+    expect(uses(joint('3.2', ['n1'], ['n1', 'n2', 'n3']))).toBe(null);
   });
 
   test('requires a joint configuration to be dropped when its entry is truncated, and kept across a restart', () => {
     const uncommitted = joint('3.2', ['n1'], ['n1', 'n2', 'n3']);
     const first = votersOf('1.1', 'n1', 'n2', 'n3');
-    const onceSeen = (change: (stream: Stream) => Stream, configuration: Configuration): string | null =>
-      found((stream) =>
-        change(appends(led(stream), 3, uncommitted)).step('n1', { term: 2, commit: 2, configuration }),
+    const checkAfter = (change: (stream: Stream) => Stream, configuration: Configuration): string | null =>
+      check((stream) =>
+        change(appends(withLeader(stream), 3, uncommitted)).step('n1', { term: 2, commit: 2, configuration }),
       );
     const cut = (stream: Stream): Stream => stream.wrote('n1', { cutFrom: 3 });
     const restarted = (stream: Stream): Stream =>
@@ -85,17 +87,21 @@ describe('configuration-overlap', () => {
         log: [1, 2, 2],
         configurations: [configured(1, 1), configured(3, 2, 'c1', uncommitted)],
       });
-    expect(onceSeen(cut, first)).toBe(null);
-    expect(onceSeen(cut, uncommitted)).toMatch(/uses configuration 3\.2, but the latest in its log is 1\.1/);
-    expect(onceSeen(restarted, uncommitted)).toBe(null);
-    expect(onceSeen(restarted, first)).toMatch(/uses configuration 1\.1, but the latest in its log is 3\.2/);
+    expect(checkAfter(cut, first)).toBe(null);
+    expect(checkAfter(cut, uncommitted)).toMatch(
+      /uses configuration 3\.2, but the latest in its log is 1\.1/,
+    );
+    expect(checkAfter(restarted, uncommitted)).toBe(null);
+    expect(checkAfter(restarted, first)).toMatch(
+      /uses configuration 1\.1, but the latest in its log is 3\.2/,
+    );
   });
 
   test('reports a snapshot whose configuration was not in force at its index', () => {
     const uncommitted = joint('3.2', ['n1'], ['n1', 'n2', 'n3']);
     const stored = (configuration: Configuration): string | null =>
-      found((stream) =>
-        appends(led(stream), 3, uncommitted).snapshotStored('n1', snapshotAt(2, 2, configuration)),
+      check((stream) =>
+        appends(withLeader(stream), 3, uncommitted).snapshotStored('n1', snapshotAt(2, 2, configuration)),
       );
     expect(stored(uncommitted)).toBe(
       'n1 stored a snapshot after entry 2 with configuration 3.2, but 1.1 was in force there: voters n1 n2 n3',
@@ -105,11 +111,11 @@ describe('configuration-overlap', () => {
 
   test('reports a compacted or recovered log with the wrong configuration at its compaction point', () => {
     const other = votersOf('1.1', 'n1', 'n2');
-    expect(found((stream) => led(stream).wrote('n1', { floor: floorAt(2, 2, other) }))).toMatch(
+    expect(check((stream) => withLeader(stream).wrote('n1', { floor: floorAt(2, 2, other) }))).toMatch(
       /^n1 compacted its log so that it begins after entry 2 with configuration 1\.1, but 1\.1 was in force there: voters n1 n2 n3$/,
     );
     const recovered = (floor: ReturnType<typeof floorAt>): string | null =>
-      found((stream) => led(stream).crashed('n1').opened('n1', { floor }));
+      check((stream) => withLeader(stream).crashed('n1').opened('n1', { floor }));
     expect(recovered(floorAt(2, 2, other))).toMatch(/^n1 recovered a log that begins after entry 2/);
     expect(recovered({ index: 2, term: 2, configuration: null })).toMatch(/with no configuration, but 1\.1/);
     expect(recovered(floorAt(2, 2))).toBe(null);
@@ -118,8 +124,11 @@ describe('configuration-overlap', () => {
   test('reports two different configurations committed at the same index', () => {
     const other = joint('3.2', ['n1', 'n2'], ['n1', 'n2', 'n3']);
     const follows = (configuration: Configuration): string | null =>
-      found((stream) => {
-        appends(led(stream), 3, joint('3.2', ['n1'], ['n1', 'n2', 'n3'])).step('n1', { ...leads, commit: 3 });
+      check((stream) => {
+        appends(withLeader(stream), 3, joint('3.2', ['n1'], ['n1', 'n2', 'n3'])).step('n1', {
+          ...leads,
+          commit: 3,
+        });
         const entries = [configured(1, 1), noop(2, 2), configured(3, 2, 'c1', configuration)];
         return stream.wrote('n2', { entries }).step('n2', { term: 2, commit: 3 });
       });
@@ -131,7 +140,7 @@ describe('configuration-overlap', () => {
 
   test('reports a leader that was not elected by a quorum of its own configuration', () => {
     const elected = (...voters: readonly string[]): string | null =>
-      found((stream) => {
+      check((stream) => {
         for (const id of ['n1', 'n2', 'n3', 'n4']) stream.opened(id);
         for (const id of voters) stream.sent(id, 'n1', vote(2));
         return stream.wrote('n1', { entries: [configured(1, 1), noop(2, 2)] }).step('n1', leads);
@@ -140,7 +149,7 @@ describe('configuration-overlap', () => {
       'n1 leads term 2 with configuration 1.1, voters n1 n2 n3, but only n1, n4 voted for it',
     );
     expect(elected('n4', 'n3')).toBe(null);
-    const emptied = found((stream) =>
+    const emptied = check((stream) =>
       stream
         .opened('n1')
         .opened('n2', { incarnation: 'emptied' })
@@ -153,7 +162,7 @@ describe('configuration-overlap', () => {
 
   test('requires votes from a majority of both voter sets in a joint configuration', () => {
     const elected = (...voters: readonly string[]): string | null =>
-      found((stream) => {
+      check((stream) => {
         for (const id of ['n1', 'n2', 'n3', 'n4', 'n5']) stream.opened(id);
         for (const id of voters) stream.sent(id, 'n1', vote(2));
         const change = joint('2.1', ['n1', 'n4', 'n5'], ['n1', 'n2', 'n3']);
@@ -187,7 +196,7 @@ describe('configuration-overlap', () => {
       stream.sent('n4', 'n1', vote(4)).sent('n5', 'n1', vote(4));
       return stream.step('n1', { role: 'leader', term: 4, commit: 1 });
     };
-    expect(found(story)).toMatch(
+    expect(check(story)).toMatch(
       /^n1 leads term 4 with configuration 2\.2, voters n1 n2 n3 n4 n5, but 3\.3 is committed, voters n2 n3 n4: .* and .* are disjoint quorums$/,
     );
   });
@@ -195,9 +204,9 @@ describe('configuration-overlap', () => {
   test('reports a configuration that lists a replaced incarnation again', () => {
     const emptied = { id: 'n3', incarnation: 'emptied' };
     const replaced = (last: (id: string) => Configuration): string | null =>
-      found((stream) => {
+      check((stream) => {
         const outgoing = votersOf('3.2', 'n1', 'n2', 'n3').voters;
-        appends(led(stream), 3, { ...votersOf('3.2', 'n1', 'n2', emptied), outgoing });
+        appends(withLeader(stream), 3, { ...votersOf('3.2', 'n1', 'n2', emptied), outgoing });
         stream.step('n1', { ...leads, commit: 3 });
         appends(stream, 4, { ...votersOf('4.2', 'n1', 'n2', emptied), retired: [memberOf('n3')] });
         stream.step('n1', { ...leads, commit: 4 });
@@ -222,16 +231,16 @@ describe('quorum arithmetic', () => {
     const cases = { disjoint: 0, successive: 0 };
     fc.assert(
       fc.property(any, any, (a, b) => {
-        const apart = disjointQuorums(a, b);
-        if (apart) {
+        const disjoint = disjointQuorums(a, b);
+        if (disjoint) {
           cases.disjoint += 1;
-          const [here, there] = apart.map((pairs) => new Set(pairs));
+          const [here, there] = disjoint.map((identities) => new Set(identities));
           expect(isQuorum(a, here ?? new Set()) && isQuorum(b, there ?? new Set())).toBe(true);
-          expect([...(here ?? [])].some((pair) => there?.has(pair))).toBe(false);
+          expect([...(here ?? [])].some((identity) => there?.has(identity))).toBe(false);
         }
         if (mayFollow(a, b)) {
           cases.successive += 1;
-          expect(apart).toBe(null);
+          expect(disjoint).toBe(null);
         }
       }),
       { numRuns: 3_000 },
@@ -271,13 +280,14 @@ describe('quorum arithmetic', () => {
       votersOf('1.1', 'n1'),
       false,
     ],
-  ])('%s', (_name, a, b, apart) => {
-    expect(disjointQuorums(a, b) !== null).toBe(apart);
-    expect(disjointQuorums(b, a) !== null).toBe(apart);
+  ])('%s', (_name, a, b, disjoint) => {
+    expect(disjointQuorums(a, b) !== null).toBe(disjoint);
+    expect(disjointQuorums(b, a) !== null).toBe(disjoint);
   });
 
   test('a quorum needs more than half of each voter set', () => {
-    const agreed = (...ids: readonly string[]): Set<string> => new Set(ids.map((id) => pairOf(memberOf(id))));
+    const agreed = (...ids: readonly string[]): Set<string> =>
+      new Set(ids.map((id) => identityKey(memberOf(id))));
     const four = votersOf('1.1', 'n1', 'n2', 'n3', 'n4');
     expect([isQuorum(four, agreed('n1', 'n2')), isQuorum(four, agreed('n1', 'n2', 'n3'))]).toEqual([
       false,

@@ -28,6 +28,6 @@ it('core-invariants reports an inconsistent core state at the next step of that 
   await checked.runUntil(checked.nowMs + 1_000, () => false);
   expect(checked.violation).toMatchObject({
     checker: 'core-invariants',
-    sentence: expect.stringMatching(new RegExp(`^${follower}: only a leader sends heartbeats`)),
+    message: expect.stringMatching(new RegExp(`^${follower}: only a leader sends heartbeats`)),
   });
 });

@@ -6,10 +6,10 @@ import { DamageRepaired } from '../../../lab/checkers/damage-repaired.ts';
 import { DurableBeforeSend } from '../../../lab/checkers/durable-before-send.ts';
 import { LogMatching } from '../../../lab/checkers/log-matching.ts';
 import { PersistedSurvives } from '../../../lab/checkers/persisted-survives.ts';
-import type { RottenFiles } from '../../../lab/scenario/scenario.ts';
+import type { RotTarget } from '../../../lab/scenario/scenario.ts';
 import type { Message } from '../../../src/raft/message.ts';
 import { accepted, requestVote, vote } from './messages.ts';
-import { sentence } from './sentence.ts';
+import { violationMessage } from './sentence.ts';
 import { command, configured, floorAt, noop, type Stream, snapshotAt, votersOf } from './stream.ts';
 
 type Recovered = NonNullable<Parameters<Stream['opened']>[1]>;
@@ -32,12 +32,13 @@ const lostTail: Recovered = { ...voted, log: [1, 1, 2], damage: { holes: [], end
 
 const written = (stream: Stream): Stream =>
   stream.opened('n2').wroteDurably('n2', { ...voted, entries: log });
-const rotten = (stream: Stream): Stream => written(stream).rotted('n2').crashed('n2');
+const withBitRot = (stream: Stream): Stream => written(stream).rotted('n2').crashed('n2');
 
 describe('persisted-survives after bit rot', () => {
-  const found = (tell: (stream: Stream) => Stream): string | null => sentence(new PersistedSurvives(), tell);
+  const check = (feed: (stream: Stream) => Stream): string | null =>
+    violationMessage(new PersistedSurvives(), feed);
   const recovering = (recovered: Recovered): string | null =>
-    found((stream) => rotten(stream).opened('n2', recovered));
+    check((stream) => withBitRot(stream).opened('n2', recovered));
   const withHoles = (...at: NonNullable<Recovered['damage']>['holes']): Recovered => ({
     ...holes,
     damage: { holes: at, end: missing },
@@ -169,7 +170,7 @@ describe('persisted-survives after bit rot', () => {
     });
     const anchor = { index: 4, term: 2 };
     const opening = (recovered: Recovered, what: 'snapshots' | 'blocks' = 'snapshots'): string | null =>
-      found((stream) => compacted(stream).rotted('n2', what).crashed('n2').opened('n2', recovered));
+      check((stream) => compacted(stream).rotted('n2', what).crashed('n2').opened('n2', recovered));
 
     test('accepts a hole for the entries that the snapshot covered, starting at entry 1 or after an older snapshot', () => {
       expect(opening(lost({ from: 1, to: 4, anchor }))).toBe(null);
@@ -210,8 +211,8 @@ describe('persisted-survives after bit rot', () => {
           .opened('n2', lost({ from: 1, to: 4, anchor }))
           .crashed('n2');
       const again = { ...voted, floor: floorAt(4, 2) };
-      expect(found((stream) => stored(stream).opened('n2', { ...again, log: [2, 3] }))).toBe(null);
-      expect(found((stream) => stored(stream).opened('n2', { ...again, log: [2] }))).toMatch(
+      expect(check((stream) => stored(stream).opened('n2', { ...again, log: [2, 3] }))).toBe(null);
+      expect(check((stream) => stored(stream).opened('n2', { ...again, log: [2] }))).toMatch(
         /recovered a log|persisted/,
       );
     });
@@ -225,35 +226,35 @@ describe('persisted-survives after bit rot', () => {
           .wroteDurably('n2', { ...voted, missing, cutFrom: 1, entries: log.slice(0, 2) })
           .crashed('n2');
       const damage = { holes: [{ from: 3, to: 4, anchor }], end: anchor };
-      const told: Recovered = { ...voted, missing, log: [1, 1], damage };
-      expect(found((stream) => over(stream).opened('n2', told))).toBe(null);
-      const whole = (stream: Stream): Stream =>
+      const reported: Recovered = { ...voted, missing, log: [1, 1], damage };
+      expect(check((stream) => over(stream).opened('n2', reported))).toBe(null);
+      const intact = (stream: Stream): Stream =>
         over(stream)
-          .opened('n2', told)
+          .opened('n2', reported)
           .wroteDurably('n2', { entries: log.slice(2), cutFrom: 3 })
           .crashed('n2')
           .opened('n2', { ...voted, missing, log: [1, 1, 2, 2, 2, 3] });
-      expect(found(whole)).toBe(null);
-      expect(found((stream) => over(stream).opened('n2', { ...told, log: [1, 2] }))).toMatch(/claims/);
+      expect(check(intact)).toBe(null);
+      expect(check((stream) => over(stream).opened('n2', { ...reported, log: [1, 2] }))).toMatch(/claims/);
     });
   });
 
   test('a log whose hole is covered by a snapshot may begin after that snapshot', () => {
-    const whole: Recovered = { ...voted, log: [2, 3], floor: floorAt(4, 2) };
-    const covered = { ...whole, covered: [{ from: 3, to: 3 }] };
+    const intact: Recovered = { ...voted, log: [2, 3], floor: floorAt(4, 2) };
+    const covered = { ...intact, covered: [{ from: 3, to: 3 }] };
     const opening = (recovered: Recovered, snapshot = 4, rots = true): string | null =>
-      found((stream) => {
+      check((stream) => {
         const stored = written(stream).snapshotStored('n2', snapshotAt(snapshot, 2));
         return (rots ? stored.rotted('n2') : stored).crashed('n2').opened('n2', recovered);
       });
     expect(opening(covered)).toBe(null);
-    const neverSo = /^n2 recovered a log it never had: after 4/;
-    expect(opening(whole)).toMatch(neverSo);
-    expect(opening(covered, 3)).toMatch(neverSo);
+    const neverHadPattern = /^n2 recovered a log it never had: after 4/;
+    expect(opening(intact)).toMatch(neverHadPattern);
+    expect(opening(covered, 3)).toMatch(neverHadPattern);
     expect(opening(covered, 4, false)).toMatch(/its disk had no bit rot/);
     // The replica crashed before it could report that it had stored this snapshot.
     expect(opening({ ...covered, applied: 4 }, 3)).toBe(null);
-    expect(opening({ ...covered, applied: 4 }, 5)).toMatch(neverSo);
+    expect(opening({ ...covered, applied: 4 }, 5)).toMatch(neverHadPattern);
     // The log may have another hole after the snapshot.
     const hole = { from: 6, to: 6, anchor: { index: 6, term: 3 } };
     const damaged = { ...covered, log: [2], damage: { holes: [hole], end: missing } };
@@ -263,8 +264,8 @@ describe('persisted-survives after bit rot', () => {
   });
 
   test('rejects a damage report from a disk that had no bit rot', () => {
-    const reported = (tell: (stream: Stream) => Stream): string | null =>
-      found((stream) => tell(written(stream)).crashed('n2').opened('n2', holes));
+    const reported = (feed: (stream: Stream) => Stream): string | null =>
+      check((stream) => feed(written(stream)).crashed('n2').opened('n2', holes));
     const expected = 'n2 reports that its log is damaged, but its disk had no bit rot: block 2';
     expect(reported((stream) => stream)).toBe(expected);
     expect(reported((stream) => stream.rotted('n1'))).toBe(expected);
@@ -272,19 +273,19 @@ describe('persisted-survives after bit rot', () => {
   });
 
   test('accepts a damage report after any number of clean reopens, because rot may be detected only on read', () => {
-    const whole: Recovered = { ...voted, log: [1, 1, 2, 2, 2, 3] };
+    const intact: Recovered = { ...voted, log: [1, 1, 2, 2, 2, 3] };
     const foundAfter = (openings: number): string | null =>
-      found((stream) => {
-        let told = rotten(stream);
-        for (let at = 0; at < openings; at += 1) told = told.opened('n2', whole);
-        return told.opened('n2', holes);
+      check((stream) => {
+        let reported = withBitRot(stream);
+        for (let at = 0; at < openings; at += 1) reported = reported.opened('n2', intact);
+        return reported.opened('n2', holes);
       });
     expect([foundAfter(0), foundAfter(1), foundAfter(5)]).toEqual([null, null, null]);
   });
 
   test('accepts an end of the log from before or after a pending write, but no other end', () => {
     const recovered = (end: { index: number; term: number }, recoveredTerm = 3): string | null =>
-      found((stream) =>
+      check((stream) =>
         written(stream)
           .wrote('n2', { cutFrom: 5, entries: [noop(5, 3)] })
           .rotted('n2')
@@ -303,7 +304,7 @@ describe('persisted-survives after bit rot', () => {
 
   test('accepts truncated entries that reappear after a lost tail, but not before a hole', () => {
     const cut = (recovered: Recovered): string | null =>
-      found((stream) =>
+      check((stream) =>
         written(stream)
           .wroteDurably('n2', { cutFrom: 5, entries: [noop(5, 3)] })
           .rotted('n2')
@@ -326,8 +327,8 @@ describe('persisted-survives after bit rot', () => {
   });
 
   test('requires missing entries to be reported after every reopen until they are repaired', () => {
-    const then = (first: Recovered, tell: (stream: Stream) => Stream): string | null =>
-      found((stream) => tell(rotten(stream).opened('n2', first)));
+    const then = (first: Recovered, feed: (stream: Stream) => Stream): string | null =>
+      check((stream) => feed(withBitRot(stream).opened('n2', first)));
     const noted = (stream: Stream): Stream => stream.wroteDurably('n2', { ...voted, missing }).crashed('n2');
     const unknown = { index: null, term: 3 };
     const notedUnknown = (stream: Stream): Stream =>
@@ -354,20 +355,20 @@ describe('persisted-survives after bit rot', () => {
       ),
     ).toMatch(/does not report all of them as missing$/);
     const repaired = (stream: Stream): Stream => noted(stream.repaired('n2', 3, 6));
-    const whole: Recovered = { ...voted, log: [1, 1, 2, 2, 2, 3], missing };
-    expect(then(holes, (stream) => repaired(stream).opened('n2', whole))).toBe(null);
+    const intact: Recovered = { ...voted, log: [1, 1, 2, 2, 2, 3], missing };
+    expect(then(holes, (stream) => repaired(stream).opened('n2', intact))).toBe(null);
     expect(then(holes, (stream) => repaired(stream).opened('n2', { ...prefix, log: [1, 1] }))).toMatch(
       /^n2 recovered term 3 with a vote for n1, having persisted .* missing up to 6 of term 3$/,
     );
-    expect(then(holes, (stream) => repaired(stream).opened('n2', { ...whole, log: [1, 1] }))).toMatch(
+    expect(then(holes, (stream) => repaired(stream).opened('n2', { ...intact, log: [1, 1] }))).toMatch(
       /^n2 persisted entry 3 of term 2, never truncated it/,
     );
   });
 
   test("expects the leader's entries once they have replaced the missing ones", () => {
     const replaced = (recovered: readonly number[]): string | null =>
-      found((stream) =>
-        rotten(stream)
+      check((stream) =>
+        withBitRot(stream)
           .opened('n2', holes)
           .wroteDurably('n2', { ...voted, missing })
           .wroteDurably('n2', { cutFrom: 3, entries: [noop(3, 4)] })
@@ -381,8 +382,8 @@ describe('persisted-survives after bit rot', () => {
   });
 
   test('accepts a new incarnation only if the hard state, identity or floor was damaged, and never a reused one', () => {
-    const lost = (what: RottenFiles, incarnation: string): string | null =>
-      found((stream) =>
+    const lost = (what: RotTarget, incarnation: string): string | null =>
+      check((stream) =>
         written(stream.opened('n1')).rotted('n2', what).crashed('n2').opened('n2', { incarnation, boot: 1 }),
       );
     for (const what of ['hard-state', 'identity', 'floor'] as const) expect(lost(what, 'other')).toBe(null);
@@ -392,7 +393,7 @@ describe('persisted-survives after bit rot', () => {
 });
 
 describe('damage-remembered', () => {
-  const asks = (index: number, term: number, inTerm = 4): Message => ({
+  const voteRequest = (index: number, term: number, inTerm = 4): Message => ({
     ...requestVote(inTerm),
     kind: 'RequestVote',
     term: inTerm,
@@ -400,12 +401,13 @@ describe('damage-remembered', () => {
     lastLogIndex: index,
     lastLogTerm: term,
   });
-  const found = (tell: (stream: Stream) => Stream): string | null => sentence(new DamageRemembered(), tell);
+  const check = (feed: (stream: Stream) => Stream): string | null =>
+    violationMessage(new DamageRemembered(), feed);
   const votes = (recovered: Recovered, ...last: [number, number]): string | null =>
-    found((stream) =>
-      rotten(stream)
+    check((stream) =>
+      withBitRot(stream)
         .opened('n2', recovered)
-        .received('n2', 'n3', asks(...last))
+        .received('n2', 'n3', voteRequest(...last))
         .wroteDurably('n2', { term: 4, vote: 'n3', missing })
         .sent('n2', 'n3', vote(4)),
     );
@@ -429,12 +431,15 @@ describe('damage-remembered', () => {
 
   test('accepts a refused vote from a damaged replica, and any vote from an intact one', () => {
     const refused = (stream: Stream): Stream =>
-      rotten(stream).opened('n2', holes).received('n2', 'n3', asks(2, 1)).sent('n2', 'n3', vote(4, false));
-    expect(found(refused)).toBe(null);
+      withBitRot(stream)
+        .opened('n2', holes)
+        .received('n2', 'n3', voteRequest(2, 1))
+        .sent('n2', 'n3', vote(4, false));
+    expect(check(refused)).toBe(null);
     expect(
-      found((stream) =>
+      check((stream) =>
         written(stream)
-          .received('n2', 'n3', asks(6, 3))
+          .received('n2', 'n3', voteRequest(6, 3))
           .sent('n2', 'n3', vote(4))
           .sent('n2', 'n1', requestVote(5)),
       ),
@@ -442,8 +447,8 @@ describe('damage-remembered', () => {
   });
 
   test('reports a replica that campaigns before its lost entries are repaired or superseded', () => {
-    const campaigns = (tell: (stream: Stream) => Stream, recovered = holes): string | null =>
-      found((stream) => tell(rotten(stream).opened('n2', recovered)).sent('n2', 'n1', requestVote(5)));
+    const campaigns = (feed: (stream: Stream) => Stream, recovered = holes): string | null =>
+      check((stream) => feed(withBitRot(stream).opened('n2', recovered)).sent('n2', 'n1', requestVote(5)));
     const expected =
       'n2 campaigned in term 5 while it is missing entries that it held up to entry 6 of term 3';
     expect(campaigns((stream) => stream)).toBe(expected);
@@ -463,8 +468,8 @@ describe('damage-remembered', () => {
 
   test('does not restrict a replica whose disk was wiped after the damage', () => {
     expect(
-      found((stream) =>
-        rotten(stream)
+      check((stream) =>
+        withBitRot(stream)
           .opened('n2', holes)
           .crashed('n2')
           .wiped('n2')
@@ -476,25 +481,25 @@ describe('damage-remembered', () => {
 });
 
 describe('damage-repaired', () => {
-  const found = (tell: (stream: Stream) => Stream): string | null =>
-    sentence(new DamageRepaired(), (stream) => tell(rotten(stream)).finish());
+  const check = (feed: (stream: Stream) => Stream): string | null =>
+    violationMessage(new DamageRepaired(), (stream) => feed(withBitRot(stream)).finish());
   const step = (stream: Stream, lacks?: typeof missing): Stream =>
     stream.step('n2', { term: 3, vote: 'n1', ...(lacks === undefined ? {} : { missing: lacks }) });
 
   test('fails if no damage was ever detected', () => {
-    expect(found((stream) => stream.opened('n2', { ...voted, log: [1, 1, 2, 2, 2, 3] }))).toBe(
+    expect(check((stream) => stream.opened('n2', { ...voted, log: [1, 1, 2, 2, 2, 3] }))).toBe(
       'no replica ever detected damage in its log',
     );
   });
 
   test('requires all lost entries to be recovered, and the replica to stop reporting them as missing', () => {
-    expect(found((stream) => step(stream.opened('n2', holes), missing))).toBe(
+    expect(check((stream) => step(stream.opened('n2', holes), missing))).toBe(
       'n2 lost entries that it held up to entry 6 of term 3, and never recovered them',
     );
-    expect(found((stream) => step(stream.opened('n2', holes).repaired('n2', 3, 6), missing))).toBe(
+    expect(check((stream) => step(stream.opened('n2', holes).repaired('n2', 3, 6), missing))).toBe(
       'n2 has recovered its lost entries, but still reports that entries are missing',
     );
-    expect(found((stream) => step(step(stream.opened('n2', holes), missing).repaired('n2', 3, 6)))).toBe(
+    expect(check((stream) => step(step(stream.opened('n2', holes), missing).repaired('n2', 3, 6)))).toBe(
       null,
     );
   });
@@ -502,7 +507,7 @@ describe('damage-repaired', () => {
   test('ignores damage on a disk that was wiped afterwards', () => {
     const wiped = (stream: Stream): Stream =>
       step(stream.opened('n2', holes), missing).crashed('n2').wiped('n2');
-    expect(found((stream) => wiped(stream).opened('n2', { incarnation: 'other' }))).toBe(
+    expect(check((stream) => wiped(stream).opened('n2', { incarnation: 'other' }))).toBe(
       'no replica ever detected damage in its log',
     );
   });
@@ -510,22 +515,27 @@ describe('damage-repaired', () => {
 
 describe('checkers on a log with missing entries', () => {
   test('durable-before-send rejects an acknowledgement beyond the first hole until the log is repaired', () => {
-    const said = (matchIndex: number, tell: (stream: Stream) => Stream = (stream) => stream): string | null =>
-      sentence(new DurableBeforeSend(), (stream) =>
-        tell(rotten(stream).opened('n2', holes)).sent('n2', 'n1', accepted(3, matchIndex)),
+    const acknowledging = (
+      matchIndex: number,
+      feed: (stream: Stream) => Stream = (stream) => stream,
+    ): string | null =>
+      violationMessage(new DurableBeforeSend(), (stream) =>
+        feed(withBitRot(stream).opened('n2', holes)).sent('n2', 'n1', accepted(3, matchIndex)),
       );
-    expect(said(2)).toBe(null);
-    expect(said(6)).toMatch(/holds up to entry 6, but only entry 2 was durable$/);
-    expect(said(3)).toMatch(/holds up to entry 3, but only entry 2 was durable$/);
-    expect(said(6, (stream) => stream.repaired('n2', 3, 6))).toBe(null);
-    expect(said(7, (stream) => stream.repaired('n2', 3, 6))).toMatch(/but only entry 6 was durable$/);
+    expect(acknowledging(2)).toBe(null);
+    expect(acknowledging(6)).toMatch(/holds up to entry 6, but only entry 2 was durable$/);
+    expect(acknowledging(3)).toMatch(/holds up to entry 3, but only entry 2 was durable$/);
+    expect(acknowledging(6, (stream) => stream.repaired('n2', 3, 6))).toBe(null);
+    expect(acknowledging(7, (stream) => stream.repaired('n2', 3, 6))).toMatch(
+      /but only entry 6 was durable$/,
+    );
   });
 
   test('commit-quorum counts lost entries as held only while the replica still votes as if it held them', () => {
-    const commits = (tell: (stream: Stream) => Stream): string | null =>
-      sentence(new CommitQuorum(), (stream) =>
-        tell(
-          rotten(
+    const commits = (feed: (stream: Stream) => Stream): string | null =>
+      violationMessage(new CommitQuorum(), (stream) =>
+        feed(
+          withBitRot(
             stream
               .opened('n1')
               .opened('n3')
@@ -544,9 +554,9 @@ describe('checkers on a log with missing entries', () => {
   });
 
   test('log-matching expects an append after the last intact entry, and after the last entry once the log is repaired', () => {
-    const writes = (index: number, tell: (stream: Stream) => Stream): string | null =>
-      sentence(new LogMatching(), (stream) =>
-        tell(rotten(stream).opened('n2', holes)).wrote('n2', { entries: [noop(index, 4)] }),
+    const writes = (index: number, feed: (stream: Stream) => Stream): string | null =>
+      violationMessage(new LogMatching(), (stream) =>
+        feed(withBitRot(stream).opened('n2', holes)).wrote('n2', { entries: [noop(index, 4)] }),
       );
     const held = (stream: Stream): Stream => stream;
     const repaired = (stream: Stream): Stream => stream.repaired('n2', 3, 6);
@@ -558,8 +568,8 @@ describe('checkers on a log with missing entries', () => {
 
   test('log-matching still knows the content of an entry whose only copy was lost to damage', () => {
     const again = (text: string): string | null =>
-      sentence(new LogMatching(), (stream) =>
-        rotten(stream)
+      violationMessage(new LogMatching(), (stream) =>
+        withBitRot(stream)
           .opened('n2', lostTail)
           .opened('n1')
           .wrote('n1', { entries: [...log.slice(0, 3), command(4, 2, text)] }),
@@ -570,8 +580,8 @@ describe('checkers on a log with missing entries', () => {
 
   test('configuration-overlap expects a missing configuration to be in force again once it is repaired', () => {
     const second = configured(4, 2, 'c1', votersOf('4.2', 'n1', 'n2'));
-    const goesBy = (configuration: Parameters<Stream['step']>[1]['configuration'], isRepaired: boolean) =>
-      sentence(new ConfigurationOverlap(), (stream) => {
+    const uses = (configuration: Parameters<Stream['step']>[1]['configuration'], isRepaired: boolean) =>
+      violationMessage(new ConfigurationOverlap(), (stream) => {
         stream
           .opened('n2')
           .wroteDurably('n2', { ...voted, entries: [...log.slice(0, 3), second, ...log.slice(4)] })
@@ -582,32 +592,32 @@ describe('checkers on a log with missing entries', () => {
         return stream.step('n2', configuration === undefined ? { term: 3 } : { term: 3, configuration });
       });
     const first = votersOf('1.1', 'n1', 'n2', 'n3');
-    expect(goesBy(first, false)).toBe(null);
-    expect(goesBy(second.configuration, true)).toBe(null);
-    expect(goesBy(second.configuration, false)).toMatch(
+    expect(uses(first, false)).toBe(null);
+    expect(uses(second.configuration, true)).toBe(null);
+    expect(uses(second.configuration, false)).toMatch(
       /uses configuration 4.2, but the latest in its log is 1.1/,
     );
-    expect(goesBy(first, true)).toMatch(/uses configuration 1.1, but the latest in its log is 4.2/);
+    expect(uses(first, true)).toMatch(/uses configuration 1.1, but the latest in its log is 4.2/);
   });
 
   test('configuration-overlap expects the configuration of a lost compaction point again once the log is repaired', () => {
-    const whole: Recovered = {
+    const intact: Recovered = {
       ...voted,
       log: [],
       damage: { holes: [{ from: 1, to: 4, anchor: { index: 4, term: 2 } }], end: missing },
     };
-    const goesBy = (id: string, isRepaired: boolean) =>
-      sentence(new ConfigurationOverlap(), (stream) => {
+    const uses = (id: string, isRepaired: boolean) =>
+      violationMessage(new ConfigurationOverlap(), (stream) => {
         written(stream)
           .wroteDurably('n2', { entries: [], floor: floorAt(4, 2) })
           .rotted('n2', 'snapshots')
           .crashed('n2')
-          .opened('n2', whole);
+          .opened('n2', intact);
         if (isRepaired) stream.repaired('n2', 1, 6);
         return stream.step('n2', { term: 3, configuration: votersOf(id, 'n1', 'n2', 'n3') });
       });
-    expect(goesBy('1.1', true)).toBe(null);
-    expect(goesBy('1.1', false)).toMatch(/uses configuration 1.1, but the latest in its log is 0.0/);
-    expect(goesBy('4.2', true)).toMatch(/uses configuration 4.2, but the latest in its log is 1.1/);
+    expect(uses('1.1', true)).toBe(null);
+    expect(uses('1.1', false)).toMatch(/uses configuration 1.1, but the latest in its log is 0.0/);
+    expect(uses('4.2', true)).toMatch(/uses configuration 4.2, but the latest in its log is 1.1/);
   });
 });

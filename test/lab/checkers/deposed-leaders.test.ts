@@ -27,7 +27,7 @@ it('deposed-leaders reports a leader that keeps leading long after another leade
   expect(step('n1', leading(1, 9_000, 1))).toBeNull();
   expect(step('n1', leading(1, 9_601, 1))).toEqual({
     checker: 'deposed-leaders',
-    sentence: 'n1 still leads term 1, 600 ms after another leader was elected in term 3',
+    message: 'n1 still leads term 1, 600 ms after another leader was elected in term 3',
     atMs: 7,
   });
 });

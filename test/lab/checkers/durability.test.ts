@@ -12,7 +12,7 @@ import {
   accepted,
   append,
   heartbeat,
-  heartbeatAnswer,
+  heartbeatResponse,
   preVote,
   rejected,
   requestVote,
@@ -20,20 +20,21 @@ import {
 } from './messages.ts';
 import { command, noop, Stream } from './stream.ts';
 
-function sentence(checker: Checker, tell: (stream: Stream) => Stream): string | null {
-  const { violation } = tell(new Stream(checker));
+function violationMessage(checker: Checker, feed: (stream: Stream) => Stream): string | null {
+  const { violation } = feed(new Stream(checker));
   if (violation) expect(violation.checker).toBe(checker.name);
-  return violation?.sentence ?? null;
+  return violation?.message ?? null;
 }
 
 describe('durable-before-send', () => {
-  const found = (tell: (stream: Stream) => Stream): string | null => sentence(new DurableBeforeSend(), tell);
+  const check = (feed: (stream: Stream) => Stream): string | null =>
+    violationMessage(new DurableBeforeSend(), feed);
   /**
    * Runs the checker twice: n2 sends the message to n1 while the write is pending, and after it is durable.
    */
   const beforeAndAfter = (written: Parameters<Stream['wrote']>[1], message: Message): (string | null)[] => [
-    found((stream) => stream.opened('n2').wrote('n2', written).sent('n2', 'n1', message)),
-    found((stream) => stream.opened('n2').wroteDurably('n2', written).sent('n2', 'n1', message)),
+    check((stream) => stream.opened('n2').wrote('n2', written).sent('n2', 'n1', message)),
+    check((stream) => stream.opened('n2').wroteDurably('n2', written).sent('n2', 'n1', message)),
   ];
 
   test.each([
@@ -41,8 +42,8 @@ describe('durable-before-send', () => {
     ['a vote request', requestVote(4), { term: 4, vote: 'n2' }, 'n2 asked n1 for its vote in term 4'],
     ['a heartbeat', heartbeat(4), { term: 4, vote: 'n2' }, 'n2 sent a message as leader to n1 in term 4'],
     ['an append', append(4), { term: 4, vote: 'n2' }, 'n2 sent a message as leader to n1 in term 4'],
-  ])('%s may be sent only once the vote is durable', (_name, message, hardState, did) => {
-    expect(beforeAndAfter(hardState, message)).toEqual([`${did}, but only term 0 was durable`, null]);
+  ])('%s may be sent only once the vote is durable', (_name, message, hardState, action) => {
+    expect(beforeAndAfter(hardState, message)).toEqual([`${action}, but only term 0 was durable`, null]);
   });
 
   test('reports a granted vote when the durable vote is for another candidate or is empty', () => {
@@ -54,28 +55,28 @@ describe('durable-before-send', () => {
 
   test.each([
     ['an accepted append', accepted(2, 2), 'AppendEntriesResponse'],
-    ['a heartbeat response', heartbeatAnswer(2, 2), 'HeartbeatResponse'],
+    ['a heartbeat response', heartbeatResponse(2, 2), 'HeartbeatResponse'],
   ])('%s may be sent only once the term and entries are durable', (_name, message, kind) => {
     const entries = [noop(1, 2), command(2, 2)];
-    const said = `n2 reported to n1 in ${kind} of term 2 that it holds up to entry 2`;
+    const prefix = `n2 reported to n1 in ${kind} of term 2 that it holds up to entry 2`;
     expect(beforeAndAfter({ term: 2, entries }, message)).toEqual([
-      `${said}, but only term 0 was durable`,
+      `${prefix}, but only term 0 was durable`,
       null,
     ]);
     expect(
-      found((stream) =>
+      check((stream) =>
         stream
           .opened('n2')
           .wroteDurably('n2', { term: 2, entries: [noop(1, 2)] })
           .wrote('n2', { entries: [command(2, 2)] })
           .sent('n2', 'n1', message),
       ),
-    ).toBe(`${said}, but only entry 1 was durable`);
+    ).toBe(`${prefix}, but only entry 1 was durable`);
   });
 
   test('does not count persisted entries as durable if a pending write truncates them', () => {
     expect(
-      found((stream) =>
+      check((stream) =>
         stream
           .opened('n2')
           .wroteDurably('n2', { term: 2, entries: [noop(1, 2), command(2, 2), command(3, 2)] })
@@ -87,7 +88,7 @@ describe('durable-before-send', () => {
 
   test('reports a match index at which the leader holds a different entry or none', () => {
     const against = (...leaders: Parameters<typeof noop>[]): string | null =>
-      found((stream) =>
+      check((stream) =>
         stream
           .opened('n1')
           .opened('n2')
@@ -107,7 +108,7 @@ describe('durable-before-send', () => {
     ['a refused vote', vote(9, false)],
     ['a pre-vote', preVote(9)],
     ['a rejected append', rejected(9)],
-    ['a response with match index 0', heartbeatAnswer(9, 0)],
+    ['a response with match index 0', heartbeatResponse(9, 0)],
     ['a response with only a verified index', accepted(9, 0, 5)],
   ])('%s may be sent before the write is durable', (_name, message) => {
     expect(beforeAndAfter({ term: 9 }, message)).toEqual([null, null]);
@@ -115,7 +116,7 @@ describe('durable-before-send', () => {
 
   test('treats the recovered vote and log as durable', () => {
     expect(
-      found((stream) =>
+      check((stream) =>
         stream
           .opened('n2', { term: 4, vote: 'n1', log: [1, 4] })
           .sent('n2', 'n1', vote(4))
@@ -126,7 +127,7 @@ describe('durable-before-send', () => {
 
   test('does not treat a write that was pending in an earlier boot as durable', () => {
     expect(
-      found((stream) =>
+      check((stream) =>
         stream
           .opened('n2')
           .wrote('n2', { term: 4, vote: 'n1' })
@@ -138,7 +139,7 @@ describe('durable-before-send', () => {
   });
 
   test('reports a message sent before the storage is open', () => {
-    expect(found((stream) => stream.sent('n2', 'n1', vote(4)))).toBe(
+    expect(check((stream) => stream.sent('n2', 'n1', vote(4)))).toBe(
       'n2 sent VoteResponse before it opened its storage',
     );
   });
@@ -146,13 +147,14 @@ describe('durable-before-send', () => {
 
 describe('persisted-survives', () => {
   type Recovered = Parameters<Stream['opened']>[1];
-  const found = (tell: (stream: Stream) => Stream): string | null => sentence(new PersistedSurvives(), tell);
+  const check = (feed: (stream: Stream) => Stream): string | null =>
+    violationMessage(new PersistedSurvives(), feed);
   /**
    * Crashes n1 and checks what it recovers. Durable before the crash: term 2, a vote for n1, and entries of
    * terms 1 2 2. Pending: a truncation from index 3, then two entries of term 3.
    */
   const recovering = (recovered: Recovered): string | null =>
-    found((stream) =>
+    check((stream) =>
       stream
         .opened('n1')
         .wroteDurably('n1', { term: 2, vote: 'n1', entries: [noop(1, 1), noop(2, 2), noop(3, 2)] })
@@ -214,7 +216,7 @@ describe('persisted-survives', () => {
 
   test('requires a recovered entry to survive the next crash', () => {
     expect(
-      found((stream) =>
+      check((stream) =>
         stream
           .opened('n1')
           .wrote('n1', { entries: [noop(1, 1)] })
@@ -228,7 +230,7 @@ describe('persisted-survives', () => {
 
   test('also checks a storage that is reopened without a crash', () => {
     expect(
-      found((stream) =>
+      check((stream) =>
         stream
           .opened('n1')
           .wroteDurably('n1', { entries: [noop(1, 1)] })
@@ -240,29 +242,29 @@ describe('persisted-survives', () => {
 
 describe('acknowledged-writes', () => {
   /** Runs the checker on a history in which client 0's write of 7 to k was acknowledged. */
-  const found = (tell: (stream: Stream) => Stream): string | null => {
+  const check = (feed: (stream: Stream) => Stream): string | null => {
     const history = new History();
     const write = history.call(0, { kind: 'write', key: 'k', value: 7 }, 10);
     history.ok(write, { kind: 'write' }, 20);
     const unknown = history.call(1, { kind: 'write', key: 'k', value: 8 }, 10);
     history.unknown(unknown, 'timed out', 30);
     const decode = (payload: Uint8Array): unknown => JSON.parse(new TextDecoder().decode(payload));
-    return sentence(new AcknowledgedWrites(history, decode), (stream) =>
-      tell(stream.opened('n1').opened('n2')).finish(),
+    return violationMessage(new AcknowledgedWrites(history, decode), (stream) =>
+      feed(stream.opened('n1').opened('n2')).finish(),
     );
   };
   const set = (index: number, value: number): ReturnType<typeof command> =>
     command(index, 1, JSON.stringify({ kind: 'write', key: 'k', value }));
-  const told = 'client 0 wrote 7 to k (operation 0, 10..20 ms) was acknowledged at 20 ms and is lost';
+  const prefix = 'client 0 wrote 7 to k (operation 0, 10..20 ms) was acknowledged at 20 ms and is lost';
 
   test('accepts an acknowledged write that all replicas applied', () => {
     expect(
-      found((stream) => stream.applied('n1', noop(1, 1), set(2, 7)).applied('n2', noop(1, 1), set(2, 7))),
+      check((stream) => stream.applied('n1', noop(1, 1), set(2, 7)).applied('n2', noop(1, 1), set(2, 7))),
     ).toBe(null);
   });
 
   test('reports an acknowledged write that no replica applied', () => {
-    expect(found((stream) => stream.applied('n1', set(1, 8)))).toBe(`${told}: no replica ever applied it`);
+    expect(check((stream) => stream.applied('n1', set(1, 8)))).toBe(`${prefix}: no replica ever applied it`);
   });
 
   test('reports a write that was applied once, but not again after all replicas restarted', () => {
@@ -274,26 +276,26 @@ describe('acknowledged-writes', () => {
         .crashed('n2')
         .opened('n1')
         .opened('n2');
-    expect(found(twoCrashes)).toBe(`${told}: no running replica has applied entry 1 any more`);
-    expect(found((stream) => twoCrashes(stream).applied('n1', set(1, 8)))).toBe(
-      `${told}: n1 applied a different command as entry 1`,
+    expect(check(twoCrashes)).toBe(`${prefix}: no running replica has applied entry 1 any more`);
+    expect(check((stream) => twoCrashes(stream).applied('n1', set(1, 8)))).toBe(
+      `${prefix}: n1 applied a different command as entry 1`,
     );
-    expect(found((stream) => twoCrashes(stream).applied('n1', set(1, 7)))).toBe(null);
+    expect(check((stream) => twoCrashes(stream).applied('n1', set(1, 7)))).toBe(null);
   });
 
   test('accepts a replica that lags behind or is down', () => {
-    expect(found((stream) => stream.applied('n1', set(1, 7)))).toBe(null);
-    expect(found((stream) => stream.applied('n1', set(1, 7)).crashed('n2'))).toBe(null);
+    expect(check((stream) => stream.applied('n1', set(1, 7)))).toBe(null);
+    expect(check((stream) => stream.applied('n1', set(1, 7)).crashed('n2'))).toBe(null);
   });
 
   test('reports a command that is applied at two indexes', () => {
-    expect(found((stream) => stream.applied('n1', set(1, 7), set(2, 7)))).toBe(
+    expect(check((stream) => stream.applied('n1', set(1, 7), set(2, 7)))).toBe(
       'the command that sets k to 7 was applied twice: as entry 1 and, on n1, as entry 2',
     );
   });
 
   test('reports an applied entry that is not a command of the workload', () => {
-    expect(found((stream) => stream.applied('n1', command(1, 1, '"what"')))).toBe(
+    expect(check((stream) => stream.applied('n1', command(1, 1, '"what"')))).toBe(
       'n1 applied entry 1, which is not a command of the workload',
     );
   });
@@ -301,8 +303,8 @@ describe('acknowledged-writes', () => {
 
 describe('replica-equality', () => {
   const digests = new Map<NodeId, StateDigest>();
-  const found = (steps: readonly [NodeId, number, number][]): string | null =>
-    sentence(new ReplicaEquality((id) => digests.get(id) ?? null), (stream) => {
+  const check = (steps: readonly [NodeId, number, number][]): string | null =>
+    violationMessage(new ReplicaEquality((id) => digests.get(id) ?? null), (stream) => {
       digests.clear();
       for (const [id, appliedIndex, digest] of steps) {
         digests.set(id, { appliedIndex, digest, content: digest });
@@ -313,7 +315,7 @@ describe('replica-equality', () => {
 
   test('reports different states at the same index', () => {
     expect(
-      found([
+      check([
         ['n1', 1, 10],
         ['n2', 1, 10],
         ['n1', 2, 20],
@@ -324,7 +326,7 @@ describe('replica-equality', () => {
 
   test('accepts equal states that replicas reach at different times', () => {
     expect(
-      found([
+      check([
         ['n1', 1, 10],
         ['n1', 2, 20],
         ['n2', 1, 10],

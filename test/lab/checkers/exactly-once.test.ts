@@ -13,20 +13,20 @@ const codec = msgpackCodec<unknown>();
 const write = (value: number): KvCommand => ({ kind: 'write', key: 'k', value });
 
 /** Feeds the checkers with the entries of one session as replicas apply them. */
-class Told {
+class SessionFixture {
   readonly history = new History();
   readonly checkers = [
     new ExactlyOnce({
       history: this.history,
       decodeCommand: (payload) => codec.decode(payload),
       decodeResult: (result) => codec.decode(result),
-      digestOf: (replica) => ({ appliedIndex: this.#gave.get(replica) ?? 0 }),
+      digestOf: (replica) => ({ appliedIndex: this.#lastCommandIndex.get(replica) ?? 0 }),
     }),
     new AcknowledgedWrites(this.history, (payload) => codec.decode(payload)),
   ] as const;
-  readonly found: (string | undefined)[] = [undefined, undefined];
+  readonly violations: (string | undefined)[] = [undefined, undefined];
   /** For each replica, the index of the last entry whose command reached the state machine. */
-  readonly #gave = new Map<string, number>();
+  readonly #lastCommandIndex = new Map<string, number>();
 
   /**
    * @param takesEffect - Whether the command reaches the state machine. Default: true if the outcome is
@@ -39,7 +39,7 @@ class Told {
     outcome: SessionOutcome,
     takesEffect = outcome.kind === 'executed',
   ): this {
-    if (takesEffect) this.#gave.set(replica, index);
+    if (takesEffect) this.#lastCommandIndex.set(replica, index);
     const payload = encodeSessionRecord(
       {
         kind: 'command',
@@ -60,7 +60,7 @@ class Told {
   }
 
   /** Reports that a replica applied a write that was sent without a session. */
-  appliedPlainly(replica: string, index: number, value: number): this {
+  appliedWithoutSession(replica: string, index: number, value: number): this {
     const entry = { kind: 'command', index, term: 1, payload: codec.encode(write(value)) } as const;
     const observation = { kind: 'applied', entry, result: { kind: 'write', index } } as const;
     return this.#observe({ atMs: index, replica, kind: 'replica', observation });
@@ -78,13 +78,13 @@ class Told {
   /**
    * The message of the first exactly-once violation, including the end-of-run check. Null if there is none.
    */
-  get sentence(): string | null {
-    return this.found[0] ?? this.checkers[0].finish(99)?.sentence ?? null;
+  get message(): string | null {
+    return this.violations[0] ?? this.checkers[0].finish(99)?.message ?? null;
   }
 
   #observe(world: WorldObservation): this {
     for (const [at, checker] of this.checkers.entries()) {
-      this.found[at] ??= checker.observe(world)?.sentence;
+      this.violations[at] ??= checker.observe(world)?.message;
     }
     return this;
   }
@@ -110,96 +110,100 @@ const refused = (reason: 'session-gone' | 'acknowledged'): SessionOutcome => ({
 
 describe('exactly-once accepts', () => {
   it('a retry that is answered with the first result on every replica', () => {
-    const told = new Told();
+    const fixture = new SessionFixture();
     for (const replica of ['n1', 'n2'])
-      told.applied(replica, 5, 7, executed(5)).applied(replica, 6, 7, repeated(5));
-    told.client(7, { kind: 'write', index: 5 });
-    expect(told.sentence).toBeNull();
-    expect(told.found[1]).toBeUndefined();
+      fixture.applied(replica, 5, 7, executed(5)).applied(replica, 6, 7, repeated(5));
+    fixture.client(7, { kind: 'write', index: 5 });
+    expect(fixture.message).toBeNull();
+    expect(fixture.violations[1]).toBeUndefined();
   });
 
   it('an unknown outcome with or without an effect, and a failure without an effect', () => {
-    const told = new Told().applied('n1', 5, 7, executed(5));
-    told.client(7, 'unknown').client(8, 'unknown').client(9, 'failed');
-    expect(told.sentence).toBeNull();
+    const fixture = new SessionFixture().applied('n1', 5, 7, executed(5));
+    fixture.client(7, 'unknown').client(8, 'unknown').client(9, 'failed');
+    expect(fixture.message).toBeNull();
   });
 
   it('a refused retry', () => {
-    const told = new Told().applied('n1', 5, 7, executed(5)).applied('n1', 6, 7, refused('session-gone'));
-    expect(told.client(7, 'unknown').sentence).toBeNull();
+    const fixture = new SessionFixture()
+      .applied('n1', 5, 7, executed(5))
+      .applied('n1', 6, 7, refused('session-gone'));
+    expect(fixture.client(7, 'unknown').message).toBeNull();
   });
 });
 
 describe('exactly-once reports', () => {
-  it.each<[string, (told: Told) => Told, RegExp]>([
+  it.each<[string, (fixture: SessionFixture) => SessionFixture, RegExp]>([
     [
       'a command that takes effect twice on the same replica',
-      (told) => told.applied('n1', 5, 7, executed(5)).applied('n1', 6, 7, executed(6)),
+      (fixture) => fixture.applied('n1', 5, 7, executed(5)).applied('n1', 6, 7, executed(6)),
       /^the command that sets k to 7 took effect twice: as entry 5 and, on n1, as entry 6$/,
     ],
     [
       'a command that takes effect again, at a later index, on another replica',
-      (told) => told.applied('n1', 5, 7, executed(5)).applied('n2', 6, 7, executed(6)),
+      (fixture) => fixture.applied('n1', 5, 7, executed(5)).applied('n2', 6, 7, executed(6)),
       /took effect twice: as entry 5 and, on n2, as entry 6$/,
     ],
     [
       'a session table that reports a repeat while the command takes effect again',
-      (told) => told.applied('n1', 5, 7, executed(5)).applied('n1', 6, 7, repeated(5), true),
+      (fixture) => fixture.applied('n1', 5, 7, executed(5)).applied('n1', 6, 7, repeated(5), true),
       /^n1, at entry 6, reports the outcome repeated, but its state machine received a command$/,
     ],
     [
       'a session table that reports an execution that never reached the state machine',
-      (told) => told.applied('n1', 5, 7, executed(5), false),
+      (fixture) => fixture.applied('n1', 5, 7, executed(5), false),
       /reports the outcome executed, but its state machine received no command$/,
     ],
     [
       'a retry that is answered with a result different from the first',
-      (told) => told.applied('n1', 5, 7, executed(5)).applied('n1', 6, 7, repeated(6)),
+      (fixture) => fixture.applied('n1', 5, 7, executed(5)).applied('n1', 6, 7, repeated(6)),
       /answered .* with \{"kind":"write","index":6\}; its first result was .*"index":5\}, from entry 5$/,
     ],
     [
       'a retry that is answered although the command was never executed',
-      (told) => told.applied('n1', 6, 7, repeated(5)),
+      (fixture) => fixture.applied('n1', 6, 7, repeated(5)),
       /but no replica ever applied it$/,
     ],
     [
       'a replica that refuses an entry that another replica executed',
-      (told) => told.applied('n1', 5, 7, executed(5)).applied('n2', 5, 7, refused('session-gone')),
+      (fixture) => fixture.applied('n1', 5, 7, executed(5)).applied('n2', 5, 7, refused('session-gone')),
       /^n2, at entry 5, reports the outcome refused \(session-gone\), but n1 reported executed$/,
     ],
     [
       'replicas that refuse the same entry for different reasons',
-      (told) =>
-        told.applied('n1', 5, 7, refused('acknowledged')).applied('n2', 5, 7, refused('session-gone')),
+      (fixture) =>
+        fixture.applied('n1', 5, 7, refused('acknowledged')).applied('n2', 5, 7, refused('session-gone')),
       /reports the outcome refused \(session-gone\), but n1 reported refused \(acknowledged\)$/,
     ],
     [
       'an acknowledged command that never took effect',
-      (told) => told.client(7, { kind: 'write', index: 5 }),
+      (fixture) => fixture.client(7, { kind: 'write', index: 5 }),
       /was acknowledged, but no replica applied it$/,
     ],
     [
       'a client response that differs from the first result',
-      (told) => told.applied('n1', 5, 7, executed(5)).client(7, { kind: 'write', index: 6 }),
+      (fixture) => fixture.applied('n1', 5, 7, executed(5)).client(7, { kind: 'write', index: 6 }),
       /returned \{"kind":"write","index":6\}; its first result was/,
     ],
     [
       'a command that took effect although it was reported as failed',
-      (told) => told.applied('n1', 5, 7, executed(5)).client(7, 'failed'),
+      (fixture) => fixture.applied('n1', 5, 7, executed(5)).client(7, 'failed'),
       /was reported as having no effect, but n1 applied it as entry 5$/,
     ],
-  ])('%s', (_what, tell, sentence) => {
-    expect(tell(new Told()).sentence).toMatch(sentence);
+  ])('%s', (_what, feed, message) => {
+    expect(feed(new SessionFixture()).message).toMatch(message);
   });
 });
 
 it('acknowledged-writes reports a session command that is executed at two indexes', () => {
-  const twice = new Told().applied('n1', 5, 7, executed(5)).applied('n2', 6, 7, executed(6));
-  expect(twice.found[1]).toMatch(/was applied twice: as entry 5 and, on n2, as entry 6$/);
+  const twice = new SessionFixture().applied('n1', 5, 7, executed(5)).applied('n2', 6, 7, executed(6));
+  expect(twice.violations[1]).toMatch(/was applied twice: as entry 5 and, on n2, as entry 6$/);
 });
 
 it('exactly-once ignores writes that were made without a session', () => {
   const result = { kind: 'write', index: 3 } as const;
-  expect(new Told().client(7, result).sentence).toMatch(/was acknowledged, but no replica applied it$/);
-  expect(new Told().appliedPlainly('n1', 3, 7).client(7, result).sentence).toBeNull();
+  expect(new SessionFixture().client(7, result).message).toMatch(
+    /was acknowledged, but no replica applied it$/,
+  );
+  expect(new SessionFixture().appliedWithoutSession('n1', 3, 7).client(7, result).message).toBeNull();
 });

@@ -11,7 +11,7 @@ import { History } from '../../../lab/workload/history.ts';
 import { knownGood } from './known-good.ts';
 import { knownGoodChanges } from './known-good-changes.ts';
 import { requestVote, vote } from './messages.ts';
-import { sentence } from './sentence.ts';
+import { violationMessage } from './sentence.ts';
 import { command, configured, noop, Stream } from './stream.ts';
 
 const standard = (): Checker[] =>
@@ -44,11 +44,12 @@ describe('a correct cluster', () => {
 });
 
 describe('election-safety', () => {
-  const found = (tell: (stream: Stream) => Stream): string | null => sentence(new ElectionSafety(), tell);
+  const check = (feed: (stream: Stream) => Stream): string | null =>
+    violationMessage(new ElectionSafety(), feed);
 
   test('reports two leaders in one term', () => {
     expect(
-      found((stream) =>
+      check((stream) =>
         stream
           .opened('n1')
           .opened('n2')
@@ -63,13 +64,13 @@ describe('election-safety', () => {
 
   test('reports a second leader that appears only in a role-changed event, between steps', () => {
     expect(
-      found((stream) => stream.opened('n1').opened('n2').becameLeader('n1', 4).becameLeader('n2', 4)),
+      check((stream) => stream.opened('n1').opened('n2').becameLeader('n1', 4).becameLeader('n2', 4)),
     ).toMatch(/two leaders in term 4/);
   });
 
   test('reports a replica that leads the same term again after a restart', () => {
     expect(
-      found((stream) =>
+      check((stream) =>
         stream
           .opened('n1')
           .step('n1', { role: 'leader', term: 4 })
@@ -82,7 +83,7 @@ describe('election-safety', () => {
 
   test('accepts simultaneous leaders in different terms', () => {
     expect(
-      found((stream) =>
+      check((stream) =>
         stream
           .opened('n1')
           .opened('n2')
@@ -95,7 +96,8 @@ describe('election-safety', () => {
 });
 
 describe('leader-append-only', () => {
-  const found = (tell: (stream: Stream) => Stream): string | null => sentence(new LeaderAppendOnly(), tell);
+  const check = (feed: (stream: Stream) => Stream): string | null =>
+    violationMessage(new LeaderAppendOnly(), feed);
   const leading = (stream: Stream): Stream =>
     stream
       .opened('n1')
@@ -104,13 +106,13 @@ describe('leader-append-only', () => {
 
   test('reports a leader that truncates its log and remains leader', () => {
     expect(
-      found((stream) => leading(stream).wrote('n1', { cutFrom: 2 }).step('n1', { role: 'leader', term: 2 })),
+      check((stream) => leading(stream).wrote('n1', { cutFrom: 2 }).step('n1', { role: 'leader', term: 2 })),
     ).toBe('n1 truncated its log from entry 2 while it led term 2');
   });
 
   test('accepts a leader that steps down and truncates its log in the same step', () => {
     expect(
-      found((stream) =>
+      check((stream) =>
         leading(stream)
           .wrote('n1', { term: 3, cutFrom: 2, entries: [noop(2, 3)] })
           .step('n1', { term: 3 }),
@@ -120,13 +122,14 @@ describe('leader-append-only', () => {
 
   test('accepts a truncation beyond the end of the log, which removes nothing', () => {
     expect(
-      found((stream) => leading(stream).wrote('n1', { cutFrom: 3 }).step('n1', { role: 'leader', term: 2 })),
+      check((stream) => leading(stream).wrote('n1', { cutFrom: 3 }).step('n1', { role: 'leader', term: 2 })),
     ).toBe(null);
   });
 });
 
 describe('log-matching', () => {
-  const found = (tell: (stream: Stream) => Stream): string | null => sentence(new LogMatching(), tell);
+  const check = (feed: (stream: Stream) => Stream): string | null =>
+    violationMessage(new LogMatching(), feed);
   const n1 = (stream: Stream): Stream =>
     stream
       .opened('n1')
@@ -135,31 +138,31 @@ describe('log-matching', () => {
 
   test('reports two different commands with the same index and term', () => {
     expect(
-      found((stream) => n1(stream).wrote('n2', { entries: [configured(1, 1), command(2, 2, 'y')] })),
+      check((stream) => n1(stream).wrote('n2', { entries: [configured(1, 1), command(2, 2, 'y')] })),
     ).toBe('n2 and n1 both hold entry 2 of term 2, but with different contents');
   });
 
   test('reports two different configuration entries with the same index and term', () => {
-    expect(found((stream) => n1(stream).wrote('n2', { entries: [configured(1, 1, 'c2')] }))).toMatch(
+    expect(check((stream) => n1(stream).wrote('n2', { entries: [configured(1, 1, 'c2')] }))).toMatch(
       /different contents/,
     );
   });
 
   test('reports a no-op and a command with the same index and term', () => {
-    expect(found((stream) => n1(stream).wrote('n2', { entries: [configured(1, 1), noop(2, 2)] }))).toMatch(
+    expect(check((stream) => n1(stream).wrote('n2', { entries: [configured(1, 1), noop(2, 2)] }))).toMatch(
       /different contents/,
     );
   });
 
   test('reports the same entry following different entries in two logs', () => {
-    expect(found((stream) => n1(stream).wrote('n2', { entries: [noop(1, 2), command(2, 2, 'x')] }))).toBe(
+    expect(check((stream) => n1(stream).wrote('n2', { entries: [noop(1, 2), command(2, 2, 'x')] }))).toBe(
       'n2 and n1 both hold entry 2 of term 2, but the preceding entry 1 has term 2 on n2 and term 1 on n1',
     );
   });
 
   test('reports an append that leaves a gap, overlaps the log, or has a lower term', () => {
     const next = (...entries: Parameters<typeof command>): string | null =>
-      found((stream) => n1(stream).wrote('n1', { entries: [command(...entries)] }));
+      check((stream) => n1(stream).wrote('n1', { entries: [command(...entries)] }));
     expect(next(4, 2)).toBe('n1 wrote entry 4 after the end of its log at 2');
     expect(next(2, 2)).toBe('n1 wrote entry 2 after the end of its log at 2');
     expect(next(3, 1)).toBe('n1 wrote entry 3 of term 1 after an entry of term 2');
@@ -168,7 +171,7 @@ describe('log-matching', () => {
 
   test('reports a recovered log with a different entry in the middle', () => {
     expect(
-      found((stream) =>
+      check((stream) =>
         n1(stream)
           .wrote('n2', { entries: [noop(1, 2)] })
           .persisted('n1')
@@ -186,15 +189,16 @@ describe('log-matching', () => {
         .crashed('n1')
         .opened('n1')
         .wrote('n1', { entries: [configured(1, 1, 'c2')] });
-    expect(found((stream) => rewritten(n1(stream)))).toBe(null);
-    expect(found((stream) => rewritten(n1(stream).wrote('n2', { entries: [configured(1, 1)] })))).toMatch(
+    expect(check((stream) => rewritten(n1(stream)))).toBe(null);
+    expect(check((stream) => rewritten(n1(stream).wrote('n2', { entries: [configured(1, 1)] })))).toMatch(
       /n1 and n1 both hold entry 1 of term 1, but with different contents/,
     );
   });
 });
 
 describe('leader-completeness', () => {
-  const found = (tell: (stream: Stream) => Stream): string | null => sentence(new LeaderCompleteness(), tell);
+  const check = (feed: (stream: Stream) => Stream): string | null =>
+    violationMessage(new LeaderCompleteness(), feed);
   const committed = (stream: Stream): Stream =>
     stream
       .opened('n1')
@@ -205,7 +209,7 @@ describe('leader-completeness', () => {
 
   test('reports a later leader whose log ends before a committed entry', () => {
     expect(
-      found((stream) =>
+      check((stream) =>
         committed(stream)
           .wrote('n2', { term: 3, entries: [configured(1, 1)] })
           .step('n2', { role: 'leader', term: 3 }),
@@ -215,7 +219,7 @@ describe('leader-completeness', () => {
 
   test('reports a later leader with a different entry at a committed index', () => {
     expect(
-      found((stream) =>
+      check((stream) =>
         committed(stream)
           .wrote('n2', { term: 3, entries: [configured(1, 1), noop(2, 3)] })
           .step('n2', { role: 'leader', term: 3 }),
@@ -227,7 +231,7 @@ describe('leader-completeness', () => {
 
   test('reports an entry committed in an earlier term while a later leader lacks it', () => {
     expect(
-      found((stream) =>
+      check((stream) =>
         committed(stream)
           .wrote('n2', { term: 3, entries: [configured(1, 1), noop(2, 2), noop(3, 3)] })
           .step('n2', { role: 'leader', term: 3 })
@@ -241,7 +245,7 @@ describe('leader-completeness', () => {
 
   test('does not require a leader that is elected late to hold entries committed in later terms', () => {
     expect(
-      found((stream) =>
+      check((stream) =>
         stream
           .opened('n1')
           .opened('n2')
@@ -254,11 +258,12 @@ describe('leader-completeness', () => {
 });
 
 describe('state-machine-safety', () => {
-  const found = (tell: (stream: Stream) => Stream): string | null => sentence(new StateMachineSafety(), tell);
+  const check = (feed: (stream: Stream) => Stream): string | null =>
+    violationMessage(new StateMachineSafety(), feed);
 
   test('reports different entries applied at the same index', () => {
     const other = (entry: ReturnType<typeof command>): string | null =>
-      found((stream) =>
+      check((stream) =>
         stream
           .opened('n1')
           .opened('n2')
@@ -275,14 +280,14 @@ describe('state-machine-safety', () => {
 
   test('reports a skipped entry and an entry that is applied twice', () => {
     const then = (index: number): string | null =>
-      found((stream) => stream.opened('n1').applied('n1', command(1, 1)).applied('n1', command(index, 1)));
+      check((stream) => stream.opened('n1').applied('n1', command(1, 1)).applied('n1', command(index, 1)));
     expect(then(3)).toBe('n1 applied entry 3 too early: the last entry applied to its state machine was 1');
     expect(then(1)).toBe('n1 applied entry 1 again: the last entry applied to its state machine was 1');
   });
 
   test('requires a restarted process to apply the same entries again from the start', () => {
     const again = (entry: ReturnType<typeof command>): string | null =>
-      found((stream) =>
+      check((stream) =>
         stream
           .opened('n1')
           .applied('n1', command(1, 1, 'x'))
@@ -299,7 +304,7 @@ describe('state-machine-safety', () => {
 
   test('requires the state machine to continue at the next index after the storage is reopened', () => {
     const reopened = (index: number): string | null =>
-      found((stream) =>
+      check((stream) =>
         stream
           .opened('n1')
           .applied('n1', command(1, 1))
@@ -312,7 +317,7 @@ describe('state-machine-safety', () => {
 
   test('allows a new node in the same process to apply from the start after the old node stopped', () => {
     expect(
-      found((stream) =>
+      check((stream) =>
         stream
           .opened('n1')
           .applied('n1', command(1, 1))
@@ -325,9 +330,9 @@ describe('state-machine-safety', () => {
 });
 
 describe('monotone', () => {
-  const found = (tell: (stream: Stream) => Stream): string | null => sentence(new Monotone(), tell);
+  const check = (feed: (stream: Stream) => Stream): string | null => violationMessage(new Monotone(), feed);
   const then = (seen: Parameters<Stream['step']>[1]): string | null =>
-    found((stream) =>
+    check((stream) =>
       stream
         .opened('n1', { term: 3 })
         .step('n1', { term: 4, vote: 'n2', commit: 7, applied: 6 })
@@ -354,37 +359,39 @@ describe('monotone', () => {
   });
 
   test('reports a core whose term or vote contradicts the recovered hard state', () => {
-    expect(found((stream) => stream.opened('n1', { term: 3 }).step('n1', { term: 2 }))).toMatch(
+    expect(check((stream) => stream.opened('n1', { term: 3 }).step('n1', { term: 2 }))).toMatch(
       /from term 3 back to term 2/,
     );
     expect(
-      found((stream) => stream.opened('n1', { term: 3, vote: 'n2' }).step('n1', { term: 3, vote: 'n1' })),
+      check((stream) => stream.opened('n1', { term: 3, vote: 'n2' }).step('n1', { term: 3, vote: 'n1' })),
     ).toMatch(/had a vote for n2 in term 3 and now has a vote for n1/);
   });
 
   test('allows a crash to lose a term that was neither sent nor durable', () => {
     expect(
-      found((stream) =>
+      check((stream) =>
         stream.opened('n1').step('n1', { term: 4 }).crashed('n1').opened('n1').step('n1', { term: 0 }),
       ),
     ).toBe(null);
   });
 
   test('reports a replica that restarts without the term or vote that it had sent', () => {
-    const back = (seen: Parameters<Stream['opened']>[1]): string | null =>
-      found((stream) => stream.opened('n1').sent('n1', 'n2', vote(4)).crashed('n1').opened('n1', seen));
-    expect(back({ term: 3 })).toBe(
+    const restartedWith = (seen: Parameters<Stream['opened']>[1]): string | null =>
+      check((stream) => stream.opened('n1').sent('n1', 'n2', vote(4)).crashed('n1').opened('n1', seen));
+    expect(restartedWith({ term: 3 })).toBe(
       'n1 voted, led or acknowledged entries in term 4, but restarted in term 3',
     );
-    expect(back({ term: 4 })).toBe('n1 voted for n2 in term 4, but restarted with no vote');
-    expect(back({ term: 4, vote: 'n3' })).toBe('n1 voted for n2 in term 4, but restarted with a vote for n3');
-    expect(back({ term: 4, vote: 'n2' })).toBe(null);
-    expect(back({ term: 5 })).toBe(null);
+    expect(restartedWith({ term: 4 })).toBe('n1 voted for n2 in term 4, but restarted with no vote');
+    expect(restartedWith({ term: 4, vote: 'n3' })).toBe(
+      'n1 voted for n2 in term 4, but restarted with a vote for n3',
+    );
+    expect(restartedWith({ term: 4, vote: 'n2' })).toBe(null);
+    expect(restartedWith({ term: 5 })).toBe(null);
   });
 
   test('reports a second vote in one term after a restart, including a vote for itself', () => {
     const twice = (second: (stream: Stream) => Stream): string | null =>
-      found((stream) =>
+      check((stream) =>
         second(
           stream.opened('n1').sent('n1', 'n2', vote(4)).crashed('n1').opened('n1', { term: 4, vote: 'n2' }),
         ),
@@ -399,11 +406,11 @@ describe('monotone', () => {
   });
 
   test('reports a reused boot number, unless the incarnation is new', () => {
-    expect(found((stream) => stream.opened('n1', { boot: 2 }).opened('n1', { boot: 2 }))).toBe(
+    expect(check((stream) => stream.opened('n1', { boot: 2 }).opened('n1', { boot: 2 }))).toBe(
       'n1 opened with boot 2, after boot 2',
     );
     expect(
-      found((stream) => stream.opened('n1', { boot: 2 }).opened('n1', { boot: 1, incarnation: 'other' })),
+      check((stream) => stream.opened('n1', { boot: 2 }).opened('n1', { boot: 1, incarnation: 'other' })),
     ).toBe(null);
   });
 });

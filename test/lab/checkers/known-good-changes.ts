@@ -4,7 +4,7 @@ import type { Stream } from './stream.ts';
 import { command, configured, floorAt, memberOf, noop, snapshotAt, votersOf } from './stream.ts';
 
 /** The member identity of n3 after its disk is wiped. */
-const n3again = { id: 'n3', incarnation: 'emptied' };
+const n3AfterWipe = { id: 'n3', incarnation: 'emptied' };
 const [n1, n2] = [memberOf('n1'), memberOf('n2')];
 
 /**
@@ -33,18 +33,18 @@ export function knownGoodChanges(stream: Stream): Stream {
     .wroteDurably('n1', { floor: floorAt(4, 2) })
     .compacted('n1', 4);
   stream.step('n1', { ...leading, commit: 4, applied: 4 });
-  stream.crashed('n3').wiped('n3').opened('n3', { incarnation: n3again.incarnation, boot: 1 });
+  stream.crashed('n3').wiped('n3').opened('n3', { incarnation: n3AfterWipe.incarnation, boot: 1 });
   stream.step('n3', { term: 0 });
 
   const learning: Configuration = {
     ...votersOf('5.2', 'n1', 'n2', 'n3'),
-    learners: [{ ...n3again, address: 'n3' }],
+    learners: [{ ...n3AfterWipe, address: 'n3' }],
   };
   const joint: Configuration = {
-    ...votersOf('6.2', n1, n2, n3again),
+    ...votersOf('6.2', n1, n2, n3AfterWipe),
     outgoing: learning.voters,
   };
-  const left: Configuration = { ...votersOf('8.3', n1, n2, n3again), retired: [memberOf('n3')] };
+  const left: Configuration = { ...votersOf('8.3', n1, n2, n3AfterWipe), retired: [memberOf('n3')] };
   const [fifth, sixth] = [configured(5, 2, 'c1', learning), configured(6, 2, 'c1', joint)];
   const [seventh, eighth] = [noop(7, 3), configured(8, 3, 'c1', left)];
 

@@ -1,4 +1,4 @@
-import { accepted, append, heartbeat, heartbeatAnswer, preVote, requestVote, vote } from './messages.ts';
+import { accepted, append, heartbeat, heartbeatResponse, preVote, requestVote, vote } from './messages.ts';
 import type { Stream } from './stream.ts';
 import { command, configured, noop } from './stream.ts';
 
@@ -32,7 +32,7 @@ export function knownGood(stream: Stream): Stream {
   stream.step('n1', { role: 'leader', term: 2, vote: 'n1', commit: 2 }).applied('n1', first, second);
   stream.wrote('n1', { entries: [third] }).wroteDurably('n2', { entries: [third] });
   stream.wroteDurably('n3', { term: 2, entries: [first, second, third] });
-  stream.sent('n3', 'n1', heartbeatAnswer(2, 3)).step('n3', { term: 2 }).persisted('n1');
+  stream.sent('n3', 'n1', heartbeatResponse(2, 3)).step('n3', { term: 2 }).persisted('n1');
   stream.step('n1', { role: 'leader', term: 2, vote: 'n1', commit: 3, applied: 2 }).applied('n1', third);
   stream.step('n2', { term: 2, vote: 'n1', commit: 3 }).applied('n2', first, second, third);
 
@@ -60,7 +60,7 @@ export function knownGood(stream: Stream): Stream {
   stream.wrote('n1', { term: 3, cutFrom: 4, entries: [fourth] }).step('n1', { term: 3, commit: 3 });
   stream.applied('n1', first, second, third).persisted('n1').sent('n1', 'n2', accepted(3, 4));
   stream.wroteDurably('n2', { entries: [fifth] }).wroteDurably('n1', { entries: [fifth] });
-  stream.sent('n1', 'n2', heartbeatAnswer(3, 5));
+  stream.sent('n1', 'n2', heartbeatResponse(3, 5));
   stream.step('n2', { role: 'leader', term: 3, vote: 'n2', commit: 5, applied: 4 }).applied('n2', fifth);
   stream.step('n1', { term: 3, commit: 5, applied: 3 }).applied('n1', fourth, fifth);
   return stream.step('n1', { term: 3, commit: 5, applied: 5 }).finish();

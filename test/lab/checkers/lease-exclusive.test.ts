@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { LeaseExclusive } from '../../../lab/checkers/lease-exclusive.ts';
-import { keepToDrift } from '../../../lab/scenario/lease-checks.ts';
+import { staysWithinDrift } from '../../../lab/scenario/lease-checks.ts';
 import { parseScenario } from '../../../lab/scenario/parse.ts';
 import { CheckedCluster } from '../../../lab/world/simulated/checked-cluster.ts';
 import type { RaftState } from '../../../src/raft/state.ts';
@@ -35,7 +35,7 @@ it('lease-exclusive reports a leader whose lease is still valid after another le
   expect(step('n1', leaderOf(1, 1_400), 900)).toBeNull();
   expect(step('n1', { ...leaderOf(1, 1_400), now: 1_001 }, 901)).toEqual({
     checker: 'lease-exclusive',
-    sentence: 'n1 of term 1 still considers its read lease valid, but n2 leads term 2',
+    message: 'n1 of term 1 still considers its read lease valid, but n2 leads term 2',
     atMs: 901,
   });
 });
@@ -51,16 +51,16 @@ it('lease-exclusive is enabled only if the clocks of the scenario stay within th
       ].join('\n'),
       file: 'clocks.yaml',
     });
-  const isAsked = (...given: Parameters<typeof scenario>): boolean => {
+  const isEnabled = (...given: Parameters<typeof scenario>): boolean => {
     const one = scenario(...given);
-    const asked = new CheckedCluster({ scenario: one, seed: 1 }).results.map(({ name }) => name);
-    expect(asked.includes('lease-exclusive')).toBe(
-      keepToDrift(one.timeline, one.cluster.clockDriftPerMille ?? 0),
+    const enabled = new CheckedCluster({ scenario: one, seed: 1 }).results.map(({ name }) => name);
+    expect(enabled.includes('lease-exclusive')).toBe(
+      staysWithinDrift(one.timeline, one.cluster.clockDriftPerMille ?? 0),
     );
-    return asked.includes('lease-exclusive');
+    return enabled.includes('lease-exclusive');
   };
-  expect(isAsked('10%', 0.95, 1.05)).toBe(true);
-  expect(isAsked('10%', 0.92, 1.08)).toBe(false);
-  expect(isAsked('20%', 0.9, 1.1)).toBe(true);
-  expect(isAsked('10%', 0.2)).toBe(false);
+  expect(isEnabled('10%', 0.95, 1.05)).toBe(true);
+  expect(isEnabled('10%', 0.92, 1.08)).toBe(false);
+  expect(isEnabled('20%', 0.9, 1.1)).toBe(true);
+  expect(isEnabled('10%', 0.2)).toBe(false);
 });

@@ -8,7 +8,7 @@ import type { KvCall, Operation } from '../../../lab/workload/history.ts';
 import { History } from '../../../lab/workload/history.ts';
 import { linearizableByDefinition } from './brute-force.ts';
 import { choices, everyHistory, part } from './every-history.ts';
-import { drawn } from './operations.ts';
+import { parseHistory } from './operations.ts';
 import type { RealRegisterOptions } from './real-register.ts';
 import { realHistory } from './real-register.ts';
 
@@ -20,9 +20,9 @@ function contradiction(operations: readonly Operation[]): number[] | null {
   return found.operations.map(({ id }) => id);
 }
 
-function sentence(operations: readonly Operation[]): string {
+function messageOf(operations: readonly Operation[]): string {
   const found = checkLinearizable(operations);
-  return found && !('undecided' in found) ? found.sentence : 'no contradiction';
+  return found && !('undecided' in found) ? found.message : 'no contradiction';
 }
 
 describe('the checker accepts linearizable histories', () => {
@@ -138,8 +138,8 @@ describe('the checker accepts linearizable histories', () => {
       c0 |--|            write 1 on a
       c1      |--|       read - on b`,
     ],
-  ])('%s', (_name, picture) => {
-    expect(contradiction(drawn(picture))).toBe(null);
+  ])('%s', (_name, diagram) => {
+    expect(contradiction(parseHistory(diagram))).toBe(null);
   });
 });
 
@@ -219,19 +219,19 @@ describe('the checker rejects non-linearizable histories', () => {
       c3                       |--| read 2`,
       [2, 3, 4],
     ],
-  ])('%s', (_name, picture, expected) => {
-    const operations = drawn(picture);
+  ])('%s', (_name, diagram, expected) => {
+    const operations = parseHistory(diagram);
     expect(linearizableByDefinition(operations)).toBe(false);
     const found = contradiction(operations);
     expect(found).toEqual(expected);
   });
 
   test('the message names the clients, operations, times and values', () => {
-    const stale = drawn(`
+    const stale = parseHistory(`
       c0 |--|               write 1
       c0      |--|          write 2
       c1           |--|     read 1`);
-    expect(sentence(stale)).toBe(
+    expect(messageOf(stale)).toBe(
       'on k, these operations cannot be put in one order: ' +
         'client 0 wrote 1 to k (operation 0, 9..12 ms); ' +
         'client 0 wrote 2 to k (operation 1, 14..17 ms); ' +
@@ -240,11 +240,13 @@ describe('the checker rejects non-linearizable histories', () => {
   });
 
   test('the message explains where an unexpected value came from', () => {
-    expect(sentence(drawn('c0 |--| read 9'))).toMatch(/is impossible in any order.*\(no client wrote 9\)$/);
-    const dirty = drawn(`
+    expect(messageOf(parseHistory('c0 |--| read 9'))).toMatch(
+      /is impossible in any order.*\(no client wrote 9\)$/,
+    );
+    const dirty = parseHistory(`
       c0 |--x           write 5
       c1      |--|      read 5`);
-    expect(sentence(dirty)).toMatch(/5 came from: client 0 tried to write 5 to k, failed/);
+    expect(messageOf(dirty)).toMatch(/5 came from: client 0 tried to write 5 to k, failed/);
   });
 
   test('a small contradiction is isolated among hundreds of unrelated operations', () => {
@@ -264,7 +266,7 @@ describe('the checker rejects non-linearizable histories', () => {
     for (let value = 301; value <= 600; value += 1) write(0, value);
     const found = checkLinearizable(history.operations);
     expect(found && 'operations' in found && found.operations).toHaveLength(3);
-    expect(sentence(history.operations)).toMatch(/(read|wrote) 299 .*(read|wrote) 300 .*client 2 read 299/);
+    expect(messageOf(history.operations)).toMatch(/(read|wrote) 299 .*(read|wrote) 300 .*client 2 read 299/);
   });
 });
 
@@ -322,7 +324,7 @@ describe('long histories of one key', () => {
 });
 
 test('a history that exceeds the step limit is reported as undecided instead of passing', () => {
-  const operations = drawn(`
+  const operations = parseHistory(`
       c0 |--|               write 1
       c0      |--|          write 2
       c1           |--|     read 2`);
@@ -338,7 +340,7 @@ test('the linearizability checker reports a violation only at the end of the run
   expect(checker.finish(100)).toMatchObject({
     checker: 'linearizability',
     atMs: 50,
-    sentence: expect.stringContaining('client 3 read 1 from k (operation 0, 40..50 ms)'),
+    messageOf: expect.stringContaining('client 3 read 1 from k (operation 0, 40..50 ms)'),
   });
 });
 
@@ -484,8 +486,8 @@ test('a reported contradiction is non-linearizable by itself, and becomes linear
           return [{ ...operation, call: { kind: 'write', key: 'k', value: call.value }, outcome: null }];
         });
       expect(linearizableByDefinition(bound(found.operations))).toBe(false);
-      for (const spared of found.operations) {
-        const rest = found.operations.filter((operation) => operation !== spared);
+      for (const removed of found.operations) {
+        const rest = found.operations.filter((operation) => operation !== removed);
         expect(linearizableByDefinition(bound(rest))).toBe(true);
       }
     }),

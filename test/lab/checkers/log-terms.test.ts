@@ -28,7 +28,7 @@ test('LogTerms behaves like an array of terms under any sequence of appends and 
           log.append(one.append);
           naive.push(one.append);
         } else {
-          log.cut(one.cutFrom);
+          log.truncate(one.cutFrom);
           naive.splice(one.cutFrom - 1);
         }
       }
@@ -59,23 +59,23 @@ test('terms below the compaction point are unknown and are not compared', () => 
   expect([2, 3, 4, 5, 6].map((index) => log.termAt(index))).toEqual([null, 2, 2, 2, null]);
   expect(logOf([1, 1, 1, 2, 2]).firstDifference(log, 9)).toBe(null);
   expect(logOf([1, 1, 1, 2, 3]).firstDifference(log, 9)).toBe(5);
-  log.cut(1);
+  log.truncate(1);
   expect([log.lastIndex, log.lastTerm]).toEqual([3, 2]);
 });
 
 test('lowering the compaction point adds entries whose unknown terms match any term', () => {
   const log = logOf([1, 1, 2, 2, 2, 3]);
-  log.beginAfter(4, 2);
-  log.beginEarlier({ index: 1, term: 1 });
+  log.raiseFloor(4, 2);
+  log.lowerFloor({ index: 1, term: 1 });
   expect([log.floorIndex, log.floorTerm, log.lastIndex, log.lastTerm]).toEqual([1, 1, 6, 3]);
   expect([1, 2, 3, 4, 5, 6].map((index) => log.termAt(index))).toEqual([1, 0, 0, 2, 2, 3]);
   expect([log.mayHold(3, 7), log.mayHold(4, 1), log.mayHold(4, 2)]).toEqual([true, false, true]);
   expect(log.firstDifference(logOf([1, 1, 2, 2, 2, 3]), 6)).toBe(null);
   expect(log.firstDifference(logOf([1, 1, 2, 2, 3, 3]), 6)).toBe(5);
   expect(log.firstDifference(logOf([1, 1]), 6)).toBe(3);
-  log.beginAfter(3, 2);
+  log.raiseFloor(3, 2);
   expect([log.floorIndex, log.termAt(4), log.lastIndex]).toEqual([3, 2, 6]);
-  const whole = log.copy();
-  whole.beginEarlier({ index: 5, term: 2 });
-  expect(whole.floorIndex).toBe(3);
+  const copy = log.copy();
+  copy.lowerFloor({ index: 5, term: 2 });
+  expect(copy.floorIndex).toBe(3);
 });

@@ -22,7 +22,13 @@ const options = {
  */
 function full(): Single {
   const n1 = new Single({ options }).lead();
-  n1.hear('n2', { kind: 'AppendEntriesResponse', accepted: true, term: 2, matchIndex: 2, verifiedIndex: 2 });
+  n1.receive('n2', {
+    kind: 'AppendEntriesResponse',
+    accepted: true,
+    term: 2,
+    matchIndex: 2,
+    verifiedIndex: 2,
+  });
   for (let count = 0; count < 100; count += 1) {
     n1.core.propose(n1.now, [{ kind: 'command', payload: new Uint8Array(34) }]);
     n1.drain();
@@ -30,21 +36,21 @@ function full(): Single {
   return n1;
 }
 
-const seen = (state: RaftState): WorldObservation => ({
+const stepOf = (state: RaftState): WorldObservation => ({
   atMs: 5,
   replica: 'n1',
   kind: 'replica',
   observation: { kind: 'step', state },
 });
-const judge = (state: RaftState, pending = 0): string | null => {
+const check = (state: RaftState, pending = 0): string | null => {
   const checker = new MemoryBounded({ pendingRequestsMax: 7, pendingRequests: () => pending });
-  return checker.observe(seen(state))?.sentence ?? null;
+  return checker.observe(stepOf(state))?.message ?? null;
 };
 
 describe('memory-bounded', () => {
   it('accepts a leader that stays within its limits under excess proposals', () => {
-    expect(judge(full().state)).toBeNull();
-    expect(judge(full().state, 7)).toBeNull();
+    expect(check(full().state)).toBeNull();
+    expect(check(full().state, 7)).toBeNull();
   });
 
   it.each<[string, (state: RaftState) => RaftState, string]>([
@@ -76,28 +82,28 @@ describe('memory-bounded', () => {
       }),
       'n1 holds 4185 bytes in flight to n2; at most 4184 were allowed',
     ],
-  ])('reports a replica that exceeds its limit on %s', (_what, grow, sentence) => {
-    expect(judge(grow(full().state))).toContain(sentence);
+  ])('reports a replica that exceeds its limit on %s', (_what, grow, message) => {
+    expect(check(grow(full().state))).toContain(message);
   });
 
   it('reports a replica with more pending requests than allowed', () => {
-    expect(judge(full().state, 8)).toBe('n1 holds 8 pending requests; at most 7 were allowed');
+    expect(check(full().state, 8)).toBe('n1 holds 8 pending requests; at most 7 were allowed');
   });
 });
 
 describe('overload-refused', () => {
-  const told = (...outcomes: ('ok' | 'Overloaded' | 'timed out')[]): string | null => {
+  const checkOutcomes = (...outcomes: ('ok' | 'Overloaded' | 'timed out')[]): string | null => {
     const history = new History();
     for (const [value, outcome] of outcomes.entries()) {
       const operation = history.call(2, { kind: 'write', key: 'k', value }, 3);
       if (outcome === 'ok') history.ok(operation, { kind: 'write' }, 4);
       else history.failed(operation, outcome, 4);
     }
-    return findOverloadNotRefused(history.operations, 9)?.sentence ?? null;
+    return findOverloadNotRefused(history.operations, 9)?.message ?? null;
   };
 
   it('accepts an overload in which some operations are refused and some acknowledged', () => {
-    expect(told('ok', 'Overloaded', 'timed out')).toBeNull();
+    expect(checkOutcomes('ok', 'Overloaded', 'timed out')).toBeNull();
   });
 
   it.each([
@@ -110,7 +116,7 @@ describe('overload-refused', () => {
       'of 1 operations during the overload, 1 were refused as overloaded and 0 were acknowledged',
     ],
     [[], 'of 0 operations during the overload, 0 were refused'],
-  ] as const)('reports an overload whose outcomes are %j', (outcomes, sentence) => {
-    expect(told(...outcomes)).toContain(sentence);
+  ] as const)('reports an overload whose outcomes are %j', (outcomes, message) => {
+    expect(checkOutcomes(...outcomes)).toContain(message);
   });
 });

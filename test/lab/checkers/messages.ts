@@ -17,7 +17,7 @@ export function heartbeat(term: Term): Message {
   return { kind: 'Heartbeat', term, round: 1, leaderCommit: 0, freshness: null };
 }
 
-export function heartbeatAnswer(term: Term, matchIndex: Index): Message {
+export function heartbeatResponse(term: Term, matchIndex: Index): Message {
   return {
     kind: 'HeartbeatResponse',
     term,

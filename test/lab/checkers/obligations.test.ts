@@ -1,7 +1,11 @@
 import { describe, expect, it } from 'vitest';
-import { findRestless, findUnserved, Obligations } from '../../../lab/checkers/obligations.ts';
+import {
+  findUnserved,
+  findUnstableLeadership,
+  ServiceObligations,
+} from '../../../lab/checkers/obligations.ts';
 import { History } from '../../../lab/workload/history.ts';
-import { ableQuorum, type Soundness } from '../../../lab/world/able-quorum.ts';
+import { type ClusterHealth, findHealthyQuorum } from '../../../lab/world/able-quorum.ts';
 import type { Configuration } from '../../../src/raft/membership/configuration.ts';
 import { memberOf, threeVoters, votersOf } from './stream.ts';
 
@@ -12,19 +16,20 @@ describe('the quorum that is able to serve clients', () => {
    */
   const cluster = (
     configuration: Configuration | readonly Configuration[],
-    unsound: readonly string[] = [],
-    cut: readonly string[] = [],
-  ): Soundness => ({
+    unhealthy: readonly string[] = [],
+    partitioned: readonly string[] = [],
+  ): ClusterHealth => ({
     configurations: [configuration].flat(),
     leaderAppliesSlowly: false,
-    isSound: ({ id, incarnation }) => !unsound.includes(id) && incarnation === memberOf(id).incarnation,
-    looksFor: () => true,
-    connects: (one, other) => !cut.includes(`${one}-${other}`) && !cut.includes(`${other}-${one}`),
+    isHealthy: ({ id, incarnation }) => !unhealthy.includes(id) && incarnation === memberOf(id).incarnation,
+    knowsAddressOf: () => true,
+    areConnected: (one, other) =>
+      !partitioned.includes(`${one}-${other}`) && !partitioned.includes(`${other}-${one}`),
   });
   const five = votersOf('1.1', 'n1', 'n2', 'n3', 'n4', 'n5');
   const alone = { ...votersOf('1.1', 'n1'), learners: votersOf('1.1', 'n2', 'n3').voters };
 
-  it.each<[string, Soundness, boolean]>([
+  it.each<[string, ClusterHealth, boolean]>([
     ['does not exist before the first configuration', cluster([]), false],
     ['exists when all three voters are healthy', cluster(threeVoters), true],
     [
@@ -63,7 +68,7 @@ describe('the quorum that is able to serve clients', () => {
       'does not exist when one of the two healthy voters has an outdated address for the other',
       {
         ...cluster(threeVoters, ['n3']),
-        looksFor: (one: string, { id }: { id: string }) => one !== 'n2' || id !== 'n1',
+        knowsAddressOf: (one: string, { id }: { id: string }) => one !== 'n2' || id !== 'n1',
       },
       false,
     ],
@@ -74,13 +79,13 @@ describe('the quorum that is able to serve clients', () => {
       false,
     ],
   ])('%s', (_who, given, isAble) => {
-    expect(ableQuorum(given) !== null).toBe(isAble);
+    expect(findHealthyQuorum(given) !== null).toBe(isAble);
   });
 
   it('does not exist when no client can reach any of its members', () => {
     const given = cluster(threeVoters, [], ['n1-n2', 'n1-n3']);
-    expect(ableQuorum(given, ['n1'])).toBeNull();
-    expect(ableQuorum(given, ['n1', 'n2'])).not.toBeNull();
+    expect(findHealthyQuorum(given, ['n1'])).toBeNull();
+    expect(findHealthyQuorum(given, ['n1', 'n2'])).not.toBeNull();
   });
 });
 
@@ -88,23 +93,23 @@ describe('serves-while-it-can', () => {
   const bounds = { electionTimeoutMs: 1_000, clientTimeoutMs: 2_000 };
   /** A history with one read that is called at 0 and returns at 50 s. */
   const history = new History();
-  const asked = history.call(0, { kind: 'read', key: 'k' }, 0);
-  history.ok(asked, { kind: 'read', value: null }, 50_000);
+  const read = history.call(0, { kind: 'read', key: 'k' }, 0);
+  history.ok(read, { kind: 'read', value: null }, 50_000);
   const { operations } = history;
 
   it('counts waiting time only within periods in which a quorum could serve and no fault changed', () => {
-    const owed = new Obligations();
-    owed.note(0, null);
-    owed.note(10_000, 'n1 n2');
-    owed.note(20_000, 'n2 n3');
-    owed.note(24_000, null);
-    const wait = owed.longestWait(operations, [13_000], 50_000);
+    const obligations = new ServiceObligations();
+    obligations.recordQuorum(0, null);
+    obligations.recordQuorum(10_000, 'n1 n2');
+    obligations.recordQuorum(20_000, 'n2 n3');
+    obligations.recordQuorum(24_000, null);
+    const wait = obligations.longestWait(operations, [13_000], 50_000);
     expect(wait).toEqual({ fromMs: 13_000, toMs: 20_000 });
   });
 
   it('reports a wait only if it exceeds the limit derived from the timeouts', () => {
     const violation = findUnserved({ fromMs: 0, toMs: 9_001 }, bounds);
-    expect(violation?.sentence).toMatch(
+    expect(violation?.message).toMatch(
       /^clients waited from 0 ms to 9001 ms with nothing acknowledged, although a quorum/,
     );
     expect(findUnserved({ fromMs: 0, toMs: 9_000 }, bounds)).toBeNull();
@@ -117,12 +122,13 @@ describe('serves-while-it-can', () => {
   });
 
   it('reports two late elections within one period without fault changes', () => {
-    const owed = new Obligations();
-    owed.note(0, 'n1 n2');
+    const obligations = new ServiceObligations();
+    obligations.recordQuorum(0, 'n1 n2');
     const leading = (...atMs: number[]) =>
       atMs.map((at, term) => ({ replica: `n${term + 1}`, term, atMs: at }));
     const found = (...atMs: number[]): string | undefined =>
-      findRestless(owed, leading(...atMs), [20_000], { ...bounds, untilMs: 50_000 })?.sentence;
+      findUnstableLeadership(obligations, leading(...atMs), [20_000], { ...bounds, untilMs: 50_000 })
+        ?.message;
     // Accepted: one late election in each period, and two elections soon after each change.
     expect([found(9_001, 29_001), found(8_000, 8_500, 21_000, 22_000)]).toEqual([undefined, undefined]);
     expect(found(1_000, 9_001, 10_000)).toMatch(

@@ -13,8 +13,8 @@ import { History } from '../../../lab/workload/history.ts';
  * Columns represent time. `cas E V` is a compare-and-set that swapped, and `cas E V no` is one that did not.
  * The value `-` means null. The key is `k` unless the line ends with `on KEY`.
  */
-export function drawn(picture: string): Operation[] {
-  const lines = picture.split('\n').filter((line) => line.trim() !== '');
+export function parseHistory(diagram: string): Operation[] {
+  const lines = diagram.split('\n').filter((line) => line.trim() !== '');
   const rows = lines.map((line) => {
     const match = /^\s*c(\d+)(\s+)(\|-*[|?x]?)\s+(.*?)(?:\s+on (\w+))?\s*$/.exec(line);
     if (!match) throw new Error(`cannot parse ${JSON.stringify(line)}`);
@@ -30,14 +30,14 @@ export function drawn(picture: string): Operation[] {
       // Record calls before returns, so that an operation that starts in the column where another ends
       // overlaps it.
       if (row.start === column) {
-        operations.set(row, history.call(row.client, parsed(row).call, column));
+        operations.set(row, history.call(row.client, parseOperation(row).call, column));
       }
     }
     for (const row of rows) {
       const operation = operations.get(row);
       if (!operation || row.start + row.bar.length - 1 !== column) continue;
       const end = row.bar.length > 1 ? row.bar.at(-1) : '-';
-      if (end === '|') history.ok(operation, parsed(row).result, column);
+      if (end === '|') history.ok(operation, parseOperation(row).result, column);
       else if (end === '?') history.unknown(operation, 'timed out', column);
       else if (end === 'x') history.failed(operation, 'NotLeader', column);
     }
@@ -46,7 +46,7 @@ export function drawn(picture: string): Operation[] {
 }
 
 /** Parses the operation text at the end of a diagram line, such as `cas 1 2`. */
-export function parsed({ what, key }: { what: string; key: string }): {
+export function parseOperation({ what, key }: { what: string; key: string }): {
   call: Operation['call'];
   result: KvResult;
 } {

@@ -32,11 +32,11 @@ export function realHistory(options: RealRegisterOptions): Operation[] {
     if (swapped) state = call.value;
     return call.kind === 'write' ? { kind: 'write' } : { kind: 'cas', swapped };
   };
-  const draw = (): KvCall => {
-    const drawn = random(mix.read + mix.write + mix.cas);
-    if (drawn < mix.read) return { kind: 'read', key: 'k' };
+  const randomCall = (): KvCall => {
+    const roll = random(mix.read + mix.write + mix.cas);
+    if (roll < mix.read) return { kind: 'read', key: 'k' };
     lastValue += 1;
-    if (drawn < mix.read + mix.write) return { kind: 'write', key: 'k', value: lastValue };
+    if (roll < mix.read + mix.write) return { kind: 'write', key: 'k', value: lastValue };
     return { kind: 'cas', key: 'k', expected: seen, value: lastValue };
   };
   for (let at = 0; ; at += 1) {
@@ -49,7 +49,7 @@ export function realHistory(options: RealRegisterOptions): Operation[] {
     const current = running[client];
     if (!current) {
       if (history.operations.length >= operations) continue;
-      running[client] = { operation: history.call(client, draw(), at), result: null };
+      running[client] = { operation: history.call(client, randomCall(), at), result: null };
     } else if (current.result) {
       history.ok(current.operation, current.result, at);
       if (current.result.kind === 'read') seen = current.result.value;

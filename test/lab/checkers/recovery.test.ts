@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
 import { recoveryAfter, unansweredSince } from '../../../lab/checkers/recovery.ts';
-import { drawn } from './operations.ts';
+import { parseHistory } from './operations.ts';
 
-const operations = drawn(`
+const operations = parseHistory(`
 c0      |----------|           write 1
 c1         |--x                write 2
 c2           |---------|       write 3
@@ -22,7 +22,7 @@ test('recoveryAfter ignores operations that were called earlier, failed or are s
 });
 
 test('unansweredSince lists the waiting clients that have had no response since the given time', () => {
-  const waiting = drawn(`
+  const waiting = parseHistory(`
 c0      |----|                 read -
 c0             |------         read -
 c1      |--------|             read -

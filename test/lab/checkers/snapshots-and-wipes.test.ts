@@ -12,37 +12,38 @@ import { StateMachineSafety } from '../../../lab/checkers/state-machine-safety.t
 import { History } from '../../../lab/workload/history.ts';
 import type { Message } from '../../../src/raft/message.ts';
 import { accepted, vote } from './messages.ts';
-import { sentence } from './sentence.ts';
+import { violationMessage } from './sentence.ts';
 import { command, configured, floorAt, noop, type Stream, snapshotAt } from './stream.ts';
 
 const log = [configured(1, 1), noop(2, 2), command(3, 2)];
 
 describe('checkers on a log that begins after a snapshot', () => {
   test('durable-before-send counts a snapshot index once the snapshot or floor is durable, and discounts entries that it replaces', () => {
-    const said = (tell: (stream: Stream) => Stream): string | null => sentence(new DurableBeforeSend(), tell);
+    const check = (feed: (stream: Stream) => Stream): string | null =>
+      violationMessage(new DurableBeforeSend(), feed);
     const installed = (stream: Stream): Stream =>
       stream
         .opened('n2')
         .wroteDurably('n2', { term: 2, entries: log })
         .wrote('n2', { floor: floorAt(9, 2) });
-    expect(said((stream) => installed(stream).sent('n2', 'n1', accepted(2, 9)))).toMatch(
+    expect(check((stream) => installed(stream).sent('n2', 'n1', accepted(2, 9)))).toMatch(
       /holds up to entry 9, but only entry 3 was durable/,
     );
-    expect(said((stream) => installed(stream).persisted('n2').sent('n2', 'n1', accepted(2, 9)))).toBe(null);
+    expect(check((stream) => installed(stream).persisted('n2').sent('n2', 'n1', accepted(2, 9)))).toBe(null);
     const stored = (stream: Stream): Stream =>
       installed(stream).snapshotStored('n2', snapshotAt(9, 2), 'received');
-    expect(said((stream) => stored(stream).sent('n2', 'n1', accepted(2, 9)))).toBe(null);
-    expect(said((stream) => stored(stream).sent('n2', 'n1', accepted(2, 10)))).toMatch(
+    expect(check((stream) => stored(stream).sent('n2', 'n1', accepted(2, 9)))).toBe(null);
+    expect(check((stream) => stored(stream).sent('n2', 'n1', accepted(2, 10)))).toMatch(
       /but only entry 9 was durable/,
     );
     const found = (stream: Stream): Stream => installed(stream).restored('n2', snapshotAt(9, 2));
-    expect(said((stream) => found(stream).sent('n2', 'n1', accepted(2, 9)))).toBe(null);
+    expect(check((stream) => found(stream).sent('n2', 'n1', accepted(2, 9)))).toBe(null);
     const replaced = (stream: Stream): Stream =>
       stream
         .opened('n2')
         .wroteDurably('n2', { term: 2, entries: log })
         .wrote('n2', { floor: floorAt(2, 3) });
-    expect(said((stream) => replaced(stream).sent('n2', 'n1', accepted(2, 3)))).toMatch(
+    expect(check((stream) => replaced(stream).sent('n2', 'n1', accepted(2, 3)))).toMatch(
       /but only entry 2 was durable/,
     );
     const compacted = (stream: Stream): Stream =>
@@ -50,12 +51,12 @@ describe('checkers on a log that begins after a snapshot', () => {
         .opened('n2')
         .wroteDurably('n2', { term: 2, entries: log })
         .wrote('n2', { floor: floorAt(2, 2) });
-    expect(said((stream) => compacted(stream).sent('n2', 'n1', accepted(2, 3)))).toBe(null);
+    expect(check((stream) => compacted(stream).sent('n2', 'n1', accepted(2, 3)))).toBe(null);
   });
 
   test('persisted-survives accepts only the compaction point of an acknowledged or pending write', () => {
     const recovering = (recovered: Parameters<Stream['opened']>[1]): string | null =>
-      sentence(new PersistedSurvives(), (stream) =>
+      violationMessage(new PersistedSurvives(), (stream) =>
         stream
           .opened('n1')
           .wroteDurably('n1', { entries: log })
@@ -72,7 +73,8 @@ describe('checkers on a log that begins after a snapshot', () => {
   });
 
   test('log-matching requires the compaction point to be a written entry, and checks later entries as usual', () => {
-    const wrote = (tell: (stream: Stream) => Stream): string | null => sentence(new LogMatching(), tell);
+    const wrote = (feed: (stream: Stream) => Stream): string | null =>
+      violationMessage(new LogMatching(), feed);
     const n1 = (stream: Stream): Stream => stream.opened('n1').opened('n2').wrote('n1', { entries: log });
     expect(wrote((stream) => n1(stream).wrote('n2', { floor: floorAt(3, 1) }))).toBe(
       'n2 compacted its log so that it begins after entry 3 of term 1, which no replica ever wrote',
@@ -94,7 +96,7 @@ describe('checkers on a log that begins after a snapshot', () => {
 
   test('leader-append-only lets a leader compact its log, but not replace it with a snapshot', () => {
     const leading = (floor: ReturnType<typeof floorAt>): string | null =>
-      sentence(new LeaderAppendOnly(), (stream) =>
+      violationMessage(new LeaderAppendOnly(), (stream) =>
         stream
           .opened('n1')
           .wrote('n1', { entries: log })
@@ -109,7 +111,7 @@ describe('checkers on a log that begins after a snapshot', () => {
 
   test('leader-completeness reports a later leader whose snapshot does not match the committed entries', () => {
     const leads = (floor: ReturnType<typeof floorAt>): string | null =>
-      sentence(new LeaderCompleteness(), (stream) =>
+      violationMessage(new LeaderCompleteness(), (stream) =>
         stream
           .opened('n1')
           .opened('n2')
@@ -129,7 +131,7 @@ describe('checkers on a log that begins after a snapshot', () => {
 describe('checkers on a state machine restored from a snapshot', () => {
   test('state-machine-safety requires it to continue right after the snapshot, and never to move backwards', () => {
     const then = (index: number, restoredAt = 5): string | null =>
-      sentence(new StateMachineSafety(), (stream) =>
+      violationMessage(new StateMachineSafety(), (stream) =>
         stream
           .opened('n1')
           .applied('n1', command(1, 1), command(2, 1))
@@ -148,7 +150,7 @@ describe('checkers on a state machine restored from a snapshot', () => {
   test('replica-equality requires it to have the state that other replicas had at that index', () => {
     const restoredAs = (appliedIndex: number, digest: number, content: number): string | null => {
       let state = { appliedIndex: 3, digest: 7, content: 9 };
-      return sentence(new ReplicaEquality(() => state), (stream) => {
+      return violationMessage(new ReplicaEquality(() => state), (stream) => {
         stream.applied('n1', command(3, 1));
         state = { appliedIndex, digest, content };
         return stream.restored('n2', snapshotAt(4, 1));
@@ -173,7 +175,7 @@ describe('checkers on a state machine restored from a snapshot', () => {
     const restoredAt = (index: number): string | null => {
       const history = new History();
       history.ok(history.call(0, { kind: 'write', key: 'k', value: 7 }, 1), { kind: 'write' }, 2);
-      return sentence(new AcknowledgedWrites(history, decode), (stream) =>
+      return violationMessage(new AcknowledgedWrites(history, decode), (stream) =>
         stream
           .opened('n1')
           .opened('n2')
@@ -191,24 +193,24 @@ describe('checkers on a state machine restored from a snapshot', () => {
 
 describe('checkers on a wiped disk', () => {
   test('persisted-survives accepts a new, empty incarnation only after a wipe', () => {
-    const back = (
+    const restarted = (
       incarnation: string,
-      tell: (stream: Stream) => Stream = (stream) => stream.wiped('n1'),
+      feed: (stream: Stream) => Stream = (stream) => stream.wiped('n1'),
     ): string | null =>
-      sentence(new PersistedSurvives(), (stream) =>
-        tell(stream.opened('n1').wroteDurably('n1', { entries: log }).crashed('n1')).opened('n1', {
+      violationMessage(new PersistedSurvives(), (stream) =>
+        feed(stream.opened('n1').wroteDurably('n1', { entries: log }).crashed('n1')).opened('n1', {
           incarnation,
           boot: 1,
         }),
       );
-    expect(back('other')).toBe(null);
-    expect(back('other', (stream) => stream)).toMatch(/having lost the storage of disk-of-n1$/);
+    expect(restarted('other')).toBe(null);
+    expect(restarted('other', (stream) => stream)).toMatch(/having lost the storage of disk-of-n1$/);
   });
 
   test('commit-quorum counts entries that the old incarnation persisted, but not those of the new incarnation', () => {
-    const wiped = (tell: (stream: Stream) => Stream): string | null =>
-      sentence(new CommitQuorum(), (stream) =>
-        tell(
+    const wiped = (feed: (stream: Stream) => Stream): string | null =>
+      violationMessage(new CommitQuorum(), (stream) =>
+        feed(
           stream
             .opened('n1')
             .opened('n2')
@@ -226,13 +228,13 @@ describe('checkers on a wiped disk', () => {
 });
 
 describe('a replica that the cluster no longer accepts', () => {
-  const gaveUp = (
+  const wipedAfter = (
     answer: 'boot-went-back' | 'waiting-for-operator',
     incarnation = 'other',
-    toldBoot = 2,
+    notifiedBoot = 2,
   ): string | null => {
-    const message: Message = { kind: 'JoinAnswer', answer, boot: toldBoot, leader: null };
-    return sentence(new PersistedSurvives(), (stream) =>
+    const message: Message = { kind: 'JoinAnswer', answer, boot: notifiedBoot, leader: null };
+    return violationMessage(new PersistedSurvives(), (stream) =>
       stream
         .opened('n1')
         .opened('n2')
@@ -245,18 +247,18 @@ describe('a replica that the cluster no longer accepts', () => {
   };
 
   test('may wipe its storage only after a boot-went-back response', () => {
-    expect(gaveUp('boot-went-back')).toBe(null);
-    expect(gaveUp('waiting-for-operator')).toMatch(/having lost the storage of disk-of-n2/);
+    expect(wipedAfter('boot-went-back')).toBe(null);
+    expect(wipedAfter('waiting-for-operator')).toMatch(/having lost the storage of disk-of-n2/);
   });
 
   test('may wipe its storage only if the response names its current boot number', () => {
-    expect(gaveUp('boot-went-back', 'other', 1)).toMatch(/having lost the storage of disk-of-n2/);
-    expect(gaveUp('boot-went-back', 'other', 2)).toBe(null);
-    expect(gaveUp('boot-went-back', 'other', 3)).toMatch(/having lost the storage of disk-of-n2/);
+    expect(wipedAfter('boot-went-back', 'other', 1)).toMatch(/having lost the storage of disk-of-n2/);
+    expect(wipedAfter('boot-went-back', 'other', 2)).toBe(null);
+    expect(wipedAfter('boot-went-back', 'other', 3)).toMatch(/having lost the storage of disk-of-n2/);
   });
 
   test('must not take an incarnation that was used before', () => {
-    expect(gaveUp('boot-went-back', 'disk-of-n1')).toMatch(/having lost the storage of disk-of-n2/);
+    expect(wipedAfter('boot-went-back', 'disk-of-n1')).toMatch(/having lost the storage of disk-of-n2/);
   });
 });
 
@@ -271,14 +273,14 @@ describe('a disk that was rolled back or copied', () => {
       .opened('n2', { term: 2, log: [1, 2], boot: 1 });
 
   test('may lose state and reuse a boot number without a violation, because the fault caused that', () => {
-    expect(sentence(new PersistedSurvives(), rolledBack)).toBe(null);
-    expect(sentence(new Monotone(), rolledBack)).toBe(null);
+    expect(violationMessage(new PersistedSurvives(), rolledBack)).toBe(null);
+    expect(violationMessage(new Monotone(), rolledBack)).toBe(null);
   });
 
   test('loses its later snapshot in a rollback, but not in a plain crash', () => {
-    const back = (tell: (stream: Stream) => Stream, promise: Message): string | null =>
-      sentence(new DurableBeforeSend(), (stream) =>
-        tell(
+    const restarted = (feed: (stream: Stream) => Stream, message: Message): string | null =>
+      violationMessage(new DurableBeforeSend(), (stream) =>
+        feed(
           stream
             .opened('n2')
             .wroteDurably('n2', { term: 4, vote: 'n1', entries: log })
@@ -286,17 +288,17 @@ describe('a disk that was rolled back or copied', () => {
             .crashed('n2'),
         )
           .opened('n2', { term: 4, log: [1, 2, 2] })
-          .sent('n2', 'n1', promise),
+          .sent('n2', 'n1', message),
       );
     const crashed = (stream: Stream): Stream => stream;
     const setBack = (stream: Stream): Stream => stream.rolledBack('n2');
-    expect(back(crashed, accepted(4, 9))).toBe(null);
-    expect(back(setBack, accepted(4, 9))).toMatch(/but only entry 3 was durable/);
+    expect(restarted(crashed, accepted(4, 9))).toBe(null);
+    expect(restarted(setBack, accepted(4, 9))).toMatch(/but only entry 3 was durable/);
   });
 
   test('must keep its recovered entries across the next restart, like any other disk', () => {
     const again = (log: readonly number[]): string | null =>
-      sentence(new PersistedSurvives(), (stream) =>
+      violationMessage(new PersistedSurvives(), (stream) =>
         rolledBack(stream).crashed('n2').opened('n2', { term: 2, log }),
       );
     expect(again([1, 2])).toBe(null);
@@ -304,12 +306,14 @@ describe('a disk that was rolled back or copied', () => {
   });
 
   test('must not vote twice in the same term', () => {
-    expect(sentence(new Monotone(), (stream) => rolledBack(stream).sent('n2', 'n3', vote(4)))).toBe(
+    expect(violationMessage(new Monotone(), (stream) => rolledBack(stream).sent('n2', 'n3', vote(4)))).toBe(
       'n2 voted twice in term 4: for n1 and for n3',
     );
-    expect(sentence(new Monotone(), (stream) => rolledBack(stream).sent('n2', 'n1', vote(4)))).toBe(null);
+    expect(violationMessage(new Monotone(), (stream) => rolledBack(stream).sent('n2', 'n1', vote(4)))).toBe(
+      null,
+    );
     const copied = (to: string): string | null =>
-      sentence(new Monotone(), (stream) =>
+      violationMessage(new Monotone(), (stream) =>
         stream
           .opened('n2')
           .opened('n2-copy', { as: 'n2', boot: 2 })

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { StepsAside } from '../../../lab/checkers/steps-aside.ts';
+import { LowDiskSpace } from '../../../lab/checkers/steps-aside.ts';
 import { entryBytes } from '../../../src/raft/log/entry-size.ts';
-import { sentence } from './sentence.ts';
+import { violationMessage } from './sentence.ts';
 import { command, type Stream } from './stream.ts';
 
 const ENTRY = entryBytes(command(1, 1));
@@ -10,51 +10,51 @@ const ENTRY = entryBytes(command(1, 1));
  * Runs the checker after the disks of n1 and n2 were filled. The reserve allows two more entries while a disk
  * is nearly full.
  */
-function found(tell: (stream: Stream) => Stream): string | null {
-  const checker = new StepsAside(8 * ENTRY);
-  checker.onStrike(['n1', 'n2']);
-  return sentence(checker, tell);
+function check(feed: (stream: Stream) => Stream): string | null {
+  const checker = new LowDiskSpace(8 * ENTRY);
+  checker.onInject(['n1', 'n2']);
+  return violationMessage(checker, feed);
 }
 
 const nearlyFull = (stream: Stream, id: string): Stream => stream.step(id, { term: 1, nearlyFull: true });
-const roomy = (stream: Stream, id: string): Stream => stream.step(id, { term: 1 });
+const withSpace = (stream: Stream, id: string): Stream => stream.step(id, { term: 1 });
 
 test('a run passes if one replica with a full disk stops accepting entries and later resumes', () => {
-  expect(found((stream) => roomy(nearlyFull(stream.opened('n1'), 'n1'), 'n1').finish())).toBe(null);
+  expect(check((stream) => withSpace(nearlyFull(stream.opened('n1'), 'n1'), 'n1').finish())).toBe(null);
 });
 
 test('a run fails if no replica with a full disk stops accepting entries', () => {
-  expect(found((stream) => roomy(stream.opened('n1'), 'n1').finish())).toBe(
+  expect(check((stream) => withSpace(stream.opened('n1'), 'n1').finish())).toBe(
     'the disk of n1, n2 was filled, but no replica stopped accepting entries',
   );
-  expect(found((stream) => roomy(nearlyFull(stream.opened('n3'), 'n3'), 'n3').finish())).toMatch(
+  expect(check((stream) => withSpace(nearlyFull(stream.opened('n3'), 'n3'), 'n3').finish())).toMatch(
     /no replica stopped/,
   );
 });
 
 test('a run fails if a replica stops accepting entries and never resumes', () => {
-  expect(found((stream) => nearlyFull(stream.opened('n1'), 'n1').finish())).toBe(
+  expect(check((stream) => nearlyFull(stream.opened('n1'), 'n1').finish())).toBe(
     'n1 stopped accepting entries because its disk was nearly full, and never resumed',
   );
 });
 
 test('a failed write is a violation only on a replica whose disk was filled', () => {
   const failed = (stream: Stream, id: string): Stream => stream.opened(id).writeFailed(id);
-  expect(found((stream) => failed(stream, 'n2'))).toMatch(/^a write of n2 failed/);
-  expect(found((stream) => roomy(nearlyFull(failed(stream, 'n3').opened('n1'), 'n1'), 'n1').finish())).toBe(
-    null,
-  );
+  expect(check((stream) => failed(stream, 'n2'))).toMatch(/^a write of n2 failed/);
+  expect(
+    check((stream) => withSpace(nearlyFull(failed(stream, 'n3').opened('n1'), 'n1'), 'n1').finish()),
+  ).toBe(null);
 });
 
 test('a replica with a nearly full disk may write at most a quarter of the reserve', () => {
-  const aside = (count: number): string | null =>
-    found((stream) => {
+  const writingWhileLow = (count: number): string | null =>
+    check((stream) => {
       nearlyFull(stream.opened('n1'), 'n1');
       for (let index = 1; index <= count; index += 1) stream.wrote('n1', { entries: [command(index, 1)] });
-      return count === 2 ? roomy(stream, 'n1').finish() : stream;
+      return count === 2 ? withSpace(stream, 'n1').finish() : stream;
     });
-  expect(aside(2)).toBe(null);
-  expect(aside(3)).toBe(
+  expect(writingWhileLow(2)).toBe(null);
+  expect(writingWhileLow(3)).toBe(
     `n1 wrote ${3 * ENTRY} bytes of entries after it reported that its disk is nearly full`,
   );
 });

@@ -1,6 +1,6 @@
 import type { Checker, Violation, WorldObservation } from '../../../lab/checkers/checker.ts';
 import { CheckerSet } from '../../../lab/checkers/checker-set.ts';
-import type { RottenFiles } from '../../../lab/scenario/scenario.ts';
+import type { RotTarget } from '../../../lab/scenario/scenario.ts';
 import type { Observation } from '../../../src/node/observing/observation.ts';
 import type { HardState, LogFloor, MissingEntries, WriteEffect } from '../../../src/raft/effect.ts';
 import { noStall } from '../../../src/raft/election/state.ts';
@@ -61,7 +61,7 @@ export function snapshotAt(index: Index, term: Term, configuration = threeVoters
   return { index, term, configuration, size: 100, digest: 'd1' };
 }
 
-interface Seen {
+interface StepState {
   role?: Role;
   term: Term;
   vote?: NodeId | null;
@@ -108,7 +108,7 @@ export class Stream {
    */
   opened(
     machine: NodeId,
-    seen: {
+    given: {
       as?: NodeId;
       floor?: LogFloor;
       /** The recovered configuration entries. Default: entry 1, if the log holds it. */
@@ -126,11 +126,11 @@ export class Stream {
       covered?: CoveredDamage['holes'];
     } = {},
   ): this {
-    const { as: id = machine, term = 0, vote = null, log = [], applied = 0 } = seen;
+    const { as: id = machine, term = 0, vote = null, log = [], applied = 0 } = given;
     const { incarnation = memberOf(id).incarnation, floor = { index: 0, term: 0, configuration: null } } =
-      seen;
-    const { missing, damage, covered } = seen;
-    const boot = seen.boot ?? (this.#boots.get(machine) ?? 0) + 1;
+      given;
+    const { missing, damage, covered } = given;
+    const boot = given.boot ?? (this.#boots.get(machine) ?? 0) + 1;
     this.#boots.set(machine, boot);
     this.#members.set(machine, { id, incarnation });
     const runs: TermRun[] = [];
@@ -138,12 +138,12 @@ export class Stream {
       const firstIndex = floor.index + at + 1;
       if (runs.at(-1)?.term !== entryTerm) runs.push({ term: entryTerm, firstIndex });
     });
-    const whole = log.length > 0 && floor.index === 0;
-    const { configurations = whole ? [configured(1, log[0] ?? 1)] : [] } = seen;
+    const startsAtFirstEntry = log.length > 0 && floor.index === 0;
+    const { configurations = startsAtFirstEntry ? [configured(1, log[0] ?? 1)] : [] } = given;
     const inForce = configurations.at(-1)?.configuration ?? floor.configuration;
     if (inForce) this.#configurations.set(machine, inForce);
     else this.#configurations.delete(machine);
-    return this.#tell(machine, {
+    return this.#emit(machine, {
       kind: 'opened',
       identity: { id, incarnation, boot, clusterId: 'c1' },
       recovered: {
@@ -173,8 +173,8 @@ export class Stream {
   ): this {
     this.#sequence += 1;
     const { term, vote = null, missing, cutFrom, entries = [], floor } = what;
-    const brought = entries.findLast((entry) => entry.kind === 'configuration');
-    const inForce = brought?.configuration ?? floor?.configuration;
+    const lastConfiguration = entries.findLast((entry) => entry.kind === 'configuration');
+    const inForce = lastConfiguration?.configuration ?? floor?.configuration;
     if (inForce) this.#configurations.set(id, inForce);
     const write: WriteEffect = {
       kind: 'write',
@@ -184,12 +184,12 @@ export class Stream {
       entries,
       ...(floor === undefined ? {} : { floor }),
     };
-    return this.#tell(id, { kind: 'write', write });
+    return this.#emit(id, { kind: 'write', write });
   }
 
   /** Reports that all of the replica's writes so far are durable. */
   persisted(id: NodeId): this {
-    return this.#tell(id, {
+    return this.#emit(id, {
       kind: 'persisted',
       writeId: { boot: this.#boot(id), sequence: this.#sequence },
     });
@@ -199,7 +199,7 @@ export class Stream {
     return this.wrote(id, what).persisted(id);
   }
 
-  step(id: NodeId, seen: Seen): this {
+  step(id: NodeId, given: StepState): this {
     const {
       role = 'follower',
       term,
@@ -210,7 +210,7 @@ export class Stream {
       nearlyFull = false,
       configuration = this.#configurations.get(id) ?? emptyConfiguration,
       before,
-    } = seen;
+    } = given;
     const inForce = before === undefined ? [configuration] : [before, configuration];
     // Fields that no checker reads are omitted, so that these tests do not depend on the core's internals.
     const state: Partial<RaftState> = {
@@ -222,11 +222,11 @@ export class Stream {
       stall: { ...noStall, diskNearlyFull: nearlyFull },
       configurations: inForce.map((one) => ({ index: Number.parseInt(one.id, 10), configuration: one })),
     };
-    return this.#tell(id, { kind: 'step', state: state as RaftState });
+    return this.#emit(id, { kind: 'step', state: state as RaftState });
   }
 
   sent(from: NodeId, to: NodeId, message: Message): this {
-    return this.#tell(from, {
+    return this.#emit(from, {
       kind: 'sent',
       envelope: {
         clusterId: 'c1',
@@ -239,7 +239,7 @@ export class Stream {
   }
 
   received(to: NodeId, from: NodeId, message: Message): this {
-    return this.#tell(to, {
+    return this.#emit(to, {
       kind: 'received',
       envelope: {
         clusterId: 'c1',
@@ -252,46 +252,46 @@ export class Stream {
   }
 
   snapshotStored(id: NodeId, meta: SnapshotMeta, origin: 'taken' | 'received' = 'taken'): this {
-    return this.#tell(id, { kind: 'snapshot-stored', meta, origin });
+    return this.#emit(id, { kind: 'snapshot-stored', meta, origin });
   }
 
   restored(id: NodeId, meta: SnapshotMeta): this {
-    return this.#tell(id, { kind: 'restored', meta });
+    return this.#emit(id, { kind: 'restored', meta });
   }
 
   compacted(id: NodeId, index: Index): this {
-    return this.#tell(id, { kind: 'raft-event', event: { kind: 'log-compacted', index } });
+    return this.#emit(id, { kind: 'raft-event', event: { kind: 'log-compacted', index } });
   }
 
   applied(id: NodeId, ...entries: readonly Entry[]): this {
-    for (const entry of entries) this.#tell(id, { kind: 'applied', entry, result: null });
+    for (const entry of entries) this.#emit(id, { kind: 'applied', entry, result: null });
     return this;
   }
 
   becameLeader(id: NodeId, term: Term): this {
     const event = { kind: 'role-changed', term, role: 'leader', reason: 'elected' } as const;
-    return this.#tell(id, { kind: 'raft-event', event });
+    return this.#emit(id, { kind: 'raft-event', event });
   }
 
   /** Reports that a replica's commit index advanced. */
   committed(id: NodeId, term: Term, commitIndex: Index): this {
-    return this.#tell(id, { kind: 'raft-event', event: { kind: 'commit-advanced', term, commitIndex } });
+    return this.#emit(id, { kind: 'raft-event', event: { kind: 'commit-advanced', term, commitIndex } });
   }
 
   repaired(id: NodeId, from: Index, to: Index): this {
-    return this.#tell(id, { kind: 'raft-event', event: { kind: 'log-repaired', from, to } });
+    return this.#emit(id, { kind: 'raft-event', event: { kind: 'log-repaired', from, to } });
   }
 
-  rotted(id: NodeId, what: RottenFiles = 'blocks'): this {
+  rotted(id: NodeId, what: RotTarget = 'blocks'): this {
     return this.#observe({ replica: id, kind: 'rotted', what, places: 1 });
   }
 
   writeFailed(id: NodeId): this {
-    return this.#tell(id, { kind: 'write-failed', error: new Error('ENOSPC') });
+    return this.#emit(id, { kind: 'write-failed', error: new Error('ENOSPC') });
   }
 
   stopped(id: NodeId): this {
-    return this.#tell(id, { kind: 'stopped', error: null });
+    return this.#emit(id, { kind: 'stopped', error: null });
   }
 
   crashed(id: NodeId): this {
@@ -314,7 +314,7 @@ export class Stream {
     return this;
   }
 
-  #tell(replica: NodeId, observation: Observation): this {
+  #emit(replica: NodeId, observation: Observation): this {
     return this.#observe({ replica, kind: 'replica', observation });
   }
 

@@ -37,12 +37,15 @@ it.each([
   ['git+https://example.org/kontiki.git', 'git+https://example.org/kontiki.git', []],
 ])(
   'init derives the dependency of the new project from the enclosing dependency %s',
-  (asked, expected, copied) => {
-    const above = temporaryFolder();
-    for (const folder of ['packed', 'first']) mkdirSync(join(above, folder));
-    writeFileSync(join(above, 'packed', 'kontiki-9.tgz'), 'packed');
-    writeFileSync(join(above, 'first', 'package.json'), JSON.stringify({ dependencies: { kontiki: asked } }));
-    const folder = join(above, 'first', 'counters');
+  (specifier, expected, copied) => {
+    const root = temporaryFolder();
+    for (const folder of ['packed', 'first']) mkdirSync(join(root, folder));
+    writeFileSync(join(root, 'packed', 'kontiki-9.tgz'), 'packed');
+    writeFileSync(
+      join(root, 'first', 'package.json'),
+      JSON.stringify({ dependencies: { kontiki: specifier } }),
+    );
+    const folder = join(root, 'first', 'counters');
     expect(initCommand(folder, testMachine())).toBe(0);
     expect(dependencyIn(folder)).toBe(expected);
     expect(readdirSync(folder).filter((file) => !project.includes(file))).toEqual(copied);
@@ -65,7 +68,7 @@ it('init writes nothing if one of the project files already exists', () => {
   writeFileSync(join(folder, 'server.mjs'), 'mine');
   const machine = testMachine();
   expect(initCommand(folder, machine)).toBe(2);
-  expect(machine.complained.join('')).toContain('already contains server.mjs. Nothing was written');
+  expect(machine.errors.join('')).toContain('already contains server.mjs. Nothing was written');
   expect(readdirSync(folder)).toEqual(['server.mjs']);
 });
 
@@ -74,5 +77,5 @@ it('init reports why the directory cannot be created', () => {
   writeFileSync(file, '');
   const machine = testMachine();
   expect(initCommand(join(file, 'below'), machine)).toBe(2);
-  expect(machine.complained.join('')).toContain('ENOTDIR');
+  expect(machine.errors.join('')).toContain('ENOTDIR');
 });

@@ -2,7 +2,7 @@ import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { FileRefused } from '../../../lab/cli/machine.ts';
-import { nodeMachine, showsColour } from '../../../lab/cli/node-machine.ts';
+import { nodeEnvironment, supportsColour } from '../../../lab/cli/node-machine.ts';
 import { temporaryFolder } from './test-machine.ts';
 
 describe('colour support is detected for', () => {
@@ -16,12 +16,12 @@ describe('colour support is detected for', () => {
     ['a terminal with FORCE_COLOR=0', true, { FORCE_COLOR: '0' }, false],
     ['NO_COLOR and FORCE_COLOR', true, { NO_COLOR: '1', FORCE_COLOR: '1' }, false],
   ])('%s', (_, terminal, env, shown) => {
-    expect(showsColour(terminal, env)).toBe(shown);
+    expect(supportsColour(terminal, env)).toBe(shown);
   });
 });
 
 describe('prepareFile', () => {
-  const { prepareFile } = nodeMachine();
+  const { prepareFile } = nodeEnvironment();
 
   it('replaces an existing file only on commit', () => {
     const folder = temporaryFolder();
@@ -81,24 +81,24 @@ describe('onInterrupt', () => {
   it.each(signals)('calls back once on %s, and not after the listener is removed', (signal) => {
     const listeners = () => signals.map((name) => process.listenerCount(name));
     const before = listeners();
-    const heard: number[] = [];
-    const machine = nodeMachine();
-    machine.onInterrupt(() => heard.push(1));
-    const stop = machine.onInterrupt(() => heard.push(2));
+    const calls: number[] = [];
+    const env = nodeEnvironment();
+    env.onInterrupt(() => calls.push(1));
+    const stop = env.onInterrupt(() => calls.push(2));
     stop();
     process.emit(signal);
-    expect(heard).toEqual([1]);
+    expect(calls).toEqual([1]);
     // No listener may remain, so that a second signal kills the process.
     expect(listeners()).toEqual(before);
   });
 });
 
 describe('writing a new file', () => {
-  const { keepNew } = nodeMachine();
+  const { writeNewFile } = nodeEnvironment();
 
   it('appends a number instead of overwriting an existing file', () => {
     const folder = join(temporaryFolder(), 'reports');
-    expect(['a', 'b', 'c'].map((text) => keepNew(folder, 'run.html', text))).toEqual([
+    expect(['a', 'b', 'c'].map((text) => writeNewFile(folder, 'run.html', text))).toEqual([
       join(folder, 'run.html'),
       join(folder, 'run-2.html'),
       join(folder, 'run-3.html'),
@@ -109,6 +109,6 @@ describe('writing a new file', () => {
   it('is refused if the folder is a file', () => {
     const folder = join(temporaryFolder(), 'reports');
     writeFileSync(folder, '');
-    expect(() => keepNew(folder, 'run.html', '')).toThrow(FileRefused);
+    expect(() => writeNewFile(folder, 'run.html', '')).toThrow(FileRefused);
   });
 });

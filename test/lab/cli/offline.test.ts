@@ -9,24 +9,24 @@ import { fileStorage } from '../../../src/storage/index.ts';
 import {
   backupOf,
   CLUSTER,
-  doorsOn,
   logOf,
   openReplica,
+  platformOn,
   writeReplica,
 } from '../../storage/offline/replicas.ts';
-import { type TestMachine, temporaryFolder, testMachine } from './test-machine.ts';
+import { type TestEnvironment, temporaryFolder, testMachine } from './test-machine.ts';
 
-const doors = doorsOn(nodeDisk());
+const platform = platformOn(nodeDisk());
 const noRunner = async (): Promise<never> => {
   throw new Error('this test must not run a scenario');
 };
 
 async function kontiki(
-  ...words: string[]
-): Promise<{ code: number; out: string; err: string; machine: TestMachine }> {
+  ...args: string[]
+): Promise<{ code: number; out: string; err: string; machine: TestEnvironment }> {
   const machine = testMachine();
-  const code = await runProgram(words, machine, noRunner);
-  return { code, out: machine.printed.join(''), err: machine.complained.join(''), machine };
+  const code = await runProgram(args, machine, noRunner);
+  return { code, out: machine.printed.join(''), err: machine.errors.join(''), machine };
 }
 
 function backupFile(): { folder: string; file: string } {
@@ -44,7 +44,7 @@ describe('kontiki restore', () => {
     const out = join(folder, 'new');
     const { code, out: printed, err, machine } = await kontiki('restore', file, '--out', out, ...two);
     expect({ code, err }).toEqual({ code: 0, err: '' });
-    const { identity, content } = await openReplica(doors, join(out, 'm2'), { id: 'm2' });
+    const { identity, content } = await openReplica(platform, join(out, 'm2'), { id: 'm2' });
     expect(content).toBe('the state');
     expect(printed).toContain(`Restored the state after entry 42 (term 7) of cluster ${CLUSTER}, 9 bytes.`);
     expect(printed).toContain(`Created cluster ${identity.clusterId}.`);
@@ -61,17 +61,17 @@ describe('kontiki restore', () => {
     expect(code).toBe(0);
     expect(printed).toContain("fileStorage({ directory, backend: 'level', shards: 4 })");
     expect(
-      (await openReplica(doors, join(out, 'm1'), { id: 'm1', backend: 'level', shards: 4 })).content,
+      (await openReplica(platform, join(out, 'm1'), { id: 'm1', backend: 'level', shards: 4 })).content,
     ).toBe('the state');
   });
 
   it('reports all invalid arguments together, and creates nothing', async () => {
     const { folder, file } = backupFile();
-    const wrong = ['--member', 'm1', '--member', 'm2=nowhere', '--member', 'm3=a:0', '--shards', 'x'];
+    const invalid = ['--member', 'm1', '--member', 'm2=nowhere', '--member', 'm3=a:0', '--shards', 'x'];
     const out = join(folder, 'new');
-    const { code, err } = await kontiki('restore', file, '--out', out, ...wrong, '--backend', 'rocks');
+    const { code, err } = await kontiki('restore', file, '--out', out, ...invalid, '--backend', 'rocks');
     expect(code).toBe(2);
-    for (const mistake of [
+    for (const problem of [
       '--member: found "m1", expected <id>=<host:port>',
       '--member m2: "nowhere" is no address',
       '--member m3: port 0 is not reachable by other members',
@@ -79,7 +79,7 @@ describe('kontiki restore', () => {
       '--shards: found "x", expected 1 to 64',
       'Nothing was created. See `kontiki restore --help` for usage.',
     ])
-      expect(err).toContain(mistake);
+      expect(err).toContain(problem);
     expect(readdirSync(folder)).toEqual(['monday.backup']);
   });
 
@@ -93,8 +93,8 @@ describe('kontiki restore', () => {
     [['recover', 'none', '--out', 'o', ...two], 'none is no directory of a replica'],
     [['recover', 'none', '--out', 'o', '--member', 'x'], 'expected <id>=<host:port>'],
     [['recover', 'none', '--out', 'o', '--force', ...two], "unknown option '--force'"],
-  ])('%j is refused with exit code 2', async (words, message) => {
-    const { code, out, err } = await kontiki(...words);
+  ])('%j is refused with exit code 2', async (args, message) => {
+    const { code, out, err } = await kontiki(...args);
     expect(code).toBe(2);
     expect(out).toBe('');
     expect(err).toContain(message);
@@ -128,11 +128,11 @@ describe('kontiki adopt', () => {
     ];
     writeFileSync(file, backupOf('the state', { group: 'orders' }));
     for (const group of ['users', 'orders']) {
-      await writeReplica(doors, data, { id: 'm1', group, entries: logOf([1, 1]) });
+      await writeReplica(platform, data, { id: 'm1', group, entries: logOf([1, 1]) });
     }
     await kontiki('restore', file, '--out', made, ...two);
-    const words = ['adopt', join(made, 'm1'), '--into', data];
-    expect((await kontiki(...words)).err).toContain('is no folder of a RaftHost');
+    const args = ['adopt', join(made, 'm1'), '--into', data];
+    expect((await kontiki(...args)).err).toContain('is no folder of a RaftHost');
     const instance = await fileStorage({ directory: data }).open({ id: 'm1', isShared: true });
     const users = {
       group: 'users',
@@ -141,15 +141,15 @@ describe('kontiki adopt', () => {
       incarnation: null,
       clusterId: CLUSTER,
     } as const;
-    await (await GroupRegistry.open(instance)).note([users]);
+    await (await GroupRegistry.open(instance)).append([users]);
     await instance.close();
-    const refused = await kontiki(...words);
+    const refused = await kontiki(...args);
     expect(refused.code).toBe(2);
     expect(refused.err).toContain('holds group orders already');
     const other = await kontiki('adopt', join(made, 'm2'), '--into', data);
     expect(other.err).toContain('is for member m2, but');
 
-    const { code, out, err } = await kontiki(...words, '--replace');
+    const { code, out, err } = await kontiki(...args, '--replace');
     expect({ code, err }).toEqual({ code: 0, err: '' });
     expect(out).toContain('now holds group orders of cluster');
     expect(readdirSync(made)).toEqual(['m2']);
@@ -168,21 +168,21 @@ describe('kontiki adopt', () => {
 
 describe('kontiki recover', () => {
   /** Creates the directories of n1 and n2, whose logs diverge, and a damaged directory of n3. */
-  async function survivors(): Promise<{ folder: string; words: string[] }> {
+  async function survivors(): Promise<{ folder: string; args: string[] }> {
     const folder = temporaryFolder();
     const of = (id: string): string => join(folder, id);
-    await writeReplica(doors, of('n1'), { id: 'n1', entries: logOf([1, 1, 2, 2]) });
+    await writeReplica(platform, of('n1'), { id: 'n1', entries: logOf([1, 1, 2, 2]) });
     const snapshot = { index: 2, term: 1, content: 'the state at 2', floor: false };
-    await writeReplica(doors, of('n2'), { id: 'n2', entries: logOf([1, 1, 2, 3, 3]), term: 4, snapshot });
-    await writeReplica(doors, of('n3'), { id: 'n3', entries: logOf([1, 1]) });
+    await writeReplica(platform, of('n2'), { id: 'n2', entries: logOf([1, 1, 2, 3, 3]), term: 4, snapshot });
+    await writeReplica(platform, of('n3'), { id: 'n3', entries: logOf([1, 1]) });
     writeFileSync(join(of('n3'), 'floor-default'), 'nothing');
-    return { folder, words: ['recover', of('n1'), of('n2'), of('n3'), '--out', of('new'), ...two] };
+    return { folder, args: ['recover', of('n1'), of('n2'), of('n3'), '--out', of('new'), ...two] };
   }
 
   it('prints a report and exits with 4 until given the confirmation phrase, then creates the cluster', async () => {
-    const { folder, words } = await survivors();
-    const told = await kontiki(...words);
-    expect({ code: told.code, err: told.err }).toEqual({ code: 4, err: '' });
+    const { folder, args } = await survivors();
+    const report = await kontiki(...args);
+    expect({ code: report.code, err: report.err }).toEqual({ code: 4, err: '' });
     expect(readdirSync(folder).sort()).toEqual(['n1', 'n2', 'n3']);
     for (const line of [
       `Recovery of cluster ${CLUSTER}, group default.`,
@@ -201,29 +201,29 @@ describe('kontiki recover', () => {
       'OutcomeUnknown may be applied.',
       'Nothing was changed.',
     ])
-      expect(told.out).toContain(line);
-    const phrase = /--confirm (\S+)\n$/.exec(told.out)?.[1] ?? '';
+      expect(report.out).toContain(line);
+    const phrase = /--confirm (\S+)\n$/.exec(report.out)?.[1] ?? '';
 
-    const wrong = await kontiki(...words, '--confirm', 'yes');
-    expect(wrong.code).toBe(4);
-    expect(wrong.out).toContain(
+    const invalid = await kontiki(...args, '--confirm', 'yes');
+    expect(invalid.code).toBe(4);
+    expect(invalid.out).toContain(
       '--confirm yes does not match the confirmation phrase of this report. Nothing was changed.',
     );
     expect(readdirSync(folder).sort()).toEqual(['n1', 'n2', 'n3']);
 
-    const done = await kontiki(...words, '--confirm', phrase);
+    const done = await kontiki(...args, '--confirm', phrase);
     expect({ code: done.code, err: done.err }).toEqual({ code: 0, err: '' });
-    const found = await openReplica(doors, join(folder, 'new', 'm1'), { id: 'm1' });
+    const found = await openReplica(platform, join(folder, 'new', 'm1'), { id: 'm1' });
     expect(found).toMatchObject({ content: 'the state at 2', recovered: { lastIndex: 5 } });
     expect(done.out).toContain(`Created cluster ${found.identity.clusterId}.`);
     expect(done.out).toContain('What may be lost');
   });
 
   it('refuses a directory that a running replica uses', async () => {
-    const { folder, words } = await survivors();
+    const { folder, args } = await survivors();
     const instance = await fileStorage({ directory: join(folder, 'n2') }).open({ id: 'n2' });
     try {
-      const { code, err } = await kontiki(...words);
+      const { code, err } = await kontiki(...args);
       expect(code).toBe(2);
       expect(err).toContain(`${folder}/n2 is in use: a replica runs on it`);
     } finally {
@@ -241,7 +241,7 @@ describe('a command that creates directories', () => {
       return 0;
     });
     expect(code).toBe(130);
-    expect(machine.complained.join('')).toBe('Interrupted. Nothing was created.\n');
+    expect(machine.errors.join('')).toBe('Interrupted. Nothing was created.\n');
     expect(machine.listening()).toBe(false);
   });
 
@@ -251,6 +251,6 @@ describe('a command that creates directories', () => {
       throw Object.assign(new Error('ENOSPC: no space left on device, write'), { code: 'ENOSPC' });
     });
     expect(code).toBe(3);
-    expect(machine.complained.join('')).toContain('no space left on device');
+    expect(machine.errors.join('')).toContain('no space left on device');
   });
 });

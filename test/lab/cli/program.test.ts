@@ -9,7 +9,7 @@ import { passedRun } from '../report/run-results.ts';
 import { temporaryFolder, testMachine } from './test-machine.ts';
 
 async function kontiki(
-  ...words: string[]
+  ...args: string[]
 ): Promise<{ code: number; out: string; err: string; seeds: number[] }> {
   const machine = testMachine();
   const seeds: number[] = [];
@@ -17,8 +17,8 @@ async function kontiki(
     seeds.push(seed);
     return passedRun({ scenario: scenario.name, file: scenario.file, seed });
   };
-  const code = await runProgram(words, machine, async () => runner);
-  return { code, out: machine.printed.join(''), err: machine.complained.join(''), seeds };
+  const code = await runProgram(args, machine, async () => runner);
+  return { code, out: machine.printed.join(''), err: machine.errors.join(''), seeds };
 }
 
 function scenarioFile(name = 'one.yaml'): string {
@@ -30,8 +30,8 @@ function scenarioFile(name = 'one.yaml'): string {
 describe('the command line', () => {
   it.each([[['--help']], [['-h']], [['run', '--help']], [['schema', '--help']], [['--version']]])(
     '%j prints to stdout and exits with 0',
-    async (words) => {
-      const { code, out, err } = await kontiki(...words);
+    async (args) => {
+      const { code, out, err } = await kontiki(...args);
       expect(code).toBe(0);
       expect(out).not.toBe('');
       expect(err).toBe('');
@@ -61,8 +61,8 @@ describe('the command line', () => {
     [['help', 'walk'], "unknown command 'walk'"],
     [['init', ''], 'found an empty argument after init'],
     [['restore', 'monday.backup', '--out', '', '--member', 'n1=n1:1'], 'found an empty argument after --out'],
-  ])('%j is refused with exit code 2', async (words, message) => {
-    const { code, out, err } = await kontiki(...words);
+  ])('%j is refused with exit code 2', async (args, message) => {
+    const { code, out, err } = await kontiki(...args);
     expect(code).toBe(2);
     expect(err).toContain(message);
     expect(out).toBe('');
@@ -70,12 +70,12 @@ describe('the command line', () => {
 
   it('accepts options before or after the scenario file', async () => {
     const file = scenarioFile();
-    for (const words of [
+    for (const args of [
       ['run', file, '--seed', '7', '--runs', '2'],
       ['run', '--seed=7', '--runs=2', file],
       ['run', '--runs', '2', file, '--seed', '7'],
     ]) {
-      const { code, seeds } = await kontiki(...words);
+      const { code, seeds } = await kontiki(...args);
       expect(code).toBe(0);
       expect(seeds).toEqual([7, 8]);
     }
@@ -136,10 +136,10 @@ describe('the command line', () => {
     ['kontiki recover --con', '--confirm'],
   ])('completes `%s` in bash', async (line, completed) => {
     const { out } = await kontiki('completion', 'bash');
-    const words = line.split(' ');
+    const args = line.split(' ');
     const script = `${out}
-      COMP_WORDS=(${words.join(' ')}); COMP_CWORD=${words.length - 1}
-      _kontiki; echo "\${COMPREPLY[*]:-${words.at(-1)}}"`;
+      COMP_WORDS=(${args.join(' ')}); COMP_CWORD=${args.length - 1}
+      _kontiki; echo "\${COMPREPLY[*]:-${args.at(-1)}}"`;
     expect(execFileSync('bash', ['-c', script], { encoding: 'utf8' }).trim()).toBe(completed);
   });
 

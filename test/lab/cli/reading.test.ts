@@ -19,34 +19,34 @@ import { tmpdir } from 'node:os';
 import { basename, dirname, join, relative } from 'node:path';
 import { beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { runProgram } from '../../../lab/cli/program.ts';
-import { readingCommand } from '../../../lab/cli/reading-command.ts';
+import { readOnlyCommand } from '../../../lab/cli/reading-command.ts';
 import { nodeDisk } from '../../../src/doors/node-disk.ts';
 import { readIdentity, writeIdentity } from '../../../src/storage/disk/identity-file.ts';
 import { fileStorage } from '../../../src/storage/index.ts';
 import { writeReplicaContent } from '../../fixtures/replica-content.ts';
-import { type TestMachine, temporaryFolder, testMachine } from './test-machine.ts';
+import { type TestEnvironment, temporaryFolder, testMachine } from './test-machine.ts';
 
 const backends = ['files', 'level'] as const;
 const noRunner = async (): Promise<never> => {
   throw new Error('this test must not run a scenario');
 };
 
-interface Ran {
+interface CommandResult {
   readonly code: number;
   readonly out: string;
   readonly err: string;
 }
 
-async function kontiki(...words: string[]): Promise<Ran> {
+async function kontiki(...args: string[]): Promise<CommandResult> {
   const machine = testMachine();
   // Give the command its own temporary directory, so that leftover copies can be detected.
   const scratch = mkdtempSync(join(tmpdir(), 'kontiki-reading-'));
   vi.stubEnv('TMPDIR', scratch);
-  const code = await runProgram(words, machine, noRunner).finally(() => vi.unstubAllEnvs());
+  const code = await runProgram(args, machine, noRunner).finally(() => vi.unstubAllEnvs());
   expect(machine.listening()).toBe(false);
   expect(readdirSync(scratch)).toEqual([]);
   rmSync(scratch, { recursive: true });
-  return { code, out: machine.printed.join(''), err: machine.complained.join('') };
+  return { code, out: machine.printed.join(''), err: machine.errors.join('') };
 }
 
 /**
@@ -65,29 +65,29 @@ function fingerprint(folder: string): Record<string, string> {
 }
 
 /** Runs a command, and asserts that it does not modify the directory. */
-async function reading(directory: string, ...words: string[]): Promise<Ran> {
+async function runReadOnly(directory: string, ...args: string[]): Promise<CommandResult> {
   const before = fingerprint(directory);
-  const ran = await kontiki(...words);
+  const result = await kontiki(...args);
   expect(fingerprint(directory)).toEqual(before);
-  return ran;
+  return result;
 }
 
-const made = new Map<string, string>();
+const templates = new Map<string, string>();
 beforeAll(async () => {
   for (const backend of backends) {
     const folder = join(tmpdir(), `kontiki-reading-${process.pid}-${backend}`);
     await writeReplicaContent(folder, { backend });
-    made.set(backend, folder);
+    templates.set(backend, folder);
   }
   return () => {
-    for (const folder of made.values()) rmSync(folder, { recursive: true });
+    for (const folder of templates.values()) rmSync(folder, { recursive: true });
   };
 });
 
 /** Returns a fresh copy of a stopped replica's directory, which the test may damage. */
 function replica(backend: 'files' | 'level'): string {
   const directory = join(temporaryFolder(), 'n1');
-  cpSync(made.get(backend) ?? '', directory, { recursive: true });
+  cpSync(templates.get(backend) ?? '', directory, { recursive: true });
   return directory;
 }
 
@@ -108,14 +108,14 @@ function change(path: string, edit: (bytes: Buffer) => void): void {
 
 const flip = (path: string, at: number): void =>
   change(path, (bytes) => {
-    const place = at < 0 ? bytes.length + at : at;
-    bytes[place] = (bytes[place] ?? 0) ^ 0x10;
+    const offset = at < 0 ? bytes.length + at : at;
+    bytes[offset] = (bytes[offset] ?? 0) ^ 0x10;
   });
 
 describe.each(backends)('a replica directory with backend %s', (backend) => {
   it('inspect prints the identity and the contents of each group, and no damage', async () => {
     const directory = replica(backend);
-    const { code, out, err } = await reading(directory, 'inspect', directory);
+    const { code, out, err } = await runReadOnly(directory, 'inspect', directory);
     expect({ code, err }).toEqual({ code: 0, err: '' });
     expect(out.startsWith(`${directory}\n`)).toBe(true);
     expect(out).toMatch(/replica n1, incarnation [0-9a-f]{16}, boot 2, cluster 00000000000000aa; format 2, /);
@@ -140,10 +140,10 @@ describe.each(backends)('a replica directory with backend %s', (backend) => {
 
   it('verify exits with 0, with text or JSON output, and the replica still opens afterwards', async () => {
     const directory = replica(backend);
-    const told = await reading(directory, 'verify', directory);
-    expect(told).toMatchObject({ code: 0, err: expect.not.stringContaining('DAMAGE') });
-    expect(told.out).toMatch(/: clean \(3 groups, \d+ intact blocks, 1 intact snapshot\)\n$/);
-    const { code, out } = await reading(directory, 'verify', directory, '--json');
+    const verified = await runReadOnly(directory, 'verify', directory);
+    expect(verified).toMatchObject({ code: 0, err: expect.not.stringContaining('DAMAGE') });
+    expect(verified.out).toMatch(/: clean \(3 groups, \d+ intact blocks, 1 intact snapshot\)\n$/);
+    const { code, out } = await runReadOnly(directory, 'verify', directory, '--json');
     expect(code).toBe(0);
     const { directories } = JSON.parse(out);
     expect(directories).toMatchObject([
@@ -159,8 +159,8 @@ describe.each(backends)('a replica directory with backend %s', (backend) => {
 
   it('inspect --entries prints each entry, and explains why others are not available', async () => {
     const directory = replica(backend);
-    const words = ['inspect', directory, '--group', 'orders', '--entries'];
-    const { code, out, err } = await reading(directory, ...words, '5..25');
+    const args = ['inspect', directory, '--group', 'orders', '--entries'];
+    const { code, out, err } = await runReadOnly(directory, ...args, '5..25');
     expect({ code, err }).toEqual({ code: 0, err: '' });
     const lines = out.trimEnd().split('\n');
     expect(lines[0]).toBe(`${directory}, group orders`);
@@ -181,8 +181,8 @@ describe.each(backends)('a replica directory with backend %s', (backend) => {
     const instance = await fileStorage({ directory, backend, shards: 2 }).open({ id: 'n1' });
     try {
       for (const command of ['inspect', 'verify']) {
-        const ran = await reading(directory, command, directory);
-        expect(ran).toEqual({
+        const result = await runReadOnly(directory, command, directory);
+        expect(result).toEqual({
           code: 2,
           out: '',
           err: `${directory} is in use: a replica runs on it. Stop that replica first.\n`,
@@ -192,13 +192,13 @@ describe.each(backends)('a replica directory with backend %s', (backend) => {
       await instance.close();
     }
     const other = await lockedByAnother(directory);
-    expect(await reading(directory, 'verify', directory)).toMatchObject({
+    expect(await runReadOnly(directory, 'verify', directory)).toMatchObject({
       code: 2,
       err: expect.stringMatching(/in use/),
     });
     other.kill('SIGKILL');
     await once(other, 'exit');
-    expect((await reading(directory, 'verify', directory)).code).toBe(0);
+    expect((await runReadOnly(directory, 'verify', directory)).code).toBe(0);
   });
 
   const damages: [what: string, damage: (directory: string) => void, said: RegExp][] = [
@@ -295,15 +295,15 @@ describe.each(backends)('a replica directory with backend %s', (backend) => {
     ],
     ...(backend === 'files' ? segmentDamages : databaseDamages),
   ];
-  it.each(damages)('verify exits with 1 and reports %s', async (_, damage, said) => {
+  it.each(damages)('verify exits with 1 and reports %s', async (_, damage, expected) => {
     const directory = replica(backend);
     damage(directory);
-    const { code, out } = await reading(directory, 'verify', directory);
-    expect(out).toMatch(said);
+    const { code, out } = await runReadOnly(directory, 'verify', directory);
+    expect(out).toMatch(expected);
     expect(code).toBe(1);
-    const inspected = await reading(directory, 'inspect', directory);
+    const inspected = await runReadOnly(directory, 'inspect', directory);
     expect(inspected).toMatchObject({ code: 0, err: '' });
-    expect(inspected.out).toMatch(said);
+    expect(inspected.out).toMatch(expected);
   });
 });
 
@@ -382,7 +382,7 @@ describe('leftovers of a crash', () => {
   it('a torn write and an unfinished snapshot are reported as notes, not as damage', async () => {
     const directory = replica('files');
     rmSync(join(directory, 'mark'));
-    cpSync(join(made.get('files') ?? '', 'mark'), join(directory, 'mark'));
+    cpSync(join(templates.get('files') ?? '', 'mark'), join(directory, 'mark'));
     const bytes = readFileSync(segment(directory));
     writeFileSync(segment(directory), Buffer.concat([bytes, bytes.subarray(0, 50)]));
     writeFileSync(
@@ -390,7 +390,7 @@ describe('leftovers of a crash', () => {
       'half',
     );
     writeFileSync(join(directory, 'snapshots-orders', '.DS_Store'), 'of the Finder');
-    const { code, out } = await reading(directory, 'verify', directory);
+    const { code, out } = await runReadOnly(directory, 'verify', directory);
     expect(code).toBe(0);
     expect(out).toContain('.DS_Store is nothing that a replica wrote there, and stays');
     expect(out).toContain(
@@ -408,7 +408,7 @@ describe('leftovers of a crash', () => {
       boot: 0,
       incarnation: '00000000000000cc',
     });
-    const { code, out } = await reading(directory, 'verify', directory);
+    const { code, out } = await runReadOnly(directory, 'verify', directory);
     expect(code).toBe(0);
     expect(out).toContain(
       'note: the storage is to be emptied, and nothing in it counts; opening it does that',
@@ -420,7 +420,7 @@ describe('the entries of a damaged log', () => {
   it('are printed from the intact blocks, and the missing ranges are listed', async () => {
     const directory = replica('files');
     flip(segment(directory), -2);
-    const { code, out } = await reading(
+    const { code, out } = await runReadOnly(
       directory,
       'inspect',
       directory,
@@ -436,22 +436,22 @@ describe('the entries of a damaged log', () => {
 
 describe('several directories', () => {
   it('are all verified even if one is damaged or missing, and the worst sets the exit code', async () => {
-    const [whole, damaged] = [replica('files'), replica('level')];
+    const [intact, damaged] = [replica('files'), replica('level')];
     flip(join(damaged, 'mark'), 20);
-    const both = await kontiki('verify', whole, damaged);
+    const both = await kontiki('verify', intact, damaged);
     expect(both.code).toBe(1);
-    expect(both.out).toMatch(new RegExp(`^${whole}: clean .*\n${damaged}: DAMAGED, 1 finding `));
-    const none = join(dirname(whole), 'none');
-    const all = await kontiki('verify', damaged, none, whole);
+    expect(both.out).toMatch(new RegExp(`^${intact}: clean .*\n${damaged}: DAMAGED, 1 finding `));
+    const none = join(dirname(intact), 'none');
+    const all = await kontiki('verify', damaged, none, intact);
     expect(all.code).toBe(2);
     expect(all.err).toContain(`${none}: there is no such directory\n`);
-    expect(all.out).toContain(`${whole}: clean`);
-    const { out, code } = await kontiki('verify', damaged, none, whole, '--json');
+    expect(all.out).toContain(`${intact}: clean`);
+    const { out, code } = await kontiki('verify', damaged, none, intact, '--json');
     expect(code).toBe(2);
     expect(JSON.parse(out).directories).toMatchObject([
       { directory: damaged, verdict: 'damaged', findings: [{ kind: 'damage', file: 'mark' }] },
       { directory: none, verdict: 'refused', reason: 'not-a-storage' },
-      { directory: whole, verdict: 'clean' },
+      { directory: intact, verdict: 'clean' },
     ]);
   });
 });
@@ -459,23 +459,23 @@ describe('several directories', () => {
 describe('input that cannot be read', () => {
   it.each(['inspect', 'verify'])('%s explains why a path is not a replica directory', async (command) => {
     const directory = replica('files');
-    const above = dirname(directory);
+    const parent = dirname(directory);
     const refused = async (path: string): Promise<string> => {
       const { code, out, err } = await kontiki(command, path);
       expect({ code, out }).toEqual({ code: 2, out: '' });
       return err;
     };
-    expect(await refused(join(above, 'none'))).toBe(`${join(above, 'none')}: there is no such directory\n`);
+    expect(await refused(join(parent, 'none'))).toBe(`${join(parent, 'none')}: there is no such directory\n`);
     expect(await refused(join(directory, 'mark'))).toContain(
       'mark is a file. Name the directory that fileStorage was given.',
     );
-    mkdirSync(join(above, 'empty'));
-    expect(await refused(join(above, 'empty'))).toContain('empty is empty: no replica ever ran on it');
+    mkdirSync(join(parent, 'empty'));
+    expect(await refused(join(parent, 'empty'))).toContain('empty is empty: no replica ever ran on it');
     expect(await refused(join(directory, 'shard-0'))).toMatch(
       /shard-0 is no directory of a replica: it has no identity file, but 0+1.blocks. Check the path/,
     );
-    expect(await refused(above)).toContain(`Did you mean ${directory}?`);
-    expect(readdirSync(join(above, 'empty'))).toEqual([]);
+    expect(await refused(parent)).toContain(`Did you mean ${directory}?`);
+    expect(readdirSync(join(parent, 'empty'))).toEqual([]);
   });
 
   it.each(backends)('a newer storage format is refused, naming both versions (%s)', async (backend) => {
@@ -483,7 +483,7 @@ describe('input that cannot be read', () => {
     const found = await readIdentity(nodeDisk(), directory);
     if (found.kind !== 'found') throw new Error('no identity');
     await writeIdentity(nodeDisk(), directory, { ...found.identity, format: 9 });
-    const { code, err } = await reading(directory, 'verify', directory);
+    const { code, err } = await runReadOnly(directory, 'verify', directory);
     expect(code).toBe(2);
     expect(err).toBe(
       `${directory} has format 9; this version reads format 2. Use the version that wrote it.\n`,
@@ -507,11 +507,11 @@ describe('input that cannot be read', () => {
     });
     chmodSync(folder, 0o755);
     const isRoot = process.getuid?.() === 0;
-    const unprivileged = async (...words: string[]): Promise<Ran> => {
-      if (!isRoot) return reading(directory, ...words);
+    const unprivileged = async (...args: string[]): Promise<CommandResult> => {
+      if (!isRoot) return runReadOnly(directory, ...args);
       process.seteuid?.(65_534);
       try {
-        return await reading(directory, ...words);
+        return await runReadOnly(directory, ...args);
       } finally {
         process.seteuid?.(0);
       }
@@ -542,16 +542,16 @@ describe('input that cannot be read', () => {
     [['inspect', 'd', '--entries', '0..4'], '--entries: found "0..4"'],
     [['inspect', 'd', '--entries', '9..4'], '--entries: found "9..4"'],
     [['inspect', 'd', '--group', 'a'], 'd: there is no such directory'],
-  ])('%j is refused with exit code 2', async (words, message) => {
-    const { code, out, err } = await kontiki(...words);
+  ])('%j is refused with exit code 2', async (args, message) => {
+    const { code, out, err } = await kontiki(...args);
     expect({ code, out }).toEqual({ code: 2, out: '' });
     expect(err).toContain(message);
   });
 
   it('--entries requires a valid --group if there are several groups, and lists them', async () => {
     const directory = replica('files');
-    for (const words of [[], ['--group', 'others']]) {
-      const { code, err } = await kontiki('inspect', directory, '--entries', '1..2', ...words);
+    for (const args of [[], ['--group', 'others']]) {
+      const { code, err } = await kontiki('inspect', directory, '--entries', '1..2', ...args);
       expect(code).toBe(2);
       expect(err).toMatch(/orders, users, votes.*--group/);
     }
@@ -567,32 +567,34 @@ describe('input that cannot be read', () => {
 });
 
 describe('a command that reads directories', () => {
-  const read = async (failing: (machine: TestMachine) => void): Promise<Ran & { removed: boolean }> => {
+  const read = async (
+    failing: (machine: TestEnvironment) => void,
+  ): Promise<CommandResult & { removed: boolean }> => {
     const machine = testMachine();
     let copies = '';
-    const code = await readingCommand(['a', 'b'], machine, {
+    const code = await readOnlyCommand(['a', 'b'], machine, {
       read: async (_, { scratch, signal }) => {
         copies = dirname(scratch);
         expect(existsSync(copies)).toBe(true);
         failing(machine);
         signal?.throwIfAborted();
       },
-      finished: () => 0,
+      onFinished: () => 0,
     });
     expect(machine.listening()).toBe(false);
-    return { code, out: '', err: machine.complained.join(''), removed: !existsSync(copies) };
+    return { code, out: '', err: machine.errors.join(''), removed: !existsSync(copies) };
   };
 
   it('exits with 130 on Ctrl-C, and removes its temporary copies', async () => {
-    const ran = await read((machine) => machine.interrupt());
-    expect(ran).toEqual({ code: 130, out: '', err: 'Interrupted.\n', removed: true });
+    const result = await read((machine) => machine.interrupt());
+    expect(result).toEqual({ code: 130, out: '', err: 'Interrupted.\n', removed: true });
   });
 
   it('exits with 3 when the disk fails, and removes its temporary copies', async () => {
-    const ran = await read(() => {
+    const result = await read(() => {
       throw Object.assign(new Error('EIO: i/o error, read'), { code: 'EIO' });
     });
-    expect(ran).toEqual({ code: 3, out: '', err: 'a: EIO: i/o error, read\n', removed: true });
+    expect(result).toEqual({ code: 3, out: '', err: 'a: EIO: i/o error, read\n', removed: true });
   });
 });
 
@@ -603,7 +605,7 @@ async function lockedByAnother(directory: string): Promise<ChildProcess> {
     setInterval(() => {}, 1000);`;
   const child = spawn(process.execPath, ['-e', program], { stdio: ['ignore', 'pipe', 'inherit'] });
   onTestFinished(() => void child.kill('SIGKILL'));
-  const [said] = await once(child.stdout, 'data');
-  expect(`${said} ${basename(directory)}`).toBe('holds n1');
+  const [expected] = await once(child.stdout, 'data');
+  expect(`${expected} ${basename(directory)}`).toBe('holds n1');
   return child;
 }

@@ -11,17 +11,17 @@ import type { Runner } from '../../../lab/cli/runner.ts';
 import type { RunResult } from '../../../lab/report/run-result.ts';
 import { runScenario } from '../../../lab/world/simulated/run-scenario.ts';
 import { passedRun, undecidedRun, violatedRun } from '../report/run-results.ts';
-import { type TestMachine, temporaryFolder, testMachine } from './test-machine.ts';
+import { type TestEnvironment, temporaryFolder, testMachine } from './test-machine.ts';
 
 /** The compiled CLI, which tests of worker threads need. */
 const built = fileURLToPath(new URL('../../../dist/lab/cli/kontiki.js', import.meta.url));
 
 /** Returns a runner that finishes immediately, with a violation for the given seeds. */
-function runnerWith(broken: readonly number[] = []): { runner: Runner; ran: string[] } {
+function runnerWith(violatedSeeds: readonly number[] = []): { runner: Runner; ran: string[] } {
   const ran: string[] = [];
   const runner: Runner = async (scenario, { seed }) => {
     ran.push(`${scenario.name}#${seed}`);
-    const make = broken.includes(seed) ? violatedRun : passedRun;
+    const make = violatedSeeds.includes(seed) ? violatedRun : passedRun;
     return make({ scenario: scenario.name, file: scenario.file, seed });
   };
   return { runner, ran };
@@ -37,7 +37,7 @@ function files(): { one: string; two: string; folder: string } {
   return { folder, one: write('one.yaml'), two: write('two.yaml') };
 }
 
-const written = (positionals: string[], options: Partial<RunArguments> = {}): RunArguments => ({
+const runArguments = (positionals: string[], options: Partial<RunArguments> = {}): RunArguments => ({
   positionals,
   seed: undefined,
   runs: undefined,
@@ -45,41 +45,39 @@ const written = (positionals: string[], options: Partial<RunArguments> = {}): Ru
   report: false,
   ...options,
 });
-const printed = (machine: TestMachine): string => machine.printed.join('');
-const complained = (machine: TestMachine): string => machine.complained.join('');
+const stdoutOf = (env: TestEnvironment): string => env.printed.join('');
+const stderrOf = (env: TestEnvironment): string => env.errors.join('');
 
 describe('kontiki run', () => {
   it('runs each file with seed 1, prints a verdict for each, and exits with 0 if all pass', async () => {
     const { one, two } = files();
-    const machine = testMachine();
+    const env = testMachine();
     const { runner, ran } = runnerWith();
-    expect(await runCommand(written([one, two]), machine, runner)).toBe(0);
+    expect(await runCommand(runArguments([one, two]), env, runner)).toBe(0);
     expect(ran).toEqual(['one#1', 'two#1']);
-    const titles = printed(machine).match(/^PASSED.*$/gm);
+    const titles = stdoutOf(env).match(/^PASSED.*$/gm);
     expect(titles).toEqual(['PASSED  one  seed 1', 'PASSED  two  seed 1', 'PASSED  all 2 scenarios']);
   });
 
   it('exits with 1 on a violation, after completing the remaining runs', async () => {
     const { one, two } = files();
-    const machine = testMachine();
+    const env = testMachine();
     const { runner, ran } = runnerWith([3]);
-    expect(await runCommand(written([one, two], { seed: '2', runs: '3' }), machine, runner)).toBe(1);
+    expect(await runCommand(runArguments([one, two], { seed: '2', runs: '3' }), env, runner)).toBe(1);
     expect(ran).toEqual(['one#2', 'one#3', 'one#4', 'two#2', 'two#3', 'two#4']);
-    expect(printed(machine)).toContain(
-      'VIOLATED  one  3 seeds, 2 to 4\n  passed               2 of 3 seeds\n',
-    );
-    expect(printed(machine)).toContain(`kontiki run ${one} --seed 3\n`);
-    expect(printed(machine)).toMatch(/\nVIOLATED {2}2 of 2 scenarios: one, two\n$/);
+    expect(stdoutOf(env)).toContain('VIOLATED  one  3 seeds, 2 to 4\n  passed               2 of 3 seeds\n');
+    expect(stdoutOf(env)).toContain(`kontiki run ${one} --seed 3\n`);
+    expect(stdoutOf(env)).toMatch(/\nVIOLATED {2}2 of 2 scenarios: one, two\n$/);
   });
 
   it('lists undecided and violated scenarios separately in the summary', async () => {
     const { one, two } = files();
     const summaryWith = async (ofOne: typeof passedRun): Promise<string | undefined> => {
-      const machine = testMachine();
+      const env = testMachine();
       const runner: Runner = async ({ file }, { seed }) =>
         (file === one ? ofOne : undecidedRun)({ file, seed });
-      expect(await runCommand(written([one, two]), machine, runner)).toBe(1);
-      return printed(machine).trimEnd().split('\n').at(-1);
+      expect(await runCommand(runArguments([one, two]), env, runner)).toBe(1);
+      return stdoutOf(env).trimEnd().split('\n').at(-1);
     };
     expect(await summaryWith(violatedRun)).toBe('VIOLATED  1 of 2 scenarios: one; undecided: two');
     expect(await summaryWith(undecidedRun)).toBe('UNDECIDED  2 of 2 scenarios: one, two');
@@ -87,9 +85,9 @@ describe('kontiki run', () => {
   });
 
   it('prints no summary for a single scenario', async () => {
-    const machine = testMachine();
-    await runCommand(written([files().one]), machine, runnerWith().runner);
-    expect(printed(machine)).not.toContain('scenarios\n');
+    const env = testMachine();
+    await runCommand(runArguments([files().one]), env, runnerWith().runner);
+    expect(stdoutOf(env)).not.toContain('scenarios\n');
   });
 
   it('writes identical JSON results regardless of wall time', async () => {
@@ -98,7 +96,7 @@ describe('kontiki run', () => {
     const texts: string[] = [];
     for (const wallMs of [1, 1000]) {
       const runner: Runner = async (_, { seed }) => passedRun({ seed, wallMs });
-      expect(await runCommand(written([one], { runs: '3', json }), testMachine(), runner)).toBe(0);
+      expect(await runCommand(runArguments([one], { runs: '3', json }), testMachine(), runner)).toBe(0);
       texts.push(readFileSync(json, 'utf8'));
     }
     expect(texts[1]).toBe(texts[0]);
@@ -109,16 +107,16 @@ describe('kontiki run', () => {
   });
 
   it('prints only JSON to stdout for `--json -`, and the verdicts to stderr', async () => {
-    const machine = testMachine();
-    expect(await runCommand(written([files().one], { json: '-' }), machine, runnerWith().runner)).toBe(0);
-    expect(JSON.parse(printed(machine)).results).toHaveLength(1);
-    expect(complained(machine)).toContain('PASSED  one  seed 1');
+    const env = testMachine();
+    expect(await runCommand(runArguments([files().one], { json: '-' }), env, runnerWith().runner)).toBe(0);
+    expect(JSON.parse(stdoutOf(env)).results).toHaveLength(1);
+    expect(stderrOf(env)).toContain('PASSED  one  seed 1');
   });
 
   it('writes JUnit XML with a suite per scenario, a case per seed, and the failure message', async () => {
     const { folder, one, two } = files();
     const junit = join(folder, 'results.xml');
-    await runCommand(written([one, two], { runs: '2', junit }), testMachine(), runnerWith([2]).runner);
+    await runCommand(runArguments([one, two], { runs: '2', junit }), testMachine(), runnerWith([2]).runner);
     const xml = readFileSync(junit, 'utf8');
     expect(xml).toContain('<testsuites tests="4" failures="2" time="');
     expect(xml.match(/<testsuite name="(one|two)" tests="2" failures="1"/g)).toHaveLength(2);
@@ -130,7 +128,7 @@ describe('kontiki run', () => {
     const { folder, one, two } = files();
     const report = join(folder, 'run.html');
     const { runner, ran } = runnerWith([2]);
-    await runCommand(written([one, two], { runs: '3', report }), testMachine(), runner);
+    await runCommand(runArguments([one, two], { runs: '3', report }), testMachine(), runner);
     expect(ran.slice(6)).toEqual(['one#2']);
     const page = readFileSync(report, 'utf8');
     expect(page).toContain('<h1>one, seed 2 <span class="badge bad">violated</span></h1>');
@@ -139,27 +137,27 @@ describe('kontiki run', () => {
 
   it('writes an HTML report of the first violation of each kind by default, and prints its path', async () => {
     const { one, two } = files();
-    const machine = testMachine();
+    const env = testMachine();
     const { runner, ran } = runnerWith([2, 3]);
-    expect(await runCommand(written([one, two], { runs: '3', report: undefined }), machine, runner)).toBe(1);
+    expect(await runCommand(runArguments([one, two], { runs: '3', report: undefined }), env, runner)).toBe(1);
     expect(ran.slice(6)).toEqual(['one#2']);
-    expect(machine.kept.map(({ name }) => name)).toEqual(['one-seed-2.html']);
-    expect(machine.kept[0]?.text).toContain('<h1>one, seed 2 <span class="badge bad">violated</span></h1>');
-    expect(printed(machine)).toMatch(/\n {2}HTML report +kontiki-reports\/one-seed-2\.html\n$/);
+    expect(env.newFiles.map(({ name }) => name)).toEqual(['one-seed-2.html']);
+    expect(env.newFiles[0]?.text).toContain('<h1>one, seed 2 <span class="badge bad">violated</span></h1>');
+    expect(stdoutOf(env)).toMatch(/\n {2}HTML report +kontiki-reports\/one-seed-2\.html\n$/);
   });
 
   it('writes no HTML report by default if all runs pass', async () => {
-    const machine = testMachine();
+    const env = testMachine();
     const { runner, ran } = runnerWith();
-    await runCommand(written([files().one], { runs: '3', report: undefined }), machine, runner);
+    await runCommand(runArguments([files().one], { runs: '3', report: undefined }), env, runner);
     expect(ran).toHaveLength(3);
-    expect(machine.kept).toEqual([]);
+    expect(env.newFiles).toEqual([]);
   });
 
   it('gives the same results with several threads as with one', async () => {
     const { folder, one, two } = files();
     const alone = join(folder, 'alone.json');
-    expect(await runCommand(written([one, two], { json: alone }), testMachine(), runScenario)).toBe(0);
+    expect(await runCommand(runArguments([one, two], { json: alone }), testMachine(), runScenario)).toBe(0);
     const together = join(folder, 'together.json');
     await promisify(execFile)(process.execPath, [built, 'run', one, two, '--jobs', '2', '--json', together]);
     const results = readFileSync(together, 'utf8');
@@ -179,27 +177,27 @@ describe('kontiki run', () => {
   );
 
   it('reports elapsed wall time, not the sum of overlapping runs', async () => {
-    const machine = testMachine();
+    const env = testMachine();
     const runner: Runner = async (_, { seed }) => {
       // Each run appears to start while the previous one is still in progress.
-      machine.nowMs += 100;
+      env.nowMs += 100;
       return passedRun({ seed, wallMs: 300 });
     };
-    await runCommand(written([files().one], { runs: '3' }), machine, runner);
-    expect(printed(machine)).toContain('s of virtual time in 500 ms, ');
+    await runCommand(runArguments([files().one], { runs: '3' }), env, runner);
+    expect(stdoutOf(env)).toContain('s of virtual time in 500 ms, ');
   });
 
   it('prints progress periodically when there is no terminal', async () => {
-    const machine = testMachine();
+    const env = testMachine();
     const runner: Runner = async (scenario, { seed, onProgress }) => {
       for (let virtualMs = 0; virtualMs < 60_000; virtualMs += 100) {
-        machine.nowMs += 40;
+        env.nowMs += 40;
         onProgress?.({ virtualMs, operations: virtualMs / 10 });
       }
       return passedRun({ scenario: scenario.name, file: scenario.file, seed });
     };
-    await runCommand(written([files().one], { seed: '5', runs: '2' }), machine, runner);
-    expect(machine.complained).toEqual([
+    await runCommand(runArguments([files().one], { seed: '5', runs: '2' }), env, runner);
+    expect(env.errors).toEqual([
       'running one, seed 5, 2 seeds\n',
       'running one, seed 5 (1 of 2): 24.900 s of virtual time, 2,490 operations\n',
       'running one, seed 5 (1 of 2): 49.900 s of virtual time, 4,990 operations\n',
@@ -209,19 +207,19 @@ describe('kontiki run', () => {
   });
 
   it('redraws one progress line within the terminal width, and clears it before the verdict', async () => {
-    const machine = testMachine({ liveColumns: 40 });
+    const env = testMachine({ liveColumns: 40 });
     const runner: Runner = async (scenario, { seed, onProgress }) => {
       for (let step = 1; step <= 1000; step++) {
-        machine.nowMs += 1;
+        env.nowMs += 1;
         onProgress?.({ virtualMs: step * 100, operations: step });
       }
       return passedRun({ scenario: scenario.name, file: scenario.file, seed });
     };
-    await runCommand(written([files().one]), machine, runner);
-    expect(machine.complained).toHaveLength(12);
-    expect(machine.complained[1]).toBe('\r\x1b[Krunning one, seed 1: 10.000 s of virtua');
-    expect(machine.complained.at(-1)).toBe('\r\x1b[K');
-    for (const text of machine.complained) expect(text).not.toContain('\n');
+    await runCommand(runArguments([files().one]), env, runner);
+    expect(env.errors).toHaveLength(12);
+    expect(env.errors[1]).toBe('\r\x1b[Krunning one, seed 1: 10.000 s of virtua');
+    expect(env.errors.at(-1)).toBe('\r\x1b[K');
+    for (const text of env.errors) expect(text).not.toContain('\n');
   });
 });
 
@@ -232,12 +230,12 @@ describe('kontiki run with invalid input', () => {
     writeFileSync(wrong, 'duration: 5\nnam: x\n');
     const binary = join(folder, 'binary.yaml');
     writeFileSync(binary, new Uint8Array([0xff, 0xfe, 0x00]));
-    const machine = testMachine();
+    const env = testMachine();
     const { runner, ran } = runnerWith();
     const words = ['--sede', '3', one, wrong, join(folder, 'none.yaml'), folder, binary];
     const options = { seed: 'x', runs: '0', json: join(folder, 'none', 'x.json') };
-    expect(await runCommand(written(words, options), machine, runner)).toBe(2);
-    expect(complained(machine).replaceAll(folder, 'DIR').split('\n')).toEqual([
+    expect(await runCommand(runArguments(words, options), env, runner)).toBe(2);
+    expect(stderrOf(env).replaceAll(folder, 'DIR').split('\n')).toEqual([
       '--seed: found "x", expected an integer from 0 to 4294967295',
       '--runs: found "0", expected an integer from 1 to 1000000',
       'found the unknown option --sede, expected one of --seed, --runs, --jobs, --json, --junit, --report, --no-report, --world, --toxiproxy, --replica, --help; did you mean --seed?',
@@ -251,7 +249,7 @@ describe('kontiki run with invalid input', () => {
       '',
     ]);
     expect(ran).toEqual([]);
-    expect(printed(machine)).toBe('');
+    expect(stdoutOf(env)).toBe('');
   });
 
   it.each<[string, Partial<RunArguments>, string]>([
@@ -275,23 +273,23 @@ describe('kontiki run with invalid input', () => {
       '--runs: found 2 from seed 4294967295, expected a last seed of at most 4294967295',
     ],
   ])('refuses %s', async (_, options, message) => {
-    const machine = testMachine();
-    expect(await runCommand(written([files().one], options), machine, runnerWith().runner)).toBe(2);
-    expect(complained(machine).split('\n')[0]).toBe(message);
+    const env = testMachine();
+    expect(await runCommand(runArguments([files().one], options), env, runnerWith().runner)).toBe(2);
+    expect(stderrOf(env).split('\n')[0]).toBe(message);
   });
 
   it('accepts the largest seed', async () => {
     const { runner, ran } = runnerWith();
     expect(
-      await runCommand(written([files().one], { seed: '4294967294', runs: '2' }), testMachine(), runner),
+      await runCommand(runArguments([files().one], { seed: '4294967294', runs: '2' }), testMachine(), runner),
     ).toBe(0);
     expect(ran).toEqual(['one#4294967294', 'one#4294967295']);
   });
 
   it('requires a scenario file', async () => {
-    const machine = testMachine();
-    expect(await runCommand(written([]), machine, runnerWith().runner)).toBe(2);
-    expect(complained(machine)).toContain('found no scenario file, expected at least one');
+    const env = testMachine();
+    expect(await runCommand(runArguments([]), env, runnerWith().runner)).toBe(2);
+    expect(stderrOf(env)).toContain('found no scenario file, expected at least one');
   });
 
   it('refuses to write results over a directory or a scenario, and leaves no temporary file', async () => {
@@ -299,12 +297,12 @@ describe('kontiki run with invalid input', () => {
     mkdirSync(join(folder, 'results'));
     for (const json of [join(folder, 'results'), one]) {
       const { runner, ran } = runnerWith();
-      expect(await runCommand(written([one], { json }), testMachine(), runner)).toBe(2);
+      expect(await runCommand(runArguments([one], { json }), testMachine(), runner)).toBe(2);
       expect(ran).toEqual([]);
     }
     const good = join(folder, 'good.json');
     expect(
-      await runCommand(written([one], { json: good, runs: 'x' }), testMachine(), runnerWith().runner),
+      await runCommand(runArguments([one], { json: good, runs: 'x' }), testMachine(), runnerWith().runner),
     ).toBe(2);
     expect(readdirSync(folder).sort()).toEqual(['one.yaml', 'results', 'two.yaml']);
     expect(readFileSync(one, 'utf8')).toBe('duration: 5s\n');
@@ -316,35 +314,35 @@ describe('kontiki run, stopped early', () => {
     const { folder, one, two } = files();
     const json = join(folder, 'results.json');
     writeFileSync(json, 'previous results');
-    const machine = testMachine();
+    const env = testMachine();
     const { runner, ran } = runnerWith();
     const stoppedAt: Runner = (scenario, options) => {
       if (scenario.name === 'one' || options.seed < 3) return runner(scenario, options);
-      machine.interrupt();
+      env.interrupt();
       expect(options.signal?.aborted).toBe(true);
       return new Promise(() => {});
     };
-    expect(await runCommand(written([one, two], { runs: '5', json }), machine, stoppedAt)).toBe(130);
+    expect(await runCommand(runArguments([one, two], { runs: '5', json }), env, stoppedAt)).toBe(130);
     expect(ran).toHaveLength(7);
-    expect(printed(machine)).toContain('PASSED  one  5 seeds, 1 to 5\n');
-    expect(printed(machine)).toContain('PASSED  two  2 seeds, 1 to 2\n');
-    expect(complained(machine)).toMatch(/\nInterrupted after 7 of 10 runs\. Their results were written\.\n$/);
+    expect(stdoutOf(env)).toContain('PASSED  one  5 seeds, 1 to 5\n');
+    expect(stdoutOf(env)).toContain('PASSED  two  2 seeds, 1 to 2\n');
+    expect(stderrOf(env)).toMatch(/\nInterrupted after 7 of 10 runs\. Their results were written\.\n$/);
     expect(JSON.parse(readFileSync(json, 'utf8')).results).toHaveLength(7);
     expect(readdirSync(folder).sort()).toEqual(['one.yaml', 'results.json', 'two.yaml']);
-    expect(machine.listening()).toBe(false);
+    expect(env.listening()).toBe(false);
   });
 
   it('on Ctrl-C before any run has finished, keeps the previous results file', async () => {
     const { folder, one } = files();
     const json = join(folder, 'results.json');
     writeFileSync(json, 'previous results');
-    const machine = testMachine();
+    const env = testMachine();
     const runner: Runner = () => {
-      machine.interrupt();
+      env.interrupt();
       return new Promise(() => {});
     };
-    expect(await runCommand(written([one], { json }), machine, runner)).toBe(130);
-    expect(complained(machine)).toMatch(/Interrupted after 0 of 1 runs\.\n$/);
+    expect(await runCommand(runArguments([one], { json }), env, runner)).toBe(130);
+    expect(stderrOf(env)).toMatch(/Interrupted after 0 of 1 runs\.\n$/);
     expect(readFileSync(json, 'utf8')).toBe('previous results');
   });
 
@@ -357,37 +355,37 @@ describe('kontiki run, stopped early', () => {
       if (signal) listeners.push(getEventListeners(signal, 'abort').length);
       return passedRun();
     };
-    expect(await runCommand(written(many), testMachine(), runner)).toBe(0);
+    expect(await runCommand(runArguments(many), testMachine(), runner)).toBe(0);
     expect(listeners).toEqual(many.map(() => 1));
   });
 
   it('treats a runner that throws on abort as interrupted, not as a lab failure', async () => {
-    const machine = testMachine();
+    const env = testMachine();
     const runner: Runner = async (_, { signal }) => {
-      machine.interrupt();
+      env.interrupt();
       signal?.throwIfAborted();
       return passedRun();
     };
-    expect(await runCommand(written([files().one]), machine, runner)).toBe(130);
-    expect(complained(machine)).toMatch(/Interrupted after 0 of 1 runs\.\n$/);
-    expect(printed(machine)).toBe('');
+    expect(await runCommand(runArguments([files().one]), env, runner)).toBe(130);
+    expect(stderrOf(env)).toMatch(/Interrupted after 0 of 1 runs\.\n$/);
+    expect(stdoutOf(env)).toBe('');
   });
 
   it('on an error in the lab, prints it with the seed, gives no verdict for that scenario, and exits with 3', async () => {
     const { folder, one, two } = files();
     const json = join(folder, 'results.json');
-    const machine = testMachine();
+    const env = testMachine();
     const runner: Runner = async (scenario) => {
       if (scenario.name === 'two') throw new Error('internal error');
       return passedRun({ scenario: scenario.name });
     };
-    expect(await runCommand(written([one, two], { json, seed: '9' }), machine, runner)).toBe(3);
-    expect(printed(machine)).toContain('PASSED  one');
-    expect(complained(machine)).toContain(
+    expect(await runCommand(runArguments([one, two], { json, seed: '9' }), env, runner)).toBe(3);
+    expect(stdoutOf(env)).toContain('PASSED  one');
+    expect(stderrOf(env)).toContain(
       'The lab itself failed while running two with seed 9, so there is no verdict:\n',
     );
-    expect(complained(machine)).toContain('internal error');
-    expect(complained(machine)).toContain(`To reproduce: kontiki run ${two} --seed 9\n`);
+    expect(stderrOf(env)).toContain('internal error');
+    expect(stderrOf(env)).toContain(`To reproduce: kontiki run ${two} --seed 9\n`);
     expect(existsSync(json)).toBe(false);
   });
 });

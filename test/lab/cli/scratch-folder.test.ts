@@ -2,7 +2,7 @@ import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { scratchFolder } from '../../../lab/cli/scratch-folder.ts';
-import { PlaceRefused } from '../../../lab/world/processes/place-refused.ts';
+import { SandboxUnavailable } from '../../../lab/world/processes/place-refused.ts';
 import { temporaryFolder } from './test-machine.ts';
 
 it('scratchFolder creates missing parents, and names the parent and the purpose when it fails', () => {
@@ -13,6 +13,6 @@ it('scratchFolder creates missing parents, and names the parent and the purpose 
   const file = join(folder, 'file');
   writeFileSync(file, '');
   const refused = (): unknown => scratchFolder(file, 'copy-', 'temporary copies');
-  expect(refused).toThrow(PlaceRefused);
+  expect(refused).toThrow(SandboxUnavailable);
   expect(refused).toThrow(`cannot create a directory in ${file} for temporary copies: EEXIST`);
 });

@@ -2,36 +2,36 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { onTestFinished } from 'vitest';
-import type { Machine } from '../../../lab/cli/machine.ts';
-import { nodeMachine } from '../../../lab/cli/node-machine.ts';
+import type { CliEnvironment } from '../../../lab/cli/machine.ts';
+import { nodeEnvironment } from '../../../lab/cli/node-machine.ts';
 
 /** A CLI environment for tests. It uses real files and captures all output; `interrupt` simulates Ctrl-C. */
-export interface TestMachine extends Machine {
+export interface TestEnvironment extends CliEnvironment {
   readonly printed: string[];
-  readonly complained: string[];
+  readonly errors: string[];
   /** The files passed to `writeNewFile`, which are captured instead of written. */
-  readonly kept: { readonly name: string; readonly text: string }[];
+  readonly newFiles: { readonly name: string; readonly text: string }[];
   nowMs: number;
   interrupt(): void;
   /** Whether any Ctrl-C listener is registered. */
   listening(): boolean;
 }
 
-export function testMachine(options: { liveColumns?: number } = {}): TestMachine {
-  const { readText, prepareFile } = nodeMachine();
+export function testMachine(options: { liveColumns?: number } = {}): TestEnvironment {
+  const { readText, prepareFile } = nodeEnvironment();
   const listeners: (() => void)[] = [];
   return {
     printed: [],
-    complained: [],
-    kept: [],
+    errors: [],
+    newFiles: [],
     nowMs: 0,
     print(text) {
       this.printed.push(text);
     },
-    complain(text) {
-      this.complained.push(text);
+    printError(text) {
+      this.errors.push(text);
     },
-    liveColumns: options.liveColumns ?? null,
+    terminalColumns: options.liveColumns ?? null,
     colour: false,
     cores: 1,
     now() {
@@ -39,8 +39,8 @@ export function testMachine(options: { liveColumns?: number } = {}): TestMachine
     },
     readText,
     prepareFile,
-    keepNew(folder, name, text) {
-      this.kept.push({ name, text });
+    writeNewFile(folder, name, text) {
+      this.newFiles.push({ name, text });
       return `${folder}/${name}`;
     },
     onInterrupt(callback) {

@@ -1,17 +1,17 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { codeOf } from '../../../lab/cli/code-of-results.ts';
+import { exitCodeOf } from '../../../lab/cli/code-of-results.ts';
 import { runProgram } from '../../../lab/cli/program.ts';
 import { passedRun, violatedRun } from '../report/run-results.ts';
 import { temporaryFolder, testMachine } from './test-machine.ts';
 
-async function said(...words: string[]) {
+async function kontiki(...args: string[]) {
   const machine = testMachine();
-  const code = await runProgram(words, machine, () =>
+  const code = await runProgram(args, machine, () =>
     Promise.reject(new Error('this test must not run a scenario')),
   );
-  const lines = machine.complained.join('').trimEnd().split('\n');
+  const lines = machine.errors.join('').trimEnd().split('\n');
   return { code, first: lines[0], last: lines.at(-1) };
 }
 
@@ -38,8 +38,8 @@ it.each([
   ['soak --time 3s', '--time: found "3s", expected 20s to 24h, such as 10m'],
   ['soak --time 25h', '--time: found "25h", expected 20s to 24h, such as 10m'],
   ['soak --seed x', '--seed: found "x", expected a non-negative integer'],
-])('`kontiki %s` reports the invalid option, and runs nothing', async (written, mistake) => {
-  expect(await said(...written.split(' '))).toMatchObject({ code: 2, first: mistake });
+])('`kontiki %s` reports the invalid option, and runs nothing', async (commandLine, problem) => {
+  expect(await kontiki(...commandLine.split(' '))).toMatchObject({ code: 2, first: problem });
 });
 
 it('--replica refuses an unusable build before anything runs', async () => {
@@ -49,7 +49,7 @@ it('--replica refuses an unusable build before anything runs', async () => {
     writeFileSync(join(folder, 'dist/src', part, 'index.js'), '');
   }
   const expected = 'expected a build of Kontiki with its dependencies installed';
-  const run = () => said('run', 'baseline', '--world', 'processes', '--replica', `n2=${folder}`);
+  const run = () => kontiki('run', 'baseline', '--world', 'processes', '--replica', `n2=${folder}`);
   expect((await run()).first).toBe(
     `--replica n2: the build in ${folder} cannot be run (it is another program): ${expected}`,
   );
@@ -64,7 +64,7 @@ it('soak exits with 3 and suggests setting TMPDIR if the temporary directory is 
   const folder = temporaryFolder();
   process.env.TMPDIR = join(folder, 'none');
   try {
-    const { code, first, last } = await said('soak', '--time', '20s');
+    const { code, first, last } = await kontiki('soak', '--time', '20s');
     expect([code, first]).toEqual([3, expect.stringContaining('injecting faults into real processes for')]);
     expect(last).toMatch(
       /^a run needs a folder in .*none \(ENOENT.*\): set TMPDIR to one that can be written$/,
@@ -76,10 +76,16 @@ it('soak exits with 3 and suggests setting TMPDIR if the temporary directory is 
 });
 
 it('the exit code is 4 for a busy machine, but 1 for a violation or an otherwise undecided run', () => {
-  const violation = { checker: 'recovery-within', sentence: 'late', atMs: 1, undecided: true } as const;
+  const violation = {
+    checker: 'recovery-within',
+    message: 'late',
+    sentence: 'late',
+    atMs: 1,
+    undecided: true,
+  } as const;
   const busy = violatedRun({ world: 'processes', violation: { ...violation, withheld: true } });
-  expect(codeOf([passedRun(), busy])).toBe(4);
-  expect(codeOf([busy, violatedRun()])).toBe(1);
+  expect(exitCodeOf([passedRun(), busy])).toBe(4);
+  expect(exitCodeOf([busy, violatedRun()])).toBe(1);
   const idle = { ...violation, withinMs: 5 };
-  expect(codeOf([violatedRun({ world: 'processes', violation: idle })])).toBe(1);
+  expect(exitCodeOf([violatedRun({ world: 'processes', violation: idle })])).toBe(1);
 });

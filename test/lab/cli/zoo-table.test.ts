@@ -5,13 +5,13 @@ const caught = (wallMs: number, faults: number | null = null) => ({
   runs: 7,
   wallMs,
   checker: 'log-matching',
-  sentence: '',
+  message: '',
   faults,
 });
-const away = { runs: 900, wallMs: 60_000, checker: null, sentence: '', faults: null };
+const survived = { runs: 900, wallMs: 60_000, checker: null, message: '', faults: null };
 
 test('the zoo table has a row per mutant and a summary of all campaigns', () => {
-  const first = [caught(1_000, 2), caught(3_000), away];
+  const first = [caught(1_000, 2), caught(3_000), survived];
   expect(zooRow('half-is-a-majority', first)).toBe(
     'half-is-a-majority                2 of 3     7      3.0     60.0       2  log-matching\n',
   );

@@ -1,14 +1,14 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { drawChange, legalPart } from '../../../lab/faults/legal-change.ts';
+import { legalPart, randomChange } from '../../../lab/faults/legal-change.ts';
 import { namedIn } from '../../../lab/faults/membership.ts';
 import { parseScenario } from '../../../lab/scenario/parse.ts';
 import { SimulatedRandom } from '../../../lab/world/simulated/random.ts';
 import { runScenario } from '../../../lab/world/simulated/run-scenario.ts';
-import type { OrderedChange } from '../../../lab/world/world.ts';
+import type { ResolvedChange } from '../../../lab/world/world.ts';
 import { planMembership } from '../../../src/raft/membership/membership-plan.ts';
 
-const nothing: OrderedChange = {
+const emptyChange: ResolvedChange = {
   add: [],
   addLearners: [],
   promote: [],
@@ -30,7 +30,7 @@ const configuration = {
   retired: [],
 };
 /** Returns the voters, learners and retired members that the change results in, each sorted by id. */
-const outcomeOf = (change: OrderedChange) => {
+const outcomeOf = (change: ResolvedChange) => {
   const plan = planOf(change);
   if (!plan.accepted) return plan;
   const { voters, learners, retired } = plan.target;
@@ -43,7 +43,7 @@ const outcomeOf = (change: OrderedChange) => {
   };
 };
 
-const planOf = (change: OrderedChange) =>
+const planOf = (change: ResolvedChange) =>
   planMembership(configuration, {
     ...change,
     add: [
@@ -53,13 +53,13 @@ const planOf = (change: OrderedChange) =>
     replace: change.replace.map(({ id, by }) => ({ id, by: memberOf(by) })),
   });
 
-const anyone = fc.uniqueArray(fc.constantFrom(...membership.machineIds), { maxLength: 3 });
-const anyChange: fc.Arbitrary<OrderedChange> = fc.record({
-  add: anyone,
-  addLearners: anyone,
-  promote: anyone,
-  demote: anyone,
-  remove: anyone,
+const someIds = fc.uniqueArray(fc.constantFrom(...membership.machineIds), { maxLength: 3 });
+const anyChange: fc.Arbitrary<ResolvedChange> = fc.record({
+  add: someIds,
+  addLearners: someIds,
+  promote: someIds,
+  demote: someIds,
+  remove: someIds,
   replace: fc
     .uniqueArray(fc.constantFrom(...membership.machineIds), { minLength: 2, maxLength: 2 })
     .map(([id = '', by = '']) => [{ id, by }]),
@@ -68,11 +68,11 @@ const anyChange: fc.Arbitrary<OrderedChange> = fc.record({
 describe('a membership change in a scenario', () => {
   it('is reduced to a part that the core accepts, with the same result if the core accepts all of it', () => {
     fc.assert(
-      fc.property(anyChange, (wished) => {
-        const legal = legalPart(wished, membership);
+      fc.property(anyChange, (requested) => {
+        const legal = legalPart(requested, membership);
         if (legal !== null) expect(planOf(legal).accepted).toBe(true);
         // The core ignores parts that change nothing, as long as another part changes something.
-        if (planOf(wished).accepted) expect(outcomeOf(legal ?? nothing)).toEqual(outcomeOf(wished));
+        if (planOf(requested).accepted) expect(outcomeOf(legal ?? emptyChange)).toEqual(outcomeOf(requested));
       }),
       { numRuns: 20000 },
     );
@@ -83,18 +83,18 @@ describe('a membership change in a scenario', () => {
     const kinds = new Set<string>();
     for (let times = 0; times < 300; times += 1) {
       const steps = 1 + (times % 3);
-      const change = drawChange(steps, membership, random);
+      const change = randomChange(steps, membership, random);
       expect(legalPart(change, membership)).toEqual(change);
       expect(namedIn(change).length).toBeGreaterThanOrEqual(steps);
       const left = change.demote.length + change.remove.filter((id) => id !== 'n4').length;
       expect(left).toBeLessThanOrEqual(change.add.length + change.promote.length);
       for (const [kind, of] of Object.entries(change)) if (of.length > 0) kinds.add(kind);
     }
-    expect([...kinds].sort()).toEqual([...Object.keys(nothing), 'update'].sort());
+    expect([...kinds].sort()).toEqual([...Object.keys(emptyChange), 'update'].sort());
   });
 
   it('is dropped if it would leave no voters', () => {
-    expect(legalPart({ ...nothing, remove: ['n1', 'n2', 'n3'] }, membership)).toBeNull();
+    expect(legalPart({ ...emptyChange, remove: ['n1', 'n2', 'n3'] }, membership)).toBeNull();
   });
 });
 

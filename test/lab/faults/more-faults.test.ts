@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { expect, it, vi } from 'vitest';
-import { resolveTargets, strike } from '../../../lab/faults/fault.ts';
+import { injectFault, resolveTargets } from '../../../lab/faults/fault.ts';
 import { parseScenario } from '../../../lab/scenario/parse.ts';
 import { CheckedCluster } from '../../../lab/world/simulated/checked-cluster.ts';
 import { runScenario } from '../../../lab/world/simulated/run-scenario.ts';
@@ -40,10 +40,10 @@ it.each([
     '{at: 2s, for: 1s, wipe: {on: n1, joins: true}}',
     /^wipe: n1, to rejoin as a new server$/,
   ],
-])('a cluster survives %s', async (_what, step, said) => {
+])('a cluster survives %s', async (_what, step, description) => {
   const { violation, injections } = await run(`timeline: [${step}]`);
   expect(violation).toBeNull();
-  expect(injections[0]?.what).toMatch(said);
+  expect(injections[0]?.what).toMatch(description);
   expect(injections[0]?.writtenAtMs).toBe(2_000);
 });
 
@@ -59,7 +59,7 @@ timeline: [{at: 1s, for: 7s, network: {on: [n1, n2], from: [n3, n4], latency: 40
   const random = simulation.random.stream('test');
   const targets = resolveTargets(step.fault, cluster, random);
   if (targets === null) throw new Error('the fault has no target');
-  expect(strike(step.fault, targets, cluster, random).what).toBe(
+  expect(injectFault(step.fault, targets, cluster, random).what).toBe(
     'network: latency 400..400 ms between n1, n2 and n3, n4',
   );
   const links = degrade.mock.calls[0]?.[0].map(({ from, to }) => `${from}${to}`);

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { strike } from '../../../lab/faults/fault.ts';
+import { injectFault } from '../../../lab/faults/fault.ts';
 import { parseScenario } from '../../../lab/scenario/parse.ts';
 import type { Fault } from '../../../lab/scenario/scenario.ts';
 import { CheckedCluster } from '../../../lab/world/simulated/checked-cluster.ts';
@@ -19,7 +19,7 @@ async function begin() {
     checked,
     machine,
     inject: (fault: Exclude<Fault, { kind: 'membership' }>) =>
-      strike(fault, { on: ['n2'], from: null }, cluster, random).heal,
+      injectFault(fault, { on: ['n2'], from: null }, cluster, random).heal,
     pass: (ms: number) => checked.runUntil(checked.nowMs + ms, () => false),
   };
 }

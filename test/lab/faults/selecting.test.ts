@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
-import { resolveTargets, strike } from '../../../lab/faults/fault.ts';
+import { injectFault, resolveTargets } from '../../../lab/faults/fault.ts';
 import { describeChange, namedIn } from '../../../lab/faults/membership.ts';
 import { resolveSelector } from '../../../lab/faults/resolve-selector.ts';
-import { resolveWish } from '../../../lab/faults/wish.ts';
+import { resolveChange } from '../../../lab/faults/wish.ts';
 import type { Fault, MembershipWish, PartitionShape, Selector } from '../../../lab/scenario/scenario.ts';
 import { parseSelector } from '../../../lab/scenario/selectors.ts';
 import { SimulatedRandom } from '../../../lab/world/simulated/random.ts';
 import type { Link, World } from '../../../lab/world/world.ts';
 
 const random = SimulatedRandom.fromSeed(1);
-const noWish: MembershipWish = {
+const emptySpec: MembershipWish = {
   add: [],
   addLearners: [],
   promote: [],
@@ -35,8 +35,8 @@ function world(leader: string | null = 'n2'): World & { readonly links: Link[] }
 
 /** A fake world with five voters, led by n1. */
 function five(): World & { readonly links: Link[] } {
-  const there = world('n1');
-  return Object.assign(there, { replicas: there.machineIds });
+  const cluster = world('n1');
+  return Object.assign(cluster, { replicas: cluster.machineIds });
 }
 
 const select = (text: string): Selector => {
@@ -68,55 +68,55 @@ describe('a selector', () => {
 });
 
 describe('a membership change with selectors', () => {
-  const wish: MembershipWish = {
-    ...noWish,
+  const spec: MembershipWish = {
+    ...emptySpec,
     add: ['n5'],
     remove: { kind: 'leader' },
     replace: [{ id: 'n3', by: 'n1' }],
   };
 
   it('resolves every selector to ids', () => {
-    const change = resolveWish(wish, world(), random);
-    expect(change).toEqual({ ...noWish, ...wish, demote: [], remove: ['n2'] });
+    const change = resolveChange(spec, world(), random);
+    expect(change).toEqual({ ...emptySpec, ...spec, demote: [], remove: ['n2'] });
     if (change === null) throw new Error('not resolved');
     expect(namedIn(change)).toEqual(['n5', 'n2', 'n3', 'n1']);
     expect(describeChange(change)).toBe('add n5; remove n2; replace n3 by n1');
   });
 
   it('waits for a leader only if it refers to the leader', () => {
-    expect(resolveWish(wish, world(null), random)).toBeNull();
-    expect(resolveWish({ ...noWish, add: ['n5'] }, world(null), random)).not.toBeNull();
+    expect(resolveChange(spec, world(null), random)).toBeNull();
+    expect(resolveChange({ ...emptySpec, add: ['n5'] }, world(null), random)).not.toBeNull();
   });
 });
 
 describe('a partition', () => {
-  const cutOff = (shape: PartitionShape, there = world()): string => {
+  const cutOff = (shape: PartitionShape, cluster = world()): string => {
     const fault = { kind: 'partition', ...shape } satisfies Fault;
-    const targets = resolveTargets(fault, there, random);
+    const targets = resolveTargets(fault, cluster, random);
     if (targets === null) throw new Error('not resolved');
-    return strike(fault, targets, there, random).what;
+    return injectFault(fault, targets, cluster, random).what;
   };
   const pairs = (links: readonly Link[]): string[] => links.map(({ from, to }) => `${from}>${to}`).sort();
   const leader = { kind: 'leader' } as const;
 
   it('also cuts the links to machines that are not members', () => {
-    const there = world();
-    const what = cutOff({ shape: 'cut-off', on: leader, from: null, direction: 'outgoing' }, there);
+    const cluster = world();
+    const what = cutOff({ shape: 'cut-off', on: leader, from: null, direction: 'outgoing' }, cluster);
     expect(what).toBe('partition: n2 cut off from n3, n4, outgoing only');
-    expect(pairs(there.links)).toEqual(['n2>n1', 'n2>n3', 'n2>n4', 'n2>n5']);
+    expect(pairs(cluster.links)).toEqual(['n2>n1', 'n2>n3', 'n2>n4', 'n2>n5']);
   });
 
   it('can cut a single direction between two replicas, and nothing else', () => {
-    const there = world();
-    const what = cutOff({ shape: 'cut-off', on: leader, from: select('n4'), direction: 'outgoing' }, there);
+    const cluster = world();
+    const what = cutOff({ shape: 'cut-off', on: leader, from: select('n4'), direction: 'outgoing' }, cluster);
     expect(what).toBe('partition: n2 cut off from n4, outgoing only');
-    expect(pairs(there.links)).toEqual(['n2>n4']);
+    expect(pairs(cluster.links)).toEqual(['n2>n4']);
   });
 
   it('does not cut a replica off from itself', () => {
-    const there = world();
-    cutOff({ shape: 'cut-off', on: leader, from: select('all'), direction: 'both' }, there);
-    expect(pairs(there.links)).toEqual(['n2>n3', 'n2>n4', 'n3>n2', 'n4>n2']);
+    const cluster = world();
+    cutOff({ shape: 'cut-off', on: leader, from: select('all'), direction: 'both' }, cluster);
+    expect(pairs(cluster.links)).toEqual(['n2>n3', 'n2>n4', 'n3>n2', 'n4>n2']);
   });
 
   it('waits for a leader if either side refers to the leader', () => {
@@ -130,13 +130,17 @@ describe('a partition', () => {
   });
 
   it('can be a bridge: two halves, and one replica that reaches both', () => {
-    const there = five();
-    const what = cutOff({ shape: 'bridge', on: select('n3') }, there);
+    const cluster = five();
+    const what = cutOff({ shape: 'bridge', on: select('n3') }, cluster);
     expect(what).toMatch(/^partition: a bridge, n\d, n\d \| n3 \| n\d, n\d$/);
-    expect(there.links).toHaveLength(8);
-    const seen = there.replicas.map((id) => `${id}:${there.links.filter(({ from }) => from === id).length}`);
+    expect(cluster.links).toHaveLength(8);
+    const seen = cluster.replicas.map(
+      (id) => `${id}:${cluster.links.filter(({ from }) => from === id).length}`,
+    );
     expect(seen).toEqual(['n1:2', 'n2:2', 'n3:0', 'n4:2', 'n5:2']);
-    expect(pairs(there.links.map(({ from, to }) => ({ from: to, to: from })))).toEqual(pairs(there.links));
+    expect(pairs(cluster.links.map(({ from, to }) => ({ from: to, to: from })))).toEqual(
+      pairs(cluster.links),
+    );
   });
 
   it('chooses the halves of a bridge at random', () => {
@@ -145,12 +149,12 @@ describe('a partition', () => {
   });
 
   it('can be a ring, in which each replica reaches only its two neighbours', () => {
-    const there = five();
-    expect(cutOff({ shape: 'ring', on: select('all') }, there)).toBe(
+    const cluster = five();
+    expect(cutOff({ shape: 'ring', on: select('all') }, cluster)).toBe(
       'partition: a ring, n1 - n2 - n3 - n4 - n5 -',
     );
     const apart = ['n1>n3', 'n1>n4', 'n2>n4', 'n2>n5', 'n3>n5'];
     const back = apart.map((pair) => pair.split('>').reverse().join('>'));
-    expect(pairs(there.links)).toEqual([...apart, ...back].sort());
+    expect(pairs(cluster.links)).toEqual([...apart, ...back].sort());
   });
 });

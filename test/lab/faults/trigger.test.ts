@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import type { WorldObservation } from '../../../lab/checkers/checker.ts';
-import { about } from '../../../lab/faults/trigger.ts';
+import { bindTriggerReplica } from '../../../lab/faults/trigger.ts';
 import { parseScenario } from '../../../lab/scenario/parse.ts';
 import { runScenario } from '../../../lab/world/simulated/run-scenario.ts';
 
@@ -36,10 +36,10 @@ it('a fault triggered by leader-elected partitions the new leader at the moment 
       '  - {at: 1s, for: 500ms, when: leader-elected, partition: it}\n',
   );
   expect(violation).toBeNull();
-  const struck = injections.filter(({ what }) => what.startsWith('partition'));
-  expect(struck).toHaveLength(1);
-  expect(struck[0]?.on).toEqual([leaders[1]?.replica]);
-  expect(struck[0]?.atMs).toBe(leaders[1]?.atMs);
+  const partitions = injections.filter(({ what }) => what.startsWith('partition'));
+  expect(partitions).toHaveLength(1);
+  expect(partitions[0]?.on).toEqual([leaders[1]?.replica]);
+  expect(partitions[0]?.atMs).toBe(leaders[1]?.atMs);
 });
 
 it('a fault whose trigger never occurs is reported, and the run finishes without it', async () => {
@@ -48,7 +48,7 @@ it('a fault whose trigger never occurs is reported, and the run finishes without
   );
   expect(violation).toMatchObject({
     undecided: true,
-    sentence: expect.stringMatching(/the fault on line 4 was never injected: log-truncated did not happen$/),
+    message: expect.stringMatching(/the fault on line 4 was never injected: log-truncated did not happen$/),
   });
   expect(injections).toEqual([]);
   expect(operations.acknowledged).toBeGreaterThan(100);
@@ -66,8 +66,12 @@ it('the selector `it` is replaced by the triggering replica in every field that 
     direction: 'both',
   } as const;
   const n2 = { kind: 'ids', ids: ['n2'] } as const;
-  expect(about(fault, 'n2')).toEqual({ ...fault, on: n2 });
-  expect(about({ ...fault, on: fault.from, from: it }, 'n2')).toEqual({ ...fault, on: fault.from, from: n2 });
+  expect(bindTriggerReplica(fault, 'n2')).toEqual({ ...fault, on: n2 });
+  expect(bindTriggerReplica({ ...fault, on: fault.from, from: it }, 'n2')).toEqual({
+    ...fault,
+    on: fault.from,
+    from: n2,
+  });
   const change = {
     kind: 'membership',
     add: [],
@@ -78,6 +82,6 @@ it('the selector `it` is replaced by the triggering replica in every field that 
     remove: null,
   } as const;
   for (const field of ['demote', 'remove', 'update']) {
-    expect(about({ ...change, [field]: it }, 'n2')).toEqual({ ...change, [field]: n2 });
+    expect(bindTriggerReplica({ ...change, [field]: it }, 'n2')).toEqual({ ...change, [field]: n2 });
   }
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { bearable } from '../../../lab/fuzz/bearable.ts';
+import { restrictToFaultModel } from '../../../lab/fuzz/bearable.ts';
 import { bucketOf } from '../../../lab/fuzz/bucket.ts';
 import { runCampaign } from '../../../lab/fuzz/campaign.ts';
 import {
@@ -9,33 +9,35 @@ import {
   type StepDocument,
   toYaml,
 } from '../../../lab/fuzz/candidate.ts';
-import { type Crew, soloCrew } from '../../../lab/fuzz/crew.ts';
-import { drawDocument } from '../../../lab/fuzz/draw-document.ts';
-import { foundFile } from '../../../lab/fuzz/found-file.ts';
+import { inlinePool, type WorkerPool } from '../../../lab/fuzz/crew.ts';
+import { generateScenario } from '../../../lab/fuzz/draw-document.ts';
+import { counterexampleFile } from '../../../lab/fuzz/found-file.ts';
 import { mutate } from '../../../lab/fuzz/mutate.ts';
 import { readDocument } from '../../../lab/fuzz/read-document.ts';
 import { shrink } from '../../../lab/fuzz/shrink.ts';
-import type { TryOutcome, TryRequest } from '../../../lab/fuzz/try-candidate.ts';
+import type { CandidateOutcome, CandidateRequest } from '../../../lab/fuzz/try-candidate.ts';
 import { parseScenario } from '../../../lab/scenario/parse.ts';
 import { SimulatedRandom } from '../../../lab/world/simulated/random.ts';
 
-const violation = { checker: 'log-matching', sentence: 'n1 and n3 differ at entry 12', atMs: 5 };
-const nothing = { pictures: [], violation: null, virtualMs: 1, struck: [] };
+const violation = { checker: 'log-matching', message: 'n1 and n3 differ at entry 12', atMs: 5 };
+const passingOutcome = { signatures: [], violation: null, virtualMs: 1, injected: [] };
 
 /** Returns a worker pool that runs nothing, and reports a violation whenever `fails` returns true. */
-function crewOf(fails: (scenario: string, seed: number) => boolean): Crew & { readonly asked: TryRequest[] } {
-  const asked: TryRequest[] = [];
+function fakePool(
+  fails: (scenario: string, seed: number) => boolean,
+): WorkerPool & { readonly asked: CandidateRequest[] } {
+  const asked: CandidateRequest[] = [];
   return {
     asked,
-    async tryAll(requests, isEnough = () => false) {
-      const outcomes: TryOutcome[] = [];
+    async runAll(requests, shouldStop = () => false) {
+      const outcomes: CandidateOutcome[] = [];
       for (const request of requests) {
         asked.push(request);
         const outcome = fails(JSON.stringify(request.scenario), request.seed)
-          ? { ...nothing, violation }
-          : nothing;
+          ? { ...passingOutcome, violation }
+          : passingOutcome;
         outcomes.push(outcome);
-        if (isEnough(outcome)) break;
+        if (shouldStop(outcome)) break;
       }
       return outcomes;
     },
@@ -47,41 +49,41 @@ describe('a fuzzer worker pool', () => {
   it('starts no more runs once the stop condition is met', async () => {
     const scenario = parseScenario({ text: 'duration: 1s', file: 'short.yaml' });
     const requests = [1, 2, 3].map((seed) => ({ scenario, seed }));
-    expect(await soloCrew.tryAll(requests, () => true)).toHaveLength(1);
-    expect(await soloCrew.tryAll(requests)).toHaveLength(3);
+    expect(await inlinePool.runAll(requests, () => true)).toHaveLength(1);
+    expect(await inlinePool.runAll(requests)).toHaveLength(3);
   });
 });
 
 describe('randomly generated scenarios', () => {
   it('are valid in over 90% of cases, and their mutations in over 80%', () => {
     const random = SimulatedRandom.fromSeed(1);
-    let drawn = 0;
-    let grown = 0;
-    let last: Candidate = { document: drawDocument(random), seed: 1 };
+    let generated = 0;
+    let validMutations = 0;
+    let last: Candidate = { document: generateScenario(random), seed: 1 };
     for (let count = 0; count < 300; count += 1) {
-      const document = drawDocument(random);
-      if (readDocument(document) !== null) drawn += 1;
-      const mutant = mutate(random, last, document);
-      if (readDocument(mutant.document) !== null) grown += 1;
+      const document = generateScenario(random);
+      if (readDocument(document) !== null) generated += 1;
+      const mutated = mutate(random, last, document);
+      if (readDocument(mutated.document) !== null) validMutations += 1;
       last =
-        readDocument(mutant.document) !== null && mutant.document.timeline.length < 12
-          ? mutant
+        readDocument(mutated.document) !== null && mutated.document.timeline.length < 12
+          ? mutated
           : { document, seed: 1 };
     }
-    expect(drawn).toBeGreaterThan(270);
-    expect(grown).toBeGreaterThan(240);
+    expect(generated).toBeGreaterThan(270);
+    expect(validMutations).toBeGreaterThan(240);
   });
 
   it('parse the same in memory as from their YAML files', () => {
     const random = SimulatedRandom.fromSeed(2);
     let compared = 0;
     for (let count = 0; count < 50; count += 1) {
-      const document = drawDocument(random);
+      const document = generateScenario(random);
       const read = readDocument(document);
       if (read === null) continue;
-      const ofFile = parseScenario({ text: toYaml(document), file: 'fuzz' });
-      const timeline = ofFile.timeline.map((step, at) => ({ ...step, line: read.timeline[at]?.line }));
-      expect(read).toEqual({ ...ofFile, timeline });
+      const fromFile = parseScenario({ text: toYaml(document), file: 'fuzz' });
+      const timeline = fromFile.timeline.map((step, at) => ({ ...step, line: read.timeline[at]?.line }));
+      expect(read).toEqual({ ...fromFile, timeline });
       compared += 1;
     }
     expect(compared).toBeGreaterThan(40);
@@ -95,9 +97,11 @@ describe('randomly generated scenarios', () => {
       step({ wipe: 'one follower' }),
       step({ clock: { on: 'n1', offset: '-3s' } }),
     ];
-    const document = { ...drawDocument(SimulatedRandom.fromSeed(1)), timeline };
+    const document = { ...generateScenario(SimulatedRandom.fromSeed(1)), timeline };
     const faultsOf = (cluster: Settings) =>
-      bearable({ ...document, cluster: { ...cluster, replicas: 3 } }).timeline.map(({ fault }) => fault);
+      restrictToFaultModel({ ...document, cluster: { ...cluster, replicas: 3 } }).timeline.map(
+        ({ fault }) => fault,
+      );
     expect(faultsOf({})).toEqual([timeline[0]?.fault, timeline[1]?.fault, timeline[3]?.fault]);
     // With lease reads, clock rates must stay within the configured drift.
     expect(faultsOf({ 'clock-drift': '20%' })).toEqual([
@@ -115,30 +119,30 @@ describe('randomly generated scenarios', () => {
     const hang = step({ disk: { on: 'leader', hang: true } });
     const wipe = step({ wipe: 'leader' });
     const demote = { at: 5, fault: { membership: { demote: '2 followers' } } };
-    const drawn = drawDocument(SimulatedRandom.fromSeed(1));
-    const left = (cluster: Settings, ...timeline: StepDocument[]) =>
-      bearable({ ...drawn, cluster: { ...cluster, replicas: 5 }, timeline }).timeline;
+    const generated = generateScenario(SimulatedRandom.fromSeed(1));
+    const keptFaults = (cluster: Settings, ...timeline: StepDocument[]) =>
+      restrictToFaultModel({ ...generated, cluster: { ...cluster, replicas: 5 }, timeline }).timeline;
     // With lease reads, only the first kind is kept: clock jumps or pauses.
-    expect(left({ 'clock-drift': '20%' }, jump, pause, jump)).toEqual([jump, jump]);
-    expect(left({ 'clock-drift': '20%' }, pause, jump)).toEqual([pause]);
-    expect(left({}, pause, jump)).toEqual([pause, jump]);
+    expect(keptFaults({ 'clock-drift': '20%' }, jump, pause, jump)).toEqual([jump, jump]);
+    expect(keptFaults({ 'clock-drift': '20%' }, pause, jump)).toEqual([pause]);
+    expect(keptFaults({}, pause, jump)).toEqual([pause, jump]);
     // A jump this small may go undetected.
-    const little = step({ clock: { on: 'n1', offset: '-253ms' } });
-    expect(left({ 'clock-drift': '20%' }, little, jump)).toEqual([jump]);
-    expect(left({}, little)).toEqual([little]);
-    expect(left({}, link, hang)).toEqual([hang]);
-    expect(left({}, link, pause)).toEqual([link, pause]);
-    expect(left({}, wipe, demote)).toEqual([demote]);
+    const smallJump = step({ clock: { on: 'n1', offset: '-253ms' } });
+    expect(keptFaults({ 'clock-drift': '20%' }, smallJump, jump)).toEqual([jump]);
+    expect(keptFaults({}, smallJump)).toEqual([smallJump]);
+    expect(keptFaults({}, link, hang)).toEqual([hang]);
+    expect(keptFaults({}, link, pause)).toEqual([link, pause]);
+    expect(keptFaults({}, wipe, demote)).toEqual([demote]);
     const late = (latency: string) => step({ network: { on: 'all', latency } });
-    expect(left({}, wipe, late('10ms..1500ms'))).toEqual([late('10ms..1500ms')]);
-    expect(left({}, wipe, late('50ms..500ms'))).toEqual([wipe, late('50ms..500ms')]);
+    expect(keptFaults({}, wipe, late('10ms..1500ms'))).toEqual([late('10ms..1500ms')]);
+    expect(keptFaults({}, wipe, late('50ms..500ms'))).toEqual([wipe, late('50ms..500ms')]);
   });
 
   it('get a higher operation rate when clocks jump and leases are used', () => {
-    const drawn = drawDocument(SimulatedRandom.fromSeed(1));
+    const generated = generateScenario(SimulatedRandom.fromSeed(1));
     const asked = (cluster: Settings, offset: string) =>
-      bearable({
-        ...drawn,
+      restrictToFaultModel({
+        ...generated,
         workload: { 'operations-per-second': 5 },
         cluster: { ...cluster, replicas: 3 },
         timeline: [{ at: 5, for: 1_000, fault: { clock: { on: 'n1', offset } } }],
@@ -148,9 +152,9 @@ describe('randomly generated scenarios', () => {
   });
 
   it('with external clients have so few spares that an original member always remains', () => {
-    const drawn = drawDocument(SimulatedRandom.fromSeed(1));
+    const generated = generateScenario(SimulatedRandom.fromSeed(1));
     const sparesOf = (replicas: number, workload: Settings) =>
-      bearable({ ...drawn, workload, cluster: { replicas, spares: 4 } }).cluster.spares;
+      restrictToFaultModel({ ...generated, workload, cluster: { replicas, spares: 4 } }).cluster.spares;
     expect([2, 3, 4, 5].map((replicas) => sparesOf(replicas, { outside: 'all' }))).toEqual([1, 2, 1, 0]);
     expect(sparesOf(3, {})).toBe(4);
   });
@@ -161,49 +165,55 @@ describe('randomly generated scenarios', () => {
       { at: 5, fault: { disk: { on: 'n1', fail: 'read' } } },
       { at: 5, fault: { every: '900ms', times: 3, 'state-machine': { on: 'all', throw: 1 } } },
     ];
-    const { expect: owed } = bearable({ ...drawDocument(SimulatedRandom.fromSeed(1)), timeline });
-    expect(owed['recovery-within']).toBe('110s');
+    const { expect: deadlines } = restrictToFaultModel({
+      ...generateScenario(SimulatedRandom.fromSeed(1)),
+      timeline,
+    });
+    expect(deadlines['recovery-within']).toBe('110s');
     const changed = [...timeline, { at: 5, fault: { membership: { add: 'n4' } } }];
-    const slower = bearable({ ...drawDocument(SimulatedRandom.fromSeed(1)), timeline: changed });
+    const slower = restrictToFaultModel({
+      ...generateScenario(SimulatedRandom.fromSeed(1)),
+      timeline: changed,
+    });
     expect(slower.expect['membership-within']).toBe('140s');
   });
 
   it('are the same for the same campaign seed, including mutated ones', async () => {
-    const tried = async (guided: boolean) => {
-      const requests: TryRequest[] = [];
-      const crew: Crew = {
-        async tryAll(round) {
+    const requestsOf = async (guided: boolean) => {
+      const requests: CandidateRequest[] = [];
+      const pool: WorkerPool = {
+        async runAll(round) {
           requests.push(...round);
           // About every eighth run reports a new coverage signature.
           return round.map(({ seed }) => ({
-            ...nothing,
-            pictures: [seed % 8 === 0 ? `${seed}` : 'already seen'],
+            ...passingOutcome,
+            signatures: [seed % 8 === 0 ? `${seed}` : 'already seen'],
           }));
         },
         close: () => Promise.resolve(),
       };
-      await runCampaign({ crew, seed: 5, guided, runsMax: 150, isOver: () => false });
+      await runCampaign({ pool, seed: 5, guided, runsMax: 150, shouldStop: () => false });
       return requests;
     };
-    const guided = await tried(true);
+    const guided = await requestsOf(true);
     expect(guided).toHaveLength(150);
-    expect(await tried(true)).toEqual(guided);
+    expect(await requestsOf(true)).toEqual(guided);
     // A mutated scenario usually keeps the seed of its parent.
-    const seedsOf = (requests: readonly TryRequest[]): number =>
+    const seedsOf = (requests: readonly CandidateRequest[]): number =>
       new Set(requests.map(({ seed }) => seed)).size;
     expect(seedsOf(guided)).toBeLessThan(140);
-    expect(seedsOf(await tried(false))).toBe(150);
+    expect(seedsOf(await requestsOf(false))).toBe(150);
   });
 });
 
 describe('a violation found by the fuzzer', () => {
   it('falls into the same bucket regardless of the names and numbers in its message', () => {
-    const other = { ...violation, sentence: 'n2 and n4 differ at entry 7,001' };
+    const other = { ...violation, message: 'n2 and n4 differ at entry 7,001' };
     expect(bucketOf(other)).toBe(bucketOf(violation));
-    const founded = (id: string) => bucketOf({ ...other, sentence: `n2 bootstrapped cluster ${id}` });
-    expect(founded('07cfaea910d79423')).toBe(founded('f50605f64168a228'));
+    const bootstrapped = (id: string) => bucketOf({ ...other, message: `n2 bootstrapped cluster ${id}` });
+    expect(bootstrapped('07cfaea910d79423')).toBe(bootstrapped('f50605f64168a228'));
     expect(bucketOf({ ...other, checker: 'monotone' })).not.toBe(bucketOf(violation));
-    expect(bucketOf({ ...other, sentence: 'n2 lost entry 7' })).not.toBe(bucketOf(violation));
+    expect(bucketOf({ ...other, message: 'n2 lost entry 7' })).not.toBe(bucketOf(violation));
   });
 
   it('is shrunk to a minimal scenario, with a different seed if necessary', async () => {
@@ -223,12 +233,12 @@ describe('a violation found by the fuzzer', () => {
       expect: { 'recovery-within': '30s' },
     };
     // Without the pause, the scenario fails only with seed 3.
-    const crew = crewOf(
+    const pool = fakePool(
       (text, seed) =>
         text.includes('"crash","on":{"kind":"leader"}') && (text.includes('"pause"') || seed === 3),
     );
-    const smallest = await shrink(crew, { candidate: { document, seed: 99 }, violation }, () => true);
-    expect(smallest.runs).toBe(crew.asked.length);
+    const smallest = await shrink(pool, { candidate: { document, seed: 99 }, violation }, () => true);
+    expect(smallest.runs).toBe(pool.asked.length);
     expect(smallest.candidate).toEqual({
       seed: 3,
       document: {
@@ -240,10 +250,10 @@ describe('a violation found by the fuzzer', () => {
         timeline: [{ at: 1_000, for: 500, fault: { crash: 'leader' } }],
       },
     });
-    const text = foundFile(smallest, {
+    const text = counterexampleFile(smallest, {
       name: 'log-matching-3',
       schema: '../schema/scenario.schema.json',
-      repeats: { failed: 4, seeds: 20 },
+      failureRate: { failed: 4, seeds: 20 },
     });
     expect(text).toContain('$schema=../schema/scenario.schema.json');
     expect(text).toContain('# n1 and n3 differ at entry 12');
@@ -253,9 +263,9 @@ describe('a violation found by the fuzzer', () => {
   });
 
   it('is reported once per bucket, with the smallest scenario that showed it', async () => {
-    const crew = crewOf((text) => text.includes('crash'));
-    const { found } = await runCampaign({ crew, seed: 1, isOver: ({ runs }) => runs >= 320 });
-    const [only, ...others] = found.values();
+    const pool = fakePool((text) => text.includes('crash'));
+    const { findings } = await runCampaign({ pool, seed: 1, shouldStop: ({ runs }) => runs >= 320 });
+    const [only, ...others] = findings.values();
     expect(others).toEqual([]);
     expect(only?.times).toBeGreaterThan(10);
     expect(only?.candidate.document.timeline.length).toBe(1);

@@ -10,14 +10,14 @@ it.each(seeds)(
     const leaderships = world.cluster.leaderships.length;
     await world.for(1_000);
 
-    world.cluster.startDouble({ name: 'n2-copy', of: 'n2', disk, flags: allThree });
+    world.cluster.startDuplicate({ name: 'n2-copy', of: 'n2', disk, flags: allThree });
     await world.until('the copy asks to join', () =>
       world.newcomers.some(({ address }) => address === 'n2-copy'),
     );
     await world.for(5_000);
     const leader = world.cluster.leader();
-    const told = world.newcomers.filter(({ by, address }) => by === leader && address === 'n2-copy');
-    expect(told).toMatchObject([
+    const reported = world.newcomers.filter(({ by, address }) => by === leader && address === 'n2-copy');
+    expect(reported).toMatchObject([
       {
         member: { id: 'n2', incarnation: before.incarnation },
         address: 'n2-copy',
@@ -34,7 +34,7 @@ it.each(seeds)(
       incarnation: before.incarnation,
       boot: before.boot,
     });
-    expect(world.listed('n2')).toBe(before.incarnation);
+    expect(world.listedIncarnation('n2')).toBe(before.incarnation);
     expect(world.cluster.leaderships).toHaveLength(leaderships);
 
     world.cluster.crash('n2-copy', { power: false });

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { IdentityWorld, seeds } from './identity-world.ts';
 
-const aroundFirst = ['n2', 'n3'].flatMap((other) => [
+const linksOfFirst = ['n2', 'n3'].flatMap((other) => [
   { from: 'n1', to: other },
   { from: other, to: 'n1' },
 ]);
@@ -11,7 +11,7 @@ it.each(seeds)(
   async (seed) => {
     const world = await new IdentityWorld(seed).begin();
     const before = world.status('n1');
-    const mend = world.cluster.cut(aroundFirst);
+    const heal = world.cluster.cut(linksOfFirst);
     world.cluster.wipe('n1');
     world.cluster.restart('n1');
     await world.until('the others have a leader', () => ['n2', 'n3'].includes(world.cluster.leader() ?? ''));
@@ -22,8 +22,11 @@ it.each(seeds)(
       bootstrap: { unanswered: ['n2', 'n3'], notEmpty: [] },
     });
 
-    mend();
-    await world.until('n1 is a member again', () => world.listed('n1') === world.status('n1').incarnation);
+    heal();
+    await world.until(
+      'n1 is a member again',
+      () => world.listedIncarnation('n1') === world.status('n1').incarnation,
+    );
     expect(world.status('n1').incarnation).not.toBe(before.incarnation);
     expect(world.leaderStatus().configuration.retired).toContainEqual({
       id: 'n1',
@@ -44,7 +47,10 @@ it.each(seeds)(
     expect(world.status('n1')).toMatchObject({ clusterId: null, bootstrap: { unanswered: ['n2', 'n3'] } });
     for (const id of ['n2', 'n3']) world.cluster.restart(id);
     await world.until('a leader', () => world.cluster.leader() !== null);
-    await world.until('n1 is a member again', () => world.listed('n1') === world.status('n1').incarnation);
+    await world.until(
+      'n1 is a member again',
+      () => world.listedIncarnation('n1') === world.status('n1').incarnation,
+    );
     await world.end();
   },
 );

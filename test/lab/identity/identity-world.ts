@@ -10,10 +10,10 @@ import type { NodeId } from '../../../src/raft/identity.ts';
 import type { JoinOutcome } from '../../../src/raft/message.ts';
 
 /** Snapshots are frequent and small, so that a replica that rejoins usually needs one. */
-const scenario = (founders: number): string => `
+const scenario = (initialMembers: number): string => `
 name: identity
 duration: 1m
-cluster: {replicas: ${founders}, spares: ${3 - founders}, snapshots: {entries: 40, keep-entries: 10, chunk: 512B}}
+cluster: {replicas: ${initialMembers}, spares: ${3 - initialMembers}, snapshots: {entries: 40, keep-entries: 10, chunk: 512B}}
 workload: {clients: 3, operations-per-second: 30}
 `;
 
@@ -33,9 +33,9 @@ export class IdentityWorld {
   readonly clusterIds = new Set<string>();
 
   /** @param initialMembers - How many of the three machines bootstrap the cluster. The others are spares. */
-  constructor(seed: number, founders = 3) {
+  constructor(seed: number, initialMembers = 3) {
     this.checked = new CheckedCluster({
-      scenario: parseScenario({ text: scenario(founders), file: 'identity.yaml' }),
+      scenario: parseScenario({ text: scenario(initialMembers), file: 'identity.yaml' }),
       seed,
       observe: (world) => this.#observe(world),
     });
@@ -56,13 +56,13 @@ export class IdentityWorld {
 
   async for(ms: number): Promise<void> {
     await this.checked.runUntil(this.checked.nowMs + ms, () => false);
-    this.#requireSound();
+    this.#expectNoViolation();
   }
 
   /** Runs until the condition holds, and fails the test if that takes longer than `withinMs`. */
   async until(what: string, when: () => boolean, withinMs = 20_000): Promise<void> {
     await this.checked.runUntil(this.checked.nowMs + withinMs, when);
-    this.#requireSound();
+    this.#expectNoViolation();
     expect(when(), `${what} within ${withinMs} ms`).toBe(true);
   }
 
@@ -82,7 +82,7 @@ export class IdentityWorld {
    * Returns the incarnation with which the leader lists this id as a voter. Returns null if it is not a voter
    * or the configuration is joint.
    */
-  listed(id: NodeId): string | null {
+  listedIncarnation(id: NodeId): string | null {
     const { voters, outgoing } = this.leaderStatus().configuration;
     if (outgoing.length > 0) return null;
     return voters.find((voter) => voter.id === id)?.incarnation ?? null;
@@ -114,11 +114,11 @@ export class IdentityWorld {
     await this.until('the last operation to end', () => drained);
     await this.until('agreement', () => allAgree(this.cluster));
     expect(this.checked.finish()).toBe(null);
-    this.#requireSound();
+    this.#expectNoViolation();
     expect(this.clusterIds.size).toBe(1);
   }
 
-  #requireSound(): void {
+  #expectNoViolation(): void {
     const { checked } = this;
     expect(checked.violation, checked.lastSteps().join('\n')).toBe(null);
   }

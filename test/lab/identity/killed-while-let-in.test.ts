@@ -9,9 +9,9 @@ describe('the only initial member is wiped, and is killed while rejoining, just 
     async (seed) => {
       const world = await new IdentityWorld(seed, 1).begin();
       const { cluster } = world;
-      const ordered = { add: others, addLearners: [], promote: [], demote: [], remove: [], replace: [] };
+      const change = { add: others, addLearners: [], promote: [], demote: [], remove: [], replace: [] };
       let isDone = false;
-      cluster.changeMembership(ordered, () => {
+      cluster.changeMembership(change, () => {
         isDone = true;
       });
       await world.until('the other members are added', () => isDone);
@@ -26,7 +26,7 @@ describe('the only initial member is wiped, and is killed while rejoining, just 
       cluster.crash('n1', { power: false });
       heal();
 
-      const join = cluster.cut(
+      const healPartition = cluster.cut(
         others.flatMap((id) => [
           { from: 'n1', to: id },
           { from: id, to: 'n1' },
@@ -36,8 +36,11 @@ describe('the only initial member is wiped, and is killed while rejoining, just 
       await world.for(5_000);
       expect(world.status('n1')).toMatchObject({ role: 'follower', term: 0, lastIndex: 0 });
       expect([...world.clusterIds]).toEqual([world.status('n1').clusterId]);
-      join();
-      await world.until('n1 is a member again', () => world.listed('n1') === world.status('n1').incarnation);
+      healPartition();
+      await world.until(
+        'n1 is a member again',
+        () => world.listedIncarnation('n1') === world.status('n1').incarnation,
+      );
       await world.end();
     },
   );

@@ -33,7 +33,10 @@ it.each(seeds)(
     await world.until('n2 is back', () => world.cluster.machine('n2').node !== null);
     expect(world.status('n2')).toMatchObject({ clusterId: null, lastIndex: 0 });
     expect(world.status('n2').incarnation).not.toBe(before.incarnation);
-    await world.until('n2 is a member again', () => world.listed('n2') === world.status('n2').incarnation);
+    await world.until(
+      'n2 is a member again',
+      () => world.listedIncarnation('n2') === world.status('n2').incarnation,
+    );
     expect(world.leaderStatus().configuration.retired).toContainEqual({
       id: 'n2',
       incarnation: before.incarnation,

@@ -10,7 +10,7 @@ it.each(seeds.flatMap((seed) => [[seed, 'n2'] as const, [seed, 'n1'] as const]))
     // A duplicate of the leader is redirected to its own id, because only the leader can admit it.
     const refusal = world.cluster.leader() === id ? 'ask-leader' : 'member-is-alive';
 
-    world.cluster.startDouble({ name: 'stray', of: id, disk: null, flags: allThree });
+    world.cluster.startDuplicate({ name: 'stray', of: id, disk: null, flags: allThree });
     await world.until('the stray is answered', () => world.answersTo('stray').includes(refusal));
     await world.for(5_000);
     expect(['ask-leader', 'member-is-alive']).toEqual(
@@ -19,14 +19,16 @@ it.each(seeds.flatMap((seed) => [[seed, 'n2'] as const, [seed, 'n1'] as const]))
     const stray = world.status('stray');
     expect(stray).toMatchObject({ clusterId: null, lastIndex: 0 });
     expect(stray.incarnation).not.toBe(before.incarnation);
-    const told = world.newcomers.filter(({ address, answer }) => address === 'stray' && answer === refusal);
-    expect(told.length).toBeGreaterThan(0);
+    const reported = world.newcomers.filter(
+      ({ address, answer }) => address === 'stray' && answer === refusal,
+    );
+    expect(reported.length).toBeGreaterThan(0);
     expect(world.status(id)).toMatchObject({
       state: 'running',
       incarnation: before.incarnation,
       boot: before.boot,
     });
-    expect(world.listed(id)).toBe(before.incarnation);
+    expect(world.listedIncarnation(id)).toBe(before.incarnation);
     expect(world.cluster.leaderships).toHaveLength(leaderships);
 
     world.cluster.crash('stray', { power: false });
@@ -39,14 +41,14 @@ it.each(seeds)('a stray process is still refused after the leader has changed (s
   const leader = world.cluster.leader() ?? '';
   const id = ['n1', 'n2', 'n3'].find((one) => one !== leader) ?? '';
   const before = world.status(id);
-  world.cluster.startDouble({ name: 'stray', of: id, disk: null, flags: allThree });
+  world.cluster.startDuplicate({ name: 'stray', of: id, disk: null, flags: allThree });
   await world.until('the stray is answered', () => world.answersTo('stray').includes('member-is-alive'));
   world.cluster.crash(leader, { power: false });
   await world.until('another leader', () => ![null, leader].includes(world.cluster.leader()));
   await world.for(3_000);
   world.cluster.restart(leader);
   await world.for(3_000);
-  expect(world.listed(id)).toBe(before.incarnation);
+  expect(world.listedIncarnation(id)).toBe(before.incarnation);
   expect(world.answersTo('stray')).not.toContain('replacing');
   world.cluster.crash('stray', { power: false });
   await world.end();

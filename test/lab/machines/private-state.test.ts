@@ -180,9 +180,9 @@ describe('when only queries reveal the state, underFaults reports', () => {
       'time-or-chance',
       /the result of query\(\) differs .* calls Math\.random\(\), at .*private-state\.test\.ts:\d+/,
     ],
-  ])('%s', async (_what, stateMachine, kind, sentence) => {
+  ])('%s', async (_what, stateMachine, kind, pattern) => {
     const failure = await failureOf(stateMachine);
-    expect(failure.message).toMatch(sentence);
+    expect(failure.message).toMatch(pattern);
     expect(failure.kind).toBe(kind);
   });
 

@@ -7,13 +7,13 @@ import { CommandRefused } from '../../../src/index.ts';
 /**
  * The inventory's interface with loose result types, because the buggy subclasses below return other values.
  */
-interface Loose extends Pick<Sound, 'stock' | 'reserved' | 'bySku'> {
+interface LooselyTyped extends Pick<Sound, 'stock' | 'reserved' | 'bySku'> {
   apply(order: Order): unknown;
   query(): unknown;
   snapshot(): Iterable<Uint8Array>;
   restore(chunks: AsyncIterable<Uint8Array>): Promise<void>;
 }
-class Inventory extends (Sound as new () => Loose) {}
+class Inventory extends (Sound as new () => LooselyTyped) {}
 
 const orders: fc.Arbitrary<Order> = fc.record({
   kind: fc.constantFrom('reserve', 'release'),
@@ -126,7 +126,7 @@ class Overselling extends Inventory {
   }
 }
 /** A state machine that returns random results once it has applied more than `limit` commands. */
-class Tired extends Inventory {
+class RandomAfterLimit extends Inventory {
   count = 0;
   readonly #limit: number;
   constructor(limit: number) {
@@ -153,7 +153,7 @@ class Tired extends Inventory {
  * Returns the CPU time used since `since`, in milliseconds. Unlike wall time, it does not grow on a busy
  * host.
  */
-function workOf(since: NodeJS.CpuUsage): number {
+function cpuMsSince(since: NodeJS.CpuUsage): number {
   const { user, system } = process.cpuUsage(since);
   return (user + system) / 1000;
 }
@@ -162,20 +162,20 @@ describe('underFaults', () => {
   it('passes a correct state machine within the default timeout of test runners', async () => {
     const since = process.cpuUsage();
     const report = await underFaults({ stateMachine: () => new Inventory(), commands: orders, invariant });
-    expect(workOf(since)).toBeLessThan(5_000);
+    expect(cpuMsSince(since)).toBeLessThan(5_000);
     expect(report.sequences).toBeGreaterThan(0);
   });
 
   it('checks a shortened run of the first cluster when the time budget is too small for more', async () => {
     const options = { stateMachine: () => new Inventory(), commands: orders, seed: 8 };
-    const whole = await underFaults({ ...options, runs: 1, timeMs: 60_000 });
+    const full = await underFaults({ ...options, runs: 1, timeMs: 60_000 });
     const part = await underFaults({ ...options, timeMs: 1 });
-    expect([whole.clusters, part.clusters]).toEqual([1, 1]);
+    expect([full.clusters, part.clusters]).toEqual([1, 1]);
     expect(part.commands).toBeGreaterThan(0);
-    expect(part.commands).toBeLessThan(whole.commands / 2);
-    const { message } = await failureOf(() => new Tired(6), { timeMs: 1 });
+    expect(part.commands).toBeLessThan(full.commands / 2);
+    const { message } = await failureOf(() => new RandomAfterLimit(6), { timeMs: 1 });
     const [, replay = ''] = /replay: '(cluster:7:\d+)'/.exec(message) ?? [];
-    expect((await failureOf(() => new Tired(6), { seed: 8, replay })).message).toContain(replay);
+    expect((await failureOf(() => new RandomAfterLimit(6), { seed: 8, replay })).message).toContain(replay);
   });
 
   it('passes a correct state machine and reports how much it tested', async () => {
@@ -229,12 +229,12 @@ describe('underFaults', () => {
     ['invariant', Overselling, /the invariant is broken, after \{ kind: 'reserve'/],
   ] as const)(
     'reports a bug of kind %s in %o, with a replay string that reproduces it',
-    async (kind, Machine, sentence) => {
+    async (kind, Machine, pattern) => {
       const since = process.cpuUsage();
       const failure = await failureOf(() => new Machine());
       expect(failure.kind).toBe(kind);
-      expect(failure.message).toMatch(sentence);
-      expect(workOf(since)).toBeLessThan(4_500);
+      expect(failure.message).toMatch(pattern);
+      expect(cpuMsSince(since)).toBeLessThan(4_500);
       const [, replay] = /replay: '(.*)'/.exec(failure.message) ?? [];
       const again = await failureOf(() => new Machine(), { seed: 8, replay: replay ?? 'none' });
       expect(again.kind).toBe(kind);
@@ -255,7 +255,7 @@ describe('underFaults', () => {
   });
 
   it('finds a bug that appears only after the long command sequences of a cluster run', async () => {
-    const failure = await failureOf(() => new Tired(130), { timeMs: 10_000 });
+    const failure = await failureOf(() => new RandomAfterLimit(130), { timeMs: 10_000 });
     expect(failure.message).toMatch(/calls Math\.random\(\)/);
     expect(failure.message).toContain("replay: 'cluster:");
   });

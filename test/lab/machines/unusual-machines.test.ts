@@ -330,8 +330,8 @@ describe('with a buggy state machine, underFaults', () => {
       () => Object.assign(new Sum(), { snapshot: async () => [] as never }) as never,
       /snapshot\(\) returned a promise, but must return its chunks synchronously/,
     ],
-  ])('%s', async (_what, stateMachine, sentence) => {
-    await expect(underFaults({ stateMachine, ...quick })).rejects.toThrow(sentence);
+  ])('%s', async (_what, stateMachine, pattern) => {
+    await expect(underFaults({ stateMachine, ...quick })).rejects.toThrow(pattern);
   });
 
   it('reports a snapshot that throws', async () => {
@@ -349,14 +349,14 @@ describe('the setup of underFaults', () => {
     const options = { ...quick, commands: 7, faults: ['crsh'], timeMs: '2s', invariants: () => true };
     const refused = await underFaults(options as never).catch((error: unknown) => error);
     expect(refused).toBeInstanceOf(InvalidOptions);
-    for (const mistake of [
+    for (const problem of [
       'stateMachine: expected a function',
       'commands: expected a fast-check arbitrary',
       'faults: expected a list of crash',
       'timeMs: expected an integer from 1',
       'invariants is not an option; did you mean invariant?',
     ])
-      expect(String(refused)).toContain(mistake);
+      expect(String(refused)).toContain(problem);
     await expect(underFaults(undefined as never)).rejects.toThrow(/an object with at least `stateMachine`/);
   });
 

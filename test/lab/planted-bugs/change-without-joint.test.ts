@@ -17,5 +17,5 @@ vi.mock('../../../src/raft/membership/membership-plan.ts', async (original) => {
 it('the lab catches voters that change without a joint configuration', async () => {
   const found = await firstViolation(twoAtOnce, 3);
   expect(found?.violation).toMatchObject({ checker: 'configuration-overlap' });
-  expect(found?.violation?.sentence).toMatch(/could decide apart$|may not follow/);
+  expect(found?.violation?.message).toMatch(/could decide apart$|may not follow/);
 });

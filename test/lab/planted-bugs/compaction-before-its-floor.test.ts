@@ -12,7 +12,7 @@ vi.mock('../../../src/storage/disk/backends/make-backend.ts', async (original) =
   return {
     makeBackend: (...request: Parameters<typeof real.makeBackend>): Backend => {
       const backend = real.makeBackend(...request);
-      backends.set(request[0].doors.disk, backend);
+      backends.set(request[0].platform.disk, backend);
       return backend;
     },
   };

@@ -19,5 +19,5 @@ vi.mock('../../../src/node/sessions/session-table.ts', async (original) => {
 
 it('the lab catches a table of sessions that lets a retry be executed again', async () => {
   const found = await firstViolation(writesAreRetried, 3);
-  expect(found?.violation?.sentence).toMatch(/(took effect|was applied) twice/);
+  expect(found?.violation?.message).toMatch(/(took effect|was applied) twice/);
 });

@@ -1,20 +1,20 @@
 import { expect, it, vi } from 'vitest';
 import { formatCertification } from '../../../lab/index.ts';
-import type { EmptiedShard } from '../../../src/storage/disk/empty-files.ts';
+import type { ReclaimableShard } from '../../../src/storage/disk/empty-files.ts';
 import { certifyOldFiles } from '../certification/old-files.ts';
 
 // The bug: old files go while the entries in them are on the way.
 vi.mock('../../../src/storage/disk/empty-files.ts', async (original) => {
   const real = await original<typeof import('../../../src/storage/disk/empty-files.ts')>();
-  const emptyFiles = (shard: EmptiedShard): Promise<void> => {
+  const reclaimFiles = (shard: ReclaimableShard): Promise<void> => {
     const { backend } = shard;
     const submitFill = async <T>(fill: () => Promise<T>): Promise<T> => {
-      for (const { highest } of backend.heldFiles()) {
+      for (const { highest } of backend.pinnedFiles()) {
         for (const [group, number] of highest) await backend.dropBelow(group, number + 1);
       }
       return shard.submitFill(fill);
     };
-    return real.emptyFiles(
+    return real.reclaimFiles(
       new Proxy(shard, {
         get: (of, name) => {
           if (name === 'submitFill') return submitFill;
@@ -24,7 +24,7 @@ vi.mock('../../../src/storage/disk/empty-files.ts', async (original) => {
       }),
     );
   };
-  return { ...real, emptyFiles };
+  return { ...real, reclaimFiles };
 });
 
 it('certification catches files that go before what is needed of them stands elsewhere', async () => {

@@ -20,5 +20,5 @@ vi.mock('../../../src/node/sessions/session-table.ts', async (original) => {
 
 it('the lab catches a table of sessions that takes a retry in an evicted session for new', async () => {
   const found = await firstViolation(fewSessions, 10);
-  expect(found?.violation?.sentence).toMatch(/(took effect|was applied) twice/);
+  expect(found?.violation?.message).toMatch(/(took effect|was applied) twice/);
 });

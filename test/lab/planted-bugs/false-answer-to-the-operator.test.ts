@@ -35,7 +35,7 @@ it('the lab catches a change of the membership that is called done too early', a
   bug.planted = 'done-at-once';
   const found = await firstViolation(twoJoin, 1);
   expect(found?.violation).toMatchObject({ checker: 'membership' });
-  expect(found?.violation?.sentence).toMatch(
+  expect(found?.violation?.message).toMatch(
     /^asked to add n4, n5, n\d said that it is so, with configuration \d+\.\d+, which is not what was asked for$/,
   );
 });
@@ -44,5 +44,5 @@ it('the lab catches a change of the membership that is refused and made neverthe
   bug.planted = 'refused-and-made';
   const found = await firstViolation(twoJoin, 1);
   expect(found?.violation).toMatchObject({ checker: 'membership' });
-  expect(found?.violation?.sentence).toMatch(/n\d said: the membership is not changed: never comes back$/);
+  expect(found?.violation?.message).toMatch(/n\d said: the membership is not changed: never comes back$/);
 });

@@ -6,7 +6,7 @@ export async function firstUncertified(
   backend: FileStorageOptions['backend'] & string,
   states: Pick<CertifyOptions, 'crashStates' | 'damagedStates'> = { crashStates: 4000, damagedStates: 0 },
 ): Promise<{ readonly workload: string; readonly told: string }> {
-  const result = await certify((doors) => fileStorage({ directory: '/data', backend, doors }), states);
+  const result = await certify((platform) => fileStorage({ directory: '/data', backend, platform }), states);
   const told = formatCertification(result);
   if (result.failure === null) throw new Error(`nothing was found:\n${told}`);
   console.log(told);

@@ -11,8 +11,8 @@ vi.mock('../../../src/raft/rest.ts', async (original) => {
     wake: (context: Context, unheardMs: number) => {
       if (leads(context)) real.wake(context, unheardMs);
     },
-    endRestWhenBusy: (context: Context) => {
-      if (leads(context)) real.endRestWhenBusy(context);
+    wakeIfBusy: (context: Context) => {
+      if (leads(context)) real.wakeIfBusy(context);
     },
   };
 });
@@ -24,5 +24,5 @@ it('the lab catches a group that rests on, though its leader is gone', async () 
     1,
   );
   // The fourth group is founded by n1 as well, and asked every few seconds only.
-  expect(found?.violation?.sentence).toMatch(/^g4: no operation .* was acknowledged within/);
+  expect(found?.violation?.message).toMatch(/^g4: no operation .* was acknowledged within/);
 });

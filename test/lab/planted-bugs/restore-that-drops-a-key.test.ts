@@ -19,5 +19,5 @@ vi.mock('../../../lab/workload/kv-snapshot.ts', async (original) => {
 it('the lab catches a state machine that was restored without one of its keys', async () => {
   const found = await firstViolation(followersComeBackEmpty, 1);
   expect(found?.violation).toMatchObject({ checker: 'replica-equality' });
-  expect(found?.violation?.sentence).toMatch(/different states after entry \d+ \(contents \d+ and \d+\)$/);
+  expect(found?.violation?.message).toMatch(/different states after entry \d+ \(contents \d+ and \d+\)$/);
 });

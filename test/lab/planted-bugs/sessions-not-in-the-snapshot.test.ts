@@ -21,13 +21,13 @@ it('the lab catches a snapshot without the sessions', async () => {
   bug.planted = 'no sessions';
   const found = await firstViolation(writesAreRetried, 3);
   expect(found?.violation).toMatchObject({ checker: 'exactly-once' });
-  expect(found?.violation?.sentence).toMatch(/refused \(session-gone\)/);
+  expect(found?.violation?.message).toMatch(/refused \(session-gone\)/);
 });
 
 it('the lab catches a snapshot whose sessions have forgotten what was executed', async () => {
   bug.planted = 'no results';
   const found = await firstViolation(writesAreRetried, 10);
-  expect(found?.violation?.sentence).toMatch(
+  expect(found?.violation?.message).toMatch(
     /took effect twice|was applied twice|calls it (executed, and n\d repeated|repeated, and n\d executed)/,
   );
 });

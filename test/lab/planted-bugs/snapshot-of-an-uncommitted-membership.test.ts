@@ -12,7 +12,7 @@ vi.mock('../../../src/raft/membership/membership.ts', async (original) => {
 it('the lab catches a snapshot with a membership that was not in force there', async () => {
   const found = await firstViolation(twoAtOnce, 10);
   expect(found?.violation).toMatchObject({ checker: 'configuration-overlap' });
-  expect(found?.violation?.sentence).toMatch(
+  expect(found?.violation?.message).toMatch(
     /(stored a snapshot|lets its log begin) after entry \d+ with configuration \d+\.\d+, but/,
   );
 });

@@ -2,9 +2,9 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { Action } from '../../../lab/playground/action.ts';
 import { asScenario } from '../../../lab/playground/as-scenario.ts';
-import { linkOf, runOf } from '../../../lab/playground/link.ts';
+import { decodeLink, encodeLink } from '../../../lab/playground/link.ts';
 import { Run } from '../../../lab/playground/run.ts';
-import { tell, wordsOf } from '../../../lab/playground/tell.ts';
+import { explain, traceOf } from '../../../lab/playground/tell.ts';
 import { parseScenario } from '../../../lab/scenario/parse.ts';
 import { runScenario } from '../../../lab/world/simulated/run-scenario.ts';
 import { checkInvariants } from '../../../src/raft/invariants.ts';
@@ -13,31 +13,31 @@ import { runs } from '../../runs.ts';
 /** Serializes the complete state of a run's world. */
 function stateOf({ world }: Run): string {
   return JSON.stringify(
-    [world.now, world.replicas.map(({ core, entries }) => [core?.state, entries]), world.network.travelling],
+    [world.now, world.replicas.map(({ core, entries }) => [core?.state, entries]), world.network.inFlight],
     (_key, value: unknown) => (value instanceof Uint8Array ? [...value] : value),
   );
 }
 
-function eventful(): Run {
+function runWithFaults(): Run {
   const run = new Run({ seed: 7, replicas: 5 });
   const leader = (): string => run.world.leader?.id ?? '';
-  run.passTo(1_200);
+  run.advanceTo(1_200);
   run.act({ kind: 'propose', to: leader() });
-  run.passTo(1_333);
+  run.advanceTo(1_333);
   run.act({ kind: 'crash', id: leader() });
   const crashed = run.world.replicas.find(({ core }) => core === null)?.id ?? '';
-  run.passTo(3_000);
+  run.advanceTo(3_000);
   run.act({ kind: 'cut-off', id: leader() });
   run.act({ kind: 'restart', id: crashed });
-  run.passTo(5_000);
+  run.advanceTo(5_000);
   for (const { id } of run.world.replicas) run.act({ kind: 'reconnect', id });
   run.act({ kind: 'add', id: 'n6' });
-  run.passTo(6_000);
+  run.advanceTo(6_000);
   return run;
 }
 
 it('rewinding a run reproduces the state that it had at that step', () => {
-  const run = eventful();
+  const run = runWithFaults();
   const last = 300;
   run.goTo(0);
   const seen = [stateOf(run)];
@@ -52,36 +52,36 @@ it('rewinding a run reproduces the state that it had at that step', () => {
 });
 
 it('an action after rewinding starts a new history and returns the old one', () => {
-  const run = eventful();
+  const run = runWithFaults();
   const { steps } = run.moment;
-  const done = run.done;
-  const [first] = done;
+  const actions = run.actions;
+  const [first] = actions;
   run.goTo((first?.after ?? 0) + 1);
   expect(run.hasFuture).toBe(true);
-  const left = run.act({ kind: 'cut-off', id: 'n1' });
-  expect(left).toEqual(done);
-  expect(run.done).toHaveLength(2);
+  const abandoned = run.act({ kind: 'cut-off', id: 'n1' });
+  expect(abandoned).toEqual(actions);
+  expect(run.actions).toHaveLength(2);
   expect(run.hasFuture).toBe(false);
-  const old = new Run(run.setup, left ?? []);
+  const old = new Run(run.setup, abandoned ?? []);
   old.goTo(steps);
   expect(old.world.replicas).toHaveLength(6);
 });
 
 it('an action after rewinding starts a new history even if the rewound steps had no actions', () => {
   const run = new Run({ seed: 1, replicas: 3 });
-  run.passTo(1_000);
+  run.advanceTo(1_000);
   expect(run.act({ kind: 'propose', to: 'n1' })).toBeNull();
-  run.passTo(2_000);
+  run.advanceTo(2_000);
   run.goTo(run.moment.steps - 5);
   expect(run.act({ kind: 'crash', id: 'n1' })).toHaveLength(1);
 });
 
 it('a playground link reproduces the exact state of the run', () => {
-  const run = eventful();
-  const link = linkOf(run.setup, run.done, run.moment);
+  const run = runWithFaults();
+  const link = encodeLink(run.setup, run.actions, run.moment);
   expect(link).toMatch(/^5\.7_propose-n\d\.\d+\.1200_crash-n\d\.\d+\.1333_.*_at\.\d+\.6000$/);
-  const there = runOf(link);
-  expect(there === null ? null : stateOf(there)).toBe(stateOf(run));
+  const linked = decodeLink(link);
+  expect(linked === null ? null : stateOf(linked)).toBe(stateOf(run));
 });
 
 it.each([
@@ -93,11 +93,11 @@ it.each([
   '5.1_melt-n1.1.1_at.2.2',
   '5.1_crash-n1',
 ])('an invalid playground link decodes to null: %j', (link) => {
-  expect(runOf(link)).toBeNull();
+  expect(decodeLink(link)).toBeNull();
 });
 
 it('a playground run exports as a valid scenario for `kontiki run`', () => {
-  const text = asScenario(eventful());
+  const text = asScenario(runWithFaults());
   expect(text).toMatchInlineSnapshot(`
     "name: from-the-playground
     cluster: {replicas: 5, spares: 1}
@@ -114,7 +114,7 @@ it('a playground run exports as a valid scenario for `kontiki run`', () => {
 
 it('an exported scenario gives instant faults a 1 ms duration, and warns that followers are chosen independently', () => {
   const run = new Run({ seed: 1, replicas: 5 });
-  run.passTo(2_000);
+  run.advanceTo(2_000);
   const followers = run.world.replicas.filter(({ id }) => id !== run.world.leader?.id);
   for (const { id } of followers.slice(0, 2)) {
     run.act({ kind: 'crash', id });
@@ -132,7 +132,7 @@ it('an exported scenario gives instant faults a 1 ms duration, and warns that fo
 
 it('a scenario exported from the playground runs and passes', async () => {
   const run = new Run({ seed: 1, replicas: 3 });
-  run.passTo(1_000);
+  run.advanceTo(1_000);
   run.act({ kind: 'crash', id: run.world.leader?.id ?? '' });
   const text = asScenario(run).replace(/duration: \d+s/, 'duration: 3s');
   const result = await runScenario(parseScenario({ text, file: 'playground' }), { seed: 1 });
@@ -149,31 +149,31 @@ const action: fc.Arbitrary<Action> = fc.oneof(
 );
 
 it('any sequence of playground actions can be explained, linked to, rewound and exported', () => {
-  const doings = fc.array(fc.tuple(action, fc.integer({ min: 0, max: 900 })), { maxLength: 25 });
+  const timedActions = fc.array(fc.tuple(action, fc.integer({ min: 0, max: 900 })), { maxLength: 25 });
   fc.assert(
     fc.property(
       fc.integer({ min: 0, max: 1_000 }),
       fc.integer({ min: 3, max: 7 }),
-      doings,
-      (seed, replicas, doings) => {
+      timedActions,
+      (seed, replicas, timedActions) => {
         const run = new Run({ seed, replicas });
-        for (const [what, waitMs] of doings) {
-          run.passTo(run.moment.atMs + waitMs);
+        for (const [what, waitMs] of timedActions) {
+          run.advanceTo(run.moment.atMs + waitMs);
           run.act(what);
           for (const { core } of run.world.replicas)
             expect(core === null ? [] : checkInvariants(core.state)).toEqual([]);
         }
         for (const step of run.world.steps) {
-          expect(tell(step).what).not.toMatch(/undefined|null/);
-          wordsOf(step);
+          expect(explain(step).summary).not.toMatch(/undefined|null/);
+          traceOf(step);
         }
         const state = stateOf(run);
-        const there = runOf(linkOf(run.setup, run.done, run.moment));
-        expect(there === null ? null : stateOf(there)).toBe(state);
+        const linked = decodeLink(encodeLink(run.setup, run.actions, run.moment));
+        expect(linked === null ? null : stateOf(linked)).toBe(state);
         const { steps, atMs } = run.moment;
         run.goTo(steps >> 1);
         run.goTo(steps);
-        run.passTo(atMs);
+        run.advanceTo(atMs);
         expect(stateOf(run)).toBe(state);
         const text = asScenario(run);
         parseScenario({ text, file: 'playground' });

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { tell } from '../../../lab/playground/tell.ts';
+import { explain } from '../../../lab/playground/tell.ts';
 import { World } from '../../../lab/playground/world.ts';
 import { checkInvariants } from '../../../src/raft/invariants.ts';
 
@@ -7,8 +7,8 @@ import { checkInvariants } from '../../../src/raft/invariants.ts';
  * Steps the world until `condition` is true, checking the Raft invariants after each step. Throws after
  * `steps` steps.
  */
-function until(world: World, holds: () => boolean, steps = 2_000): void {
-  for (let step = 0; !holds(); step += 1) {
+function until(world: World, condition: () => boolean, steps = 2_000): void {
+  for (let step = 0; !condition(); step += 1) {
     if (step === steps) throw new Error('the condition did not become true within the step limit');
     world.step();
     for (const { core } of world.replicas)
@@ -51,7 +51,7 @@ it('an isolated leader commits nothing, and truncates its uncommitted entries af
   expect(lettersAt(world, old)).toBe('a');
   world.act({ kind: 'reconnect', id: old });
   until(world, () => lettersAt(world, old) === 'b');
-  expect(world.steps.map((step) => tell(step).what)).toContain(`${old} truncates its log from entry 3`);
+  expect(world.steps.map((step) => explain(step).summary)).toContain(`${old} truncates its log from entry 3`);
 });
 
 it('replicas can be added and removed, including the leader', () => {
@@ -69,20 +69,20 @@ it('replicas can be added and removed, including the leader', () => {
 
 it('a message can be dropped, or held until its term is out of date', () => {
   const world = new World({ seed: 4, replicas: 3 });
-  until(world, () => world.network.travelling.length > 0);
-  const [first, second] = world.network.travelling;
+  until(world, () => world.network.inFlight.length > 0);
+  const [first, second] = world.network.inFlight;
   world.act({ kind: 'drop', message: first?.id ?? expect.fail('no message is in flight') });
-  expect(world.network.travelling).not.toContain(first);
+  expect(world.network.inFlight).not.toContain(first);
   world.act({ kind: 'hold', message: second?.id ?? 0 });
   until(world, () => world.leader !== null);
-  expect(world.network.travelling).toContain(second);
+  expect(world.network.inFlight).toContain(second);
   world.act({ kind: 'release', message: second?.id ?? 0 });
-  until(world, () => !world.network.travelling.some((one) => one === second));
+  until(world, () => !world.network.inFlight.some((one) => one === second));
   const step = world.steps.at(-1);
-  const explanation = tell(step ?? expect.fail('the world has no steps'));
-  expect(explanation.what).toBe('n3 refuses a pre-vote to n1');
+  const explanation = explain(step ?? expect.fail('the world has no steps'));
+  expect(explanation.summary).toBe('n3 refuses a pre-vote to n1');
   expect(explanation.rule).toBe('It is already in term 2 (paper 5.1)');
-  expect(explanation.weight).toBe('detail');
+  expect(explanation.importance).toBe('detail');
 });
 
 it('an impossible playground action is refused with a reason, and changes nothing', () => {
@@ -94,7 +94,7 @@ it('an impossible playground action is refused with a reason, and changes nothin
   const state = (): string =>
     JSON.stringify([
       world.replicas.map(({ core, entries }) => [core?.state, entries]),
-      world.network.travelling,
+      world.network.inFlight,
       world.network.cuts,
     ]);
   const initial = state();

@@ -1,17 +1,17 @@
-import type { DrawnRun } from '../../../lab/report/page.ts';
-import { RunPicture } from '../../../lab/report/picture.ts';
+import type { RecordedRun } from '../../../lab/report/page.ts';
+import { RunRecording } from '../../../lab/report/picture.ts';
 import { parseScenario } from '../../../lab/scenario/parse.ts';
 import { runScenario } from '../../../lab/world/simulated/run-scenario.ts';
 
 /** Runs a scenario, and records it for the HTML report. */
-export async function drawnRun(text: string, seed = 1): Promise<DrawnRun> {
-  const picture = new RunPicture();
+export async function recordedRun(text: string, seed = 1): Promise<RecordedRun> {
+  const recording = new RunRecording();
   const result = await runScenario(parseScenario({ file: 'crash.yaml', text }), {
     seed,
-    observe: (observation) => picture.observe(observation),
+    observe: (observation) => recording.observe(observation),
     onOperations: (operations) => {
-      picture.operations = operations;
+      recording.operations = operations;
     },
   });
-  return { result, picture };
+  return { result, recording };
 }

@@ -6,8 +6,8 @@ describe('results as JSON', () => {
   it('contain the format version and every result in order, without wall time', () => {
     const runs = [passedRun({ seed: 1 }), violatedRun({ seed: 2 })];
     const read: unknown = JSON.parse(formatResultsJson(runs));
-    const timeless = runs.map(({ wallMs: _, ...run }) => run);
-    expect(read).toEqual({ version: 1, results: timeless });
+    const withoutWallTime = runs.map(({ wallMs: _, ...run }) => run);
+    expect(read).toEqual({ version: 1, results: withoutWallTime });
   });
 
   it('are identical regardless of wall time', () => {

@@ -19,9 +19,9 @@ it('lines survive packing and unpacking, whatever numbers they contain', () => {
 });
 
 it('lines that differ only in their numbers share one pattern', () => {
-  const { patterns, growth } = packLines(['n1 writes 1.99 of 2x7', 'n1 writes 1.100 of 2x9']);
+  const { patterns, deltas } = packLines(['n1 writes 1.99 of 2x7', 'n1 writes 1.100 of 2x9']);
   expect(patterns).toEqual([['n1 writes ', '.', ' of ', 'x', '']]);
-  expect(growth).toEqual([
+  expect(deltas).toEqual([
     [
       ...[
         [1, 0],

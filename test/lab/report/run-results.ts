@@ -45,6 +45,7 @@ export function violatedRun(changes: Partial<RunResult> = {}): RunResult {
     checkers: checkers.map((checker) => ({ ...checker, passed: checker.name !== 'election-safety' })),
     violation: {
       checker: 'election-safety',
+      message: 'Two leaders in term 2: n1 since 11.301 s and n3 since 11.305 s.',
       sentence: 'Two leaders in term 2: n1 since 11.301 s and n3 since 11.305 s.',
       atMs: 11_305,
     },
@@ -67,6 +68,7 @@ export function undecidedRun(changes: Partial<RunResult> = {}): RunResult {
     checkers: checkers.map((checker) => ({ ...checker, passed: checker.name !== 'linearizability' })),
     violation: {
       checker: 'linearizability',
+      message: 'The 6,000 operations on k1 could not be decided.',
       sentence: 'The 6,000 operations on k1 could not be decided.',
       atMs: 65_432,
       undecided: true,

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { changed, newsOf, partsOf } from '../../../lab/report/state-parts.ts';
+import { applyChanges, describeChanges, parseStateParts } from '../../../lab/report/state-parts.ts';
 
 const follower =
   'n1 follower term=2 votedFor=none leader=n2 log=5(1x1 2x4) commit=4 voters=n1,n2,n3 silent for 12.5 ms reads=2';
@@ -7,20 +7,25 @@ const leader =
   'n1 leader term=3 votedFor=n1 leader=n1 log=6(1x1 2x4 3x1) commit=4 voters=n1,n2,n3 [n2 probe match=0 next=6 waiting]';
 
 it('the changes between two states list the changed and the removed parts', () => {
-  expect(newsOf(partsOf(follower), partsOf(leader))).toBe(
+  expect(describeChanges(parseStateParts(follower), parseStateParts(leader))).toBe(
     'leader term=3 votedFor=n1 leader=n1 log=6(1x1 2x4 3x1) [n2 probe match=0 next=6 waiting] ' +
       'no more silent for 12.5 ms no more reads=2',
   );
 });
 
 it('the countdown of an ongoing "silent for" part is not reported as a change', () => {
-  expect(newsOf(partsOf(follower), partsOf(follower.replace('12.5', '11')))).toBe('');
+  expect(describeChanges(parseStateParts(follower), parseStateParts(follower.replace('12.5', '11')))).toBe(
+    '',
+  );
 });
 
 it.each([
   [follower, leader],
   [leader, follower],
 ])('applying the changes between two states to the first gives the second', (before, now) => {
-  const next = changed(partsOf(before), newsOf(partsOf(before), partsOf(now)));
-  expect(new Map([...next].sort())).toEqual(new Map([...partsOf(now)].sort()));
+  const next = applyChanges(
+    parseStateParts(before),
+    describeChanges(parseStateParts(before), parseStateParts(now)),
+  );
+  expect(new Map([...next].sort())).toEqual(new Map([...parseStateParts(now)].sort()));
 });

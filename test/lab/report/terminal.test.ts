@@ -21,7 +21,12 @@ describe('the verdict for one run', () => {
       injections: [],
       leaders: [],
       trace: [],
-      violation: { checker: 'unavailability', sentence: 'No leader was ever elected.', atMs: 30_000 },
+      violation: {
+        checker: 'unavailability',
+        message: 'No leader was ever elected.',
+        sentence: '',
+        atMs: 30_000,
+      },
     });
     await expect(formatVerdict(bare, plain)).toMatchFileSnapshot('golden/bare.txt');
   });
@@ -80,21 +85,21 @@ describe('the verdict for many runs', () => {
 
   it('lists undecided and violated seeds separately, and shows the first violation in full', () => {
     const [one, two, three, four] = [1, 2, 3, 4].map((seed) => ({ seed }));
-    const told = formatAggregate(
+    const text = formatAggregate(
       [undecidedRun(one), violatedRun(two), passedRun(three), undecidedRun(four)],
       plain,
     );
-    expect(told).toMatch(
+    expect(text).toMatch(
       /^VIOLATED .*\n {2}passed +1 of 4 seeds\n {2}violated with +seed 2\n {2}undecided with +seeds 1, 4\n/,
     );
-    expect(told).toContain('\nThe first violation:\nVIOLATED  partition-leader  seed 2\n');
+    expect(text).toContain('\nThe first violation:\nVIOLATED  partition-leader  seed 2\n');
   });
 
   it('does not mention a violation if all runs are undecided', () => {
-    const told = formatAggregate([undecidedRun({ seed: 1 }), undecidedRun({ seed: 2 })], plain);
-    expect(told).toMatch(/^UNDECIDED .*\n {2}passed +0 of 2 seeds\n {2}undecided with +seeds 1, 2\n/);
-    expect(told).toContain('\nThe first undecided run:\nUNDECIDED  partition-leader  seed 1\n');
-    expect(told).not.toMatch(/violat/i);
+    const text = formatAggregate([undecidedRun({ seed: 1 }), undecidedRun({ seed: 2 })], plain);
+    expect(text).toMatch(/^UNDECIDED .*\n {2}passed +0 of 2 seeds\n {2}undecided with +seeds 1, 2\n/);
+    expect(text).toContain('\nThe first undecided run:\nUNDECIDED  partition-leader  seed 1\n');
+    expect(text).not.toMatch(/violat/i);
   });
 
   it('omits the speed if the runs took no wall time', () => {
@@ -111,11 +116,11 @@ describe('the verdict for many runs', () => {
       notExpressed: ['several groups'],
       kept: `/tmp/run-${run.seed}`,
     }));
-    const told = formatAggregate(real, plain);
-    expect(told).toContain(`rerun worst outage   ${again}\n`);
-    expect(told.match(/several groups/g)).toHaveLength(1);
-    expect(told).toMatch(/files kept in +\/tmp\/run-1\n +\/tmp\/run-2\n/);
-    expect(told).toMatch(/ran +\d+ s of real time\n/);
+    const text = formatAggregate(real, plain);
+    expect(text).toContain(`rerun worst outage   ${again}\n`);
+    expect(text.match(/several groups/g)).toHaveLength(1);
+    expect(text).toMatch(/files kept in +\/tmp\/run-1\n +\/tmp\/run-2\n/);
+    expect(text).toMatch(/ran +\d+ s of real time\n/);
   });
 
   it('is empty if there are no runs', () => {

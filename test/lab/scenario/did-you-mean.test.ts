@@ -14,8 +14,8 @@ describe('didYouMean', () => {
     ['election_timeout', 'election-timeout'],
     ['election timeout', 'election-timeout'],
     ['fro', 'for'],
-  ])('corrects %s to %s', (found, meant) => {
-    expect(didYouMean(found, words)).toBe(meant);
+  ])('corrects %s to %s', (found, suggestion) => {
+    expect(didYouMean(found, words)).toBe(suggestion);
   });
 
   it.each(['', 'x', 'memory', 'kill'])('has no suggestion for %j', (found) => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { holdPromises } from '../../../lab/scenario/fault-traits.ts';
+import { holdsDurableState } from '../../../lab/scenario/fault-traits.ts';
 
 test.each([
   ['hard-state', true],
@@ -9,5 +9,5 @@ test.each([
   ['blocks', false],
   ['snapshots', false],
 ] as const)('losing its %s file forces a replica to rejoin as a new server: %s', (files, expected) => {
-  expect(holdPromises(files)).toBe(expected);
+  expect(holdsDurableState(files)).toBe(expected);
 });

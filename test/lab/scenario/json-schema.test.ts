@@ -20,10 +20,10 @@ describe('the JSON Schema', () => {
   });
 
   it('has a description for every setting, except selectors and mix weights', () => {
-    const bare: string[] = [];
+    const undescribed: string[] = [];
     const walk = (node: SchemaNode, path: string): void => {
       for (const [key, child] of Object.entries(node.properties ?? {})) {
-        if (child.description === undefined) bare.push(`${path}${key}`);
+        if (child.description === undefined) undescribed.push(`${path}${key}`);
         walk(child, `${path}${key}.`);
       }
       for (const branch of node.anyOf ?? []) walk(branch, path);
@@ -34,7 +34,7 @@ describe('the JSON Schema', () => {
       .filter((kind) => kind !== 'membership')
       .map((fault) => `timeline.[].${fault}.on`);
     const weights = ['read', 'write', 'cas'].map((kind) => `workload.mix.${kind}`);
-    expect(bare.filter((path) => !selectors.includes(path) && !weights.includes(path))).toEqual([]);
+    expect(undescribed.filter((path) => !selectors.includes(path) && !weights.includes(path))).toEqual([]);
   });
 
   it('accepts valid scenarios and rejects invalid ones without the parser', () => {
@@ -47,14 +47,16 @@ describe('the JSON Schema', () => {
       })),
     );
     text.properties.timeline.items = item;
-    const { oneOf: troubles, ...disk } = item.properties.disk;
-    expect(troubles).toEqual(['fail', 'hang', 'latency', 'full', 'rot'].map((one) => ({ required: [one] })));
+    const { oneOf: failureModes, ...disk } = item.properties.disk;
+    expect(failureModes).toEqual(
+      ['fail', 'hang', 'latency', 'full', 'rot'].map((one) => ({ required: [one] })),
+    );
     item.properties.disk = disk;
-    const { oneOf: _troubles, ...stateMachine } = item.properties['state-machine'];
+    const { oneOf: _failureModes, ...stateMachine } = item.properties['state-machine'];
     item.properties['state-machine'] = stateMachine;
     const schema = z.fromJSONSchema(text);
     const timeline = (item: object): object => ({ duration: '1m', timeline: [item] });
-    const right: object[] = [
+    const valid: object[] = [
       { duration: '30s' },
       { duration: '1.5s', cluster: { replicas: 5, 'election-timeout': '150ms..300ms' } },
       timeline({ at: '5s', for: '3s', partition: 'leader' }),
@@ -77,7 +79,7 @@ describe('the JSON Schema', () => {
       timeline({ at: '5s', membership: { add: ['n4'], remove: 'leader', replace: { n1: 'n5' } } }),
       { duration: '1m', cluster: { snapshots: { chunk: '512B' } }, expect: { 'disk-at-most': '1MiB' } },
     ];
-    const wrong: object[] = [
+    const invalid: object[] = [
       {},
       { duration: 30 },
       { duration: '30' },
@@ -98,8 +100,8 @@ describe('the JSON Schema', () => {
     ];
     const scenarios = new URL('../../../scenarios/', import.meta.url);
     for (const name of readdirSync(scenarios))
-      right.push(parse(readFileSync(new URL(name, scenarios), 'utf8')));
-    for (const value of right) expect(schema.safeParse(value).success, JSON.stringify(value)).toBe(true);
-    for (const value of wrong) expect(schema.safeParse(value).success, JSON.stringify(value)).toBe(false);
+      valid.push(parse(readFileSync(new URL(name, scenarios), 'utf8')));
+    for (const value of valid) expect(schema.safeParse(value).success, JSON.stringify(value)).toBe(true);
+    for (const value of invalid) expect(schema.safeParse(value).success, JSON.stringify(value)).toBe(false);
   });
 });

@@ -2,16 +2,16 @@ import { describe, expect, it } from 'vitest';
 import { ScenarioError } from '../../../lab/scenario/mistakes.ts';
 import { parseScenario } from '../../../lab/scenario/parse.ts';
 
-const selectorWanted =
+const selectorExpected =
   'a selector: leader, follower, 2 followers, all followers, minority, majority, 2 random, all, it, ' +
   'or replica ids such as n1 or [n1, n3]';
-const durationWanted = 'a duration with its unit, such as 150ms, 1.5s, 30s or 2m';
-const faultWanted =
+const durationExpected = 'a duration with its unit, such as 150ms, 1.5s, 30s or 2m';
+const faultExpected =
   'exactly one fault: partition, network, disk, clock, crash, close, pause, suspend, wipe, state-machine, hand-over, membership';
 const topLevel = 'name, description, cluster, network, disk, workload, duration, timeline, expect';
 
 /** Returns the lines of the error message for a scenario, without their `f.yaml:` prefix. */
-function mistakesIn(text: string): string[] {
+function problemsIn(text: string): string[] {
   try {
     parseScenario({ text, file: 'f.yaml' });
   } catch (error) {
@@ -34,8 +34,12 @@ describe('a validation problem is reported with its position, what was found and
       'duration: 5s\ntimeline:\n  - at: 1s\n    partition:\n      on: leader\n      direktion: both',
       '6:7: timeline[0].partition: found the unknown key "direktion", expected one of on, from, direction, shape, flap; did you mean direction?',
     ],
-    ['a missing duration', 'name: x', `1:1: duration: found nothing, expected ${durationWanted}`],
-    ['an empty duration', 'duration:\nname: x', `1:10: duration: found nothing, expected ${durationWanted}`],
+    ['a missing duration', 'name: x', `1:1: duration: found nothing, expected ${durationExpected}`],
+    [
+      'an empty duration',
+      'duration:\nname: x',
+      `1:10: duration: found nothing, expected ${durationExpected}`,
+    ],
     [
       'a duration without a unit',
       'duration: 30',
@@ -74,7 +78,7 @@ describe('a validation problem is reported with its position, what was found and
     [
       'a misspelled selector',
       'duration: 5s\ntimeline: [{at: 1s, pause: leeder}]',
-      `2:28: timeline[0].pause: found "leeder", expected ${selectorWanted}; did you mean leader?`,
+      `2:28: timeline[0].pause: found "leeder", expected ${selectorExpected}; did you mean leader?`,
     ],
     [
       'a number instead of a selector',
@@ -109,17 +113,17 @@ describe('a validation problem is reported with its position, what was found and
     [
       'a step without a start time',
       'duration: 5s\ntimeline: [{pause: n1}]',
-      `2:12: timeline[0].at: found nothing, expected ${durationWanted}`,
+      `2:12: timeline[0].at: found nothing, expected ${durationExpected}`,
     ],
     [
       'a step without a fault',
       'duration: 5s\ntimeline:\n  - at: 1s',
-      `3:5: timeline[0]: found a mapping with at, expected ${faultWanted}`,
+      `3:5: timeline[0]: found a mapping with at, expected ${faultExpected}`,
     ],
     [
       'a step with two faults',
       'duration: 5s\ntimeline:\n  - {at: 1s, pause: n1, crash: n2}',
-      `3:5: timeline[0]: found a mapping with at, pause, crash, expected ${faultWanted}`,
+      `3:5: timeline[0]: found a mapping with at, pause, crash, expected ${faultExpected}`,
     ],
     [
       'a step that is only the name of a fault',
@@ -274,12 +278,12 @@ describe('a validation problem is reported with its position, what was found and
     [
       'a misspelled shape',
       'duration: 5s\ntimeline: [{at: 1s, partition: brigde}]',
-      `2:32: timeline[0].partition: found "brigde", expected ${selectorWanted}; or a shape: bridge, ring; did you mean bridge?`,
+      `2:32: timeline[0].partition: found "brigde", expected ${selectorExpected}; or a shape: bridge, ring; did you mean bridge?`,
     ],
     [
       'a partition with neither on nor shape',
       'duration: 5s\ntimeline: [{at: 1s, partition: {direction: incoming}}]',
-      `2:32: timeline[0].partition.on: found nothing, expected ${selectorWanted}`,
+      `2:32: timeline[0].partition.on: found nothing, expected ${selectorExpected}`,
     ],
     [
       'a shape with a direction',
@@ -447,7 +451,7 @@ describe('a validation problem is reported with its position, what was found and
       '2:7: name: found "my case", expected a name of lower-case letters, digits and dashes',
     ],
   ])('%s', (_, text, message) => {
-    expect(mistakesIn(text)).toEqual([message]);
+    expect(problemsIn(text)).toEqual([message]);
   });
 });
 
@@ -608,7 +612,7 @@ describe('conflicting settings are reported', () => {
       '4:28: expect.step-down-within: found "2s", expected a partition or network fault in the timeline to test it',
     ],
   ])('%s', (_, text, message) => {
-    expect(mistakesIn(text)).toEqual([message]);
+    expect(problemsIn(text)).toEqual([message]);
   });
 
   it.each([
@@ -634,7 +638,7 @@ describe('conflicting settings are reported', () => {
       'duration: 1m\ncluster: {spares: 1}\ntimeline: [{at: 5s, membership: {add: n4}}, {at: 9s, pause: 3 followers}]',
     ],
   ])('but %s is accepted', (_, text) => {
-    expect(mistakesIn(text)).toEqual([]);
+    expect(problemsIn(text)).toEqual([]);
   });
 });
 
@@ -698,26 +702,26 @@ describe('a text that is not a usable YAML document is reported', () => {
       '1:11: found the alias *a, expected the value itself; aliases are not supported',
     ],
   ])('%s', (_, text, message) => {
-    expect(mistakesIn(text)).toEqual([message]);
+    expect(problemsIn(text)).toEqual([message]);
   });
 
   it('an alias bomb is refused without being expanded', () => {
     const lists = Array.from({ length: 30 }, (_, i) => `- &l${i + 1} [${`*l${i}, `.repeat(10)}]`);
-    const found = mistakesIn(`- &l0 x\n${lists.join('\n')}`);
+    const found = problemsIn(`- &l0 x\n${lists.join('\n')}`);
     expect(found).toHaveLength(300);
     expect(found[0]).toBe('2:8: found the alias *l0, expected the value itself; aliases are not supported');
   });
 
   it('extremely deep nesting is reported as one problem', () => {
     for (const open of ['[', '{a: ', '- ']) {
-      const found = mistakesIn(`duration: 5s\ntimeline:\n  ${open.repeat(50_000)}`);
+      const found = problemsIn(`duration: 5s\ntimeline:\n  ${open.repeat(50_000)}`);
       expect(found, open).toHaveLength(1);
       expect(found[0]).toMatch(/nesting too deep to parse, expected a scenario, which has at most 5 levels$/);
     }
   });
 
   it('a text above the size limit is refused without being parsed', () => {
-    expect(mistakesIn(`duration: 5s\n#${'x'.repeat(300_000)}`)).toEqual([
+    expect(problemsIn(`duration: 5s\n#${'x'.repeat(300_000)}`)).toEqual([
       '1:1: found 300014 characters, expected a scenario of at most 262144 characters',
     ]);
   });
@@ -741,7 +745,7 @@ timeline:
     partition: {on: everyone, direction: sideways}
 expect: {recovery-within: soon}
 `;
-    expect(mistakesIn(text).map((line) => line.replace(/, expected.*/, ''))).toEqual([
+    expect(problemsIn(text).map((line) => line.replace(/, expected.*/, ''))).toEqual([
       '3:1: found the key duration a second time',
       '4:24: cluster: found the unknown key "replica"',
       '4:47: cluster.heartbeat: found "400ms"',

@@ -453,14 +453,14 @@ timeline:
 });
 
 describe('parsing arbitrary input', () => {
-  const refusedOrRead = (text: string): void => {
+  const expectParsedOrRefused = (text: string): void => {
     try {
       parse(text);
     } catch (error) {
       if (!(error instanceof ScenarioError)) throw error;
-      expect(error.mistakes.length).toBeGreaterThan(0);
+      expect(error.problems.length).toBeGreaterThan(0);
       const lines = text.split('\n').length;
-      for (const { line, column, found, expected } of error.mistakes) {
+      for (const { line, column, found, expected } of error.problems) {
         expect(line).toBeGreaterThanOrEqual(1);
         expect(line).toBeLessThanOrEqual(lines + 1);
         expect(column).toBeGreaterThanOrEqual(1);
@@ -511,7 +511,7 @@ describe('parsing arbitrary input', () => {
       fc.string(),
       fc.array(piece, { maxLength: 40 }).map((pieces) => pieces.join('')),
     );
-    fc.assert(fc.property(texts, refusedOrRead), { numRuns: 2000 });
+    fc.assert(fc.property(texts, expectParsedOrRefused), { numRuns: 2000 });
   });
 
   it('any JSON value either parses or throws a ScenarioError with valid positions', () => {
@@ -549,7 +549,7 @@ describe('parsing arbitrary input', () => {
       ),
     }));
     fc.assert(
-      fc.property(value, (any) => refusedOrRead(JSON.stringify(any))),
+      fc.property(value, (any) => expectParsedOrRefused(JSON.stringify(any))),
       { numRuns: 1000 },
     );
   });

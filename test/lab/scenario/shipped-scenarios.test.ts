@@ -92,7 +92,7 @@ describe('the network scenarios', () => {
 });
 
 describe('the disk scenarios', () => {
-  const strikes = (name: string): string[] =>
+  const describeFaults = (name: string): string[] =>
     shipped(name).timeline.map(({ fault }) => {
       const [how, on] = fault.kind === 'disk' ? [fault.how, fault.on.kind] : [fault.kind, ''];
       const operation = fault.kind === 'disk' && fault.how === 'fails' ? `${fault.operation} ` : '';
@@ -116,13 +116,13 @@ describe('the disk scenarios', () => {
     ({ name, what, scrubbed }) => {
       const { timeline, cluster, durationMs, expect: bounds } = shipped(name);
       const foundByScrub: string[] = [];
-      const rotten = timeline.flatMap(({ atMs, fault }) =>
+      const corrupted = timeline.flatMap(({ atMs, fault }) =>
         fault.kind === 'disk' && fault.how === 'rots' && fault.what === what && fault.on.kind === 'ids'
           ? fault.on.ids.map((id) => ({ id, atMs }))
           : [],
       );
-      expect(new Set(rotten.map(({ id }) => id)).size).toBe(cluster.replicas);
-      for (const { id, atMs } of rotten) {
+      expect(new Set(corrupted.map(({ id }) => id)).size).toBe(cluster.replicas);
+      for (const { id, atMs } of corrupted) {
         const openedAfter = timeline.some(
           ({ atMs: crashedAtMs, forMs, fault }) =>
             fault.kind === 'crash' &&
@@ -170,7 +170,7 @@ describe('the disk scenarios', () => {
 
   it('disk-full and disk-full-at-once fill and then free the disks of a follower, the leader, and all replicas', () => {
     for (const name of ['disk-full', 'disk-full-at-once']) {
-      expect(strikes(name)).toEqual(['fills followers', 'fills leader', 'fills all']);
+      expect(describeFaults(name)).toEqual(['fills followers', 'fills leader', 'fills all']);
       for (const { forMs } of shipped(name).timeline) expect(forMs).not.toBeNull();
     }
     const { cluster, timeline, expect: nearly } = shipped('disk-full');
@@ -187,7 +187,7 @@ describe('the disk scenarios', () => {
   });
 
   it('disk-errors fails reads, writes and syncs on the leader and on followers in turn', () => {
-    expect(strikes('disk-errors')).toEqual([
+    expect(describeFaults('disk-errors')).toEqual([
       'write fails leader',
       'sync fails followers',
       'sync fails leader',
@@ -208,8 +208,8 @@ describe('the overload scenario', () => {
     const roundTripMs = network.latency.fromMs * 2;
     const capacity = (cluster.limits.uncommittedBytes / 32 / roundTripMs) * 1000;
     expect(overload?.operationsPerSecond).toBeGreaterThan(capacity * 3);
-    const troubles = timeline.map(({ fault }) => (fault.kind === 'disk' ? fault.how : fault.kind));
-    expect(troubles).toEqual(['slows', 'network', 'hangs']);
+    const faultKinds = timeline.map(({ fault }) => (fault.kind === 'disk' ? fault.how : fault.kind));
+    expect(faultKinds).toEqual(['slows', 'network', 'hangs']);
     expect([bounds.memoryBounded, bounds.overloadRefused]).toEqual([true, true]);
   });
 });
@@ -253,9 +253,9 @@ describe('the membership and snapshot scenarios', () => {
 
   it('snapshot-catch-up isolates a follower until it needs a snapshot, then degrades its link and disrupts the leader three times', () => {
     const { timeline, cluster, workload } = shipped('snapshot-catch-up');
-    const [away, link] = timeline;
-    expect(away?.fault).toMatchObject({ kind: 'partition', on: { kind: 'ids', ids: ['n3'] } });
-    const missed = ((away?.forMs ?? 0) / 1000) * workload.operationsPerSecond;
+    const [isolation, link] = timeline;
+    expect(isolation?.fault).toMatchObject({ kind: 'partition', on: { kind: 'ids', ids: ['n3'] } });
+    const missed = ((isolation?.forMs ?? 0) / 1000) * workload.operationsPerSecond;
     expect(missed).toBeGreaterThan(2 * (cluster.snapshots.entries + cluster.snapshots.keepEntries));
     expect(link?.fault).toMatchObject({ kind: 'network', on: { kind: 'ids', ids: ['n3'] } });
     const during = timeline.filter(({ atMs }) => atMs > (link?.atMs ?? 0));
@@ -277,9 +277,9 @@ it('any-replica writes to every replica over lossy links, and injects faults int
   expect(Math.min(network.lossPerMille, network.duplicatePerMille)).toBeGreaterThan(0);
   // Followers must remain to forward commands while one replica is down.
   expect(cluster.replicas).toBeGreaterThan(3);
-  const struck = timeline.flatMap(({ fault }) => ('on' in fault ? [`${fault.kind} ${fault.on.kind}`] : []));
+  const injected = timeline.flatMap(({ fault }) => ('on' in fault ? [`${fault.kind} ${fault.on.kind}`] : []));
   for (const fault of ['partition leader', 'pause leader', 'crash leader', 'crash followers']) {
-    expect(struck).toContain(fault);
+    expect(injected).toContain(fault);
   }
 });
 
@@ -290,11 +290,11 @@ describe('sessions', () => {
     expect(workload.lostAnswersPerMille).toBeGreaterThan(0);
     // The client timeout must be short enough that clients retry while there is no leader.
     expect(workload.timeoutMs).toBeLessThan(cluster.electionTimeout.fromMs);
-    const [away] = timeline;
-    expect(away?.fault).toMatchObject({ kind: 'partition', on: { kind: 'ids', ids: ['n3'] } });
+    const [isolation] = timeline;
+    expect(isolation?.fault).toMatchObject({ kind: 'partition', on: { kind: 'ids', ids: ['n3'] } });
     const { read, write, cas } = workload.mix;
     const writesPerSecond = (workload.operationsPerSecond * (write + cas)) / (read + write + cas);
-    const missed = ((away?.forMs ?? 0) / 1000) * writesPerSecond;
+    const missed = ((isolation?.forMs ?? 0) / 1000) * writesPerSecond;
     expect(missed).toBeGreaterThan(2 * (cluster.snapshots.entries + cluster.snapshots.keepEntries));
     // Each of the other replicas crashes later, so that every quorum then needs n3.
     const crashed = timeline.flatMap(({ fault }) =>
@@ -311,13 +311,13 @@ it('outside-clients replaces every member that its external clients first knew, 
   expect(workload.clients).toBeGreaterThanOrEqual(cluster.replicas + cluster.spares);
   const replaced = timeline.flatMap(({ fault }) => (fault.kind === 'membership' ? fault.replace : []));
   expect(replaced.map(({ id }) => id)).toEqual(idsUpTo(cluster.replicas));
-  const struck = timeline.flatMap(({ fault }) => ('on' in fault ? [`${fault.kind} ${fault.on.kind}`] : []));
-  for (const fault of ['partition leader', 'pause leader', 'crash leader']) expect(struck).toContain(fault);
+  const injected = timeline.flatMap(({ fault }) => ('on' in fault ? [`${fault.kind} ${fault.on.kind}`] : []));
+  for (const fault of ['partition leader', 'pause leader', 'crash leader']) expect(injected).toContain(fault);
   expect(timeline.some(({ fault }) => fault.kind === 'crash' && fault.moves)).toBe(true);
 });
 
 describe('the multi-group scenarios', () => {
-  const struck = (name: string): string[] =>
+  const injected = (name: string): string[] =>
     shipped(name).timeline.map(({ fault }) => (fault.kind === 'disk' ? fault.how : fault.kind));
 
   it('several-groups runs more than two groups, targets each process, and uses crash, partition, pause and close faults', () => {
@@ -327,14 +327,14 @@ describe('the multi-group scenarios', () => {
       'on' in fault && fault.on.kind === 'ids' ? fault.on.ids : [],
     );
     expect(named).toEqual(idsUpTo(cluster.replicas));
-    expect(struck('several-groups')).toEqual(
+    expect(injected('several-groups')).toEqual(
       expect.arrayContaining(['crash', 'partition', 'pause', 'close']),
     );
   });
 
   it('shared-disk injects every kind of disk fault into a disk shared by several groups', () => {
     expect(shipped('shared-disk').cluster.groups).toBeGreaterThan(2);
-    expect(new Set(struck('shared-disk'))).toEqual(
+    expect(new Set(injected('shared-disk'))).toEqual(
       new Set(['fails', 'hangs', 'slows', 'fills', 'rots', 'crash']),
     );
   });

@@ -3,7 +3,7 @@ import { onTestFinished } from 'vitest';
 import { Toxiproxy } from '../../../lab/toxiproxy/server.ts';
 
 /** The response to a raw HTTP request. */
-export interface Answered {
+export interface HttpResult {
   readonly status: number;
   readonly type: string | null;
   readonly text: string;
@@ -11,10 +11,15 @@ export interface Answered {
 }
 
 /** Starts a Toxiproxy server, and returns it with a function that sends raw HTTP requests to its API. */
-export async function served(random?: () => number) {
+export async function startToxiproxy(random?: () => number) {
   const toxiproxy = await Toxiproxy.start({ port: 0, ...(random === undefined ? {} : { random }) });
   onTestFinished(() => toxiproxy.close());
-  const ask = async (method: string, path: string, body?: unknown, agent = 'test'): Promise<Answered> => {
+  const request = async (
+    method: string,
+    path: string,
+    body?: unknown,
+    agent = 'test',
+  ): Promise<HttpResult> => {
     const response = await fetch(toxiproxy.url + path, {
       method,
       redirect: 'manual',
@@ -24,7 +29,7 @@ export async function served(random?: () => number) {
     const { status, headers } = response;
     return { status, type: headers.get('content-type'), text: await response.text(), headers };
   };
-  return { toxiproxy, ask };
+  return { toxiproxy, ask: request };
 }
 
 /** Starts a loopback server that passes each connection to `onSocket`. */
@@ -50,7 +55,7 @@ export const echo = (socket: Socket): void => {
 };
 
 /** A TCP client that records the data that it receives and how its connection ends. */
-export class Caller {
+export class TestClient {
   readonly socket: Socket;
   readonly chunks: { readonly size: number; readonly atMs: number }[] = [];
   text = '';
@@ -98,17 +103,17 @@ export class Caller {
 }
 
 /** Starts an upstream server and a proxy named `p` in front of it. Returns the proxy's address. */
-export async function proxied(
-  ask: Awaited<ReturnType<typeof served>>['ask'],
+export async function createProxy(
+  request: Awaited<ReturnType<typeof startToxiproxy>>['ask'],
   onSocket: (socket: Socket) => void = echo,
   fields: object = {},
 ): Promise<string> {
   const { address } = await upstream(onSocket);
-  const made = await ask('POST', '/proxies', {
+  const created = await request('POST', '/proxies', {
     name: 'p',
     listen: '127.0.0.1:0',
     upstream: address,
     ...fields,
   });
-  return JSON.parse(made.text).listen;
+  return JSON.parse(created.text).listen;
 }

@@ -6,8 +6,8 @@ import { runProgram } from '../../../lab/cli/program.ts';
 import { Toxiproxy } from '../../../lab/toxiproxy/server.ts';
 import { temporaryFolder, testMachine } from '../cli/test-machine.ts';
 
-const run = (machine: ReturnType<typeof testMachine>, ...words: string[]): Promise<number> =>
-  runProgram(['toxiproxy', ...words], machine, () => Promise.reject(new Error('no scenario should be run')));
+const run = (machine: ReturnType<typeof testMachine>, ...args: string[]): Promise<number> =>
+  runProgram(['toxiproxy', ...args], machine, () => Promise.reject(new Error('no scenario should be run')));
 
 it('`kontiki toxiproxy` serves the API with the proxies from --config until Ctrl-C', async () => {
   const machine = testMachine();
@@ -48,35 +48,35 @@ it('a closed Toxiproxy server does not keep the process alive, even with long to
     for (const socket of sockets) socket.destroy();
     upstream.close();
     console.log('closed');`;
-  const said = execFileSync(process.execPath, ['--input-type=module', '-e', program], { timeout: 30_000 });
-  expect(String(said)).toBe('closed\n');
+  const output = execFileSync(process.execPath, ['--input-type=module', '-e', program], { timeout: 30_000 });
+  expect(String(output)).toBe('closed\n');
 });
 
 it('`kontiki toxiproxy` refuses an invalid option or config file, and names it', async () => {
   const folder = temporaryFolder();
   const broken = join(folder, 'broken.json');
   writeFileSync(broken, '[{"name":"p"}]');
-  const said = async (...words: string[]): Promise<string> => {
+  const output = async (...args: string[]): Promise<string> => {
     const machine = testMachine();
-    expect(await run(machine, ...words)).toBe(2);
-    return machine.complained.join('');
+    expect(await run(machine, ...args)).toBe(2);
+    return machine.errors.join('');
   };
-  expect(await said('--port', 'x')).toMatch(
+  expect(await output('--port', 'x')).toMatch(
     /^--port: found "x", expected a number up to 65535\nNothing was started/,
   );
-  expect(await said('--seed', 'x')).toMatch(/^--seed: found "x"/);
-  expect(await said('--port', '0', '--config', join(folder, 'none.json'))).toMatch(/none\.json/);
-  expect(await said('--port', '0', '--config', broken)).toMatch(
+  expect(await output('--seed', 'x')).toMatch(/^--seed: found "x"/);
+  expect(await output('--port', '0', '--config', join(folder, 'none.json'))).toMatch(/none\.json/);
+  expect(await output('--port', '0', '--config', broken)).toMatch(
     /broken\.json: missing required field: upstream at proxy 1; expected a list such as \[/,
   );
   writeFileSync(broken, '');
-  expect(await said('--port', '0', '--config', broken)).toMatch(
+  expect(await output('--port', '0', '--config', broken)).toMatch(
     /broken\.json: EOF; expected a list such as \[/,
   );
   const other = await Toxiproxy.start({ port: 0 });
   onTestFinished(() => other.close());
   const taken = new URL(other.url).port;
-  expect(await said('--port', taken, '--config', broken)).toMatch(
+  expect(await output('--port', taken, '--config', broken)).toMatch(
     `--port: port ${taken} is in use, perhaps by another Toxiproxy; --port 0 picks a free port\n`,
   );
 });

@@ -1,121 +1,121 @@
 import { describe, expect, it } from 'vitest';
-import { Caller, echo, proxied, served } from './bench.ts';
+import { createProxy, echo, startToxiproxy, TestClient } from './bench.ts';
 
 /** Starts a Toxiproxy server with one proxy in front of an echo server, and adds the given toxic. */
 async function withToxic(type: string, attributes: object, more: object = {}, random?: () => number) {
-  const { ask, toxiproxy } = await served(random);
-  const listen = await proxied(ask);
+  const { ask: request, toxiproxy } = await startToxiproxy(random);
+  const listen = await createProxy(request);
   const toxic = { type, attributes, stream: 'upstream', name: 't', ...more };
-  expect((await ask('POST', '/proxies/p/toxics', toxic)).status).toBe(200);
-  return { ask, listen, toxiproxy };
+  expect((await request('POST', '/proxies/p/toxics', toxic)).status).toBe(200);
+  return { ask: request, listen, toxiproxy };
 }
 
 describe('toxics', () => {
   it('latency delays each chunk, and two latency toxics add up', async () => {
-    const { ask, listen } = await withToxic('latency', { latency: 60 });
-    const caller = new Caller(listen);
-    const one = await caller.exchange('a');
-    expect((caller.chunks[0]?.atMs ?? 0) - one).toBeGreaterThanOrEqual(59);
-    await ask('POST', '/proxies/p/toxics', {
+    const { ask: request, listen } = await withToxic('latency', { latency: 60 });
+    const client = new TestClient(listen);
+    const one = await client.exchange('a');
+    expect((client.chunks[0]?.atMs ?? 0) - one).toBeGreaterThanOrEqual(59);
+    await request('POST', '/proxies/p/toxics', {
       type: 'latency',
       attributes: { latency: 60 },
       stream: 'upstream',
       name: 'u',
     });
-    const two = await caller.exchange('b');
-    expect((caller.chunks[1]?.atMs ?? 0) - two).toBeGreaterThanOrEqual(119);
+    const two = await client.exchange('b');
+    expect((client.chunks[1]?.atMs ?? 0) - two).toBeGreaterThanOrEqual(119);
   });
 
   it('latency releases delayed data immediately when the toxic is changed or removed', async () => {
-    const { ask, listen } = await withToxic('latency', { latency: 3_600_000 });
-    const caller = new Caller(listen);
-    caller.socket.write('a');
+    const { ask: request, listen } = await withToxic('latency', { latency: 3_600_000 });
+    const client = new TestClient(listen);
+    client.socket.write('a');
     // Repeat the update, because the first one may arrive before the chunk does.
-    while (caller.text === '') await ask('PATCH', '/proxies/p/toxics/t', {});
-    caller.socket.write('b');
-    await ask('DELETE', '/proxies/p/toxics/t');
-    await caller.received(2);
-    expect(caller.text).toBe('ab');
+    while (client.text === '') await request('PATCH', '/proxies/p/toxics/t', {});
+    client.socket.write('b');
+    await request('DELETE', '/proxies/p/toxics/t');
+    await client.received(2);
+    expect(client.text).toBe('ab');
   });
 
   it('bandwidth limits the rate in KB/s, and blocks all data at rate 0', async () => {
-    const { ask, listen } = await withToxic('bandwidth', { rate: 10 });
-    const caller = new Caller(listen);
-    const sentAt = await caller.exchange('x'.repeat(3_000));
-    expect((caller.chunks.at(-1)?.atMs ?? 0) - sentAt).toBeGreaterThanOrEqual(295);
-    await ask('PATCH', '/proxies/p/toxics/t', { attributes: { rate: 0 } });
-    caller.socket.write('y');
+    const { ask: request, listen } = await withToxic('bandwidth', { rate: 10 });
+    const client = new TestClient(listen);
+    const sentAt = await client.exchange('x'.repeat(3_000));
+    expect((client.chunks.at(-1)?.atMs ?? 0) - sentAt).toBeGreaterThanOrEqual(295);
+    await request('PATCH', '/proxies/p/toxics/t', { attributes: { rate: 0 } });
+    client.socket.write('y');
     await new Promise((resolve) => setTimeout(resolve, 50));
-    expect(caller.text).toHaveLength(3_000);
-    await ask('DELETE', '/proxies/p/toxics/t');
-    await caller.received(3_001);
+    expect(client.text).toHaveLength(3_000);
+    await request('DELETE', '/proxies/p/toxics/t');
+    await client.received(3_001);
   });
 
   it('slow_close delays the close but not the data', async () => {
-    const { ask } = await served();
-    const listen = await proxied(ask, (socket) => socket.end('bye'));
-    await ask('POST', '/proxies/p/toxics', { type: 'slow_close', attributes: { delay: 100 } });
-    const caller = new Caller(listen);
-    await caller.received(3);
-    const { how, atMs } = await caller.ended;
+    const { ask: request } = await startToxiproxy();
+    const listen = await createProxy(request, (socket) => socket.end('bye'));
+    await request('POST', '/proxies/p/toxics', { type: 'slow_close', attributes: { delay: 100 } });
+    const client = new TestClient(listen);
+    await client.received(3);
+    const { how, atMs } = await client.ended;
     expect(how).toBe('end');
-    expect(atMs - (caller.chunks[0]?.atMs ?? 0)).toBeGreaterThanOrEqual(90);
+    expect(atMs - (client.chunks[0]?.atMs ?? 0)).toBeGreaterThanOrEqual(90);
   });
 
   it('slow_close delays the close of the server even for a client that keeps sending', async () => {
-    const { ask } = await served();
-    const listen = await proxied(ask, (socket) => socket.once('data', () => socket.destroy()));
-    await ask('POST', '/proxies/p/toxics', { type: 'slow_close', attributes: { delay: 300 } });
-    const caller = new Caller(listen);
+    const { ask: request } = await startToxiproxy();
+    const listen = await createProxy(request, (socket) => socket.once('data', () => socket.destroy()));
+    await request('POST', '/proxies/p/toxics', { type: 'slow_close', attributes: { delay: 300 } });
+    const client = new TestClient(listen);
     const sentAt = performance.now();
-    const sending = setInterval(() => caller.socket.write('x'), 10);
-    const { atMs } = await caller.ended;
+    const sending = setInterval(() => client.socket.write('x'), 10);
+    const { atMs } = await client.ended;
     clearInterval(sending);
     expect(atMs - sentAt).toBeGreaterThanOrEqual(299);
   });
 
   it('timeout discards all data, and closes the connection once it has been idle', async () => {
     const { listen } = await withToxic('timeout', { timeout: 80 });
-    const caller = new Caller(listen);
+    const client = new TestClient(listen);
     const beganAt = performance.now();
     for (let count = 0; count < 5; count += 1) {
-      caller.socket.write('x');
+      client.socket.write('x');
       await new Promise((resolve) => setTimeout(resolve, 25));
     }
-    const { atMs } = await caller.ended;
+    const { atMs } = await client.ended;
     expect(atMs - beganAt).toBeGreaterThanOrEqual(175);
-    expect(caller.text).toBe('');
+    expect(client.text).toBe('');
   });
 
   it.each(['/proxies/p/toxics/t', '/reset'])(
     'timeout 0 keeps a connection open until the toxic is removed through %s',
     async (path) => {
-      const { ask } = await served();
-      let passedOn = (): void => {};
-      const isPassedOn = new Promise<void>((resolve) => {
-        passedOn = resolve;
+      const { ask: request } = await startToxiproxy();
+      let onUpstreamConnection = (): void => {};
+      const upstreamConnected = new Promise<void>((resolve) => {
+        onUpstreamConnection = resolve;
       });
-      const listen = await proxied(ask, () => passedOn());
+      const listen = await createProxy(request, () => onUpstreamConnection());
       const toxic = { type: 'timeout', attributes: { timeout: 0 }, stream: 'upstream', name: 't' };
-      await ask('POST', '/proxies/p/toxics', toxic);
-      const caller = new Caller(listen);
-      caller.socket.write('x');
-      await isPassedOn;
+      await request('POST', '/proxies/p/toxics', toxic);
+      const client = new TestClient(listen);
+      client.socket.write('x');
+      await upstreamConnected;
       await new Promise((resolve) => setTimeout(resolve, 50));
-      expect(caller.socket.destroyed).toBe(false);
-      await ask(path === '/reset' ? 'POST' : 'DELETE', path);
-      expect((await caller.ended).how).toBe('end');
-      expect(caller.text).toBe('');
+      expect(client.socket.destroyed).toBe(false);
+      await request(path === '/reset' ? 'POST' : 'DELETE', path);
+      expect((await client.ended).how).toBe('end');
+      expect(client.text).toBe('');
     },
   );
 
   it('reset_peer resets a connection `timeout` ms after its first data, and leaves an idle one open', async () => {
     const { listen } = await withToxic('reset_peer', { timeout: 50 });
-    const silent = new Caller(listen);
-    const caller = new Caller(listen);
+    const silent = new TestClient(listen);
+    const client = new TestClient(listen);
     const sentAt = performance.now();
-    caller.socket.write('x');
-    const { how, atMs } = await caller.ended;
+    client.socket.write('x');
+    const { how, atMs } = await client.ended;
     expect(how).toBe('ECONNRESET');
     expect(atMs - sentAt).toBeGreaterThanOrEqual(49);
     expect(silent.socket.destroyed).toBe(false);
@@ -127,146 +127,150 @@ describe('toxics', () => {
     ['timeout', 'timeout'],
   ])('%s with a delay of more than a month does not fire immediately', async (type, attribute) => {
     const { listen } = await withToxic(type, { [attribute]: 3_000_000_000 });
-    const caller = new Caller(listen);
-    caller.socket.write('x');
+    const client = new TestClient(listen);
+    client.socket.write('x');
     await new Promise((resolve) => setTimeout(resolve, 50));
-    expect([caller.text, caller.socket.destroyed]).toEqual(['', false]);
+    expect([client.text, client.socket.destroyed]).toEqual(['', false]);
   });
 
   it('reset_peer added to an open connection closes it, and removing the toxic waits for the close', async () => {
-    const { ask } = await served();
-    const listen = await proxied(ask);
-    const caller = new Caller(listen);
-    await caller.exchange('a');
-    await ask('POST', '/proxies/p/toxics', {
+    const { ask: request } = await startToxiproxy();
+    const listen = await createProxy(request);
+    const client = new TestClient(listen);
+    await client.exchange('a');
+    await request('POST', '/proxies/p/toxics', {
       type: 'reset_peer',
       attributes: { timeout: 100 },
       stream: 'upstream',
       name: 't',
     });
     const sentAt = performance.now();
-    caller.socket.write('b');
+    client.socket.write('b');
     await new Promise((resolve) => setTimeout(resolve, 20));
-    await ask('DELETE', '/proxies/p/toxics/t');
+    await request('DELETE', '/proxies/p/toxics/t');
     expect(performance.now() - sentAt).toBeGreaterThanOrEqual(99);
-    expect((await caller.ended).how).toBe('end');
+    expect((await client.ended).how).toBe('end');
   });
 
   it('slicer splits data into small pieces without losing any', async () => {
     const sizes: number[] = [];
-    const { ask } = await served();
-    const listen = await proxied(ask, (socket) => {
+    const { ask: request } = await startToxiproxy();
+    const listen = await createProxy(request, (socket) => {
       socket.on('data', (data) => sizes.push(data.length));
       echo(socket);
     });
-    await ask('POST', '/proxies/p/toxics', {
+    await request('POST', '/proxies/p/toxics', {
       type: 'slicer',
       attributes: { average_size: 10, delay: 3_000 },
       stream: 'upstream',
     });
-    const caller = new Caller(listen);
+    const client = new TestClient(listen);
     const text = Array.from({ length: 10 }, (_, at) => `${at}`.repeat(10)).join('');
-    await caller.exchange(text);
-    expect(caller.text).toBe(text);
+    await client.exchange(text);
+    expect(client.text).toBe(text);
     expect(sizes.length).toBeGreaterThan(4);
   });
 
   it('limit_data passes exactly its limit, counting bytes from before an update, and then closes', async () => {
-    const { ask, listen } = await withToxic('limit_data', { bytes: 10 }, { stream: 'downstream' });
-    const caller = new Caller(listen);
-    await caller.exchange('12345');
-    await ask('PATCH', '/proxies/p/toxics/t', { attributes: { bytes: 8 } });
-    caller.socket.write('6789');
-    expect((await caller.ended).how).toBe('end');
-    expect(caller.text).toBe('12345678');
+    const { ask: request, listen } = await withToxic('limit_data', { bytes: 10 }, { stream: 'downstream' });
+    const client = new TestClient(listen);
+    await client.exchange('12345');
+    await request('PATCH', '/proxies/p/toxics/t', { attributes: { bytes: 8 } });
+    client.socket.write('6789');
+    expect((await client.ended).how).toBe('end');
+    expect(client.text).toBe('12345678');
   });
 
   it('toxicity is sampled for each connection, and again on each update', async () => {
-    const draws = [0.4, 0.4, 0.9, 0.9, 0.9];
+    const randomValues = [0.4, 0.4, 0.9, 0.9, 0.9];
     let next = 0;
     // The permanent pass-through stage also consumes a random number. A value of 0 is below any toxicity.
-    const { ask, listen } = await withToxic(
+    const { ask: request, listen } = await withToxic(
       'limit_data',
       { bytes: 0 },
       { toxicity: 0.5 },
-      () => draws[next] ?? 0,
+      () => randomValues[next] ?? 0,
     );
     next = 0;
-    const struck = new Caller(listen);
-    struck.socket.write('x');
-    await struck.ended;
-    expect(struck.text).toBe('');
+    const affected = new TestClient(listen);
+    affected.socket.write('x');
+    await affected.ended;
+    expect(affected.text).toBe('');
     next = 2;
-    const spared = new Caller(listen);
-    await spared.exchange('x');
+    const unaffected = new TestClient(listen);
+    await unaffected.exchange('x');
     next = 0;
-    await ask('PATCH', '/proxies/p/toxics/t', {});
-    spared.socket.write('y');
-    await spared.ended;
-    expect(spared.text).toBe('x');
+    await request('PATCH', '/proxies/p/toxics/t', {});
+    unaffected.socket.write('y');
+    await unaffected.ended;
+    expect(unaffected.text).toBe('x');
   });
 });
 
 describe('proxied connections', () => {
   it('close when their proxy is disabled or deleted, and are refused while it is disabled', async () => {
-    const { ask } = await served();
-    const listen = await proxied(ask);
-    const caller = new Caller(listen);
-    await caller.exchange('a');
-    await ask('PATCH', '/proxies/p', {});
-    await ask('POST', '/reset');
-    await caller.exchange('b');
-    await ask('PATCH', '/proxies/p', { enabled: false });
-    expect((await caller.ended).how).toBe('end');
-    expect((await new Caller(listen).ended).how).toBe('ECONNREFUSED');
-    await ask('PATCH', '/proxies/p', { enabled: true });
-    const again = new Caller(listen);
+    const { ask: request } = await startToxiproxy();
+    const listen = await createProxy(request);
+    const client = new TestClient(listen);
+    await client.exchange('a');
+    await request('PATCH', '/proxies/p', {});
+    await request('POST', '/reset');
+    await client.exchange('b');
+    await request('PATCH', '/proxies/p', { enabled: false });
+    expect((await client.ended).how).toBe('end');
+    expect((await new TestClient(listen).ended).how).toBe('ECONNREFUSED');
+    await request('PATCH', '/proxies/p', { enabled: true });
+    const again = new TestClient(listen);
     await again.exchange('c');
-    await ask('DELETE', '/proxies/p');
+    await request('DELETE', '/proxies/p');
     expect((await again.ended).how).toBe('end');
   });
 
   it('are accepted and then closed when the upstream is not listening', async () => {
-    const { ask } = await served();
-    const made = await ask('POST', '/proxies', { name: 'p', listen: '127.0.0.1:0', upstream: '127.0.0.1:1' });
-    expect((await new Caller(JSON.parse(made.text).listen).ended).how).toBe('end');
+    const { ask: request } = await startToxiproxy();
+    const created = await request('POST', '/proxies', {
+      name: 'p',
+      listen: '127.0.0.1:0',
+      upstream: '127.0.0.1:1',
+    });
+    expect((await new TestClient(JSON.parse(created.text).listen).ended).how).toBe('end');
   });
 
   it('close in both directions when the client half-closes', async () => {
-    const { ask } = await served();
+    const { ask: request } = await startToxiproxy();
     let isClosed = false;
-    const listen = await proxied(ask, (socket) => {
+    const listen = await createProxy(request, (socket) => {
       socket.resume().on('close', () => {
         isClosed = true;
       });
     });
-    const caller = new Caller(listen);
-    caller.socket.end('question');
-    await caller.ended;
-    expect(caller.text).toBe('');
+    const client = new TestClient(listen);
+    client.socket.end('question');
+    await client.ended;
+    expect(client.text).toBe('');
     await expect.poll(() => isClosed).toBe(true);
   });
 
   it('allow toxics to be added and removed while the client is not reading', async () => {
-    const { ask } = await served();
-    const listen = await proxied(ask, (socket) => socket.end(Buffer.alloc(30_000_000)));
-    const caller = new Caller(listen);
-    await caller.received(1);
-    caller.socket.pause();
+    const { ask: request } = await startToxiproxy();
+    const listen = await createProxy(request, (socket) => socket.end(Buffer.alloc(30_000_000)));
+    const client = new TestClient(listen);
+    await client.received(1);
+    client.socket.pause();
     // Wait until all buffers between the server and the client are full.
     await new Promise((resolve) => setTimeout(resolve, 300));
-    expect((await ask('POST', '/proxies/p/toxics', { type: 'noop', name: 't' })).status).toBe(200);
-    expect((await ask('DELETE', '/proxies/p/toxics/t')).status).toBe(204);
-    caller.socket.resume();
-    await caller.received(30_000_000);
+    expect((await request('POST', '/proxies/p/toxics', { type: 'noop', name: 't' })).status).toBe(200);
+    expect((await request('DELETE', '/proxies/p/toxics/t')).status).toBe(204);
+    client.socket.resume();
+    await client.received(30_000_000);
   });
 
   it('carry megabytes through a chain of toxics, intact and in order', async () => {
-    const { ask, listen } = await withToxic('noop', {});
-    await ask('POST', '/proxies/p/toxics', { type: 'latency', attributes: { latency: 1 } });
+    const { ask: request, listen } = await withToxic('noop', {});
+    await request('POST', '/proxies/p/toxics', { type: 'latency', attributes: { latency: 1 } });
     const text = Array.from({ length: 300_000 }, (_, at) => `${at},`).join('');
-    const caller = new Caller(listen);
-    await caller.exchange(text);
-    expect(caller.text === text).toBe(true);
+    const client = new TestClient(listen);
+    await client.exchange(text);
+    expect(client.text === text).toBe(true);
   });
 });

@@ -8,7 +8,7 @@ import { OneRegister } from './one-register.ts';
  * Rounds to microseconds, because subtracting times leaves a floating-point error of less than a nanosecond.
  */
 const inMicroseconds = (ms: number): number => Math.round(ms * 1000) / 1000;
-const leads = (id: string): NotLeader => new NotLeader({ id, address: id });
+const notLeader = (id: string): NotLeader => new NotLeader({ id, address: id });
 
 describe('the load that the clients generate', () => {
   test('has about the requested rate, and is spread over clients, keys and operation kinds', async () => {
@@ -79,9 +79,9 @@ describe('the load that the clients generate', () => {
       await world.run(5000);
       return JSON.stringify(world.clients.history.operations);
     };
-    const first = await played(3);
-    expect(await played(3)).toBe(first);
-    expect(await played(4)).not.toBe(first);
+    const firstOperation = await played(3);
+    expect(await played(3)).toBe(firstOperation);
+    expect(await played(4)).not.toBe(firstOperation);
   });
 });
 
@@ -95,31 +95,31 @@ describe('an overload', () => {
     const stopped = world.clients.stop();
     await world.run(2000);
     await stopped;
-    const guests = world.clients.history.operations.filter(({ client }) => client >= spec.clients);
-    return { guests, attempts: world.attempts };
+    const oneShots = world.clients.history.operations.filter(({ client }) => client >= spec.clients);
+    return { guests: oneShots, attempts: world.attempts };
   };
 
   test('keeps its rate even without responses, and uses a new client for each operation', async () => {
-    const { guests } = await played(() => 'no-response');
-    expect(guests.length).toBeGreaterThan(450);
-    expect(guests.length).toBeLessThan(550);
-    expect(new Set(guests.map(({ client }) => client)).size).toBe(guests.length);
-    expect(guests[0]?.calledAtMs).toBeGreaterThanOrEqual(1000);
-    expect(guests.at(-1)?.calledAtMs).toBeLessThan(1500);
-    expect(guests.every(({ outcome }) => outcome?.kind === 'unknown')).toBe(true);
+    const { guests: oneShots } = await played(() => 'no-response');
+    expect(oneShots.length).toBeGreaterThan(450);
+    expect(oneShots.length).toBeLessThan(550);
+    expect(new Set(oneShots.map(({ client }) => client)).size).toBe(oneShots.length);
+    expect(oneShots[0]?.calledAtMs).toBeGreaterThanOrEqual(1000);
+    expect(oneShots.at(-1)?.calledAtMs).toBeLessThan(1500);
+    expect(oneShots.every(({ outcome }) => outcome?.kind === 'unknown')).toBe(true);
   });
 
   test('records an operation that is refused as overloaded as failed, and does not retry it', async () => {
-    const { guests, attempts } = await played(() => ({
+    const { guests: oneShots, attempts } = await played(() => ({
       afterMs: 2,
       error: new Overloaded('uncommitted-bytes', 'full'),
     }));
-    expect(guests.length).toBeGreaterThan(450);
-    expect(guests.every(({ outcome }) => outcome?.kind === 'failed' && outcome.error === 'Overloaded')).toBe(
-      true,
-    );
-    const calls = new Set(guests.map(({ call }) => call));
-    expect(attempts.filter(({ call }) => calls.has(call))).toHaveLength(guests.length);
+    expect(oneShots.length).toBeGreaterThan(450);
+    expect(
+      oneShots.every(({ outcome }) => outcome?.kind === 'failed' && outcome.error === 'Overloaded'),
+    ).toBe(true);
+    const calls = new Set(oneShots.map(({ call }) => call));
+    expect(attempts.filter(({ call }) => calls.has(call))).toHaveLength(oneShots.length);
   });
 
   test('lists its own operations separately from the reads that cross-check other replicas', async () => {
@@ -130,17 +130,17 @@ describe('an overload', () => {
     });
     world.clients.start();
     await world.run(3000);
-    const { offered, history } = world.clients;
-    expect(offered.length).toBeGreaterThan(450);
-    expect(offered.every(({ outcome }) => outcome?.kind === 'failed')).toBe(true);
+    const { overloadOperations, history } = world.clients;
+    expect(overloadOperations.length).toBeGreaterThan(450);
+    expect(overloadOperations.every(({ outcome }) => outcome?.kind === 'failed')).toBe(true);
     expect(history.operations.some(({ call }) => call.kind === 'read')).toBe(true);
   });
 
   test('has its operations acknowledged like any others, and writes no value twice', async () => {
-    const { guests } = await played(() => ({ afterMs: 2 }));
-    expect(guests.length).toBeGreaterThan(450);
-    expect(guests.every(({ outcome }) => outcome?.kind === 'ok')).toBe(true);
-    const values = guests.map(({ call }) => (call.kind === 'write' ? call.value : 0));
+    const { guests: oneShots } = await played(() => ({ afterMs: 2 }));
+    expect(oneShots.length).toBeGreaterThan(450);
+    expect(oneShots.every(({ outcome }) => outcome?.kind === 'ok')).toBe(true);
+    const values = oneShots.map(({ call }) => (call.kind === 'write' ? call.value : 0));
     expect(new Set(values).size).toBe(values.length);
   });
 });
@@ -150,7 +150,7 @@ describe('one client', () => {
   const writes = { ...alone, mix: { read: 0, write: 1, cas: 0 } };
   const reads = { ...alone, mix: { read: 1, write: 0, cas: 0 } };
 
-  interface Told {
+  interface FirstOperation {
     /** The outcome of the first operation. `afterMs` is how long it took. */
     readonly outcome: string;
     readonly afterMs: number;
@@ -162,7 +162,10 @@ describe('one client', () => {
     }[];
   }
 
-  async function first(spec: typeof writes, answer: (number: number) => Answer): Promise<Told> {
+  async function firstOperation(
+    spec: typeof writes,
+    answer: (number: number) => Answer,
+  ): Promise<FirstOperation> {
     const world = new OneRegister((_attempt, number) => answer(number), { spec });
     world.clients.start();
     await world.run(150);
@@ -185,17 +188,18 @@ describe('one client', () => {
     };
   }
 
-  const moments = (told: Told): number[] => told.tried.map(({ atMs }) => atMs);
+  const attemptTimes = (operationResult: FirstOperation): number[] =>
+    operationResult.tried.map(({ atMs }) => atMs);
 
   test('follows a leader hint immediately, as part of the same operation', async () => {
-    const told = await first(writes, (number) =>
-      number <= 2 ? { afterMs: 5, error: leads(number === 1 ? 'n3' : 'n1') } : { afterMs: 5 },
+    const operationResult = await firstOperation(writes, (number) =>
+      number <= 2 ? { afterMs: 5, error: notLeader(number === 1 ? 'n3' : 'n1') } : { afterMs: 5 },
     );
     // The first replica is random, so the first hint may name it. At least the second hint is followed.
-    expect(told.outcome).toBe('ok');
-    expect(told.tried.at(-1)?.replica).toBe('n1');
-    expect(moments(told).at(-1)).toBeLessThan(40);
-    expect(told.tried.at(-1)?.timeoutMs).toBe(1000 - (moments(told).at(-1) ?? 0));
+    expect(operationResult.outcome).toBe('ok');
+    expect(operationResult.tried.at(-1)?.replica).toBe('n1');
+    expect(attemptTimes(operationResult).at(-1)).toBeLessThan(40);
+    expect(operationResult.tried.at(-1)?.timeoutMs).toBe(1000 - (attemptTimes(operationResult).at(-1) ?? 0));
   });
 
   test('with `writesAt: each`, writes at each replica in turn and asks it to forward the command', async () => {
@@ -218,7 +222,7 @@ describe('one client', () => {
       ({ replica, atMs, call }) =>
         call.kind === 'read' || replica === leaderAt(atMs)
           ? { afterMs: 1 }
-          : { afterMs: 1, error: leads(leaderAt(atMs)) },
+          : { afterMs: 1, error: notLeader(leaderAt(atMs)) },
       { spec: { ...writes, readsAt: 'all' } },
     );
     world.clients.start();
@@ -238,8 +242,8 @@ describe('one client', () => {
     { readsAt: 'each' as const },
     { writesAt: 'each' as const },
     {},
-  ])('tries every replica in turn without skipping any when none responds: %j', async (goingRound) => {
-    const world = new OneRegister(() => 'no-response', { spec: { clients: 1, ...goingRound } });
+  ])('tries every replica in turn without skipping any when none responds: %j', async (placement) => {
+    const world = new OneRegister(() => 'no-response', { spec: { clients: 1, ...placement } });
     world.clients.start();
     await world.run(12_000);
     const asked = world.attempts.map(({ replica }) => Number(replica.slice(1)) % 3);
@@ -248,7 +252,7 @@ describe('one client', () => {
   });
 
   test('tries the next replica after a delay when there is no leader hint', async () => {
-    const told = await first(writes, (number) =>
+    const operationResult = await firstOperation(writes, (number) =>
       number <= 3
         ? {
             afterMs: 5,
@@ -256,13 +260,15 @@ describe('one client', () => {
           }
         : { afterMs: 5 },
     );
-    expect(told.outcome).toBe('ok');
-    expect(moments(told)).toEqual([0, 25, 50, 75]);
-    expect(new Set(told.tried.slice(0, 3).map(({ replica }) => replica)).size).toBe(3);
+    expect(operationResult.outcome).toBe('ok');
+    expect(attemptTimes(operationResult)).toEqual([0, 25, 50, 75]);
+    expect(new Set(operationResult.tried.slice(0, 3).map(({ replica }) => replica)).size).toBe(3);
   });
 
   test('does not busy-loop when a replica names itself as the leader', async () => {
-    const world = new OneRegister(({ replica }) => ({ afterMs: 0, error: leads(replica) }), { spec: writes });
+    const world = new OneRegister(({ replica }) => ({ afterMs: 0, error: notLeader(replica) }), {
+      spec: writes,
+    });
     world.clients.start();
     await world.run(1000);
     expect(world.attempts.length).toBeLessThan(60);
@@ -270,7 +276,7 @@ describe('one client', () => {
 
   test('does not busy-loop when two replicas name each other as the leader', async () => {
     const world = new OneRegister(
-      ({ replica }) => ({ afterMs: 0, error: leads(replica === 'n1' ? 'n2' : 'n1') }),
+      ({ replica }) => ({ afterMs: 0, error: notLeader(replica === 'n1' ? 'n2' : 'n1') }),
       { spec: writes },
     );
     world.clients.start();
@@ -291,44 +297,50 @@ describe('one client', () => {
   });
 
   test('records a write as failed if it is refused until the timeout', async () => {
-    const told = await first(writes, () => ({ afterMs: 5, error: new NotLeader(null) }));
-    expect(told.outcome).toBe('failed: timed out after NotLeader');
-    expect(told.afterMs).toBe(1000);
+    const operationResult = await firstOperation(writes, () => ({ afterMs: 5, error: new NotLeader(null) }));
+    expect(operationResult.outcome).toBe('failed: timed out after NotLeader');
+    expect(operationResult.afterMs).toBe(1000);
   });
 
   test('records a write that gets no response as unknown, and does not retry it', async () => {
-    const told = await first(writes, () => 'no-response');
-    expect(told).toMatchObject({ outcome: 'unknown: timed out', afterMs: 1000 });
-    expect(told.tried).toHaveLength(1);
+    const operationResult = await firstOperation(writes, () => 'no-response');
+    expect(operationResult).toMatchObject({ outcome: 'unknown: timed out', afterMs: 1000 });
+    expect(operationResult.tried).toHaveLength(1);
   });
 
   test('ends a write immediately on OutcomeUnknown, and does not retry it', async () => {
-    const told = await first(writes, () => ({ afterMs: 5, error: new OutcomeUnknown('lost contact') }));
-    expect(told).toMatchObject({ outcome: 'unknown: OutcomeUnknown', afterMs: 5 });
-    expect(told.tried).toHaveLength(1);
+    const operationResult = await firstOperation(writes, () => ({
+      afterMs: 5,
+      error: new OutcomeUnknown('lost contact'),
+    }));
+    expect(operationResult).toMatchObject({ outcome: 'unknown: OutcomeUnknown', afterMs: 5 });
+    expect(operationResult.tried).toHaveLength(1);
   });
 
   test('records a write as unknown after an unrecognized error', async () => {
-    const told = await first(writes, () => ({ afterMs: 5, error: new Error('connection reset') }));
-    expect(told).toMatchObject({ outcome: 'unknown: Error', afterMs: 5 });
+    const operationResult = await firstOperation(writes, () => ({
+      afterMs: 5,
+      error: new Error('connection reset'),
+    }));
+    expect(operationResult).toMatchObject({ outcome: 'unknown: Error', afterMs: 5 });
   });
 
   test('retries a read even after OutcomeUnknown, because reads have no effect', async () => {
-    const told = await first(reads, (number) =>
+    const operationResult = await firstOperation(reads, (number) =>
       number === 1 ? { afterMs: 5, error: new OutcomeUnknown('lost contact') } : { afterMs: 5 },
     );
-    expect(told).toMatchObject({ outcome: 'ok', afterMs: 30 });
+    expect(operationResult).toMatchObject({ outcome: 'ok', afterMs: 30 });
   });
 
   test('records a read that gets no response as failed', async () => {
-    expect(await first(reads, () => 'no-response')).toMatchObject({
+    expect(await firstOperation(reads, () => 'no-response')).toMatchObject({
       outcome: 'failed: timed out',
       afterMs: 1000,
     });
   });
 
   test('ignores a response that arrives after the timeout', async () => {
-    expect(await first(writes, () => ({ afterMs: 1200 }))).toMatchObject({
+    expect(await firstOperation(writes, () => ({ afterMs: 1200 }))).toMatchObject({
       outcome: 'unknown: timed out',
       afterMs: 1000,
     });

@@ -113,26 +113,26 @@ describe('a client with a session', () => {
       afterMs: 1,
       error: new SessionExpired('session-gone', 'so', isOnly),
     });
-    const harmless = world((attempt) => (attempt === 1 ? gone(true) : { afterMs: 5 }));
-    await harmless.run(300);
-    expect(harmless.lines().slice(1, 4)).toEqual([
+    const notApplied = world((attempt) => (attempt === 1 ? gone(true) : { afterMs: 5 }));
+    await notApplied.run(300);
+    expect(notApplied.lines().slice(1, 4)).toEqual([
       'session 1 new 1 value 1',
       'open',
       'session 2 new 1 value 1',
     ]);
-    expect(harmless.outcomes()[0]).toBe('ok');
+    expect(notApplied.outcomes()[0]).toBe('ok');
 
-    const doubtful = world((attempt) =>
+    const maybeApplied = world((attempt) =>
       attempt === 1 ? 'no-response' : attempt === 2 ? gone(false) : { afterMs: 5 },
     );
-    await doubtful.run(800);
-    expect(doubtful.lines().slice(1, 5)).toEqual([
+    await maybeApplied.run(800);
+    expect(maybeApplied.lines().slice(1, 5)).toEqual([
       'session 1 new 1 value 1',
       'session 1 retry 1 value 1',
       'open',
       'session 2 new 1 value 2',
     ]);
-    expect(doubtful.outcomes().slice(0, 2)).toEqual(['unknown', 'ok']);
+    expect(maybeApplied.outcomes().slice(0, 2)).toEqual(['unknown', 'ok']);
   });
 
   it('retries opening the session until it succeeds, and sends no write before that', async () => {

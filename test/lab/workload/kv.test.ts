@@ -119,10 +119,10 @@ test("a restored map computes its content digest from the snapshot's pairs, not 
     expect(machine.digest).toBe(digestValue({ high: 1, low: 1 }));
     return machine.content;
   };
-  const whole = await contentOf('["a",1]', '["b",2]');
-  expect(await contentOf('["b",2]', '["a",1]')).toBe(whole);
-  expect(await contentOf('["a",1]')).not.toBe(whole);
-  expect(await contentOf('["a",2]', '["b",1]')).not.toBe(whole);
+  const complete = await contentOf('["a",1]', '["b",2]');
+  expect(await contentOf('["b",2]', '["a",1]')).toBe(complete);
+  expect(await contentOf('["a",1]')).not.toBe(complete);
+  expect(await contentOf('["a",2]', '["b",1]')).not.toBe(complete);
 });
 
 test('a snapshot captures the state at the time of the call, and its bytes do not depend on the order of insertion', () => {

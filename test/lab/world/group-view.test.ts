@@ -12,11 +12,11 @@ const configuration = (...ids: string[]) => ({
 it("a replica that missed a member's change of address does not know its current address", () => {
   const view = new GroupView({
     machineIds: ['n1', 'n2', 'n3'],
-    founders: ['n1', 'n2', 'n3'],
+    bootstrapIds: ['n1', 'n2', 'n3'],
     nowMs: () => 0,
     isRunning: () => true,
   });
-  const knows = (replica: string, ...addresses: string[]) => {
+  const observeAddresses = (replica: string, ...addresses: string[]) => {
     const voters = addresses.map((address) => ({ ...memberAt(address), id: 'n1' }));
     const state = {
       role: 'follower',
@@ -25,18 +25,18 @@ it("a replica that missed a member's change of address does not know its current
     } as unknown as RaftState;
     view.observe(replica, { kind: 'step', state } as Parameters<GroupView['observe']>[1]);
   };
-  knows('n2', 'there');
-  knows('n3', 'here');
+  observeAddresses('n2', 'there');
+  observeAddresses('n3', 'here');
   const moved = { ...memberAt('there'), id: 'n1' };
-  expect(['n1', 'n2', 'n3'].map((id) => view.looksFor(id, moved))).toEqual([true, true, false]);
-  knows('n3', 'there');
-  expect(view.looksFor('n3', moved)).toBe(true);
+  expect(['n1', 'n2', 'n3'].map((id) => view.knowsAddressOf(id, moved))).toEqual([true, true, false]);
+  observeAddresses('n3', 'there');
+  expect(view.knowsAddressOf('n3', moved)).toBe(true);
 });
 
 it('a leader that removes itself is still needed until the removal is committed', () => {
   const view = new GroupView({
     machineIds: ['n1', 'n2'],
-    founders: ['n1'],
+    bootstrapIds: ['n1'],
     nowMs: () => 0,
     isRunning: () => true,
   });
@@ -52,9 +52,9 @@ it('a leader that removes itself is still needed until the removal is committed'
       commitIndex,
     } as unknown as RaftState;
     view.observe('n1', { kind: 'step', state } as Parameters<GroupView['observe']>[1]);
-    return ['n1', 'n2'].filter((id) => view.mayDecide(id));
+    return ['n1', 'n2'].filter((id) => view.mayBeNeeded(id));
   };
-  expect(view.mayDecide('n1')).toBe(true);
+  expect(view.mayBeNeeded('n1')).toBe(true);
   expect(lead(8)).toEqual(['n1', 'n2']);
   expect(view.members).toEqual(['n2']);
   expect(lead(9)).toEqual(['n2']);

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { isSo, Operator } from '../../../lab/world/operator.ts';
+import { isApplied, Operator } from '../../../lab/world/operator.ts';
 import { Simulation } from '../../../lab/world/simulated/simulation.ts';
-import type { OrderedChange } from '../../../lab/world/world.ts';
+import type { ResolvedChange } from '../../../lab/world/world.ts';
 import { MembershipAborted, MembershipRefused, OutcomeUnknown } from '../../../src/node/errors.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Configuration } from '../../../src/raft/membership/configuration.ts';
 import { votersOf } from '../checkers/stream.ts';
 
-const nothing: OrderedChange = {
+const emptyChange: ResolvedChange = {
   add: [],
   addLearners: [],
   promote: [],
@@ -15,7 +15,7 @@ const nothing: OrderedChange = {
   remove: [],
   replace: [],
 };
-const addN4: OrderedChange = { ...nothing, add: ['n4'] };
+const addN4: ResolvedChange = { ...emptyChange, add: ['n4'] };
 const three = votersOf('1.1', 'n1', 'n2', 'n3');
 const four = votersOf('5.1', 'n1', 'n2', 'n3', 'n4');
 
@@ -40,26 +40,26 @@ async function operate(
   const late: string[] = [];
   const wrong: string[] = [];
   let overAtMs: number | null = null;
-  let stays: Configuration | undefined;
+  let supersededBy: Configuration | undefined;
   const nowMs = (): number => simulation.nowUs / 1000;
   const operator = new Operator({
     cluster: {
       leader: () => 'n1',
-      ask: (replica) => {
+      requestChange: (replica) => {
         asked.push(replica);
         return answers[asked.length - 1]?.() ?? null;
       },
-      knows: () => ({ configuration: settled ?? joint, commitIndex }),
+      localConfiguration: () => ({ configuration: settled ?? joint, commitIndex }),
       settled: () => settled,
     },
     nowMs,
     schedule: (delayMs, label, callback) => void simulation.schedule(delayMs * 1000, label, callback),
     withinMs,
-    late: (sentence) => late.push(sentence),
-    wrong: (sentence) => wrong.push(sentence),
+    onTimeout: (message) => late.push(message),
+    onWrongAnswer: (message) => wrong.push(message),
   });
   /** Applies and commits the change, and returns the new configuration as the answer. */
-  const become = async (): Promise<Configuration> => {
+  const applyChange = async (): Promise<Configuration> => {
     settled = four;
     commitIndex = 5;
     return four;
@@ -67,24 +67,24 @@ async function operate(
   const start = (): void =>
     operator.change(change, (passedOver) => {
       overAtMs = nowMs();
-      stays = passedOver;
+      supersededBy = passedOver;
     });
   const run = async (): Promise<void> => {
     start();
     await simulation.run({ atUs: 60_000_000 });
   };
-  return { asked, late, wrong, run, become, overAtMs: () => overAtMs, stays: () => stays };
+  return { asked, late, wrong, run, applyChange, overAtMs: () => overAtMs, supersededBy: () => supersededBy };
 }
 
 describe('the operator', () => {
   it('finishes when the leader reports success and the change is committed', async () => {
-    const world = await operate([async () => world.become()]);
+    const world = await operate([async () => world.applyChange()]);
     await world.run();
     expect([world.asked, world.late, world.wrong, world.overAtMs()]).toEqual([['n1'], [], [], 0]);
   });
 
   it('retries after a temporary refusal, and when the leader cannot be reached', async () => {
-    const world = await operate([refused('change-in-progress'), () => null, async () => world.become()]);
+    const world = await operate([refused('change-in-progress'), () => null, async () => world.applyChange()]);
     await world.run();
     expect([world.asked.length, world.late, world.overAtMs()]).toEqual([3, [], 200]);
   });
@@ -99,7 +99,7 @@ describe('the operator', () => {
       async () => {
         // This answer lacks the change, so the operator would report it as wrong if it did not ignore it.
         respondLate(three);
-        return world.become();
+        return world.applyChange();
       },
     ]);
     await world.run();
@@ -109,7 +109,7 @@ describe('the operator', () => {
   it('does not repeat a change of unknown outcome if the configuration shows that it was applied', async () => {
     const world = await operate([
       () => {
-        void world.become();
+        void world.applyChange();
         return Promise.reject(new OutcomeUnknown('no response'));
       },
     ]);
@@ -131,25 +131,25 @@ describe('the operator', () => {
       votersOf('3.1', 'n4'),
       '3.1, although its current configuration is 1.1',
     ],
-  ])('reports a wrong answer if the leader returns %s', async (_name, answer, lie) => {
-    const world = await operate([async () => answer, async () => world.become()]);
+  ])('reports a wrong answer if the leader returns %s', async (_name, answer, problem) => {
+    const world = await operate([async () => answer, async () => world.applyChange()]);
     await world.run();
     expect(world.wrong).toEqual([
-      `the operator asked to add n4, and n1 reported success with configuration ${lie}`,
+      `the operator asked to add n4, and n1 reported success with configuration ${problem}`,
     ]);
     expect([world.asked.length, world.late, world.overAtMs()]).toEqual([1, [], 0]);
   });
 
   it('reports a wrong answer if the leader refuses a valid change for a permanent reason', async () => {
     const failed = (): Promise<never> => Promise.reject(new RangeError('no such thing'));
-    for (const [answer, said] of [
+    for (const [answer, message] of [
       [refused('retired'), 'membership change refused: retired'],
       [refused('already-member'), 'membership change refused: already-member'],
       [failed, 'no such thing'],
     ] as const) {
-      const world = await operate([answer, async () => world.become()]);
+      const world = await operate([answer, async () => world.applyChange()]);
       await world.run();
-      expect(world.wrong).toEqual([`the operator asked to add n4, and n1 answered: ${said}`]);
+      expect(world.wrong).toEqual([`the operator asked to add n4, and n1 answered: ${message}`]);
       expect([world.asked.length, world.late, world.overAtMs()]).toEqual([1, [], 0]);
     }
   });
@@ -157,36 +157,38 @@ describe('the operator', () => {
   it('accepts an already-member refusal only if an earlier attempt may have succeeded', async () => {
     const unknown = (): Promise<never> => Promise.reject(new OutcomeUnknown('no response'));
     const aborted = (): Promise<never> => Promise.reject(new MembershipAborted('as it was'));
-    const saidAfter = async (first: () => Promise<never>): Promise<readonly [number, readonly string[]]> => {
-      const world = await operate([first, refused('already-member'), async () => world.become()]);
+    const outcomeAfter = async (
+      first: () => Promise<never>,
+    ): Promise<readonly [number, readonly string[]]> => {
+      const world = await operate([first, refused('already-member'), async () => world.applyChange()]);
       await world.run();
       return [world.asked.length, world.wrong];
     };
-    expect(await saidAfter(unknown)).toEqual([3, []]);
-    expect(await saidAfter(aborted)).toEqual([
+    expect(await outcomeAfter(unknown)).toEqual([3, []]);
+    expect(await outcomeAfter(aborted)).toEqual([
       2,
       ['the operator asked to add n4, and n1 answered: membership change refused: already-member'],
     ]);
   });
 
   it('abandons a change that was planned against a configuration that has since been discarded', async () => {
-    const wrongOf = async (change: OrderedChange): Promise<readonly string[]> => {
+    const wrongAnswersFor = async (change: ResolvedChange): Promise<readonly string[]> => {
       const world = await operate([refused('unknown-member')], 20_000, change);
       await world.run();
       expect([world.asked.length, world.late, world.overAtMs()]).toEqual([1, [], 0]);
       return world.wrong;
     };
     const update = [{ id: 'n1', metadata: { zone: 'a' } }];
-    expect(await wrongOf({ ...nothing, remove: ['n5'], update })).toEqual([]);
-    expect(await wrongOf({ ...nothing, remove: ['n3'], update })).toHaveLength(1);
+    expect(await wrongAnswersFor({ ...emptyChange, remove: ['n5'], update })).toEqual([]);
+    expect(await wrongAnswersFor({ ...emptyChange, remove: ['n3'], update })).toHaveLength(1);
     const world = await operate([refused('already-member')], 20_000, {
-      ...nothing,
+      ...emptyChange,
       replace: [{ id: 'n1', by: 'n3' }],
     });
     await world.run();
     expect(world.wrong).toEqual([]);
     // n1 was to be replaced but remains a member, so its process must not be stopped.
-    expect(world.stays()).toBe(three);
+    expect(world.supersededBy()).toBe(three);
   });
 
   it('gives up after the time limit, and reports the last answer', async () => {
@@ -201,38 +203,53 @@ describe('the operator', () => {
 });
 
 describe('whether a configuration reflects a membership change', () => {
-  const learning: Configuration = { ...three, learners: votersOf('1.1', 'n4').voters };
-  it.each<[string, OrderedChange, Configuration, boolean]>([
+  const withLearner: Configuration = { ...three, learners: votersOf('1.1', 'n4').voters };
+  it.each<[string, ResolvedChange, Configuration, boolean]>([
     ['add: yes if the member is a voter', addN4, four, true],
     ['add: no while the configuration is joint', addN4, joint, false],
-    ['add: no while the member is a learner', addN4, learning, false],
-    ['add a learner: yes if the member is a learner', { ...nothing, addLearners: ['n4'] }, learning, true],
-    ['add a learner: no while the member is not listed', { ...nothing, addLearners: ['n4'] }, three, false],
-    ['promote: yes if the member is a voter', { ...nothing, promote: ['n4'] }, four, true],
-    ['promote: no while the member is still a learner', { ...nothing, promote: ['n4'] }, learning, false],
-    ['demote: yes if the member is a learner', { ...nothing, demote: ['n4'] }, learning, true],
-    ['demote: no while the member is still a voter', { ...nothing, demote: ['n4'] }, four, false],
-    ['remove: yes if the member is not listed', { ...nothing, remove: ['n4'] }, three, true],
-    ['remove: no while the member is a learner', { ...nothing, remove: ['n4'] }, learning, false],
+    ['add: no while the member is a learner', addN4, withLearner, false],
+    [
+      'add a learner: yes if the member is a learner',
+      { ...emptyChange, addLearners: ['n4'] },
+      withLearner,
+      true,
+    ],
+    [
+      'add a learner: no while the member is not listed',
+      { ...emptyChange, addLearners: ['n4'] },
+      three,
+      false,
+    ],
+    ['promote: yes if the member is a voter', { ...emptyChange, promote: ['n4'] }, four, true],
+    [
+      'promote: no while the member is still a learner',
+      { ...emptyChange, promote: ['n4'] },
+      withLearner,
+      false,
+    ],
+    ['demote: yes if the member is a learner', { ...emptyChange, demote: ['n4'] }, withLearner, true],
+    ['demote: no while the member is still a voter', { ...emptyChange, demote: ['n4'] }, four, false],
+    ['remove: yes if the member is not listed', { ...emptyChange, remove: ['n4'] }, three, true],
+    ['remove: no while the member is a learner', { ...emptyChange, remove: ['n4'] }, withLearner, false],
     [
       'replace: yes if only the new member is listed',
-      { ...nothing, replace: [{ id: 'n5', by: 'n4' }] },
+      { ...emptyChange, replace: [{ id: 'n5', by: 'n4' }] },
       four,
       true,
     ],
     [
       'replace: no while both members are listed',
-      { ...nothing, replace: [{ id: 'n1', by: 'n4' }] },
+      { ...emptyChange, replace: [{ id: 'n1', by: 'n4' }] },
       four,
       false,
     ],
     [
       'replace: no while neither member is listed',
-      { ...nothing, replace: [{ id: 'n5', by: 'n4' }] },
+      { ...emptyChange, replace: [{ id: 'n5', by: 'n4' }] },
       three,
       false,
     ],
-  ])('%s', (_name, change, configuration, so) => {
-    expect(isSo(change, configuration)).toBe(so);
+  ])('%s', (_name, change, configuration, expected) => {
+    expect(isApplied(change, configuration)).toBe(expected);
   });
 });

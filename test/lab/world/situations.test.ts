@@ -8,7 +8,7 @@ import { runScenario } from '../../../lab/world/simulated/run-scenario.ts';
 const scenario = (text: string): Scenario => parseScenario({ file: 'situations.yaml', text });
 
 /** Runs a cluster under load for ten seconds. */
-async function played(text: string) {
+async function runUnderLoad(text: string) {
   const seen: WorldObservation[] = [];
   const checked = new CheckedCluster({
     scenario: scenario(`duration: 10s\n${text}`),
@@ -25,7 +25,7 @@ async function played(text: string) {
 }
 
 /** Counts the ReadIndex requests that followers sent to their leader. */
-const asked = (seen: readonly WorldObservation[]): number =>
+const readIndexRequests = (seen: readonly WorldObservation[]): number =>
   seen.filter(
     (world) =>
       world.kind === 'replica' &&
@@ -34,12 +34,12 @@ const asked = (seen: readonly WorldObservation[]): number =>
   ).length;
 
 it('with `reads-at: each`, clients read at each replica in turn', async () => {
-  expect(asked((await played('')).seen)).toBeLessThan(10);
-  expect(asked((await played('workload: {reads-at: each}')).seen)).toBeGreaterThan(100);
+  expect(readIndexRequests((await runUnderLoad('')).seen)).toBeLessThan(10);
+  expect(readIndexRequests((await runUnderLoad('workload: {reads-at: each}')).seen)).toBeGreaterThan(100);
 });
 
 it('clients do not write during quiet periods, and write again afterwards', async () => {
-  const { operations, baseMs } = await played('workload: {quiet: {at: 2s, for: 1s, every: 3s}}');
+  const { operations, baseMs } = await runUnderLoad('workload: {quiet: {at: 2s, for: 1s, every: 3s}}');
   const writtenIn = (fromMs: number, toMs: number): number =>
     operations.filter(
       ({ call, calledAtMs }) =>
@@ -99,7 +99,7 @@ it("the operator's changes to member metadata complete", async () => {
 });
 
 it('a slow state machine delays every write by its latency, and reads wait for it too', async () => {
-  const { operations } = await played(
+  const { operations } = await runUnderLoad(
     'cluster: {apply-latency: 30ms}\nworkload: {operations-per-second: 20, reads-at: each}',
   );
   const writes = operations.flatMap(({ call, calledAtMs, outcome }) =>

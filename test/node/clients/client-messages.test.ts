@@ -126,8 +126,8 @@ it.each([
   [new NotLeader(null), {}],
   [new Overloaded('disk-backlog', 'too much'), { reason: 'disk-backlog' }],
   [new TooStale(5, 20), { provenMs: 20 }],
-])("a replica's error is recreated on the client: %s", (error, told) => {
+])("a replica's error is recreated on the client: %s", (error, fields) => {
   const arrived = errorOf(failureOf(error));
   expect(arrived).toBeInstanceOf(KontikiError);
-  expect(arrived).toMatchObject({ name: error.name, code: error.code, message: error.message, ...told });
+  expect(arrived).toMatchObject({ name: error.name, code: error.code, message: error.message, ...fields });
 });

@@ -16,10 +16,10 @@ const configuration = (id: string, voters: Member[], outgoing: Member[] = []): C
   outgoing,
 });
 
-function bookOf(...configurations: Configuration[]) {
-  const told: string[][] = [];
+function createAddressBook(...configurations: Configuration[]) {
+  const peerLists: string[][] = [];
   const show = ({ id, incarnation, address }: Peer): string => `${id}/${incarnation ?? '?'}@${address}`;
-  const book = new AddressBook({ setPeers: (peers) => told.push(peers.map(show)) }, () => 'n1');
+  const book = new AddressBook({ setPeers: (peers) => peerLists.push(peers.map(show)) }, () => 'n1');
   const state = {
     self: { id: 'n1', incarnation: 'i', boot: 1 },
     configurations: configurations.map((one, position) => ({ index: position + 1, configuration: one })),
@@ -28,7 +28,7 @@ function bookOf(...configurations: Configuration[]) {
     progress: [] as { departing: object | null }[],
   };
   const follow = (hints: readonly Peer[] = noHints) => book.follow(state as unknown as RaftState, hints);
-  return { state, told, follow };
+  return { state, told: peerLists, follow };
 }
 
 const noHints: readonly Peer[] = [];
@@ -38,15 +38,15 @@ const newcomer = (id: string, incarnation: string, address = id) =>
 describe('the peer list that AddressBook gives the transport', () => {
   it('has every member except this replica, and is set only once while nothing changes', () => {
     const listed = configuration('1.1', [member('n1'), member('n2'), member('n3')]);
-    const { told, follow } = bookOf(listed);
+    const { told: peerLists, follow } = createAddressBook(listed);
     expect(follow()).toBe(listed);
-    expect(told).toEqual([['n2/i@n2', 'n3/i@n3']]);
+    expect(peerLists).toEqual([['n2/i@n2', 'n3/i@n3']]);
     expect(follow()).toBeNull();
-    expect(told).toHaveLength(1);
+    expect(peerLists).toHaveLength(1);
   });
 
   it('includes both incarnations of one id, except one at the address of this replica', () => {
-    const { told, follow } = bookOf(
+    const { told: peerLists, follow } = createAddressBook(
       configuration('1.1', [
         member('n1', 'old'),
         member('n1'),
@@ -55,41 +55,49 @@ describe('the peer list that AddressBook gives the transport', () => {
       ]),
     );
     follow();
-    expect(told).toEqual([['n2/old@n2', 'n2/new@there']]);
+    expect(peerLists).toEqual([['n2/old@n2', 'n2/new@there']]);
   });
 
   it('includes a node while it asks to join, but keeps a member at its configured address', () => {
-    const { state, told, follow } = bookOf(configuration('1.1', [member('n1'), member('n2')]));
+    const {
+      state,
+      told: peerLists,
+      follow,
+    } = createAddressBook(configuration('1.1', [member('n1'), member('n2')]));
     follow();
     state.newcomers = [newcomer('n2', 'i', 'a-copy'), newcomer('n4', 'x'), newcomer('n1', 'double', 'there')];
     expect(follow()).toBeNull();
-    expect(told.at(-1)).toEqual(['n2/i@n2', 'n4/x@n4', 'n1/double@there']);
+    expect(peerLists.at(-1)).toEqual(['n2/i@n2', 'n4/x@n4', 'n1/double@there']);
     state.newcomers = [...state.newcomers];
     follow();
-    expect(told).toHaveLength(2);
+    expect(peerLists).toHaveLength(2);
     state.newcomers = state.newcomers.map((one) => ({ ...one, isSilent: one.member.id === 'n4' }));
     follow();
-    expect(told.at(-1)).toEqual(['n2/i@n2', 'n1/double@there']);
+    expect(peerLists.at(-1)).toEqual(['n2/i@n2', 'n1/double@there']);
   });
 
   it('lists the target of a join request before a member with the same id', () => {
-    const { told, follow } = bookOf(configuration('1.1', [member('n1'), member('n2')]));
+    const { told: peerLists, follow } = createAddressBook(configuration('1.1', [member('n1'), member('n2')]));
     follow([{ id: 'n2', incarnation: null, address: 'moved' }]);
-    expect(told).toEqual([['n2/?@moved', 'n2/i@n2']]);
+    expect(peerLists).toEqual([['n2/?@moved', 'n2/i@n2']]);
   });
 
   it('includes removed members until their removal is committed and they have been notified', () => {
     const joint = configuration('1.1', [member('n2')], [member('n1'), member('n2'), member('n3')]);
-    const { state, told, follow } = bookOf(joint, configuration('2.1', [member('n1'), member('n2')]));
+    const {
+      state,
+      told: peerLists,
+      follow,
+    } = createAddressBook(joint, configuration('2.1', [member('n1'), member('n2')]));
     state.commitIndex = 1;
     follow();
-    expect(told.at(-1)).toEqual(['n2/i@n2', 'n3/i@n3']);
+    expect(peerLists.at(-1)).toEqual(['n2/i@n2', 'n3/i@n3']);
     state.commitIndex = 2;
     state.progress = [{ departing: {} }];
     follow();
-    expect(told).toHaveLength(1);
+    expect(peerLists).toHaveLength(1);
     state.progress = [{ departing: null }];
     follow();
-    expect(told.at(-1)).toEqual(['n2/i@n2']);
+    expect(peerLists.at(-1)).toEqual(['n2/i@n2']);
   });
 });

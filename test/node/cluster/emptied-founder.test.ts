@@ -15,10 +15,10 @@ afterEach(() => nodes.close());
 const list = (...ids: string[]) => ids.map((id) => ({ id, address: id }));
 
 /** Bootstraps a cluster with the initial members, then adds the joiners. */
-async function grown(founders: readonly string[], joiners: readonly string[]) {
-  const { nodes: first, leader } = await nodes.found(founders);
+async function grownCluster(initialMembers: readonly string[], joiners: readonly string[]) {
+  const { nodes: first, leader } = await nodes.bootstrap(initialMembers);
   await leader.propose(5);
-  const join = { seeds: list(...founders) };
+  const join = { seeds: list(...initialMembers) };
   const later = await Promise.all(joiners.map((id) => nodes.open({ id, join })));
   await leader.changeMembership({ add: joiners.map((id) => ({ id })) });
   await eventually(() => truth([...first, ...later].every((node) => node.status().appliedIndex >= 3)));
@@ -32,40 +32,40 @@ const isVoterAgain = (node: Node): boolean => {
 
 describe('a bootstrap node that lost its disk and restarts with its original options', () => {
   it('rejoins the cluster that it bootstrapped alone instead of creating a second one', async () => {
-    const { first, later } = await grown(['n1'], ['n2', 'n3']);
+    const { first, later } = await grownCluster(['n1'], ['n2', 'n3']);
     const clusterId = first[0]?.status().clusterId;
     await first[0]?.close();
-    const back = await nodes.open({ id: 'n1', bootstrap: { members: list('n1') } });
-    const { knownBy = [] } = await next(back, 'bootstrap-waiting');
+    const restarted = await nodes.open({ id: 'n1', bootstrap: { members: list('n1') } });
+    const { knownBy = [] } = await next(restarted, 'bootstrap-waiting');
     expect(knownBy).toContainEqual({ id: 'n2', clusterId });
-    expect(back.status().bootstrap?.knownBy).toEqual(knownBy);
-    await eventually(() => truth(isVoterAgain(back)));
-    expect(back.status().clusterId).toBe(clusterId);
-    expect(await back.read('')).toBe(5);
+    expect(restarted.status().bootstrap?.knownBy).toEqual(knownBy);
+    await eventually(() => truth(isVoterAgain(restarted)));
+    expect(restarted.status().clusterId).toBe(clusterId);
+    expect(await restarted.read('')).toBe(5);
     const leading = await eventually(() => later.find((node) => node.status().role === 'leader'));
     expect(leading.status().configuration.voters).toHaveLength(3);
   });
 
   it('creates no second cluster when too few members remain to readmit it, and reports those members', async () => {
-    const { first, later } = await grown(['n1'], ['n2']);
+    const { first, later } = await grownCluster(['n1'], ['n2']);
     await first[0]?.close();
-    const back = await nodes.open({ id: 'n1', bootstrap: { members: list('n1') } });
-    await eventually(() => truth(back.status().bootstrap?.knownBy?.[0]?.id === 'n2'));
+    const restarted = await nodes.open({ id: 'n1', bootstrap: { members: list('n1') } });
+    await eventually(() => truth(restarted.status().bootstrap?.knownBy?.[0]?.id === 'n2'));
     // The node asks the remaining member, which has no quorum and can only report the request in its status.
     await eventually(() => truth(later[0]?.status().newcomers[0]?.id === 'n1'));
     await later[0]?.close();
-    expect(back.status()).toMatchObject({ clusterId: null, role: 'follower', lastIndex: 0 });
-    await expect(back.read('', { timeoutMs: 500 })).rejects.toThrow(/the read did not finish/);
+    expect(restarted.status()).toMatchObject({ clusterId: null, role: 'follower', lastIndex: 0 });
+    await expect(restarted.read('', { timeoutMs: 500 })).rejects.toThrow(/the read did not finish/);
   });
 
   it('creates no second cluster with other wiped members while nodes that joined later still have the data', async () => {
-    const { first, later } = await grown(['n1', 'n2'], ['n3', 'n4', 'n5']);
+    const { first, later } = await grownCluster(['n1', 'n2'], ['n3', 'n4', 'n5']);
     const clusterId = first[0]?.status().clusterId;
     await Promise.all(first.map((node) => node.close()));
     const members = list('n1', 'n2');
-    const back = await Promise.all(['n1', 'n2'].map((id) => nodes.open({ id, bootstrap: { members } })));
-    await eventually(() => truth(back.every(isVoterAgain)));
-    expect([...back, ...later].map((node) => node.status().clusterId)).toEqual(Array(5).fill(clusterId));
+    const restarted = await Promise.all(['n1', 'n2'].map((id) => nodes.open({ id, bootstrap: { members } })));
+    await eventually(() => truth(restarted.every(isVoterAgain)));
+    expect([...restarted, ...later].map((node) => node.status().clusterId)).toEqual(Array(5).fill(clusterId));
   });
 
   it('creates no second cluster over TCP, where the others must first reconnect to it', async () => {
@@ -78,19 +78,19 @@ describe('a bootstrap node that lost its disk and restarts with its original opt
         ...entry,
         transport: tcpTransport({ listen: addressOf(id), reconnect: { fromMs: 200, toMs: 400 } }),
       });
-    const founder = [{ id: 'n1', address: addressOf('n1') }];
-    const first = await open('n1', { bootstrap: { members: founder } });
+    const bootstrapNode = [{ id: 'n1', address: addressOf('n1') }];
+    const first = await open('n1', { bootstrap: { members: bootstrapNode } });
     await first.waitForLeader();
     await first.propose(5);
     const { clusterId } = first.status();
-    const others = await Promise.all(['n2', 'n3'].map((id) => open(id, { join: { seeds: founder } })));
+    const others = await Promise.all(['n2', 'n3'].map((id) => open(id, { join: { seeds: bootstrapNode } })));
     await first.changeMembership({ add: [{ id: 'n2' }, { id: 'n3' }] });
     await first.close();
     await eventually(() => truth(others.some((node) => node.status().role === 'leader')));
-    const back = await open('n1', { bootstrap: { members: founder } });
-    await eventually(() => truth(isVoterAgain(back)));
-    expect(back.status().clusterId).toBe(clusterId);
-    expect(await back.read('')).toBe(5);
+    const restarted = await open('n1', { bootstrap: { members: bootstrapNode } });
+    await eventually(() => truth(isVoterAgain(restarted)));
+    expect(restarted.status().clusterId).toBe(clusterId);
+    expect(await restarted.read('')).toBe(5);
   });
 });
 
@@ -98,11 +98,11 @@ describe('a bootstrap node that lost its disk before the cluster had a leader', 
   it('bootstraps a new cluster, and the members that adopted the first cluster id give it up', async () => {
     const members = list('n1', 'n2', 'n3');
     const open = (id: string): Promise<Node> => nodes.open({ id, bootstrap: { members } });
-    const [founder, ...others] = await Promise.all(members.map(({ id }) => open(id)));
+    const [bootstrapNode, ...others] = await Promise.all(members.map(({ id }) => open(id)));
     await eventually(() => truth(others.every((node) => node.status().clusterId !== null)));
     const lost = others[0]?.status().clusterId;
     expect(others.map((node) => node.status().lastIndex)).toEqual([0, 0]);
-    await founder?.close();
+    await bootstrapNode?.close();
     const all = [await open('n1'), ...others];
     await eventually(() => truth(all.every((node) => node.status().leader !== null)));
     expect(new Set(all.map((node) => node.status().clusterId)).size).toBe(1);
@@ -114,23 +114,28 @@ describe('a replica whose storage is left over from a different cluster than tha
   it('reports the mismatch in its status, and its peers report which replica holds the other cluster', async () => {
     const members = list('n1', 'n2', 'n3');
     const storage = memoryStorage();
-    const { nodes: before } = await nodes.found(['n1', 'n2', 'n3'], (id) => (id === 'n1' ? { storage } : {}));
+    const { nodes: before } = await nodes.bootstrap(['n1', 'n2', 'n3'], (id) =>
+      id === 'n1' ? { storage } : {},
+    );
     const clusterId = before[0]?.status().clusterId;
     await Promise.all(before.map((node) => node.close()));
     const open = (id: string, options: Partial<Options> = {}): Promise<Node> =>
       nodes.open({ id, bootstrap: { members }, ...options });
-    const [left, other] = await Promise.all([open('n1', { storage }), open('n2'), open('n3')]);
-    const saying = (node: Node, words: string) =>
-      eventually(() => truth(node.status().notReady?.includes(words) === true));
-    await saying(left, `belongs to cluster ${clusterId}, but that cluster's data is missing on n2, n3`);
-    await saying(other, `is known to n1 of the existing cluster ${clusterId}`);
+    const [leftover, other] = await Promise.all([open('n1', { storage }), open('n2'), open('n3')]);
+    const waitForNotReady = (node: Node, text: string) =>
+      eventually(() => truth(node.status().notReady?.includes(text) === true));
+    await waitForNotReady(
+      leftover,
+      `belongs to cluster ${clusterId}, but that cluster's data is missing on n2, n3`,
+    );
+    await waitForNotReady(other, `is known to n1 of the existing cluster ${clusterId}`);
   });
 });
 
 describe('a replica of another group that starts at the address of a stopped member', () => {
   it('is not admitted, and bootstraps its own cluster after a restart without the old members', async () => {
     const members = list('n1', 'n2', 'n3');
-    const { nodes: others } = await nodes.found(['n1', 'n2', 'n3'], () => ({ group: 'counters' }));
+    const { nodes: others } = await nodes.bootstrap(['n1', 'n2', 'n3'], () => ({ group: 'counters' }));
     const clusterId = others[0]?.status().clusterId;
     await others[0]?.close();
     const storage = memoryStorage();
@@ -144,9 +149,9 @@ describe('a replica of another group that starts at the address of a stopped mem
     );
     expect(stray.status()).toMatchObject({ clusterId: null, lastIndex: 0 });
     await Promise.all([stray, ...others].map((node) => node.close()));
-    const own = await Promise.all([open('n1', storage), open('n2'), open('n3')]);
-    await Promise.all(own.map((node) => node.waitForLeader()));
-    expect(own[0]?.status().clusterId).not.toBe(clusterId);
+    const newCluster = await Promise.all([open('n1', storage), open('n2'), open('n3')]);
+    await Promise.all(newCluster.map((node) => node.waitForLeader()));
+    expect(newCluster[0]?.status().clusterId).not.toBe(clusterId);
   });
 });
 
@@ -176,23 +181,23 @@ describe('a bootstrap node that was killed after persisting the cluster id but b
     { those: 'have adopted that id', adopters: ['n2', 'n3'] },
   ])('completes the bootstrap under that id with members that $those', async ({ adopters }) => {
     const members = list('n1', 'n2', 'n3');
-    const founder = await adopted('n1');
+    const bootstrapNode = await adopted('n1');
     const storageOf = async (id: string): Promise<Storage> => {
-      if (id === 'n1') return founder.storage;
-      return adopters.includes(id) ? (await adopted(id, founder.clusterId)).storage : memoryStorage();
+      if (id === 'n1') return bootstrapNode.storage;
+      return adopters.includes(id) ? (await adopted(id, bootstrapNode.clusterId)).storage : memoryStorage();
     };
     const open = async (id: string): Promise<Node> =>
       nodes.open({ id, bootstrap: { members }, storage: await storageOf(id) });
     const all = await Promise.all(members.map(({ id }) => open(id)));
     await eventually(() => truth(all.every((node) => node.status().leader !== null)));
-    expect(all.map((node) => node.status().clusterId)).toEqual(Array(3).fill(founder.clusterId));
+    expect(all.map((node) => node.status().clusterId)).toEqual(Array(3).fill(bootstrapNode.clusterId));
     expect(all.map((node) => node.status().bootstrap)).toEqual([undefined, undefined, undefined]);
   });
 });
 
 describe('a bootstrap node that lost its disk and was killed while being readmitted', () => {
   it('does not become leader on its own while partitioned, and rejoins once the partition heals', async () => {
-    const { first, later } = await grown(['n1'], ['n2', 'n3']);
+    const { first, later } = await grownCluster(['n1'], ['n2', 'n3']);
     const clusterId = first[0]?.status().clusterId ?? '';
     await first[0]?.close();
     const links = ['n2', 'n3'].flatMap((id) => [
@@ -201,15 +206,15 @@ describe('a bootstrap node that lost its disk and was killed while being readmit
     ]);
     for (const link of links) nodes.network.cut(link);
     const { storage } = await adopted('n1', clusterId);
-    const back = await nodes.open({ id: 'n1', bootstrap: { members: list('n1') }, storage });
-    await expect(back.waitForLeader({ timeoutMs: 1_000 })).rejects.toThrow(
+    const restarted = await nodes.open({ id: 'n1', bootstrap: { members: list('n1') }, storage });
+    await expect(restarted.waitForLeader({ timeoutMs: 1_000 })).rejects.toThrow(
       `cluster ${clusterId} invited this replica, but has not admitted it yet`,
     );
-    expect(back.status()).toMatchObject({ role: 'follower', term: 0, lastIndex: 0 });
+    expect(restarted.status()).toMatchObject({ role: 'follower', term: 0, lastIndex: 0 });
     for (const link of links) nodes.network.heal(link);
-    await eventually(() => truth(isVoterAgain(back)));
-    expect(await back.read('')).toBe(5);
-    expect([back, ...later].map((node) => node.status().clusterId)).toEqual(Array(3).fill(clusterId));
+    await eventually(() => truth(isVoterAgain(restarted)));
+    expect(await restarted.read('')).toBe(5);
+    expect([restarted, ...later].map((node) => node.status().clusterId)).toEqual(Array(3).fill(clusterId));
   });
 
   it('bootstraps a cluster with a new id once all other listed members report empty logs', async () => {

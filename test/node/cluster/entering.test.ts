@@ -78,7 +78,7 @@ describe('the bootstrap-waiting event', () => {
 describe('a bootstrap node that was removed from the cluster', () => {
   it('is dropped from the peer list of the other initial members', async () => {
     let reached: readonly string[] = [];
-    const { leader } = await nodes.found(['n1', 'n2', 'n3'], (id) => {
+    const { leader } = await nodes.bootstrap(['n1', 'n2', 'n3'], (id) => {
       const transport = nodes.network.transport(id);
       const { setPeers } = transport;
       if (id === 'n2') {
@@ -99,35 +99,35 @@ describe('wiping disks', () => {
   it.each(['n1', 'n2'])(
     'lets %s rejoin automatically as a new incarnation, with the same options',
     async (wiped) => {
-      const { leader, followers } = await nodes.found(['n1', 'n2', 'n3']);
+      const { leader, followers } = await nodes.bootstrap(['n1', 'n2', 'n3']);
       const all = [leader, ...followers];
       expect(await leader.propose(5)).toBe(5);
       const before = all.find(({ id }) => id === wiped);
       const { incarnation, clusterId } = before?.status() ?? {};
       await before?.close();
-      const back = await openWith(wiped, list('n1', 'n2', 'n3'));
+      const restarted = await openWith(wiped, list('n1', 'n2', 'n3'));
       const others = all.filter((node) => node !== before);
       await eventually(() =>
         truth(
-          others.some(({ id }) => id === back.status().leader?.id) &&
-            back
+          others.some(({ id }) => id === restarted.status().leader?.id) &&
+            restarted
               .status()
-              .configuration.voters.some((voter) => voter.incarnation === back.status().incarnation) &&
-            back.status().configuration.outgoing.length === 0,
+              .configuration.voters.some((voter) => voter.incarnation === restarted.status().incarnation) &&
+            restarted.status().configuration.outgoing.length === 0,
         ),
       );
-      const { configuration } = back.status();
+      const { configuration } = restarted.status();
       expect(configuration.voters.map(({ id }) => id).sort()).toEqual(['n1', 'n2', 'n3']);
       expect(configuration.retired).toEqual([{ id: wiped, incarnation }]);
-      expect(back.status().clusterId).toBe(clusterId);
-      await eventually(() => truth(back.status().appliedIndex >= 3));
+      expect(restarted.status().clusterId).toBe(clusterId);
+      await eventually(() => truth(restarted.status().appliedIndex >= 3));
       const leading = await eventually(() => others.find((node) => node.status().role === 'leader'));
       expect(await leading.propose(1)).toBe(6);
     },
   );
 
   it('of two of three members leaves the cluster waiting for an operator, with missing voters and newcomers in the status', async () => {
-    const { leader, followers } = await nodes.found(['n1', 'n2', 'n3']);
+    const { leader, followers } = await nodes.bootstrap(['n1', 'n2', 'n3']);
     await leader.propose(5);
     const all = [leader, ...followers];
     const remaining = all.find(({ id }) => id === 'n3');
@@ -155,7 +155,7 @@ describe('wiping disks', () => {
 describe('a member that restarts at a new address', () => {
   it('catches up there, and the configuration is updated', async () => {
     const storage = memoryStorage();
-    const { leader, followers } = await nodes.found(['n1', 'n2', 'n3'], (id) =>
+    const { leader, followers } = await nodes.bootstrap(['n1', 'n2', 'n3'], (id) =>
       id === 'n3' ? { storage } : {},
     );
     const all = [leader, ...followers];
@@ -176,7 +176,7 @@ describe('a member that restarts at a new address', () => {
 });
 
 /** Opens a fake seed that answers the node's join requests with the outcome that the test chooses. */
-async function answering(node: { id: string }, outcome: (asked: Envelope) => JoinOutcome | null) {
+async function fakeSeed(node: { id: string }, outcome: (asked: Envelope) => JoinOutcome | null) {
   const transport = nodes.network.transport('seed');
   await transport.open({
     identity: { id: 'seed', incarnation: 'ffffffffffffffff', boot: 1, clusterId: 'c000000000000000' },
@@ -201,7 +201,7 @@ describe('the answer to a join request', () => {
   const join = { seeds: [{ id: 'seed', address: 'seed' }] };
 
   it('`retired` stops the replica permanently', async () => {
-    const transport = await answering({ id: 'n1' }, () => 'retired');
+    const transport = await fakeSeed({ id: 'n1' }, () => 'retired');
     const node = await nodes.open({ id: 'n1', join });
     const { error } = await next(node, 'stopped');
     expect(error).toBeInstanceOf(Retired);
@@ -211,7 +211,7 @@ describe('the answer to a join request', () => {
 
   it('`boot-went-back` wipes the storage, and the replica asks again as a new incarnation', async () => {
     const asked: string[] = [];
-    const transport = await answering({ id: 'n1' }, ({ from }) => {
+    const transport = await fakeSeed({ id: 'n1' }, ({ from }) => {
       asked.push(`${from.incarnation} ${from.boot}`);
       return asked.length === 1 ? 'boot-went-back' : 'waiting-for-operator';
     });
@@ -230,7 +230,9 @@ describe('the answer to a join request', () => {
   it('`boot-went-back` wipes the storage and stops a replica whose state machine already has state', async () => {
     const members = [...list('n1', 'n2'), { id: 'seed', address: 'seed' }];
     const storage = memoryStorage();
-    const { leader, followers } = await nodes.found(['n1', 'n2'], (id) => (id === 'n1' ? { storage } : {}));
+    const { leader, followers } = await nodes.bootstrap(['n1', 'n2'], (id) =>
+      id === 'n1' ? { storage } : {},
+    );
     await leader.propose(5);
     await eventually(() => truth([leader, ...followers].every((node) => node.status().appliedIndex >= 3)));
     const first = [leader, ...followers].find(({ id }) => id === 'n1');
@@ -239,9 +241,9 @@ describe('the answer to a join request', () => {
     await second?.close();
     await first?.snapshot();
     await first?.close();
-    const transport = await answering({ id: 'n1' }, () => 'boot-went-back');
-    const back = await nodes.open({ id: 'n1', storage, join: { seeds: members.slice(1) } });
-    const { error } = await next(back, 'stopped');
+    const transport = await fakeSeed({ id: 'n1' }, () => 'boot-went-back');
+    const restarted = await nodes.open({ id: 'n1', storage, join: { seeds: members.slice(1) } });
+    const { error } = await next(restarted, 'stopped');
     expect(error).toBeInstanceOf(Retired);
     expect(error?.message).toMatch(
       /was copied or rolled back, so its storage was emptied; restart the process/,
@@ -253,7 +255,7 @@ describe('the answer to a join request', () => {
   });
 
   it('is ignored if it is unsolicited or meant for another boot or incarnation', async () => {
-    const transport = await answering({ id: 'n1' }, () => null);
+    const transport = await fakeSeed({ id: 'n1' }, () => null);
     const node = await nodes.open({ id: 'n1', join });
     const answers: unknown[] = [];
     node.on('joining', (answer) => answers.push(answer));

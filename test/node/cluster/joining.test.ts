@@ -20,7 +20,7 @@ const listing = (...ids: string[]): Configuration => ({
  */
 function joiningOf(configuration: Configuration | null, seeds: string[] = ['s1', 's2']) {
   const clock = new ManualClock();
-  const told: string[] = [];
+  const calls: string[] = [];
   const state = {
     self,
     leader: null as { id: string; incarnation: string } | null,
@@ -43,11 +43,11 @@ function joiningOf(configuration: Configuration | null, seeds: string[] = ['s1',
       address: () => 'here',
     },
     {
-      send: (to, { address, lastLogIndex }) => told.push(`ask ${to} ${address} ${lastLogIndex}`),
-      answered: (from, { answer }) => told.push(`${from} says ${answer}`),
-      retired: () => told.push('retired'),
-      bootWentBack: () => told.push('boot went back'),
-      removed: () => told.push('removed'),
+      send: (to, { address, lastLogIndex }) => calls.push(`ask ${to} ${address} ${lastLogIndex}`),
+      answered: (from, { answer }) => calls.push(`${from} says ${answer}`),
+      retired: () => calls.push('retired'),
+      bootRolledBack: () => calls.push('boot went back'),
+      removed: () => calls.push('removed'),
       hintsChanged: () => {},
     },
   );
@@ -62,73 +62,77 @@ function joiningOf(configuration: Configuration | null, seeds: string[] = ['s1',
       },
       { kind: 'JoinAnswer', answer: outcome, boot: 3, leader },
     );
-  return { clock, told, state, joining, answer };
+  return { clock, calls, state, joining, answer };
 }
 
 describe('join requests', () => {
   it('are sent repeatedly by a replica without data until it has a leader', () => {
-    const { clock, told, state, joining } = joiningOf(null);
-    joining.look();
+    const { clock, calls, state, joining } = joiningOf(null);
+    joining.afterDrain();
     clock.advance(299);
-    expect(told).toEqual([]);
+    expect(calls).toEqual([]);
     clock.advance(1);
-    expect(told).toEqual(['ask s1 here 0', 'ask s2 here 0']);
+    expect(calls).toEqual(['ask s1 here 0', 'ask s2 here 0']);
     clock.advance(300);
-    expect(told).toHaveLength(4);
+    expect(calls).toHaveLength(4);
     state.leader = { id: 's1', incarnation: 'i' };
     state.configurations = [{ index: 1, configuration: listing('s1', 'n1') }];
     state.log.lastIndex = 1;
-    joining.look();
+    joining.afterDrain();
     clock.advance(10_000);
-    expect(told).toHaveLength(4);
+    expect(calls).toHaveLength(4);
     expect([clock.timersSet, joining.hints]).toEqual([0, []]);
   });
 
   it('continue while the local log does not list the leader, whose address is therefore unknown', () => {
-    const { clock, told, state, joining, answer } = joiningOf(listing('n1', 'n2'));
+    const { clock, calls, state, joining, answer } = joiningOf(listing('n1', 'n2'));
     state.leader = { id: 'n7', incarnation: 'i' };
-    joining.look();
+    joining.afterDrain();
     clock.advance(300);
-    expect(told).toEqual(['ask n2 here 9', 'ask s1 here 9', 'ask s2 here 9']);
+    expect(calls).toEqual(['ask n2 here 9', 'ask s1 here 9', 'ask s2 here 9']);
     answer('ask-leader', { id: 'n7', address: 'n7:1' });
     expect(joining.hints[0]).toEqual({ id: 'n7', incarnation: null, address: 'n7:1' });
     clock.advance(300);
-    expect(told.slice(4)).toEqual(['ask n7 here 9', 'ask n2 here 9', 'ask s1 here 9', 'ask s2 here 9']);
+    expect(calls.slice(4)).toEqual(['ask n7 here 9', 'ask n2 here 9', 'ask s1 here 9', 'ask s2 here 9']);
   });
 
   it('are postponed once the replica adopts a cluster id, however long it has already waited', () => {
-    const { clock, told, state, joining } = joiningOf(null);
-    joining.look();
+    const { clock, calls, state, joining } = joiningOf(null);
+    joining.afterDrain();
     clock.advance(299);
     state.clusterId = 'c';
     clock.advance(2 * defaultRaftOptions.electionTimeoutMaxMs);
-    expect(told).toEqual([]);
+    expect(calls).toEqual([]);
     clock.advance(1);
-    expect(told).toEqual(['ask s1 here 0', 'ask s2 here 0']);
+    expect(calls).toEqual(['ask s1 here 0', 'ask s2 here 0']);
   });
 
   it('are sent by a member only after two maximum election timeouts without a leader', () => {
-    const { clock, told, joining, state } = joiningOf(listing('n1', 'n2'), []);
-    joining.look();
+    const { clock, calls, joining, state } = joiningOf(listing('n1', 'n2'), []);
+    joining.afterDrain();
     clock.advance(2 * defaultRaftOptions.electionTimeoutMaxMs - 1);
-    expect(told).toEqual([]);
+    expect(calls).toEqual([]);
     clock.advance(1);
-    expect(told).toEqual(['ask n2 here 9']);
+    expect(calls).toEqual(['ask n2 here 9']);
     state.leader = { id: 'n2', incarnation: 'i' };
-    joining.look();
+    joining.afterDrain();
     state.leader = null;
-    joining.look();
+    joining.afterDrain();
     clock.advance(2 * defaultRaftOptions.electionTimeoutMaxMs - 1);
-    expect(told).toHaveLength(1);
+    expect(calls).toHaveLength(1);
   });
 
   it('are never sent by a sole voter, a replica without seeds, or a removed replica', () => {
-    const [sole, lonely, removed] = [joiningOf(listing('n1')), joiningOf(null, []), joiningOf(listing('n2'))];
+    const [sole, withoutSeeds, removed] = [
+      joiningOf(listing('n1')),
+      joiningOf(null, []),
+      joiningOf(listing('n2')),
+    ];
     removed.state.removed = true;
-    for (const { joining, clock, told } of [sole, lonely, removed]) {
-      joining.look();
+    for (const { joining, clock, calls } of [sole, withoutSeeds, removed]) {
+      joining.afterDrain();
       clock.advance(60_000);
-      expect(told).toEqual([]);
+      expect(calls).toEqual([]);
     }
   });
 
@@ -137,44 +141,44 @@ describe('join requests', () => {
     const member = joiningOf(listing('n1', 'n2'));
     member.state.wasMember = true;
     for (const { joining, clock, answer } of [stranger, member]) {
-      joining.look();
+      joining.afterDrain();
       clock.advance(2_000);
       answer('waiting-for-operator');
     }
-    expect(stranger.told).not.toContain('removed');
-    expect(member.told).toContain('removed');
+    expect(stranger.calls).not.toContain('removed');
+    expect(member.calls).toContain('removed');
   });
 
   it('are sent immediately by a member that its own log shows as removed, once it has no leader', () => {
-    const { clock, told, state, joining, answer } = joiningOf(listing('n2'), []);
+    const { clock, calls, state, joining, answer } = joiningOf(listing('n2'), []);
     state.wasMember = true;
     state.leader = { id: 'n2', incarnation: 'i' };
-    joining.look();
+    joining.afterDrain();
     clock.advance(10_000);
-    expect(told).toEqual([]);
+    expect(calls).toEqual([]);
     state.leader = null;
-    joining.look();
+    joining.afterDrain();
     clock.advance(0);
-    expect(told).toEqual(['ask n2 here 9']);
+    expect(calls).toEqual(['ask n2 here 9']);
     // The replica was added again, and a leader that its log does not list makes contact before the previous
     // leader's answer arrives.
     state.leader = { id: 'n7', incarnation: 'i' };
     answer('waiting-for-operator');
-    expect(told).not.toContain('removed');
+    expect(calls).not.toContain('removed');
     state.leader = null;
     answer('waiting-for-operator');
-    expect(told).toContain('removed');
+    expect(calls).toContain('removed');
   });
 
   it('must be pending for an answer to be accepted', () => {
-    const { told, clock, joining, answer } = joiningOf(null);
-    joining.look();
+    const { calls, clock, joining, answer } = joiningOf(null);
+    joining.afterDrain();
     answer('retired');
-    expect(told).toEqual([]);
+    expect(calls).toEqual([]);
     clock.advance(300);
     joining.stop();
     answer('retired');
-    expect(told).not.toContain('retired');
+    expect(calls).not.toContain('retired');
     expect(clock.timersSet).toBe(0);
   });
 });

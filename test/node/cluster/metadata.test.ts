@@ -6,7 +6,7 @@ import { VirtualCluster } from '../virtual-cluster.ts';
 
 const three = ['a', 'b', 'c'];
 const urlOf = (id: string): string => `http://${id}:8080`;
-const described = (id: string): Partial<Options> => ({ metadata: { http: urlOf(id) } });
+const withMetadata = (id: string): Partial<Options> => ({ metadata: { http: urlOf(id) } });
 
 /** Returns each voter's URL from the metadata in `node`'s configuration. */
 const urls = (node: Node | undefined): (string | undefined)[] =>
@@ -15,15 +15,15 @@ const urls = (node: Node | undefined): (string | undefined)[] =>
 it('the first configuration has the metadata of all initial members, and every report of the leader includes it', () => {
   const cluster = new VirtualCluster();
   return cluster.play(async () => {
-    const { leader, followers } = await cluster.found(three, described);
+    const { leader, followers } = await cluster.bootstrap(three, withMetadata);
     const [follower] = followers as [Node];
     const { id } = leader;
-    const told = { id, address: id, metadata: { http: urlOf(id) } };
+    const expected = { id, address: id, metadata: { http: urlOf(id) } };
     expect(follower.status().configuration.id).toBe('1.1');
     expect(urls(follower)).toEqual(three.map(urlOf));
-    expect(follower.status().leader).toEqual(told);
-    expect(await follower.waitForLeader()).toEqual(told);
-    await expect(follower.propose(1)).rejects.toMatchObject({ leader: told });
+    expect(follower.status().leader).toEqual(expected);
+    expect(await follower.waitForLeader()).toEqual(expected);
+    await expect(follower.propose(1)).rejects.toMatchObject({ leader: expected });
     expect(cluster.sent.some(({ kind }) => kind === 'JoinAnswer')).toBe(false);
   });
 });
@@ -31,7 +31,7 @@ it('the first configuration has the metadata of all initial members, and every r
 it('members without metadata send no metadata announcement, and the leader is reported without any', () => {
   const cluster = new VirtualCluster();
   return cluster.play(async () => {
-    const { leader } = await cluster.found(three);
+    const { leader } = await cluster.bootstrap(three);
     expect(await leader.waitForLeader()).toEqual({ id: leader.id, address: leader.id });
     expect(cluster.ofKind('JoinRequest')).toEqual([]);
   });
@@ -41,7 +41,7 @@ it('metadata that is lost during bootstrap is announced again later', () => {
   const cluster = new VirtualCluster();
   return cluster.play(async () => {
     cluster.fate = ({ kind }) => (kind === 'JoinRequest' ? 0 : undefined);
-    const { leader } = await cluster.found(three, described);
+    const { leader } = await cluster.bootstrap(three, withMetadata);
     expect(urls(leader).filter((url) => url !== undefined)).toHaveLength(1);
     cluster.fate = () => undefined;
     await cluster.until(() => cluster.nodes.every((node) => !urls(node).includes(undefined)));
@@ -52,14 +52,14 @@ it('metadata that is lost during bootstrap is announced again later', () => {
 it('a cluster created without metadata gets it once its replicas restart with metadata', () => {
   const cluster = new VirtualCluster();
   const storages = new Map<string, Storage>(three.map((id) => [id, memoryStorage()]));
-  const on = (id: string): Partial<Options> => {
+  const withStorage = (id: string): Partial<Options> => {
     const storage = storages.get(id);
     return storage === undefined ? {} : { storage };
   };
   return cluster.play(async () => {
-    await cluster.found(three, on);
+    await cluster.bootstrap(three, withStorage);
     await cluster.close();
-    const { leader } = await cluster.found(three, (id) => ({ ...on(id), ...described(id) }));
+    const { leader } = await cluster.bootstrap(three, (id) => ({ ...withStorage(id), ...withMetadata(id) }));
     const before = cluster.ofKind('Heartbeat').length;
     // A membership change requested while the leader is recording metadata waits for that to finish instead
     // of being refused.
@@ -73,7 +73,7 @@ it('a cluster created without metadata gets it once its replicas restart with me
 
     // An operator's change takes precedence over the startup options.
     await cluster.close();
-    const again = await cluster.found(three, (id) => ({ ...on(id), ...described(id) }));
+    const again = await cluster.bootstrap(three, (id) => ({ ...withStorage(id), ...withMetadata(id) }));
     await cluster.until(() => again.leader.status().stalenessMs !== null);
     expect(urls(again.leader)).toEqual([urlOf('a'), 'http://elsewhere', urlOf('c')]);
   });

@@ -9,13 +9,13 @@ beforeEach(() => {
 afterEach(() => nodes.close());
 
 const ids = ['n1', 'n2', 'n3'];
-const listAt = (suffix: string, some = ids) => some.map((id) => ({ id, address: `${id}${suffix}` }));
+const listAt = (suffix: string, subset = ids) => subset.map((id) => ({ id, address: `${id}${suffix}` }));
 
 /** Bootstraps a cluster whose storages survive restarts of its nodes. */
-async function founded() {
+async function bootstrapped() {
   const storages = new Map<string, Storage>(ids.map((id) => [id, memoryStorage()]));
   const storageOf = (id: string): Storage => storages.get(id) ?? memoryStorage();
-  const { nodes: all, leader } = await nodes.found(ids, (id) => ({ storage: storageOf(id) }));
+  const { nodes: all, leader } = await nodes.bootstrap(ids, (id) => ({ storage: storageOf(id) }));
   await leader.propose(5);
   await eventually(() => truth(all.every((node) => node.status().appliedIndex >= 3)));
   const open = (id: string, at: string, members = listAt(''), more: Partial<Options> = {}) =>
@@ -23,8 +23,8 @@ async function founded() {
   return { all, leader, open };
 }
 
-const leaderOf = (some: readonly Node[]): Promise<Node> =>
-  eventually(() => some.find((node) => node.status().role === 'leader'));
+const leaderOf = (subset: readonly Node[]): Promise<Node> =>
+  eventually(() => subset.find((node) => node.status().role === 'leader'));
 const addressesIn = (node: Node): string[] =>
   node
     .status()
@@ -33,7 +33,7 @@ const addressesIn = (node: Node): string[] =>
 
 describe('a cluster whose servers all moved to new addresses', () => {
   it('elects a leader once the servers have the new list, and updates the addresses in its configuration', async () => {
-    const { all, open } = await founded();
+    const { all, open } = await bootstrapped();
     await Promise.all(all.map((node) => node.close()));
     const moved = await Promise.all(ids.map((id) => open(id, `${id}-new`, listAt('-new'))));
     const leader = await leaderOf(moved);
@@ -43,7 +43,7 @@ describe('a cluster whose servers all moved to new addresses', () => {
   });
 
   it('reconnects a member that still has the old list and does not know the new addresses', async () => {
-    const { all, open } = await founded();
+    const { all, open } = await bootstrapped();
     await Promise.all(all.map((node) => node.close()));
     const members = [...listAt('-new', ['n1', 'n2']), { id: 'n3', address: 'n3' }];
     const moved = await Promise.all(['n1', 'n2'].map((id) => open(id, `${id}-new`, members)));
@@ -58,17 +58,17 @@ describe('a cluster whose servers all moved to new addresses', () => {
 it('a replica that has probed its own address clears the probe timer when it closes', async () => {
   const set = vi.spyOn(globalThis, 'setTimeout');
   const cleared = vi.spyOn(globalThis, 'clearTimeout');
-  const lookAgain = () =>
+  const probeTimers = () =>
     set.mock.results.filter((_, at) => Math.round(Number(set.mock.calls[at]?.[1]) / 1000) === 10);
   try {
-    const { all, open } = await founded();
+    const { all, open } = await bootstrapped();
     await Promise.all(all.map((node) => node.close()));
     const moved = await Promise.all(ids.map((id) => open(id, `${id}-new`, listAt('-new'))));
     await eventually(() => truth(moved.every((node) => addressesIn(node).join() === 'n1-new,n2-new,n3-new')));
-    expect(lookAgain()).not.toEqual([]);
+    expect(probeTimers()).not.toEqual([]);
     await Promise.all(moved.map((node) => node.close()));
-    const gone = new Set(cleared.mock.calls.map(([timer]) => timer));
-    expect(lookAgain().filter(({ value }) => !gone.has(value))).toEqual([]);
+    const clearedTimers = new Set(cleared.mock.calls.map(([timer]) => timer));
+    expect(probeTimers().filter(({ value }) => !clearedTimers.has(value))).toEqual([]);
   } finally {
     set.mockRestore();
     cleared.mockRestore();
@@ -77,7 +77,7 @@ it('a replica that has probed its own address clears the probe timer when it clo
 
 describe('a member whose address an operator changed in the configuration', () => {
   it('keeps that address when it restarts with its original bootstrap list', async () => {
-    const { all, open } = await founded();
+    const { all, open } = await bootstrapped();
     await all.find(({ id }) => id === 'n2')?.close();
     const leader = await leaderOf(all.filter(({ id }) => id !== 'n2'));
     await leader.changeMembership({ update: [{ id: 'n2', address: 'n2-new' }] });
@@ -85,25 +85,25 @@ describe('a member whose address an operator changed in the configuration', () =
     // advertise.
     const start = async (): Promise<Node> => {
       const transport = nodes.network.transport('n2-new');
-      const back = await open('n2', 'n2-new', listAt(''), {
+      const restarted = await open('n2', 'n2-new', listAt(''), {
         transport: Object.defineProperty(transport, 'listensEverywhere', { value: true }),
       });
-      await eventually(() => truth(back.status().appliedIndex >= leader.status().commitIndex));
-      return back;
+      await eventually(() => truth(restarted.status().appliedIndex >= leader.status().commitIndex));
+      return restarted;
     };
     await (await start()).close();
     // Now the replica's own log has the new address, which conflicts with the list.
-    const back = await start();
+    const restarted = await start();
     await new Promise((resolve) => setTimeout(resolve, 1_200));
     expect(addressesIn(leader)).toEqual(['n1', 'n2-new', 'n3']);
     expect(await leader.propose(1)).toBe(6);
-    await eventually(() => truth(back.status().appliedIndex >= leader.status().commitIndex));
+    await eventually(() => truth(restarted.status().appliedIndex >= leader.status().commitIndex));
   });
 });
 
 describe('the timeout error of a replica that reaches no peer', () => {
   it('names the unresponsive members and their addresses', async () => {
-    const { all, open } = await founded();
+    const { all, open } = await bootstrapped();
     await Promise.all(all.map((node) => node.close()));
     const alone = await open('n1', 'n1-new');
     await expect(alone.waitForLeader({ timeoutMs: 100 })).rejects.toThrow(
@@ -126,21 +126,21 @@ describe('the timeout error of a replica that reaches no peer', () => {
 
 describe('a member that was down while the majority was replaced', () => {
   it('catches up, because the new leader announces its address', async () => {
-    const { all, leader: first, open } = await founded();
+    const { all, leader: first, open } = await bootstrapped();
     const [away, ...others] = all.filter((node) => node !== first);
     if (away === undefined) throw new Error('no follower');
     await away.close();
     const seeds = [{ id: first.id, address: first.id }];
-    const heirs = await Promise.all(['n4', 'n5'].map((id) => nodes.open({ id, join: { seeds } })));
+    const replacements = await Promise.all(['n4', 'n5'].map((id) => nodes.open({ id, join: { seeds } })));
     await first.changeMembership({
       add: [{ id: 'n4' }, { id: 'n5' }],
       remove: [first, ...others].map(({ id }) => id),
     });
-    const leader = await leaderOf(heirs);
+    const leader = await leaderOf(replacements);
     await Promise.all([first, ...others].map((node) => node.close()));
-    const back = await open(away.id, away.id);
+    const restarted = await open(away.id, away.id);
     expect(await leader.propose(1)).toBe(6);
-    await eventually(() => truth(back.status().appliedIndex >= leader.status().commitIndex));
-    expect(await back.read('')).toBe(6);
+    await eventually(() => truth(restarted.status().appliedIndex >= leader.status().commitIndex));
+    expect(await restarted.read('')).toBe(6);
   });
 });

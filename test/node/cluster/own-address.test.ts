@@ -28,9 +28,9 @@ describe('the address that a replica advertises', () => {
     [everywhere, null, null, 'old:7001', 'old:7001'],
     [everywhere, '0.0.0.0:7001', null, null, null],
   ])('with the transport %j, the option %j, the list %j and the configuration %j is %j', (...row) => {
-    const [transport, address, bootstrap, configured, told] = row;
+    const [transport, address, bootstrap, configured, advertised] = row;
     const own = new OwnAddress({ id: 'n1', address, bootstrap, join: null, transport });
-    expect(own.in(configuredAt(configured))).toBe(told);
+    expect(own.in(configuredAt(configured))).toBe(advertised);
   });
 
   it('is the one in the previous configuration if the replica was removed', () => {
@@ -56,17 +56,17 @@ describe('the address that a replica advertises', () => {
     ['nobody', 'nobody', 'unknown', 'first:7001'],
   ] as const)(
     'when %s can reach the configured address and %s the startup address, is chosen as: %s',
-    async (there, here, right, told) => {
+    async (there, atGiven, result, advertised) => {
       const foundBy = async (address: string): Promise<FoundBy> =>
-        address === 'updated:7001' ? there : here;
+        address === 'updated:7001' ? there : atGiven;
       const bootstrap = [{ id: 'n1', address: 'first:7001' }];
       const transport = { ...everywhere, foundBy };
       const own = new OwnAddress({ id: 'n1', address: null, bootstrap, join: null, transport });
       const state = configuredAt('updated:7001');
-      expect(own.disputed(state)).toBe('updated:7001');
-      expect(await own.settle(state)).toBe(right);
-      expect(own.in(state)).toBe(told);
-      expect(own.disputed(configuredAt('first:7001'))).toBeNull();
+      expect(own.conflicting(state)).toBe('updated:7001');
+      expect(await own.probe(state)).toBe(result);
+      expect(own.in(state)).toBe(advertised);
+      expect(own.conflicting(configuredAt('first:7001'))).toBeNull();
     },
   );
 
@@ -91,7 +91,7 @@ describe('a replica that listens on every interface', () => {
     Object.defineProperty(nodes.network.transport(id), 'listensEverywhere', { value: true });
 
   it('is refused for a missing `address` option if it joins and no list has its address', async () => {
-    await nodes.found(['n1']);
+    await nodes.bootstrap(['n1']);
     const join = { seeds: [{ id: 'n1', address: 'n1' }] };
     const refused = nodes.open({ id: 'n2', join, transport: everywhere('n2') });
     await expect(refused).rejects.toThrow(InvalidOptions);
@@ -99,7 +99,7 @@ describe('a replica that listens on every interface', () => {
   });
 
   it('joins at the address that the seed list gives for its id', async () => {
-    const { leader } = await nodes.found(['n1']);
+    const { leader } = await nodes.bootstrap(['n1']);
     const join = { seeds: ['n1', 'n2'].map((id) => ({ id, address: id })) };
     await nodes.open({ id: 'n2', join, transport: everywhere('n2') });
     const [newcomer] = await eventually(() => {

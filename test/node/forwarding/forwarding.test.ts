@@ -7,7 +7,7 @@ import { VirtualCluster } from '../virtual-cluster.ts';
 const three = ['a', 'b', 'c'];
 const local = { consistency: 'local' } as const;
 
-interface Story {
+interface Fixture {
   readonly cluster: VirtualCluster;
   readonly leader: Node;
   /** The follower on which the test proposes. */
@@ -16,13 +16,17 @@ interface Story {
 }
 
 /** Returns a test that runs on a cluster with proposal forwarding enabled. */
-function story(tell: (story: Story) => Promise<void>, ids = three, options = {}): () => Promise<void> {
+function withCluster(
+  run: (withCluster: Fixture) => Promise<void>,
+  ids = three,
+  options = {},
+): () => Promise<void> {
   return () => {
     const cluster = new VirtualCluster();
     return cluster.play(async () => {
-      const { leader, followers } = await cluster.found(ids, { forwardProposals: true, ...options });
+      const { leader, followers } = await cluster.bootstrap(ids, { forwardProposals: true, ...options });
       const [follower, ...others] = followers as [Node, ...Node[]];
-      await tell({ cluster, leader, follower, others });
+      await run({ cluster, leader, follower, others });
     });
   };
 }
@@ -33,7 +37,7 @@ const codeOf = (outcome: Promise<unknown>): Promise<unknown> =>
 describe('a command proposed on a follower', () => {
   it(
     "is forwarded to the leader, and resolves with the result of the follower's own state machine",
-    story(async ({ leader, follower }) => {
+    withCluster(async ({ leader, follower }) => {
       expect(await follower.propose(5)).toBe(5);
       expect(await follower.read('total', local)).toBe(5);
       expect(await leader.propose(1)).toBe(6);
@@ -42,7 +46,7 @@ describe('a command proposed on a follower', () => {
 
   it(
     'resolves as soon as it is committed, without waiting for the next heartbeat',
-    story(async ({ cluster, follower }) => {
+    withCluster(async ({ cluster, follower }) => {
       const before = cluster.ofKind('Heartbeat').length;
       for (let at = 0; at < 20; at += 1) await follower.propose(1);
       // Heartbeats are sent every 100 ms, to two followers.
@@ -52,7 +56,7 @@ describe('a command proposed on a follower', () => {
 
   it(
     "is refused with the leader's address if the call sets forward: false, and forward must be a boolean",
-    story(async ({ leader, follower }) => {
+    withCluster(async ({ leader, follower }) => {
       const refused = { code: 'KONTIKI_NOT_LEADER', leader: { id: leader.id, address: leader.id } };
       await expect(follower.propose(5, { forward: false })).rejects.toMatchObject(refused);
       await expect(follower.propose(5, { forward: 'yes' as never })).rejects.toThrow(
@@ -63,7 +67,7 @@ describe('a command proposed on a follower', () => {
 
   it(
     'is refused unless forwarding is enabled',
-    story(
+    withCluster(
       async ({ follower }) => {
         expect(await codeOf(follower.propose(5))).toBe('KONTIKI_NOT_LEADER');
         expect(await follower.propose(5, { forward: true })).toBe(5);
@@ -75,7 +79,7 @@ describe('a command proposed on a follower', () => {
 
   it(
     'is forwarded in one message with the other commands of its event-loop turn, in call order',
-    story(async ({ cluster, follower }) => {
+    withCluster(async ({ cluster, follower }) => {
       const amounts = Array.from({ length: 500 }, (_, at) => at);
       const totals = await Promise.all(amounts.map((amount) => follower.propose(amount)));
       expect(totals).toEqual(amounts.map((at) => (at * (at + 1)) / 2));
@@ -85,7 +89,7 @@ describe('a command proposed on a follower', () => {
 
   it(
     "rejects with the state machine's refusal",
-    story(
+    withCluster(
       async ({ follower }) => {
         const refused = { code: 'KONTIKI_COMMAND_REFUSED', details: { most: 9 } };
         await expect(follower.propose(10)).rejects.toMatchObject(refused);
@@ -102,18 +106,18 @@ describe('a command proposed on a follower', () => {
   );
 });
 
-const holds = (message: Message): boolean =>
+const carriesProposals = (message: Message): boolean =>
   message.kind === 'ProposeRequest' && message.proposals.length > 0;
-const accepts = (message: Message): boolean => message.kind === 'ProposeAnswer' && message.accepted;
+const isAcceptance = (message: Message): boolean => message.kind === 'ProposeAnswer' && message.accepted;
 
 /** Applies `fate` to the first matching message only. */
-function meddle(
+function interceptOnce(
   cluster: VirtualCluster,
-  isMeant: (message: Message) => boolean,
+  matches: (message: Message) => boolean,
   fate: number | Promise<void>,
 ): void {
   cluster.fate = (message) => {
-    if (!isMeant(message)) return undefined;
+    if (!matches(message)) return undefined;
     cluster.fate = () => undefined;
     return fate;
   };
@@ -130,18 +134,18 @@ function gate(): { readonly opens: Promise<void>; readonly open: () => void } {
 describe('a forwarding request', () => {
   it(
     'that is lost is sent again',
-    story(async ({ cluster, leader, follower }) => {
-      meddle(cluster, holds, 0);
+    withCluster(async ({ cluster, leader, follower }) => {
+      interceptOnce(cluster, carriesProposals, 0);
       expect(await follower.propose(5)).toBe(5);
-      expect(cluster.ofKind('ProposeRequest').filter(holds)).toHaveLength(2);
+      expect(cluster.ofKind('ProposeRequest').filter(carriesProposals)).toHaveLength(2);
       expect(await leader.read('total')).toBe(5);
     }),
   );
 
   it(
     'that arrives twice is proposed once',
-    story(async ({ cluster, leader, follower }) => {
-      meddle(cluster, holds, 2);
+    withCluster(async ({ cluster, leader, follower }) => {
+      interceptOnce(cluster, carriesProposals, 2);
       expect([await follower.propose(5), await follower.propose(1)]).toEqual([5, 6]);
       expect(await leader.read('total')).toBe(6);
     }),
@@ -149,9 +153,9 @@ describe('a forwarding request', () => {
 
   it(
     'that arrives after a later request has completed is ignored',
-    story(async ({ cluster, leader, follower }) => {
+    withCluster(async ({ cluster, leader, follower }) => {
       const { opens, open } = gate();
-      meddle(cluster, holds, opens);
+      interceptOnce(cluster, carriesProposals, opens);
       expect([await follower.propose(5), await follower.propose(1)]).toEqual([5, 6]);
       open();
       expect([await follower.propose(1), await leader.read('total')]).toEqual([7, 7]);
@@ -160,10 +164,10 @@ describe('a forwarding request', () => {
 
   it(
     'whose answer is lost is queried again, and resolves with the result cached on the follower',
-    story(async ({ cluster, leader, follower }) => {
-      meddle(cluster, accepts, 0);
+    withCluster(async ({ cluster, leader, follower }) => {
+      interceptOnce(cluster, isAcceptance, 0);
       const proposal = follower.propose(5);
-      await cluster.until(() => cluster.sent.some(accepts));
+      await cluster.until(() => cluster.sent.some(isAcceptance));
       await cluster.until(() => follower.status().appliedIndex === leader.status().lastIndex);
       expect(await leader.propose(100)).toBe(105);
       expect(await proposal).toBe(5);
@@ -172,11 +176,11 @@ describe('a forwarding request', () => {
 
   it(
     'whose answer is late resolves with the result cached on the follower',
-    story(async ({ cluster, leader, follower }) => {
+    withCluster(async ({ cluster, leader, follower }) => {
       const { opens, open } = gate();
-      cluster.fate = (message) => (accepts(message) ? opens : undefined);
+      cluster.fate = (message) => (isAcceptance(message) ? opens : undefined);
       const proposal = follower.propose(5);
-      await cluster.until(() => accepts(cluster.sent.at(-1) ?? (cluster.sent[0] as Message)));
+      await cluster.until(() => isAcceptance(cluster.sent.at(-1) ?? (cluster.sent[0] as Message)));
       await leader.propose(100);
       open();
       expect(await proposal).toBe(5);
@@ -187,8 +191,8 @@ describe('a forwarding request', () => {
 describe('forwarding during a leader change', () => {
   it(
     'sends a command to the new leader as soon as one is elected',
-    story(async ({ cluster, leader, follower, others }) => {
-      const heal = cluster.part([leader]);
+    withCluster(async ({ cluster, leader, follower, others }) => {
+      const heal = cluster.partition([leader]);
       await cluster.until(() => follower.status().leader === null);
       expect(await codeOf(follower.propose(1, { whenNoLeader: 'fail' }))).toBe('KONTIKI_NOT_LEADER');
       expect(await Promise.all([follower, ...others].map((node) => node.propose(5)))).toContain(10);
@@ -198,10 +202,10 @@ describe('forwarding during a leader change', () => {
 
   it(
     'fails with OutcomeUnknown once a new leader is elected, if the old leader received the command and was cut off',
-    story(async ({ cluster, leader, follower }) => {
+    withCluster(async ({ cluster, leader, follower }) => {
       let heal = (): void => {};
       cluster.fate = (message) => {
-        if (accepts(message)) heal = cluster.part([leader]);
+        if (isAcceptance(message)) heal = cluster.partition([leader]);
         return undefined;
       };
       expect(await codeOf(follower.propose(5))).toBe('KONTIKI_OUTCOME_UNKNOWN');
@@ -212,9 +216,9 @@ describe('forwarding during a leader change', () => {
 
   it(
     'resends a command to the new leader if it reached a replica that had stepped down',
-    story(async ({ cluster, leader, follower }) => {
+    withCluster(async ({ cluster, leader, follower }) => {
       const { opens, open } = gate();
-      meddle(cluster, holds, opens);
+      interceptOnce(cluster, carriesProposals, opens);
       const proposal = follower.propose(5);
       await cluster.until(() => cluster.ofKind('ProposeRequest').length > 0);
       leader.stepDown();
@@ -228,7 +232,7 @@ describe('forwarding during a leader change', () => {
 
   it(
     'holds a command until a leadership transfer has finished',
-    story(async ({ cluster, leader, follower, others: [other] }) => {
+    withCluster(async ({ cluster, leader, follower, others: [other] }) => {
       const transfer = leader.transferLeadership(other?.id);
       expect(await follower.propose(5)).toBe(5);
       expect((await transfer).id).toBe(other?.id);
@@ -238,7 +242,7 @@ describe('forwarding during a leader change', () => {
 
   it(
     'proposes waiting commands locally if the follower itself becomes the leader',
-    story(async ({ cluster, leader, follower }) => {
+    withCluster(async ({ cluster, leader, follower }) => {
       const transfer = leader.transferLeadership(follower.id);
       const amounts = await Promise.all([1, 1, 1].map((amount) => follower.propose(amount)));
       await transfer;
@@ -249,9 +253,9 @@ describe('forwarding during a leader change', () => {
 
   it(
     'drops a command when a conflicting entry is committed',
-    story(
+    withCluster(
       async ({ cluster, leader, follower, others }) => {
-        const heal = cluster.part([leader, follower]);
+        const heal = cluster.partition([leader, follower]);
         const proposal = codeOf(follower.propose(5));
         await cluster.until(() => others.some((node) => node.status().role === 'leader'));
         await cluster.leader.propose(1);
@@ -267,9 +271,9 @@ describe('forwarding during a leader change', () => {
 describe("the leader's refusal of a forwarded command", () => {
   it(
     'reaches the caller with the limit that was exceeded',
-    story(
+    withCluster(
       async ({ cluster, leader, follower, others }) => {
-        const heal = cluster.part(others);
+        const heal = cluster.partition(others);
         const [first, ...more] = [1, 2, 3, 4].map((amount) => follower.propose(amount));
         const refused = { code: 'KONTIKI_OVERLOADED', reason: 'uncommitted-bytes' };
         for (const one of more) {
@@ -288,7 +292,7 @@ describe("the leader's refusal of a forwarded command", () => {
 describe('a session with forwarding', () => {
   it(
     'can be opened, used and closed on any replica',
-    story(async ({ leader, follower }) => {
+    withCluster(async ({ leader, follower }) => {
       const session = await follower.session();
       expect([await session.propose(5), await session.propose(1)]).toEqual([5, 6]);
       const elsewhere = await leader.session({ resume: session.token });
@@ -300,20 +304,20 @@ describe('a session with forwarding', () => {
 
   it(
     'resends a command when the leader is lost, and applies it once',
-    story(async ({ cluster, leader, follower }) => {
+    withCluster(async ({ cluster, leader, follower }) => {
       const session = await follower.session();
       const heals: (() => void)[] = [];
-      const cutOffWhenAsked = (isMeant: (message: Message) => boolean): void => {
+      const cutOffWhenAsked = (matches: (message: Message) => boolean): void => {
         cluster.fate = (message) => {
-          if (isMeant(message)) {
+          if (matches(message)) {
             cluster.fate = () => undefined;
-            heals.push(cluster.part([cluster.leader]));
+            heals.push(cluster.partition([cluster.leader]));
           }
           return undefined;
         };
       };
       // Cut the leader off as it answers that it has accepted the command.
-      cutOffWhenAsked(accepts);
+      cutOffWhenAsked(isAcceptance);
       expect(await session.propose(5)).toBe(5);
       expect(follower.status().leader?.id).not.toBe(leader.id);
       heals.pop()?.();
@@ -324,9 +328,9 @@ describe('a session with forwarding', () => {
 
   it(
     'is opened on the new leader if the old one is lost while opening it',
-    story(async ({ cluster, leader, follower }) => {
+    withCluster(async ({ cluster, leader, follower }) => {
       cluster.fate = (message) => {
-        if (accepts(message)) cluster.part([leader]);
+        if (isAcceptance(message)) cluster.partition([leader]);
         return undefined;
       };
       const session = await follower.session();
@@ -336,10 +340,10 @@ describe('a session with forwarding', () => {
 
   it(
     'fails with OutcomeUnknown on timeout if no leader can be reached',
-    story(async ({ cluster, leader, follower, others }) => {
+    withCluster(async ({ cluster, leader, follower, others }) => {
       const session = await follower.session();
       cluster.fate = (message) => {
-        if (accepts(message)) cluster.part([leader, ...others]);
+        if (isAcceptance(message)) cluster.partition([leader, ...others]);
         return undefined;
       };
       const outcome = session.propose(5, { timeoutMs: 3_000 });

@@ -14,26 +14,26 @@ import { eventually, Nodes, Total, truth } from '../nodes.ts';
 const alone = { id: 'n1', bootstrap: { members: [{ id: 'n1', address: 'n1' }] } };
 
 let nodes: Nodes;
-const ends: (() => void)[] = [];
+const cleanups: (() => void)[] = [];
 beforeEach(() => {
   nodes = new Nodes();
 });
 afterEach(async () => {
   await nodes.close();
-  for (const end of ends.splice(0)) end();
+  for (const cleanup of cleanups.splice(0)) cleanup();
 });
 
-function listen(name: string, heard: (message: never) => void): void {
+function listen(name: string, received: (message: never) => void): void {
   const one = channel(name);
-  const listener = (message: unknown): void => heard(message as never);
+  const listener = (message: unknown): void => received(message as never);
   one.subscribe(listener);
-  ends.push(() => one.unsubscribe(listener));
+  cleanups.push(() => one.unsubscribe(listener));
 }
 
 /** Subscribes to every stage of a tracing channel. */
-function listenToAll<Message>(name: string, heard: (stage: string, message: Message) => void): void {
+function listenToAll<Message>(name: string, received: (stage: string, message: Message) => void): void {
   for (const stage of ['start', 'end', 'asyncStart', 'asyncEnd', 'error']) {
-    listen(`tracing:${name}:${stage}`, (message) => heard(stage, message));
+    listen(`tracing:${name}:${stage}`, (message) => received(stage, message));
   }
 }
 
@@ -80,13 +80,13 @@ describe('diagnostics channels', () => {
   it('publish the error of a refused proposal, which has no log position', async () => {
     const node = await nodes.open({ ...alone, pendingRequestsMax: 1 });
     await node.waitForLeader();
-    const told: [string, unknown, unknown][] = [];
+    const published: [string, unknown, unknown][] = [];
     listenToAll<ProposeMessage>('kontiki:propose', (stage, { entry, error }) => {
-      if (stage === 'error') told.push([stage, entry, (error as Error).name]);
+      if (stage === 'error') published.push([stage, entry, (error as Error).name]);
     });
     const [one, other] = await Promise.allSettled([node.propose(1), node.propose(2)]);
     expect([one?.status, other?.status]).toEqual(['fulfilled', 'rejected']);
-    expect(told).toEqual([['error', null, 'Overloaded']]);
+    expect(published).toEqual([['error', null, 'Overloaded']]);
   });
 
   it('publish committed ranges on every replica, split by term, with each entry exactly once', async () => {
@@ -98,7 +98,7 @@ describe('diagnostics channels', () => {
       nodes: all,
       leader,
       followers,
-    } = await nodes.found(['n1', 'n2', 'n3'], () => ({
+    } = await nodes.bootstrap(['n1', 'n2', 'n3'], () => ({
       raft: { electionTimeoutMinMs: 1_500, electionTimeoutMaxMs: 3_000 },
     }));
     await leader.propose(1);
@@ -109,15 +109,15 @@ describe('diagnostics channels', () => {
     // The status is current at once, but the channel publishes only at the end of the event-loop turn.
     await eventually(() => truth(followers.every(({ id }) => ranges.get(id)?.at(-1)?.to === commitIndex)));
     for (const { id } of all.filter((node) => node !== leader)) {
-      const told = ranges.get(id) ?? [];
-      expect(told[0]?.from).toBe(1);
-      expect(told.at(-1)).toMatchObject({ to: commitIndex, term });
-      for (const [position, { from, to, term: own }] of told.entries()) {
+      const published = ranges.get(id) ?? [];
+      expect(published[0]?.from).toBe(1);
+      expect(published.at(-1)).toMatchObject({ to: commitIndex, term });
+      for (const [position, { from, to, term: rangeTerm }] of published.entries()) {
         expect(to).toBeGreaterThanOrEqual(from);
-        const before = told[position - 1];
+        const before = published[position - 1];
         if (before === undefined) continue;
         expect(from).toBe(before.to + 1);
-        expect(own).toBeGreaterThanOrEqual(before.term);
+        expect(rangeTerm).toBeGreaterThanOrEqual(before.term);
       }
     }
   });
@@ -195,13 +195,13 @@ describe('diagnostics channels', () => {
     const node = await nodes.open({ ...alone, storage });
     await node.waitForLeader();
     await node.propose(1);
-    const told: [string, number, number, unknown][] = [];
+    const published: [string, number, number, unknown][] = [];
     listenToAll<StorageWriteMessage>('kontiki:storage-write', (stage, { entries, bytes, error }) => {
       if (stage !== 'asyncStart' && stage !== 'end')
-        told.push([stage, entries, bytes, (error as Error)?.message]);
+        published.push([stage, entries, bytes, (error as Error)?.message]);
     });
     await node.propose(1);
-    expect(told).toEqual([
+    expect(published).toEqual([
       ['start', 1, 17, undefined],
       ['asyncEnd', 1, 17, undefined],
     ]);
@@ -209,8 +209,8 @@ describe('diagnostics channels', () => {
     const lost = node.propose(1).catch(() => null);
     await eventually(() => truth(storage.waiting === 1));
     storage.failAll();
-    await eventually(() => truth(told.some(([stage]) => stage === 'error')));
-    expect(told.slice(2, 5)).toEqual([
+    await eventually(() => truth(published.some(([stage]) => stage === 'error')));
+    expect(published.slice(2, 5)).toEqual([
       ['start', 1, 17, undefined],
       ['error', 1, 17, 'the disk is gone'],
       ['asyncEnd', 1, 17, 'the disk is gone'],
@@ -232,8 +232,8 @@ describe('diagnostics channels', () => {
       .map(({ name }) => name);
     expect(names).toContain('snapshot-taken');
     expect(names.at(-1)).toBe('stopped');
-    const led = events.find(({ name }) => name === 'leader-changed');
-    expect(led?.event).toMatchObject({ leader: 'n1' });
+    const leaderChanged = events.find(({ name }) => name === 'leader-changed');
+    expect(leaderChanged?.event).toMatchObject({ leader: 'n1' });
   });
 
   it('do not trace a proposal that started while there were no subscribers', async () => {
@@ -243,11 +243,11 @@ describe('diagnostics channels', () => {
     expect(propose.hasSubscribers).toBe(false);
     expect(await node.propose(1)).toBe(1);
     // A late subscriber receives nothing about a proposal that has already started.
-    const heard: unknown[] = [];
+    const received: unknown[] = [];
     const result = node.propose(1);
-    listen('kontiki:append', (message) => heard.push(message));
-    listenToAll('kontiki:propose', (stage) => heard.push(stage));
+    listen('kontiki:append', (message) => received.push(message));
+    listenToAll('kontiki:propose', (stage) => received.push(stage));
     await result;
-    expect(heard).toEqual([]);
+    expect(received).toEqual([]);
   });
 });

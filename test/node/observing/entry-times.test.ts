@@ -18,7 +18,7 @@ function setUp() {
   return {
     histogram,
     times: new EntryTimes(histogram),
-    told: () => [histogram.value().count, histogram.value().sum],
+    measured: () => [histogram.value().count, histogram.value().sum],
   };
 }
 
@@ -26,41 +26,41 @@ const always = (term: number) => (): number => term;
 
 describe('entries timed by EntryTimes', () => {
   it('are measured as a batch, when its last entry is reached', () => {
-    const { times, told } = setUp();
+    const { times, measured } = setUp();
     times.begin(batch(1, 4, 1, 1000));
     times.reach(3, 2000, always(1));
-    expect(told()).toEqual([0, 0]);
+    expect(measured()).toEqual([0, 0]);
     times.reach(4, 3000, always(1));
-    expect(told()).toEqual([4, 8]);
+    expect(measured()).toEqual([4, 8]);
     times.reach(9, 9000, always(1));
-    expect(told()).toEqual([4, 8]);
+    expect(measured()).toEqual([4, 8]);
   });
 
   it('are weighted by the count of their batch', () => {
-    const { times, told } = setUp();
+    const { times, measured } = setUp();
     times.begin({ ...batch(1, 4, 1, 0), count: 3 });
     times.reach(4, 1000, always(1));
-    expect(told()).toEqual([3, 3]);
+    expect(measured()).toEqual([3, 3]);
   });
 
   it('are dropped if they were overwritten or the log has no term for them', () => {
-    const { times, told } = setUp();
+    const { times, measured } = setUp();
     times.begin(batch(1, 2, 1, 0));
     times.begin(batch(3, 4, 1, 0));
     times.reach(2, 1000, always(2));
     times.reach(4, 1000, () => null);
-    expect([...told(), times.waiting]).toEqual([0, 0, 0]);
+    expect([...measured(), times.waiting]).toEqual([0, 0, 0]);
   });
 
   it('are measured without a term check if no term lookup is given', () => {
-    const { times, told } = setUp();
+    const { times, measured } = setUp();
     times.begin(batch(1, 2, 1, 0));
     times.reach(2, 500, null);
-    expect(told()).toEqual([2, 1]);
+    expect(measured()).toEqual([2, 1]);
   });
 
   it('are dropped when a new batch overlaps them, while earlier batches are kept', () => {
-    const { times, told } = setUp();
+    const { times, measured } = setUp();
     times.begin(batch(1, 2, 1, 0));
     times.begin(batch(3, 5, 1, 0));
     times.begin(batch(6, 9, 1, 0));
@@ -68,7 +68,7 @@ describe('entries timed by EntryTimes', () => {
     times.begin(batch(5, 5, 3, 1000));
     expect(times.waiting).toBe(2);
     times.reach(5, 2000, (index) => (index < 5 ? 1 : 3));
-    expect(told()).toEqual([3, 2 * 2 + 1]);
+    expect(measured()).toEqual([3, 2 * 2 + 1]);
   });
 
   it('use bounded memory in any number, and keep an exact count and sum', () => {
@@ -92,11 +92,11 @@ describe('entries timed by EntryTimes', () => {
   });
 
   it('lose the oldest batch when every slot has a different term', () => {
-    const { times, told } = setUp();
+    const { times, measured } = setUp();
     for (let index = 1; index <= 257; index += 1) times.begin(batch(index, index, index, 0));
     expect(times.waiting).toBe(256);
     times.reach(257, 1000, (index) => index);
-    expect(told()).toEqual([256, 256]);
+    expect(measured()).toEqual([256, 256]);
   });
 
   it('are measured the same as by an unbounded reference list', () => {
@@ -104,7 +104,7 @@ describe('entries timed by EntryTimes', () => {
       fc.record({
         size: fc.integer({ min: 1, max: 5 }),
         /** The number of entries at the end of the log that the next batch overwrites. */
-        cut: fc.oneof({ weight: 4, arbitrary: fc.constant(0) }, fc.integer({ min: 0, max: 8 })),
+        overwritten: fc.oneof({ weight: 4, arbitrary: fc.constant(0) }, fc.integer({ min: 0, max: 8 })),
         reach: fc.integer({ min: 0, max: 12 }),
       }),
       { maxLength: 60 },
@@ -117,8 +117,8 @@ describe('entries timed by EntryTimes', () => {
         let last = 0;
         let reached = 0;
         let term = 1;
-        for (const [position, { size, cut, reach }] of all.entries()) {
-          const from = Math.max(reached, last - cut) + 1;
+        for (const [position, { size, overwritten, reach }] of all.entries()) {
+          const from = Math.max(reached, last - overwritten) + 1;
           if (from <= last) term += 1;
           last = from + size - 1;
           const next = batch(from, last, term, position * 10);

@@ -30,111 +30,111 @@ function setUp() {
     for (let index = from; index < from + count; index += 1) append(log, { kind: 'noop', index, term });
     instruments.appended(count, { from, term });
   };
-  const to = (moved: { durable?: number; commit?: number }): void => {
+  const advanceTo = (moved: { durable?: number; commit?: number }): void => {
     state.durable.index = moved.durable ?? state.durable.index;
     state.commitIndex = moved.commit ?? state.commitIndex;
-    instruments.look(state);
+    instruments.observe(state);
   };
   /** Returns a latency histogram's count, and its sum in milliseconds. */
-  const told = (latency: Latency): [number, number] => {
+  const measured = (latency: Latency): [number, number] => {
     const { count, sum } = instruments.latencies[latency].value();
     return [count, Math.round(sum * 1000)];
   };
-  instruments.look(state);
-  return { clock, instruments, log, state, propose, to, told };
+  instruments.observe(state);
+  return { clock, instruments, log, state, propose, to: advanceTo, told: measured };
 }
 
 describe('entry latencies', () => {
   it('are measured separately for local durability and for commit, in either order', () => {
-    const { clock, propose, to, told } = setUp();
+    const { clock, propose, to: advanceTo, told: measured } = setUp();
     propose(2, 1);
     clock.advance(10);
-    to({ durable: 2 });
-    expect([told('append'), told('commit')]).toEqual([
+    advanceTo({ durable: 2 });
+    expect([measured('append'), measured('commit')]).toEqual([
       [2, 20],
       [0, 0],
     ]);
     clock.advance(5);
-    to({ commit: 2 });
-    expect([told('append'), told('commit')]).toEqual([
+    advanceTo({ commit: 2 });
+    expect([measured('append'), measured('commit')]).toEqual([
       [2, 20],
       [2, 30],
     ]);
     propose(1, 1);
     clock.advance(3);
-    to({ commit: 3 });
+    advanceTo({ commit: 3 });
     clock.advance(4);
-    to({ durable: 3 });
-    expect([told('append'), told('commit')]).toEqual([
+    advanceTo({ durable: 3 });
+    expect([measured('append'), measured('commit')]).toEqual([
       [3, 27],
       [3, 33],
     ]);
   });
 
   it('are not measured for overwritten entries or for their replacements', () => {
-    const { clock, log, propose, to, told } = setUp();
+    const { clock, log, propose, to: advanceTo, told: measured } = setUp();
     propose(3, 1);
     truncate(log, 2);
     for (const index of [2, 3]) append(log, { kind: 'noop', index, term: 2 });
     clock.advance(10);
-    to({ durable: 3, commit: 3 });
+    advanceTo({ durable: 3, commit: 3 });
     // The entries formed one batch, and its last entry was overwritten.
-    expect([told('append'), told('commit')]).toEqual([
+    expect([measured('append'), measured('commit')]).toEqual([
       [0, 0],
       [0, 0],
     ]);
   });
 
   it('for apply start when an entry is known to be committed, even if it was proposed elsewhere', () => {
-    const { clock, instruments, log, to, told } = setUp();
+    const { clock, instruments, log, to: advanceTo, told: measured } = setUp();
     for (const index of [1, 2, 3]) append(log, { kind: 'noop', index, term: 1 });
-    to({ commit: 2 });
+    advanceTo({ commit: 2 });
     clock.advance(7);
-    to({ commit: 3 });
+    advanceTo({ commit: 3 });
     instruments.applied(1);
-    expect(told('apply')).toEqual([0, 0]);
+    expect(measured('apply')).toEqual([0, 0]);
     instruments.applied(2);
     clock.advance(1);
     instruments.applied(3);
-    expect(told('apply')).toEqual([3, 7 + 7 + 1]);
+    expect(measured('apply')).toEqual([3, 7 + 7 + 1]);
   });
 
   it('for apply exclude entries that a snapshot replaced', () => {
-    const { clock, instruments, log, to, told } = setUp();
+    const { clock, instruments, log, to: advanceTo, told: measured } = setUp();
     for (const index of [1, 2]) append(log, { kind: 'noop', index, term: 1 });
-    to({ commit: 2 });
+    advanceTo({ commit: 2 });
     reset(log, 10, 1);
-    to({ durable: 10, commit: 10 });
+    advanceTo({ durable: 10, commit: 10 });
     append(log, { kind: 'noop', index: 11, term: 1 });
-    to({ commit: 11 });
+    advanceTo({ commit: 11 });
     clock.advance(5);
     instruments.applied(11);
-    expect(told('apply')).toEqual([1, 5]);
+    expect(measured('apply')).toEqual([1, 5]);
   });
 
   it('for apply include entries that are compacted after being applied', () => {
-    const { clock, instruments, log, to, told } = setUp();
+    const { clock, instruments, log, to: advanceTo, told: measured } = setUp();
     for (const index of [1, 2, 3]) append(log, { kind: 'noop', index, term: 1 });
-    to({ commit: 3 });
+    advanceTo({ commit: 3 });
     clock.advance(2);
     instruments.applied(3);
     dropPrefix(log, 2);
-    to({});
-    expect(told('apply')).toEqual([3, 6]);
+    advanceTo({});
+    expect(measured('apply')).toEqual([3, 6]);
   });
 
   it('continue with a new core, counting from the commit index that it starts with', () => {
-    const { clock, instruments, propose, state, to, told } = setUp();
+    const { clock, instruments, propose, state, to: advanceTo, told: measured } = setUp();
     propose(2, 1);
-    to({ durable: 2 });
+    advanceTo({ durable: 2 });
     clock.advance(50);
     const next = { ...state, commitIndex: 1, drops: {} };
-    instruments.look(next);
+    instruments.observe(next);
     next.commitIndex = 2;
-    instruments.look(next);
-    expect(told('commit')).toEqual([2, 100]);
+    instruments.observe(next);
+    expect(measured('commit')).toEqual([2, 100]);
     instruments.applied(2);
-    expect(told('apply')).toEqual([1, 0]);
+    expect(measured('apply')).toEqual([1, 0]);
   });
 });
 
@@ -144,10 +144,10 @@ describe('counts of dropped messages', () => {
     state.drops['stale-term'] = 3;
     state.drops.malformed = 1;
     const next = { ...state, drops: { 'stale-term': 2 } as RaftState['drops'] };
-    instruments.look(next);
+    instruments.observe(next);
     expect(instruments.drops()).toEqual({ 'stale-term': 5, malformed: 1 });
     next.drops['stale-term'] = 4;
-    instruments.look(next);
+    instruments.observe(next);
     expect(instruments.drops()).toEqual({ 'stale-term': 7, malformed: 1 });
   });
 });

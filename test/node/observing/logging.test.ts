@@ -14,19 +14,19 @@ interface Line {
 }
 
 /** Creates a logger that collects its lines. */
-function listening() {
+function capturingLogger() {
   const lines: Line[] = [];
   return { lines, logger: pino({ level: 'info' }, { write: (line) => lines.push(JSON.parse(line)) }) };
 }
 
 describe('logging', () => {
   it('logs a repeated answer to a join request only once', async () => {
-    const { lines, logger } = listening();
-    const { leader } = await nodes.found(['n1']);
+    const { lines, logger } = capturingLogger();
+    const { leader } = await nodes.bootstrap(['n1']);
     const seeds = [{ id: 'n1', address: 'n1' }];
-    const stranger = await nodes.open({ id: 'n2', join: { seeds }, logger });
+    const newcomer = await nodes.open({ id: 'n2', join: { seeds }, logger });
     const answers: string[] = [];
-    stranger.on('joining', ({ answer }) => answers.push(answer));
+    newcomer.on('joining', ({ answer }) => answers.push(answer));
     await eventually(() => truth(answers.length >= 3));
     expect(lines.filter(({ msg }) => /join request/.test(msg)).map(({ msg }) => msg)).toEqual([
       'join request answered by n1: waiting-for-operator',
@@ -35,8 +35,8 @@ describe('logging', () => {
   });
 
   it('logs a planned removal as information, not as a failure', async () => {
-    const { lines, logger } = listening();
-    const { leader, followers } = await nodes.found(['n1', 'n2', 'n3'], () => ({ logger }));
+    const { lines, logger } = capturingLogger();
+    const { leader, followers } = await nodes.bootstrap(['n1', 'n2', 'n3'], () => ({ logger }));
     const [leaver] = followers;
     if (leaver === undefined) throw new Error('no follower');
     const stopped = next(leaver, 'stopped');
@@ -44,7 +44,7 @@ describe('logging', () => {
     await leader.propose(1);
     await leader.changeMembership({ remove: [leaver.id] });
     await stopped;
-    const told = lines.filter(({ msg }) => /^stopped|removed/.test(msg));
-    expect(told).toMatchObject([{ level: 30, msg: expect.stringMatching(/was removed from the cluster/) }]);
+    const logged = lines.filter(({ msg }) => /^stopped|removed/.test(msg));
+    expect(logged).toMatchObject([{ level: 30, msg: expect.stringMatching(/was removed from the cluster/) }]);
   });
 });

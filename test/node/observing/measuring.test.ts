@@ -20,7 +20,9 @@ async function settle(clock: ManualClock): Promise<void> {
 }
 
 /** Opens a single-node cluster whose clock and disk the test controls. */
-async function alone(apply: (command: string, clock: ManualClock) => string | Promise<string> = (c) => c) {
+async function singleNode(
+  apply: (command: string, clock: ManualClock) => string | Promise<string> = (c) => c,
+) {
   const clock = new ManualClock();
   const storage = new HeldStorage();
   const opened = await RaftNode.open<string, string, string, string>({
@@ -30,7 +32,7 @@ async function alone(apply: (command: string, clock: ManualClock) => string | Pr
     transport: memoryNetwork().transport('n1'),
     stateMachine: { apply: (command) => apply(command, clock), query: () => 'answer' },
     bootstrap: { members: [{ id: 'n1', address: 'n1' }] },
-    doors: { clock, random: nodeRandom() },
+    platform: { clock, random: nodeRandom() },
     pendingRequestsMax: 5,
     commandBytesMax: 100,
   });
@@ -51,7 +53,7 @@ const reasons = (samples: Metrics['raft_proposals_failed_total']): Record<string
 
 describe('proposal latency metrics', () => {
   it('include the time spent writing to disk, and count every command of a batch', async () => {
-    const { clock, storage, node, settled } = await alone();
+    const { clock, storage, node, settled } = await singleNode();
     const before = node.metrics();
     storage.holding = true;
     const results = Promise.all(['a', 'b', 'c'].map((command) => node.propose(command)));
@@ -74,7 +76,7 @@ describe('proposal latency metrics', () => {
   });
 
   it('measure the time inside apply, and the time from commit until an entry is applied', async () => {
-    const { node, settled } = await alone((command, clock) => {
+    const { node, settled } = await singleNode((command, clock) => {
       clock.advance(7);
       return command;
     });
@@ -91,7 +93,7 @@ describe('proposal latency metrics', () => {
 
   it('measure an asynchronous apply, and show a backlog while it runs', async () => {
     const waiting: (() => void)[] = [];
-    const { clock, node, settled } = await alone(
+    const { clock, node, settled } = await singleNode(
       (command) => new Promise((resolve) => waiting.push(() => resolve(command))),
     );
     const before = node.metrics();
@@ -113,7 +115,7 @@ describe('proposal latency metrics', () => {
   });
 
   it('exclude a proposal that failed', async () => {
-    const { clock, storage, node, settled } = await alone();
+    const { clock, storage, node, settled } = await singleNode();
     const before = node.metrics();
     storage.holding = true;
     const proposal = node.propose('a', { timeoutMs: 50 }).catch((error: { code: string }) => error.code);
@@ -130,7 +132,7 @@ describe('proposal latency metrics', () => {
 
 describe('read metrics', () => {
   it('are measured and counted separately from proposals', async () => {
-    const { clock, storage, node, settled } = await alone();
+    const { clock, storage, node, settled } = await singleNode();
     const before = node.metrics();
     storage.holding = true;
     const answer = node.read('x');
@@ -151,12 +153,12 @@ describe('read metrics', () => {
 
 describe('request counters', () => {
   it('count a session refusal as a failure, and ignore timestamp-only entries', async () => {
-    const { clock, node, settled } = await alone();
+    const { clock, node, settled } = await singleNode();
     const opening = node.session();
     await settled();
     const session = await opening;
-    const gone = await node.session({ resume: { ...session.token, id: `999.${'ab'.repeat(8)}` } });
-    const refused = gone.propose('too late').catch((error: unknown) => error);
+    const expired = await node.session({ resume: { ...session.token, id: `999.${'ab'.repeat(8)}` } });
+    const refused = expired.propose('too late').catch((error: unknown) => error);
     await settled();
     expect(await refused).toMatchObject({ code: 'KONTIKI_SESSION_EXPIRED' });
     const before = node.metrics();
@@ -179,10 +181,10 @@ describe('request counters', () => {
   });
 
   it('count every request as pending, succeeded, or failed with a reason', async () => {
-    const { clock, storage, node, settled } = await alone();
-    const ends: Promise<unknown>[] = [];
+    const { clock, storage, node, settled } = await singleNode();
+    const outcomes: Promise<unknown>[] = [];
     const propose = (command: string, options = {}): void => {
-      ends.push(node.propose(command, options).catch((error: unknown) => error));
+      outcomes.push(node.propose(command, options).catch((error: unknown) => error));
     };
     propose('good');
     await settled();
@@ -210,8 +212,8 @@ describe('request counters', () => {
     await settled();
     await node.close();
     propose('too late');
-    ends.push(node.read('too late').catch((error: unknown) => error));
-    await Promise.all(ends);
+    outcomes.push(node.read('too late').catch((error: unknown) => error));
+    await Promise.all(outcomes);
     const {
       raft_proposals_failed_total: failed,
       raft_reads_failed_total: failedReads,
@@ -231,7 +233,7 @@ describe('request counters', () => {
 
 describe('a reopened storage', () => {
   it('does not reset the counters, and metrics stay available while it reopens', async () => {
-    const { clock, storage, node, settled } = await alone();
+    const { clock, storage, node, settled } = await singleNode();
     for (let i = 0; i < 5; i += 1) {
       const result = node.propose(`${i}`);
       await settled();

@@ -14,11 +14,11 @@ afterEach(() => nodes.close());
 /** Long election timeouts, so that load from other tests does not cause a leader change. */
 const steady = { electionTimeoutMinMs: 1_500, electionTimeoutMaxMs: 3_000 };
 
-const of = (samples: readonly MetricSample[], peer: string): number | undefined =>
+const valueFor = (samples: readonly MetricSample[], peer: string): number | undefined =>
   samples.find(({ labels }) => labels.peer === peer)?.value;
 
 /** Partitions or heals the link between two nodes in both directions. */
-function between(one: Node, other: Node, act: 'cut' | 'heal'): void {
+function setLink(one: Node, other: Node, act: 'cut' | 'heal'): void {
   nodes.network[act]({ from: one.id, to: other.id });
   nodes.network[act]({ from: other.id, to: one.id });
 }
@@ -29,7 +29,7 @@ async function proposeOnes(node: Node, count: number): Promise<void> {
 
 describe('the metrics of a cluster', () => {
   it('include every metric in the catalogue on every replica, each with its declared shape', async () => {
-    const { nodes: all } = await nodes.found(['n1', 'n2', 'n3'], () => ({ raft: steady }));
+    const { nodes: all } = await nodes.bootstrap(['n1', 'n2', 'n3'], () => ({ raft: steady }));
     for (const node of all) {
       const metrics = node.metrics();
       expect(Object.keys(metrics).sort()).toEqual(Object.keys(metricCatalogue).sort());
@@ -47,7 +47,7 @@ describe('the metrics of a cluster', () => {
   });
 
   it('report peer progress and the age of the last quorum confirmation only on the leader', async () => {
-    const { leader, followers } = await nodes.found(['n1', 'n2', 'n3'], () => ({ raft: steady }));
+    const { leader, followers } = await nodes.bootstrap(['n1', 'n2', 'n3'], () => ({ raft: steady }));
     await proposeOnes(leader, 3);
     await eventually(() => truth(leader.metrics().raft_peer_match_lag.every(({ value }) => value === 0)));
     const metrics = leader.metrics();
@@ -66,41 +66,49 @@ describe('the metrics of a cluster', () => {
     // If the confirmation were older, the leader would have stepped down.
     expect(metrics.raft_quorum_confirmed_age_seconds).toBeLessThan(1.5);
     for (const follower of followers) {
-      const told = follower.metrics();
-      expect(told).toMatchObject({ raft_is_leader: 0, raft_leader_known: 1, raft_peer_match_lag: [] });
-      expect(told.raft_quorum_confirmed_age_seconds).toBeNull();
+      const followerMetrics = follower.metrics();
+      expect(followerMetrics).toMatchObject({
+        raft_is_leader: 0,
+        raft_leader_known: 1,
+        raft_peer_match_lag: [],
+      });
+      expect(followerMetrics.raft_quorum_confirmed_age_seconds).toBeNull();
     }
   });
 
   it('show which follower lags, by how much, and when it has caught up', async () => {
-    const { leader, followers } = await nodes.found(['n1', 'n2', 'n3'], () => ({ raft: steady }));
+    const { leader, followers } = await nodes.bootstrap(['n1', 'n2', 'n3'], () => ({ raft: steady }));
     const [away, near] = followers;
     if (away === undefined || near === undefined) throw new Error('no followers');
     await proposeOnes(leader, 1);
     await eventually(() => truth(leader.metrics().raft_peer_match_lag.every(({ value }) => value === 0)));
-    for (const other of [leader, near]) between(away, other, 'cut');
+    for (const other of [leader, near]) setLink(away, other, 'cut');
     await proposeOnes(leader, 40);
-    await eventually(() => truth(of(leader.metrics().raft_peer_match_lag, near.id) === 0));
+    await eventually(() => truth(valueFor(leader.metrics().raft_peer_match_lag, near.id) === 0));
     const cut = leader.metrics();
-    expect(of(cut.raft_peer_match_lag, away.id)).toBe(40);
+    expect(valueFor(cut.raft_peer_match_lag, away.id)).toBe(40);
     expect(cut.raft_last_index - away.metrics().raft_durable_index).toBe(40);
     const dropped = cut.transport_messages_dropped_total.find(
       ({ labels }) => labels.reason === 'disconnected',
     );
     expect(dropped?.value).toBeGreaterThan(0);
-    await eventually(() => truth((of(leader.metrics().raft_peer_contact_age_seconds, away.id) ?? 0) > 0.2));
+    await eventually(() =>
+      truth((valueFor(leader.metrics().raft_peer_contact_age_seconds, away.id) ?? 0) > 0.2),
+    );
     await eventually(() => truth(away.metrics().raft_leader_known === 0));
-    for (const other of [leader, near]) between(away, other, 'heal');
+    for (const other of [leader, near]) setLink(away, other, 'heal');
     await eventually(() => truth(leader.metrics().raft_peer_match_lag.every(({ value }) => value === 0)));
-    expect(of(leader.metrics().raft_peer_inflight_bytes, away.id)).toBe(0);
-    await eventually(() => truth((of(leader.metrics().raft_peer_contact_age_seconds, away.id) ?? 9) < 0.2));
+    expect(valueFor(leader.metrics().raft_peer_inflight_bytes, away.id)).toBe(0);
+    await eventually(() =>
+      truth((valueFor(leader.metrics().raft_peer_contact_age_seconds, away.id) ?? 9) < 0.2),
+    );
     await eventually(() => truth(away.metrics().raft_apply_latency_seconds.count >= 40));
   });
 
   it('count entries that are not yet durable on a follower as lag', async () => {
     const storages = new Map(['n1', 'n2', 'n3'].map((id) => [id, new HeldStorage()]));
     const options = (id: string) => ({ raft: steady, storage: storages.get(id) ?? new HeldStorage() });
-    const { leader, followers } = await nodes.found(['n1', 'n2', 'n3'], options);
+    const { leader, followers } = await nodes.bootstrap(['n1', 'n2', 'n3'], options);
     await leader.propose(1);
     await eventually(() => truth(leader.metrics().raft_peer_match_lag.every(({ value }) => value === 0)));
     const before = leader.metrics();
@@ -136,7 +144,7 @@ describe('the metrics of a cluster', () => {
       },
       query: () => 0,
     };
-    const { leader } = await nodes.found(['n1', 'n2', 'n3'], () => ({ raft: steady, stateMachine }));
+    const { leader } = await nodes.bootstrap(['n1', 'n2', 'n3'], () => ({ raft: steady, stateMachine }));
     const stopped = next(leader, 'stopped');
     await leader.propose(13).catch(() => {});
     await stopped;
@@ -150,7 +158,7 @@ describe('the metrics of a cluster', () => {
   });
 
   it('count the refused proposals of a follower by reason, without measuring their latency', async () => {
-    const { followers } = await nodes.found(['n1', 'n2', 'n3'], () => ({ raft: steady }));
+    const { followers } = await nodes.bootstrap(['n1', 'n2', 'n3'], () => ({ raft: steady }));
     const [follower] = followers;
     if (follower === undefined) throw new Error('no follower');
     await expect(follower.propose(1)).rejects.toMatchObject({ code: 'KONTIKI_NOT_LEADER' });
@@ -175,7 +183,7 @@ describe('the metrics of a cluster', () => {
         snapshotBytesPerSecondMax: 160,
       },
     });
-    const { leader, followers } = await nodes.found(['n1', 'n2', 'n3'], options);
+    const { leader, followers } = await nodes.bootstrap(['n1', 'n2', 'n3'], options);
     const [away] = followers;
     if (away === undefined) throw new Error('no follower');
     await away.close();
@@ -184,7 +192,7 @@ describe('the metrics of a cluster', () => {
     await proposeOnes(leader, 30);
     await eventually(() => truth(leader.metrics().raft_floor_index > held));
     const members = ['n1', 'n2', 'n3'].map((id) => ({ id, address: id }));
-    const back = await nodes.open({
+    const restarted = await nodes.open({
       ...options(away.id),
       id: away.id,
       bootstrap: { members },
@@ -192,27 +200,33 @@ describe('the metrics of a cluster', () => {
     });
     const [half, received] = await eventually(() => {
       const sending = leader.metrics();
-      const receiving = back.metrics();
-      const acknowledged = of(sending.raft_peer_snapshot_acknowledged_bytes, back.id) ?? 0;
+      const receiving = restarted.metrics();
+      const acknowledged = valueFor(sending.raft_peer_snapshot_acknowledged_bytes, restarted.id) ?? 0;
       const written = receiving.raft_snapshot_received_bytes ?? 0;
       return acknowledged > 0 && written > 0 ? [sending, receiving] : undefined;
     });
     const size = emptyHead.length + 3;
     expect(half?.raft_snapshot_transfers).toBe(1);
-    expect(half?.raft_peer_mode.find(({ labels }) => labels.peer === back.id)?.labels.mode).toBe('snapshot');
-    expect(of(half?.raft_peer_snapshot_size_bytes ?? [], back.id)).toBe(size);
-    expect(of(half?.raft_peer_snapshot_acknowledged_bytes ?? [], back.id)).toBeLessThan(size);
+    expect(half?.raft_peer_mode.find(({ labels }) => labels.peer === restarted.id)?.labels.mode).toBe(
+      'snapshot',
+    );
+    expect(valueFor(half?.raft_peer_snapshot_size_bytes ?? [], restarted.id)).toBe(size);
+    expect(valueFor(half?.raft_peer_snapshot_acknowledged_bytes ?? [], restarted.id)).toBeLessThan(size);
     expect(received).toMatchObject({ raft_snapshot_receiving: 1, raft_snapshot_receiving_size_bytes: size });
-    await eventually(() => truth(back.metrics().raft_snapshots_installed_total === 1));
-    await eventually(() => truth(of(leader.metrics().raft_peer_match_lag, back.id) === 0));
-    expect(back.metrics()).toMatchObject({
+    await eventually(() => truth(restarted.metrics().raft_snapshots_installed_total === 1));
+    await eventually(() => truth(valueFor(leader.metrics().raft_peer_match_lag, restarted.id) === 0));
+    expect(restarted.metrics()).toMatchObject({
       raft_snapshot_receiving: 0,
       raft_snapshot_received_bytes: null,
       raft_snapshot_receiving_size_bytes: null,
     });
     expect(leader.metrics().raft_peer_snapshot_size_bytes).toEqual([]);
     // Entries that arrived in the snapshot were not applied on this replica, and are not counted as applied.
-    const { raft_apply_latency_seconds: applied, raft_snapshot_index, raft_applied_index } = back.metrics();
+    const {
+      raft_apply_latency_seconds: applied,
+      raft_snapshot_index,
+      raft_applied_index,
+    } = restarted.metrics();
     expect(applied.count).toBeLessThanOrEqual(raft_applied_index - raft_snapshot_index + held);
   });
 });

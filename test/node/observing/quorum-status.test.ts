@@ -15,7 +15,7 @@ function wait(n1: Single, ms: number): void {
 
 describe('the quorum status of a replica', () => {
   it('is reachable on a follower that has contact with its leader', () => {
-    const n1 = new Single().hear('n2', heartbeat(1));
+    const n1 = new Single().receive('n2', heartbeat(1));
     expect(quorumOf(n1.state)).toEqual({ reachable: true, missing: [] });
   });
 
@@ -29,13 +29,13 @@ describe('the quorum status of a replica', () => {
         { id: 'n3', sinceMs: null },
       ],
     });
-    n1.hear('n3', { kind: 'PreVoteResponse', term: 1, granted: false });
+    n1.receive('n3', { kind: 'PreVoteResponse', term: 1, granted: false });
     expect(quorumOf(n1.state)).toEqual({ reachable: true, missing: [{ id: 'n2', sinceMs: null }] });
   });
 
   it('becomes unreachable on a leader without recent contact, with the time since each voter was last seen', () => {
     const n1 = new Single({ options: { checkQuorum: false, clockGapMs: 1_000_000 } }).lead();
-    n1.hear('n3', { kind: 'VoteResponse', term: 2, granted: true });
+    n1.receive('n3', { kind: 'VoteResponse', term: 2, granted: true });
     expect(quorumOf(n1.state)).toEqual({ reachable: true, missing: [] });
     wait(n1, 2000);
     expect(quorumOf(n1.state).missing).toEqual([]);
@@ -51,7 +51,7 @@ describe('the quorum status of a replica', () => {
 
   it('becomes unreachable on a learner that loses contact with its leader, although it never campaigns', () => {
     const configuration: Configuration = { ...votersOf('n2', 'n3', 'n4'), learners: [memberOf('n1')] };
-    const n1 = new Single({ configuration }).hear('n2', heartbeat(1));
+    const n1 = new Single({ configuration }).receive('n2', heartbeat(1));
     wait(n1, 999);
     expect(quorumOf(n1.state)).toEqual({ reachable: true, missing: [] });
     n1.at(1000);

@@ -4,13 +4,13 @@ import { memoryStorage } from '../../../src/storage/index.ts';
 import { memoryNetwork } from '../../../src/transport/index.ts';
 import { eventually, truth } from '../nodes.ts';
 
-const said: string[] = [];
+const warnings: string[] = [];
 const exitCode = process.exitCode;
 beforeEach(() => {
-  said.length = 0;
+  warnings.length = 0;
   process.exitCode = undefined;
   vi.spyOn(process, 'emitWarning').mockImplementation((warning) => {
-    said.push(String(warning));
+    warnings.push(String(warning));
   });
 });
 afterEach(() => {
@@ -48,7 +48,7 @@ async function fail(node: Awaited<ReturnType<typeof open>>) {
 
 it('a replica that fails without a `stopped` listener emits a warning with advice and sets exit code 1', async () => {
   await fail(await open());
-  expect(said).toEqual([
+  expect(warnings).toEqual([
     expect.stringMatching(/^replica a stopped: .* entry 3 .*: cannot\. .*CommandRefused/),
   ]);
   expect(process.exitCode).toBe(1);
@@ -61,29 +61,29 @@ it('a snapshot that throws undefined causes a warning like any other failure', a
   const node = await open({ stateMachine: { apply: () => 1, query: () => null, snapshot } });
   await node.propose('good');
   await node.snapshot().catch(() => {});
-  expect(said).toEqual([
+  expect(warnings).toEqual([
     expect.stringMatching(/^replica a failed to take a snapshot at entry 3, .*: undefined$/),
   ]);
   await node.close();
 });
 
 it('a logger suppresses the warning, and a `stopped` listener also suppresses the exit code', async () => {
-  const told: string[] = [];
-  const level = (_event: unknown, text: string) => told.push(text);
+  const logged: string[] = [];
+  const level = (_event: unknown, text: string) => logged.push(text);
   const logger = { child: () => ({ info() {}, warn: level, error: level, fatal: level }) };
   await fail(await open({ logger }));
-  expect([said, told, process.exitCode]).toEqual([[], ['stopped'], 1]);
+  expect([warnings, logged, process.exitCode]).toEqual([[], ['stopped'], 1]);
 
   process.exitCode = undefined;
   const node = await open();
   node.on('stopped', () => {});
   await fail(node);
-  expect([said, process.exitCode]).toEqual([[], undefined]);
+  expect([warnings, process.exitCode]).toEqual([[], undefined]);
 });
 
 it('closing a node causes no warning, and a failure keeps an exit code that is already set', async () => {
   await (await open()).close();
-  expect([said, process.exitCode]).toEqual([[], undefined]);
+  expect([warnings, process.exitCode]).toEqual([[], undefined]);
   process.exitCode = 3;
   await fail(await open());
   expect(process.exitCode).toBe(3);
@@ -98,9 +98,9 @@ it('a failed snapshot causes a warning, because the log grows until one succeeds
     },
   };
   const node = await open({ stateMachine, snapshots: { due: () => true, keepEntries: 0 } });
-  await eventually(() => truth(said.length > 0));
+  await eventually(() => truth(warnings.length > 0));
   await node.close();
-  expect(said[0]).toMatch(
+  expect(warnings[0]).toMatch(
     /^replica a failed to take a snapshot at entry 1, and will not compact its log until a snapshot succeeds: no state/,
   );
 });
@@ -111,7 +111,7 @@ it('results that cannot be stored for retries cause only one warning', async () 
   for (const command of ['one', 'two'])
     expect((await session.propose(command)) as () => string).toBeTypeOf('function');
   await node.close();
-  expect(said).toEqual([
+  expect(warnings).toEqual([
     expect.stringMatching(/^replica a cannot store the result of entry 4 .*value is a function/),
   ]);
 });

@@ -1,56 +1,56 @@
 import { describe, expect, it } from 'vitest';
-import { CommonTimer } from '../../../src/node/requests/common-timer.ts';
+import { SharedTimer } from '../../../src/node/requests/common-timer.ts';
 import { ManualClock } from '../manual-clock.ts';
 
 function setUp() {
   const clock = new ManualClock();
-  const timers = new CommonTimer(clock, 100);
-  const rang: string[] = [];
-  const set = (name: string, delayMs = 100) => timers.setTimer(delayMs, { onDue: () => rang.push(name) });
-  return { clock, timers, rang, set };
+  const timers = new SharedTimer(clock, 100);
+  const fired: string[] = [];
+  const set = (name: string, delayMs = 100) => timers.setTimer(delayMs, { onDue: () => fired.push(name) });
+  return { clock, timers, rang: fired, set };
 }
 
 describe('timers with the shared delay', () => {
   it('fire on time and in order, using one clock timer', () => {
-    const { clock, rang, set } = setUp();
+    const { clock, rang: fired, set } = setUp();
     set('a');
     clock.advance(30);
     set('b');
     set('c');
     expect(clock.timersSet).toBe(1);
     clock.advance(69);
-    expect(rang).toEqual([]);
+    expect(fired).toEqual([]);
     clock.advance(1);
-    expect(rang).toEqual(['a']);
+    expect(fired).toEqual(['a']);
     clock.advance(29);
-    expect(rang).toEqual(['a']);
+    expect(fired).toEqual(['a']);
     clock.advance(1);
-    expect(rang).toEqual(['a', 'b', 'c']);
+    expect(fired).toEqual(['a', 'b', 'c']);
     expect(clock.timersSet).toBe(0);
   });
 
   it('do not fire once cleared, and can be cleared twice', () => {
-    const { clock, timers, rang, set } = setUp();
+    const { clock, timers, rang: fired, set } = setUp();
     const first = set('a');
     set('b');
     timers.clearTimer(first);
     timers.clearTimer(first);
     clock.advance(100);
-    expect(rang).toEqual(['b']);
+    expect(fired).toEqual(['b']);
   });
 
   it('are unaffected when a timer in the middle or at the end of the queue is cleared', () => {
-    const { clock, timers, rang, set } = setUp();
+    const { clock, timers, rang: fired, set } = setUp();
     const [, middle, end] = [set('a'), set('b'), set('c')];
     timers.clearTimer(middle);
     timers.clearTimer(end);
     set('d');
     clock.advance(100);
-    expect(rang).toEqual(['a', 'd']);
+    expect(fired).toEqual(['a', 'd']);
   });
 
   it('can be set and cleared from a timer callback', () => {
-    const { clock, timers, rang, set } = setUp();
+    const { clock, timers, rang: fired, set } = setUp();
     timers.setTimer(100, {
       onDue() {
         timers.clearTimer(second);
@@ -61,21 +61,21 @@ describe('timers with the shared delay', () => {
     clock.advance(50);
     set('third');
     clock.advance(100);
-    expect(rang).toEqual(['third']);
+    expect(fired).toEqual(['third']);
     clock.advance(50);
-    expect(rang).toEqual(['third', 'later']);
+    expect(fired).toEqual(['third', 'later']);
   });
 });
 
 describe('a timer with a different delay', () => {
   it('gets its own clock timer', () => {
-    const { clock, timers, rang, set } = setUp();
+    const { clock, timers, rang: fired, set } = setUp();
     set('common');
     set('short', 10);
     timers.clearTimer(set('cleared', 20));
     expect(clock.timersSet).toBe(2);
     clock.advance(20);
-    expect(rang).toEqual(['short']);
+    expect(fired).toEqual(['short']);
   });
 });
 

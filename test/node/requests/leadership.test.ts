@@ -17,7 +17,7 @@ const outcome = (promise: Promise<unknown>): Promise<unknown> => promise.catch((
 
 describe('reads', () => {
   it('are served by every replica, reflect all acknowledged commands, and append nothing to the log', async () => {
-    const { leader, nodes: all } = await nodes.found(['a', 'b', 'c']);
+    const { leader, nodes: all } = await nodes.bootstrap(['a', 'b', 'c']);
     for (let total = 1; total <= 20; total += 1) {
       await leader.propose(1);
       expect(await Promise.all(all.map((node) => node.read('total')))).toEqual([total, total, total]);
@@ -28,7 +28,7 @@ describe('reads', () => {
   });
 
   it('with a lease are served by every replica when a clock drift bound is configured', async () => {
-    const { leader, nodes: all } = await nodes.found(['a', 'b', 'c'], () => ({
+    const { leader, nodes: all } = await nodes.bootstrap(['a', 'b', 'c'], () => ({
       readConsistency: 'lease',
       raft: { clockDriftMaxRatio: 0.1 },
     }));
@@ -39,7 +39,7 @@ describe('reads', () => {
   });
 
   it('with a lease are refused by both open() and read() when leases are not configured', async () => {
-    const { leader } = await nodes.found(['a', 'b', 'c']);
+    const { leader } = await nodes.bootstrap(['a', 'b', 'c']);
     expect(await outcome(leader.read('total', { consistency: 'lease' }))).toBeInstanceOf(InvalidOptions);
     expect(await outcome(nodes.open({ id: 'd', readConsistency: 'lease' }))).toMatchObject({
       mistakes: [expect.stringContaining('needs raft.clockDriftMaxRatio')],
@@ -47,7 +47,7 @@ describe('reads', () => {
   });
 
   it('with local consistency succeed only within the proven staleness bound', async () => {
-    const { followers } = await nodes.found(['a', 'b', 'c']);
+    const { followers } = await nodes.bootstrap(['a', 'b', 'c']);
     const [follower] = followers;
     if (follower === undefined) throw new Error('no follower');
     const proven = await eventually(() => follower.status().stalenessMs ?? undefined);
@@ -95,13 +95,13 @@ describe('a proposal while no leader is known', () => {
 
 describe('a leadership transfer', () => {
   it('makes the named voter the leader, and settles proposals made in the meantime', async () => {
-    const { leader, followers } = await nodes.found(['a', 'b', 'c']);
+    const { leader, followers } = await nodes.bootstrap(['a', 'b', 'c']);
     const [target] = followers;
     if (target === undefined) throw new Error('no follower');
     await leader.propose(1);
-    const asked = leader.transferLeadership(target.id);
+    const transfer = leader.transferLeadership(target.id);
     const meanwhile = outcome(leader.propose(1));
-    expect(await asked).toEqual({ id: target.id, address: target.id });
+    expect(await transfer).toEqual({ id: target.id, address: target.id });
     expect(target.status().role).toBe('leader');
     const answer = await meanwhile;
     if (answer !== 2) expect(answer).toBeInstanceOf(NotLeader);
@@ -109,7 +109,7 @@ describe('a leadership transfer', () => {
   });
 
   it('picks a follower when no target is named, and does not start if its signal is already aborted', async () => {
-    const { leader, followers } = await nodes.found(['a', 'b', 'c']);
+    const { leader, followers } = await nodes.bootstrap(['a', 'b', 'c']);
     const nothing = leader.transferLeadership(null, { signal: AbortSignal.abort() });
     await expect(nothing).rejects.toMatchObject({ reason: 'gave-up', outcomeKnown: true });
     await expect(nothing).rejects.toThrow(/the transfer was not started/);
@@ -118,7 +118,7 @@ describe('a leadership transfer', () => {
   });
 
   it('is refused immediately, with a reason, for an invalid target or on a follower', async () => {
-    const { leader, followers } = await nodes.found(['a', 'b', 'c']);
+    const { leader, followers } = await nodes.bootstrap(['a', 'b', 'c']);
     const reason = async (node: Node, to?: string): Promise<unknown> => {
       const error = await outcome(node.transferLeadership(to));
       expect(error).toBeInstanceOf(TransferFailed);
@@ -131,14 +131,14 @@ describe('a leadership transfer', () => {
   });
 
   it('to a stopped replica times out, and the leader remains the leader', async () => {
-    const { leader, followers } = await nodes.found(['a', 'b', 'c']);
+    const { leader, followers } = await nodes.bootstrap(['a', 'b', 'c']);
     const [gone] = followers;
     if (gone === undefined) throw new Error('no follower');
     await gone.close();
     await leader.propose(1);
-    const asked = outcome(leader.transferLeadership(gone.id));
+    const transfer = outcome(leader.transferLeadership(gone.id));
     const held = leader.propose(1);
-    expect(await asked).toMatchObject({
+    expect(await transfer).toMatchObject({
       code: 'KONTIKI_TRANSFER_FAILED',
       reason: 'timed-out',
       outcomeKnown: false,
@@ -148,7 +148,7 @@ describe('a leadership transfer', () => {
   });
 
   it('happens automatically when the leader is closed', async () => {
-    const { leader, followers } = await nodes.found(['a', 'b', 'c']);
+    const { leader, followers } = await nodes.bootstrap(['a', 'b', 'c']);
     await leader.propose(1);
     const reasons: string[] = [];
     for (const node of followers) node.on('role-changed', ({ reason }) => reasons.push(reason));
@@ -161,16 +161,16 @@ describe('a leadership transfer', () => {
   });
 
   it('that is in progress keeps its target when the leader is closed', async () => {
-    const { leader, followers } = await nodes.found(['a', 'b', 'c']);
+    const { leader, followers } = await nodes.bootstrap(['a', 'b', 'c']);
     await leader.propose(1);
     // Choose a target that the leader would not pick by itself.
     const target = followers.at(-1);
     if (target === undefined) throw new Error('no follower');
     const campaigns: string[] = [];
     target.on('role-changed', ({ role, reason }) => campaigns.push(`${role}: ${reason}`));
-    const asked = outcome(leader.transferLeadership(target.id));
+    const transfer = outcome(leader.transferLeadership(target.id));
     await leader.close();
-    await asked;
+    await transfer;
     await eventually(() => (followers.some((node) => node.status().role === 'leader') ? true : undefined));
     expect(campaigns).toContain(`candidate: ${leader.id} hands over`);
   });
@@ -178,7 +178,7 @@ describe('a leadership transfer', () => {
 
 describe('stepping down', () => {
   it('lets another replica become the leader', async () => {
-    const { leader, followers } = await nodes.found(['a', 'b', 'c']);
+    const { leader, followers } = await nodes.bootstrap(['a', 'b', 'c']);
     leader.stepDown();
     expect(leader.status().role).toBe('follower');
     const next = await eventually(() => followers.find((node) => node.status().role === 'leader'));
@@ -187,7 +187,7 @@ describe('stepping down', () => {
   });
 
   it('is refused on the only voter', async () => {
-    const { leader } = await nodes.found(['a']);
+    const { leader } = await nodes.bootstrap(['a']);
     expect(() => leader.stepDown()).toThrow(StepDownRefused);
     expect(await leader.propose(1)).toBe(1);
   });
@@ -196,7 +196,7 @@ describe('stepping down', () => {
 describe('a stalled leader', () => {
   it('transfers leadership when its disk hangs, and catches up once the disk responds', async () => {
     const disks = new Map(['a', 'b', 'c'].map((id) => [id, new HeldStorage()]));
-    const { leader, followers } = await nodes.found([...disks.keys()], (id) => ({
+    const { leader, followers } = await nodes.bootstrap([...disks.keys()], (id) => ({
       storageStallMs: 300,
       storage: disks.get(id) ?? new HeldStorage(),
     }));
@@ -209,7 +209,7 @@ describe('a stalled leader', () => {
     expect(await leader.propose(1)).toBe(2);
     // Block the process for so long that every core distrusts its clock. Acknowledged commands must survive
     // this.
-    standStill(700);
+    blockEventLoop(700);
     const next = await eventually(() => followers.find((node) => node.status().role === 'leader'));
     expect(stalled).toEqual(['storage']);
     expect(await next.propose(1)).toBe(3);
@@ -232,7 +232,7 @@ describe('a stalled leader', () => {
       }
     }
     const machines = new Map<string, Sticky>();
-    const { leader, followers } = await nodes.found(['a', 'b', 'c'], (id) => {
+    const { leader, followers } = await nodes.bootstrap(['a', 'b', 'c'], (id) => {
       const machine = new Sticky();
       machines.set(id, machine);
       return { applyStallMs: 300, stateMachine: machine };
@@ -251,7 +251,7 @@ describe('a stalled leader', () => {
   });
 });
 
-function standStill(ms: number): void {
+function blockEventLoop(ms: number): void {
   const until = performance.now() + ms;
   while (performance.now() < until);
 }

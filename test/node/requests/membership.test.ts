@@ -26,13 +26,17 @@ const joinVia = (...ids: string[]) => ({ join: { seeds: ids.map((id) => ({ id, a
 
 describe('a server that joins a cluster', () => {
   it('needs only its id and one seed, and is admitted by changeMembership', async () => {
-    const { leader } = await nodes.found(['n1']);
+    const { leader } = await nodes.bootstrap(['n1']);
     expect(await leader.propose(5)).toBe(5);
     const answered: string[] = [];
-    const told = next(leader, 'newcomer');
+    const newcomerEvent = next(leader, 'newcomer');
     const newcomer = await nodes.open({ id: 'n2', metadata: { zone: 'b' }, ...joinVia('n1') });
     newcomer.on('joining', ({ from, answer }) => answered.push(`${from}: ${answer}`));
-    expect(await told).toMatchObject({ member: { id: 'n2' }, address: 'n2', answer: 'waiting-for-operator' });
+    expect(await newcomerEvent).toMatchObject({
+      member: { id: 'n2' },
+      address: 'n2',
+      answer: 'waiting-for-operator',
+    });
     expect(leader.status().newcomers).toMatchObject([{ id: 'n2', address: 'n2', metadata: { zone: 'b' } }]);
     expect(newcomer.status()).toMatchObject({ clusterId: null, term: 0 });
 
@@ -53,18 +57,23 @@ describe('a server that joins a cluster', () => {
   });
 
   it('a change requested as soon as a leader is elected waits for the first entry of its term', async () => {
-    const founder = await nodes.open({ id: 'n1', bootstrap: { members: [{ id: 'n1', address: 'n1' }] } });
+    const bootstrapNode = await nodes.open({
+      id: 'n1',
+      bootstrap: { members: [{ id: 'n1', address: 'n1' }] },
+    });
     const change = new Promise<Configuration>((resolve, reject) => {
-      founder.once('leader-changed', () => {
-        expect(founder.status()).toMatchObject({ role: 'leader', commitIndex: 0 });
-        founder.changeMembership({ update: [{ id: 'n1', metadata: { zone: 'a' } }] }).then(resolve, reject);
+      bootstrapNode.once('leader-changed', () => {
+        expect(bootstrapNode.status()).toMatchObject({ role: 'leader', commitIndex: 0 });
+        bootstrapNode
+          .changeMembership({ update: [{ id: 'n1', metadata: { zone: 'a' } }] })
+          .then(resolve, reject);
       });
     });
     expect((await change).voters).toMatchObject([{ id: 'n1', metadata: { zone: 'a' } }]);
   });
 
   it('can be named in a change by a plain id or by { id }', async () => {
-    const { leader } = await nodes.found(['n1', 'n2', 'n3']);
+    const { leader } = await nodes.bootstrap(['n1', 'n2', 'n3']);
     const { learners } = await leader.changeMembership({
       demote: [{ id: leader.id === 'n3' ? 'n2' : 'n3' }],
     });
@@ -74,7 +83,7 @@ describe('a server that joins a cluster', () => {
   });
 
   it('can be added before it starts: the change waits for its join request', async () => {
-    const { leader } = await nodes.found(['n1']);
+    const { leader } = await nodes.bootstrap(['n1']);
     const change = leader.changeMembership({ add: [{ id: 'n2', role: 'learner' }] });
     await nodes.open({ id: 'n2', ...joinVia('n1') });
     const { voters, learners } = await change;
@@ -82,7 +91,7 @@ describe('a server that joins a cluster', () => {
   });
 
   it('leaves the configuration unchanged if it does not ask to join before the change times out', async () => {
-    const { leader } = await nodes.found(['n1']);
+    const { leader } = await nodes.bootstrap(['n1']);
     const before = leader.status().configuration;
     const change = leader.changeMembership({ add: [{ id: 'n2' }] }, { timeoutMs: 30 });
     await expect(change).rejects.toMatchObject({
@@ -95,7 +104,7 @@ describe('a server that joins a cluster', () => {
   });
 
   it('is redirected to the leader by a follower', async () => {
-    const { leader, followers } = await nodes.found(['n1', 'n2', 'n3']);
+    const { leader, followers } = await nodes.bootstrap(['n1', 'n2', 'n3']);
     const follower = followers[0];
     if (follower === undefined) throw new Error('no follower');
     const newcomer = await nodes.open({ id: 'n4', ...joinVia(follower.id) });
@@ -116,15 +125,15 @@ describe('a server that joins a cluster', () => {
       { id: 'n2', address: 'n2' },
     ];
     await nodes.open({ id: 'n2', ...joinVia('n1') });
-    const founder = await nodes.open({ id: 'n1', bootstrap: { members } });
-    await eventually(() => truth(founder.status().bootstrap?.notEmpty.join() === 'n2'));
-    expect(founder.status().clusterId).toBeNull();
+    const bootstrapNode = await nodes.open({ id: 'n1', bootstrap: { members } });
+    await eventually(() => truth(bootstrapNode.status().bootstrap?.notEmpty.join() === 'n2'));
+    expect(bootstrapNode.status().clusterId).toBeNull();
   });
 });
 
 describe('a membership change', () => {
   it('is refused immediately, with a reason, when it cannot be carried out', async () => {
-    const { leader, followers } = await nodes.found(['n1', 'n2']);
+    const { leader, followers } = await nodes.bootstrap(['n1', 'n2']);
     await leader.propose(0);
     const reasonOf = async (change: Promise<unknown>): Promise<string> => {
       const error = await change.catch((reason: unknown) => reason);
@@ -153,7 +162,7 @@ describe('a membership change', () => {
   });
 
   it('succeeds when `expected` is the id of the current configuration', async () => {
-    const { leader } = await nodes.found(['n1', 'n2']);
+    const { leader } = await nodes.bootstrap(['n1', 'n2']);
     const { id } = leader.status().configuration;
     const other = leader.id === 'n1' ? 'n2' : 'n1';
     await leader.propose(0);
@@ -163,10 +172,10 @@ describe('a membership change', () => {
   });
 
   it('can be aborted while a new member is failing to catch up', async () => {
-    const { leader } = await nodes.found(['n1']);
+    const { leader } = await nodes.bootstrap(['n1']);
     await leader.propose(0);
-    const stranger = { id: 'n2', address: 'nowhere', incarnation: '0123456789abcdef' };
-    const change = leader.changeMembership({ add: [stranger] });
+    const unreachable = { id: 'n2', address: 'nowhere', incarnation: '0123456789abcdef' };
+    const change = leader.changeMembership({ add: [unreachable] });
     const settled = expect(change).rejects.toBeInstanceOf(MembershipAborted);
     await eventually(() => truth(leader.status().change?.progress.phase === 'catching-up'));
     expect(leader.status().change?.progress).toMatchObject({ members: [{ id: 'n2', caughtUp: false }] });
@@ -181,13 +190,13 @@ describe('a membership change', () => {
   });
 
   it('that was aborted lets its new member restart with the same directory and be added again', async () => {
-    const { leader } = await nodes.found(['n1']);
+    const { leader } = await nodes.bootstrap(['n1']);
     await leader.propose(0);
     const storage = memoryStorage();
     const newcomer = await nodes.open({ id: 'n2', storage, ...joinVia('n1') });
     const stopped = next(newcomer, 'stopped');
-    const stranger = { id: 'n3', address: 'nowhere', incarnation: '0123456789abcdef' };
-    const change = leader.changeMembership({ add: [{ id: 'n2' }, stranger] });
+    const unreachable = { id: 'n3', address: 'nowhere', incarnation: '0123456789abcdef' };
+    const change = leader.changeMembership({ add: [{ id: 'n2' }, unreachable] });
     const settled = expect(change).rejects.toBeInstanceOf(MembershipAborted);
     await eventually(() => truth(newcomer.status().appliedIndex > 0));
     await leader.abortMembershipChange();
@@ -199,7 +208,7 @@ describe('a membership change', () => {
   });
 
   it('is neither started nor aborted by a call with an already aborted signal or an invalid timeout', async () => {
-    const { leader } = await nodes.found(['n1']);
+    const { leader } = await nodes.bootstrap(['n1']);
     await leader.propose(0);
     const signal = AbortSignal.abort(new Error('enough'));
     const waiting = leader.changeMembership({ add: [{ id: 'n2' }] });
@@ -219,7 +228,7 @@ describe('a membership change', () => {
   });
 
   it('can be aborted while it waits for a join request', async () => {
-    const { leader } = await nodes.found(['n1']);
+    const { leader } = await nodes.bootstrap(['n1']);
     const change = leader.changeMembership({ add: [{ id: 'n2' }] });
     const settled = expect(change).rejects.toBeInstanceOf(MembershipAborted);
     expect((await leader.abortMembershipChange()).voters).toMatchObject([{ id: 'n1' }]);
@@ -227,20 +236,20 @@ describe('a membership change', () => {
   });
 
   it('is aborted by the leader when a new member makes no progress', async () => {
-    const { leader } = await nodes.found(['n1'], () => ({ raft: { catchUpTimeoutMs: 50 } }));
+    const { leader } = await nodes.bootstrap(['n1'], () => ({ raft: { catchUpTimeoutMs: 50 } }));
     await leader.propose(0);
-    const stranger = { id: 'n2', address: 'nowhere', incarnation: '0123456789abcdef' };
-    await expect(leader.changeMembership({ add: [stranger] })).rejects.toThrow(
+    const unreachable = { id: 'n2', address: 'nowhere', incarnation: '0123456789abcdef' };
+    await expect(leader.changeMembership({ add: [unreachable] })).rejects.toThrow(
       /the membership is unchanged: n2 got no further for 50 ms/,
     );
   });
 
   it('continues when its caller stops waiting, and the caller gets OutcomeUnknown', async () => {
-    const { leader } = await nodes.found(['n1']);
+    const { leader } = await nodes.bootstrap(['n1']);
     await leader.propose(0);
-    const stranger = { id: 'n2', address: 'nowhere', incarnation: '0123456789abcdef' };
+    const unreachable = { id: 'n2', address: 'nowhere', incarnation: '0123456789abcdef' };
     const controller = new AbortController();
-    const change = leader.changeMembership({ add: [stranger] }, { signal: controller.signal });
+    const change = leader.changeMembership({ add: [unreachable] }, { signal: controller.signal });
     await eventually(() => truth(leader.status().change !== null));
     controller.abort(new Error('enough'));
     await expect(change).rejects.toThrow(/the membership change is still in progress: aborted by the caller/);
@@ -250,10 +259,10 @@ describe('a membership change', () => {
   });
 
   it('has an unknown outcome when the leader is closed', async () => {
-    const { leader } = await nodes.found(['n1']);
+    const { leader } = await nodes.bootstrap(['n1']);
     await leader.propose(0);
-    const stranger = { id: 'n2', address: 'nowhere', incarnation: '0123456789abcdef' };
-    const change = leader.changeMembership({ add: [stranger] });
+    const unreachable = { id: 'n2', address: 'nowhere', incarnation: '0123456789abcdef' };
+    const change = leader.changeMembership({ add: [unreachable] });
     const settled = expect(change).rejects.toBeInstanceOf(OutcomeUnknown);
     await eventually(() => truth(leader.status().change !== null));
     await leader.close();
@@ -261,7 +270,7 @@ describe('a membership change', () => {
   });
 
   it('can replace every member, one by one, without losing data', async () => {
-    const { leader, followers } = await nodes.found(['n1', 'n2', 'n3']);
+    const { leader, followers } = await nodes.bootstrap(['n1', 'n2', 'n3']);
     let members = [leader, ...followers];
     expect(await leader.propose(5)).toBe(5);
     for (const [old, id] of [
@@ -272,8 +281,8 @@ describe('a membership change', () => {
       const newcomer = await nodes.open({ id, ...joinVia(...members.map((node) => node.id)) });
       members = [...members, newcomer];
       const leading = await eventually(() => members.find((node) => node.status().role === 'leader'));
-      const goes = members.find((node) => node.id === old);
-      const stopped = goes === undefined ? Promise.reject(new Error('gone')) : next(goes, 'stopped');
+      const leaving = members.find((node) => node.id === old);
+      const stopped = leaving === undefined ? Promise.reject(new Error('gone')) : next(leaving, 'stopped');
       await eventually(() => truth(leading.status().commitIndex >= 2));
       await retrying(() => leading.changeMembership({ replace: [{ id: old, by: { id } }] }));
       expect((await stopped).error).toBeInstanceOf(Removed);
@@ -287,7 +296,7 @@ describe('a membership change', () => {
 
 describe('a removed member', () => {
   it('stops by itself, even if it was the leader', async () => {
-    const { leader, followers } = await nodes.found(['n1', 'n2', 'n3']);
+    const { leader, followers } = await nodes.bootstrap(['n1', 'n2', 'n3']);
     await leader.propose(1);
     const events = Promise.all([next(leader, 'removed'), next(leader, 'stopped')]);
     const configuration = await leader.changeMembership({ remove: [leader.id] });
@@ -302,7 +311,7 @@ describe('a removed member', () => {
 
   it('that was offline during the change stops with Removed when it restarts', async () => {
     const storage = memoryStorage();
-    const { leader, followers } = await nodes.found(['n1', 'n2', 'n3'], (id) =>
+    const { leader, followers } = await nodes.bootstrap(['n1', 'n2', 'n3'], (id) =>
       id === 'n3' ? { storage } : {},
     );
     const away = [leader, ...followers].find(({ id }) => id === 'n3');
@@ -318,7 +327,7 @@ describe('a removed member', () => {
   });
 
   it('can be added again on the first try after its directory is wiped, although its old incarnation also asked to join', async () => {
-    const { leader, followers } = await nodes.found(['n1', 'n2', 'n3']);
+    const { leader, followers } = await nodes.bootstrap(['n1', 'n2', 'n3']);
     const [{ id } = leader] = followers;
     const stopped = Promise.all(followers.map((node) => (node.id === id ? next(node, 'stopped') : null)));
     const { id: expected } = await leader.changeMembership({ remove: [id] });

@@ -139,7 +139,7 @@ describe('a waiter that registers late, for a forwarded proposal', () => {
   it('is settled immediately if the outcome of its entry is cached', () => {
     const pending = new PendingRequests();
     const refusal = new CommandRefused('too much');
-    pending.remember();
+    pending.startCachingOutcomes();
     pending.onApplied(entry(4, 2), 'first');
     pending.onApplied(entry(5, 3), undefined, refusal);
     expect(late(pending, 4, 2)).toEqual(['first']);
@@ -151,12 +151,12 @@ describe('a waiter that registers late, for a forwarded proposal', () => {
   it('fails with OutcomeUnknown if the outcome of its entry is not cached', () => {
     const pending = new PendingRequests();
     pending.onApplied(entry(4, 2), 'before');
-    pending.remember();
+    pending.startCachingOutcomes();
     pending.onRestored({ index: 8, term: 2 });
     for (let index = 9; index <= 10_009; index += 1) pending.onApplied(entry(index, 2), index);
     for (const index of [4, 8, 9]) expect(late(pending, index, 2)[0]).toBeInstanceOf(OutcomeUnknown);
     expect(late(pending, 10, 2)).toEqual([10]);
-    pending.forget();
+    pending.stopCachingOutcomes();
     expect(late(pending, 10, 2)[0]).toBeInstanceOf(OutcomeUnknown);
   });
 });

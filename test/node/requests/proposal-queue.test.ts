@@ -287,7 +287,7 @@ describe('a burst of proposals', () => {
     const given = [1, 2, 3].map(() => outcome(queue.propose(bytes(1), {})));
     flush();
     clock.advance(100);
-    expect((await Promise.all(given)).every((said) => said.includes('OutcomeUnknown'))).toBe(true);
+    expect((await Promise.all(given)).every((text) => text.includes('OutcomeUnknown'))).toBe(true);
     expect(queue.unsettled).toBe(0);
     expect(await outcome(queue.propose(bytes(1), {}))).toBe('pending-requests');
     apply(1);

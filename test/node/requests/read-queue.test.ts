@@ -13,9 +13,9 @@ function setUp(pendingMax = 10) {
       return `${q} at ${state.index}`;
     },
   };
-  const asked: { readonly sequence: number; readonly lease: boolean }[] = [];
+  const requests: { readonly sequence: number; readonly lease: boolean }[] = [];
   const cancelled: number[] = [];
-  const core = { boot: 1 as number | null, staleness: 40 as number | null, rests: false };
+  const core = { boot: 1 as number | null, staleness: 40 as number | null, isQuiescent: false };
   const queue = new ReadQueue<string, string>(
     clock,
     { timeoutMs: 100, pendingMax },
@@ -23,33 +23,33 @@ function setUp(pendingMax = 10) {
     {
       requestRead: (lease) => {
         if (core.boot === null) return null;
-        asked.push({ sequence: asked.length + 1, lease });
-        return { boot: core.boot, sequence: asked.length };
+        requests.push({ sequence: requests.length + 1, lease });
+        return { boot: core.boot, sequence: requests.length };
       },
       cancelRead: ({ sequence }) => void cancelled.push(sequence),
       staleness: () => core.staleness,
-      wakes: () => core.rests,
+      wakeIfQuiescent: () => core.isQuiescent,
       whyNotGranted: () => 'no leader is known',
     },
     new Instruments({ id: 'n1', group: 'default' }, clock),
   );
-  return { clock, state, queue, asked, cancelled, core };
+  return { clock, state, queue, asked: requests, cancelled, core };
 }
 
 const linearizable = 'linearizable';
 
 describe('linearizable reads', () => {
   it('share one read index request per event-loop turn, and are answered once that index is applied', async () => {
-    const { queue, asked, state } = setUp();
+    const { queue, asked: requests, state } = setUp();
     const reads = [queue.read('x', linearizable, {}), queue.read('y', linearizable, {})];
     queue.flush();
-    expect(asked).toEqual([{ sequence: 1, lease: false }]);
+    expect(requests).toEqual([{ sequence: 1, lease: false }]);
     queue.granted({ boot: 1, sequence: 1 }, 7);
     state.index = 6;
-    queue.look();
+    queue.answerReady();
     expect(queue.unsettled).toBe(2);
     state.index = 7;
-    queue.look();
+    queue.answerReady();
     expect(await Promise.all(reads)).toEqual(['x at 7', 'y at 7']);
     expect(queue.unsettled).toBe(0);
   });
@@ -82,17 +82,17 @@ describe('linearizable reads', () => {
   });
 
   it('are requested again after the storage is reopened, while earlier grants remain valid', async () => {
-    const { queue, asked, core, state } = setUp();
+    const { queue, asked: requests, core, state } = setUp();
     const granted = queue.read('granted', linearizable, {});
     queue.flush();
     queue.granted({ boot: 1, sequence: 1 }, 9);
     core.boot = null;
     const waiting = queue.read('waiting', linearizable, {});
     queue.flush();
-    expect(asked).toHaveLength(1);
+    expect(requests).toHaveLength(1);
     core.boot = 2;
     queue.onBootBegun();
-    expect(asked).toHaveLength(2);
+    expect(requests).toHaveLength(2);
     state.index = 9;
     queue.granted({ boot: 2, sequence: 2 }, 9);
     expect(await Promise.all([granted, waiting])).toEqual(['granted at 9', 'waiting at 9']);
@@ -115,7 +115,7 @@ describe('linearizable reads', () => {
     clock.endTurn();
     expect(answered).toHaveLength(3);
     state.index = 6;
-    queue.look();
+    queue.answerReady();
     expect(await Promise.all(reads)).toEqual(['a', 'b', 'c', 'd', 'e']);
   });
 
@@ -127,7 +127,7 @@ describe('linearizable reads', () => {
     queue.granted({ boot: 1, sequence: 1 }, 5);
     expect(queue.unsettled).toBe(1);
     state.index = 6;
-    queue.look();
+    queue.answerReady();
     expect(await read).toBe('x at 6');
   });
 
@@ -165,7 +165,7 @@ describe('linearizable reads', () => {
     await expect(local).rejects.toThrow(/still applying a command or restoring a snapshot/);
     expect(cancelled).toEqual([]);
     state.index = 9;
-    queue.look();
+    queue.answerReady();
     expect(queue.unsettled).toBe(0);
   });
 
@@ -252,24 +252,24 @@ describe('linearizable reads', () => {
 
 describe('lease reads', () => {
   it('use a separate read index request that is marked as a lease read', () => {
-    const { queue, asked } = setUp();
+    const { queue, asked: requests } = setUp();
     for (const consistency of [linearizable, 'lease', 'lease'] as const) {
       queue.read('x', consistency, {}).catch(() => {});
     }
     queue.flush();
-    expect(asked.map(({ lease }) => lease)).toEqual([false, true]);
+    expect(requests.map(({ lease }) => lease)).toEqual([false, true]);
   });
 });
 
 describe('local reads', () => {
   it('need no read index request', async () => {
-    const { queue, asked, core } = setUp();
+    const { queue, asked: requests, core } = setUp();
     core.boot = null;
     core.staleness = null;
     const read = queue.read('x', 'local', {});
     queue.flush();
     expect(await read).toBe('x at 5');
-    expect(asked).toEqual([]);
+    expect(requests).toEqual([]);
   });
 
   it('with maxStalenessMs are refused unless that bound is proven', async () => {
@@ -286,13 +286,13 @@ describe('local reads', () => {
   });
 
   it('with maxStalenessMs fall back to a lease read when the group is quiescent', async () => {
-    const { queue, core, asked } = setUp();
-    core.rests = true;
+    const { queue, core, asked: requests } = setUp();
+    core.isQuiescent = true;
     const read = queue.read('x', 'local', { maxStalenessMs: 39 });
     queue.flush();
-    expect(asked).toEqual([]);
+    expect(requests).toEqual([]);
     queue.flush();
-    expect(asked).toEqual([{ sequence: 1, lease: true }]);
+    expect(requests).toEqual([{ sequence: 1, lease: true }]);
     queue.granted({ boot: 1, sequence: 1 }, 5);
     expect(await read).toBe('x at 5');
   });

@@ -7,12 +7,12 @@ afterEach(() => nodes.close());
 const members = ['n1', 'n2', 'n3'].map((id) => ({ id, address: id }));
 
 it('a proposal that times out before the cluster is bootstrapped names the replicas that it waited for', async () => {
-  const founder = await nodes.open({ id: 'n1', bootstrap: { members } });
-  await expect(founder.propose(1, { whenNoLeader: 'wait', timeoutMs: 100 })).rejects.toThrow(
+  const bootstrapNode = await nodes.open({ id: 'n1', bootstrap: { members } });
+  await expect(bootstrapNode.propose(1, { whenNoLeader: 'wait', timeoutMs: 100 })).rejects.toThrow(
     'the command was not proposed: not finished within 100 ms; ' +
       'no leader is known: no cluster is founded yet: n2, n3 did not answer yet',
   );
-  await founder.close();
+  await bootstrapNode.close();
   const other = await nodes.open({ id: 'n2', bootstrap: { members } });
   await expect(other.propose(1, { whenNoLeader: 'wait', timeoutMs: 100 })).rejects.toThrow(
     /no cluster has admitted this replica yet; a new cluster would be bootstrapped by n1 at n1$/,
@@ -20,7 +20,7 @@ it('a proposal that times out before the cluster is bootstrapped names the repli
 });
 
 it('a replica that has not been admitted yet reports the answer to its join request', async () => {
-  await nodes.found(['n1']);
+  await nodes.bootstrap(['n1']);
   const newcomer = await nodes.open({ id: 'n2', join: { seeds: [{ id: 'n1', address: 'n1' }] } });
   await next(newcomer, 'joining');
   expect(newcomer.status().notReady).toBe(
@@ -29,7 +29,7 @@ it('a replica that has not been admitted yet reports the answer to its join requ
 });
 
 it('a proposal that times out without a quorum names the missing replicas', async () => {
-  const { leader, followers } = await nodes.found(['n1', 'n2', 'n3'], () => ({
+  const { leader, followers } = await nodes.bootstrap(['n1', 'n2', 'n3'], () => ({
     raft: { electionTimeoutMinMs: 150, electionTimeoutMaxMs: 300 },
   }));
   await Promise.all(followers.map((node) => node.close()));

@@ -24,7 +24,7 @@ const refused = (reason: Extract<SessionOutcome, { kind: 'refused' }>['reason'])
 });
 
 /** Creates a session on a fake node that responds with whatever `answer` returns. */
-function world(
+function setUp(
   answer: (record: Unstamped, attempt: number) => SessionOutcome | Error | Promise<SessionOutcome>,
   resume?: SessionToken,
 ) {
@@ -56,7 +56,7 @@ const never = () => new Promise<SessionOutcome>(() => {});
 
 describe('the sequence numbers of a session', () => {
   it('count up from 1, and each command acknowledges the results received before it', async () => {
-    const { session, sequences } = world(() => executed('ok'));
+    const { session, sequences } = setUp(() => executed('ok'));
     for (const command of ['a', 'b', 'c']) await session.propose(command);
     expect(sequences()).toEqual([
       [1, 1],
@@ -73,7 +73,7 @@ describe('the sequence numbers of a session', () => {
 
   it('stay unanswered after any error except an oversized command, and are reused by retries', async () => {
     const errors = [new NotLeader(null), new OutcomeUnknown('late'), new ProposalDropped('overwritten')];
-    const { session, sequences } = world((_record, attempt) => errors[attempt - 1] ?? executed('first'));
+    const { session, sequences } = setUp((_record, attempt) => errors[attempt - 1] ?? executed('first'));
     await expect(session.propose('too large')).rejects.toBeInstanceOf(ProposalDropped);
     expect(session.unanswered).toEqual([]);
     await expect(session.propose('x')).rejects.toBeInstanceOf(NotLeader);
@@ -86,7 +86,7 @@ describe('the sequence numbers of a session', () => {
   });
 
   it('cannot be retried once answered or given up, or if never assigned', async () => {
-    const { session } = world((_record, attempt) => (attempt === 1 ? executed('ok') : new NotLeader(null)));
+    const { session } = setUp((_record, attempt) => (attempt === 1 ? executed('ok') : new NotLeader(null)));
     await session.propose('a');
     await expect(session.retry('a')).rejects.toThrow(RangeError);
     await expect(session.retry('a', { sequence: 1 })).rejects.toThrow(
@@ -104,7 +104,7 @@ describe('the sequence numbers of a session', () => {
 
 describe('the window of a session', () => {
   it('is counted from the lowest unanswered command, even if later ones have been answered', async () => {
-    const { session, sent } = world((record) =>
+    const { session, sent } = setUp((record) =>
       record.kind === 'command' && record.sequence === 1 ? never() : executed('ok'),
     );
     const first = session.propose('1');
@@ -125,22 +125,24 @@ describe('the window of a session', () => {
 
 describe('a session error', () => {
   it('has outcomeKnown only if no other attempt can have been applied', async () => {
-    const only = world(() => refused('session-gone'));
+    const only = setUp(() => refused('session-gone'));
     const error = await only.session.propose('x').catch((e: unknown) => e);
     expect(error).toBeInstanceOf(SessionExpired);
     expect(error).toMatchObject({ reason: 'session-gone', outcomeKnown: true });
 
-    const doubtful = world((_r, attempt) =>
+    const afterUnknown = setUp((_r, attempt) =>
       attempt === 1 ? new OutcomeUnknown('?') : refused('session-gone'),
     );
-    await doubtful.session.propose('x').catch(() => {});
-    await expect(doubtful.session.retry('x')).rejects.toMatchObject({ outcomeKnown: false });
+    await afterUnknown.session.propose('x').catch(() => {});
+    await expect(afterUnknown.session.retry('x')).rejects.toMatchObject({ outcomeKnown: false });
 
-    const harmless = world((_r, attempt) => (attempt === 1 ? new NotLeader(null) : refused('session-gone')));
-    await harmless.session.propose('x').catch(() => {});
-    await expect(harmless.session.retry('x')).rejects.toMatchObject({ outcomeKnown: true });
+    const afterNotLeader = setUp((_r, attempt) =>
+      attempt === 1 ? new NotLeader(null) : refused('session-gone'),
+    );
+    await afterNotLeader.session.propose('x').catch(() => {});
+    await expect(afterNotLeader.session.retry('x')).rejects.toMatchObject({ outcomeKnown: true });
 
-    const resumed = world(() => refused('session-gone'), {
+    const resumed = setUp(() => refused('session-gone'), {
       id: `5.${id.salt}`,
       unanswered: [1],
       nextSequence: 2,
@@ -152,12 +154,12 @@ describe('a session error', () => {
   it('has an unknown outcome in a resumed session, because the command may have been sent after the token was stored', async () => {
     // As documented, the token is stored with the command before it is sent. That process then crashes.
     const stored = newSessionToken({ id, window: 3 });
-    const { session } = world(() => refused('session-gone'), JSON.parse(JSON.stringify(stored)));
+    const { session } = setUp(() => refused('session-gone'), JSON.parse(JSON.stringify(stored)));
     await expect(session.propose('x')).rejects.toMatchObject({ outcomeKnown: false });
   });
 
   it('has an unknown outcome while another attempt is still in flight', async () => {
-    const { session } = world((_record, attempt) => (attempt === 1 ? never() : refused('session-gone')));
+    const { session } = setUp((_record, attempt) => (attempt === 1 ? never() : refused('session-gone')));
     void session.propose('x');
     await expect(session.retry('x')).rejects.toMatchObject({ outcomeKnown: false });
   });
@@ -169,7 +171,7 @@ describe('a session error', () => {
     ['beyond-window', SessionRefused],
     ['malformed', SessionRefused],
   ] as const)('with the reason %s is a %o', async (reason, type) => {
-    const { session } = world(() => refused(reason));
+    const { session } = setUp(() => refused(reason));
     await expect(session.propose('x')).rejects.toBeInstanceOf(type);
     await expect(session.retry('x')).rejects.toMatchObject({ reason });
   });
@@ -178,7 +180,7 @@ describe('a session error', () => {
 describe('closing a session', () => {
   it('proposes only one close entry, and succeeds if the session no longer exists', async () => {
     for (const outcome of [{ kind: 'closed' } as const, refused('session-gone')]) {
-      const { session, sequences } = world(() => outcome);
+      const { session, sequences } = setUp(() => outcome);
       await session.close();
       await session.close();
       expect(sequences()).toEqual(['close']);
@@ -188,7 +190,7 @@ describe('closing a session', () => {
   });
 
   it('leaves the outcome of an earlier attempt unknown', async () => {
-    const { session } = world((record) =>
+    const { session } = setUp((record) =>
       record.kind === 'close' ? { kind: 'closed' } : new OutcomeUnknown('late'),
     );
     await session.propose('x').catch(() => {});
@@ -198,7 +200,7 @@ describe('closing a session', () => {
   });
 
   it('can be retried after a failure', async () => {
-    const { session, sequences } = world((_r, attempt) =>
+    const { session, sequences } = setUp((_r, attempt) =>
       attempt === 1 ? new NotLeader(null) : { kind: 'closed' },
     );
     await expect(session.close()).rejects.toBeInstanceOf(NotLeader);
@@ -208,11 +210,11 @@ describe('closing a session', () => {
 });
 
 describe('a session token', () => {
-  const sound = { id: `5.${id.salt}`, unanswered: [2, 4], nextSequence: 5, window: 3 };
+  const valid = { id: `5.${id.salt}`, unanswered: [2, 4], nextSequence: 5, window: 3 };
 
   it('survives a JSON round trip, and resumes the session where it left off', async () => {
-    const { session, sequences } = world(() => executed('ok'), JSON.parse(JSON.stringify(sound)));
-    expect(session.token).toEqual(sound);
+    const { session, sequences } = setUp(() => executed('ok'), JSON.parse(JSON.stringify(valid)));
+    expect(session.token).toEqual(valid);
     expect(await session.retry('d', { sequence: 4 })).toBe('ok');
     await expect(session.propose('e')).rejects.toMatchObject({ reason: 'session-window' });
     expect(await session.retry('b')).toBe('ok');
@@ -226,19 +228,19 @@ describe('a session token', () => {
 
   it.each([
     ['a null value', null],
-    ['no id', { ...sound, id: undefined }],
-    ['an id without salt', { ...sound, id: '5' }],
-    ['the id of entry 0', { ...sound, id: `0.${id.salt}` }],
-    ['an id with an overlong salt', { ...sound, id: `5.${id.salt}0` }],
-    ['a next sequence of 0', { ...sound, nextSequence: 0, unanswered: [] }],
-    ['no window', { ...sound, window: undefined }],
-    ['an `unanswered` that is not an array', { ...sound, unanswered: 2 }],
-    ['a duplicate unanswered sequence', { ...sound, unanswered: [2, 2] }],
-    ['unanswered sequences out of order', { ...sound, unanswered: [4, 2] }],
-    ['an unanswered sequence that was never assigned', { ...sound, unanswered: [2, 5] }],
-    ['an unanswered sequence that is not a number', { ...sound, unanswered: ['2'] }],
-    ['unanswered sequences that exceed the window', { ...sound, unanswered: [1, 4] }],
+    ['no id', { ...valid, id: undefined }],
+    ['an id without salt', { ...valid, id: '5' }],
+    ['the id of entry 0', { ...valid, id: `0.${id.salt}` }],
+    ['an id with an overlong salt', { ...valid, id: `5.${id.salt}0` }],
+    ['a next sequence of 0', { ...valid, nextSequence: 0, unanswered: [] }],
+    ['no window', { ...valid, window: undefined }],
+    ['an `unanswered` that is not an array', { ...valid, unanswered: 2 }],
+    ['a duplicate unanswered sequence', { ...valid, unanswered: [2, 2] }],
+    ['unanswered sequences out of order', { ...valid, unanswered: [4, 2] }],
+    ['an unanswered sequence that was never assigned', { ...valid, unanswered: [2, 5] }],
+    ['an unanswered sequence that is not a number', { ...valid, unanswered: ['2'] }],
+    ['unanswered sequences that exceed the window', { ...valid, unanswered: [1, 4] }],
   ])('with %s is refused', (_what, token) => {
-    expect(() => world(() => executed('ok'), token as never)).toThrow(/invalid session token/);
+    expect(() => setUp(() => executed('ok'), token as never)).toThrow(/invalid session token/);
   });
 });

@@ -7,35 +7,35 @@ const leads = (term: number, termApplied = true) => ({ term, termApplied });
 describe("the leader's estimate of replicated time", () => {
   it('is the time of the session table at the start of its term plus the time since its election', () => {
     const time = new LeaderTime();
-    expect(time.reckon(5_000, leads(1, false), table(700))).toBe(700);
-    expect(time.reckon(5_060, leads(1, false), table(700))).toBe(700);
+    expect(time.estimate(5_000, leads(1, false), table(700))).toBe(700);
+    expect(time.estimate(5_060, leads(1, false), table(700))).toBe(700);
     // The leader's own term is now applied, and the time spent waiting for that counts too.
-    expect(time.reckon(5_080, leads(1), table(720))).toBe(800);
-    expect(time.reckon(5_090, leads(1), table(800))).toBe(810);
+    expect(time.estimate(5_080, leads(1), table(720))).toBe(800);
+    expect(time.estimate(5_090, leads(1), table(800))).toBe(810);
   });
 
   it('does not count time in which another replica, or none, is the leader', () => {
     const time = new LeaderTime();
-    time.reckon(0, leads(1), table(0));
-    expect(time.reckon(50, leads(1), table(0))).toBe(50);
-    expect(time.reckon(1_000_000, leads(3), table(60))).toBe(60);
-    expect(time.reckon(1_000_030, leads(3), table(60))).toBe(90);
+    time.estimate(0, leads(1), table(0));
+    expect(time.estimate(50, leads(1), table(0))).toBe(50);
+    expect(time.estimate(1_000_000, leads(3), table(60))).toBe(60);
+    expect(time.estimate(1_000_030, leads(3), table(60))).toBe(90);
   });
 
   it('counts a clock jump as one time step, and never catches up on the rest', () => {
     const time = new LeaderTime();
-    time.reckon(0, leads(1), table(0));
-    expect(time.reckon(1e12, leads(1), table(0))).toBe(100);
-    expect(time.reckon(1e12 + 10, leads(1), table(100))).toBe(110);
+    time.estimate(0, leads(1), table(0));
+    expect(time.estimate(1e12, leads(1), table(0))).toBe(100);
+    expect(time.estimate(1e12 + 10, leads(1), table(100))).toBe(110);
     // When the clock jumps backwards, replicated time does not change, and continues from there.
-    expect(time.reckon(0, leads(1), table(110))).toBe(110);
-    expect(time.reckon(10, leads(1), table(110))).toBe(120);
+    expect(time.estimate(0, leads(1), table(110))).toBe(110);
+    expect(time.estimate(10, leads(1), table(110))).toBe(120);
   });
 
   it('is an integer number of milliseconds, without losing accumulated fractions', () => {
     const time = new LeaderTime();
-    time.reckon(0, leads(1), table(0));
-    for (let i = 1; i <= 9; i += 1) time.reckon(i * 0.7, leads(1), table(0));
-    expect(time.reckon(7, leads(1), table(0))).toBe(7);
+    time.estimate(0, leads(1), table(0));
+    for (let i = 1; i <= 9; i += 1) time.estimate(i * 0.7, leads(1), table(0));
+    expect(time.estimate(7, leads(1), table(0))).toBe(7);
   });
 });

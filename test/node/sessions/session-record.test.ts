@@ -53,10 +53,10 @@ describe('a session record', () => {
 
   it('is reported as malformed, without throwing, if it is truncated or has extra bytes', () => {
     fc.assert(
-      fc.property(records, fc.nat(), (record, cut) => {
+      fc.property(records, fc.nat(), (record, length) => {
         const bytes = encodeSessionRecord(record, record.stampMs);
         const head = record.kind === 'command' ? bytes.length - record.command.length : bytes.length;
-        expect(parseSessionRecord(bytes.subarray(0, cut % head)).kind).toBe('malformed');
+        expect(parseSessionRecord(bytes.subarray(0, length % head)).kind).toBe('malformed');
         if (record.kind === 'command') return;
         expect(parseSessionRecord(Buffer.concat([bytes, Buffer.from([0])])).kind).toBe('malformed');
       }),

@@ -10,7 +10,7 @@ const follower: LeaderState = {
 };
 const leader: LeaderState = { ...follower, role: 'leader', termStartIndex: 2 };
 
-function world(size = 1) {
+function setUp(size = 1) {
   const clock = new ManualClock();
   const table = { size, timeMs: 500, timeStepMaxMs: 100 };
   const proposed: number[] = [];
@@ -24,8 +24,8 @@ function world(size = 1) {
 
 describe('an idle leader', () => {
   it('with sessions proposes a timestamp entry every half time step', () => {
-    const { clock, proposed, stamps } = world();
-    stamps.look(leader);
+    const { clock, proposed, stamps } = setUp();
+    stamps.afterDrain(leader);
     clock.advance(49);
     expect(proposed).toEqual([]);
     clock.advance(1);
@@ -35,25 +35,25 @@ describe('an idle leader', () => {
   });
 
   it('without sessions proposes nothing and sets no timer until the first session is opened', () => {
-    const { clock, table, proposed, stamps } = world(0);
-    stamps.look(leader);
+    const { clock, table, proposed, stamps } = setUp(0);
+    stamps.afterDrain(leader);
     clock.advance(10_000);
     expect([proposed, clock.timersSet]).toEqual([[], 0]);
     table.size = 1;
-    stamps.look(leader);
+    stamps.afterDrain(leader);
     clock.advance(50);
     expect(proposed).toHaveLength(1);
     table.size = 0;
-    stamps.look(leader);
+    stamps.afterDrain(leader);
     clock.advance(10_000);
     expect([proposed.length, clock.timersSet]).toEqual([1, 0]);
   });
 
   it('stops proposing timestamps when it steps down or its core stops', () => {
     for (const lost of [follower, null]) {
-      const { clock, proposed, stamps } = world();
-      stamps.look(leader);
-      stamps.look(lost);
+      const { clock, proposed, stamps } = setUp();
+      stamps.afterDrain(leader);
+      stamps.afterDrain(lost);
       clock.advance(10_000);
       expect([proposed, clock.timersSet]).toEqual([[], 0]);
     }
@@ -62,8 +62,8 @@ describe('an idle leader', () => {
 
 describe('a busy leader', () => {
   it('proposes no timestamp entries, because every session entry carries the time', () => {
-    const { clock, proposed, stamps } = world();
-    stamps.look(leader);
+    const { clock, proposed, stamps } = setUp();
+    stamps.afterDrain(leader);
     const stamped: number[] = [];
     for (let i = 0; i < 20; i += 1) {
       clock.advance(30);
@@ -77,8 +77,8 @@ describe('a busy leader', () => {
 });
 
 it('a follower uses the timestamp 0, which does not advance replicated time', () => {
-  const { stamps } = world();
+  const { stamps } = setUp();
   expect(stamps.stamp()).toBe(0);
-  stamps.look(follower);
+  stamps.afterDrain(follower);
   expect(stamps.stamp()).toBe(0);
 });

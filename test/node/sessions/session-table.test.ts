@@ -40,7 +40,7 @@ const send = (
  * Applies entries one by one to a session table and a fake state machine that records the commands it
  * executes.
  */
-class Told {
+class TableDriver {
   readonly counts = newCounts();
   table = new SessionTable(this.counts);
   executed: string[] = [];
@@ -90,83 +90,83 @@ function lineOf(verdict: ReturnType<SessionTable['apply']>): string {
 
 describe('a retried session command', () => {
   it('is answered with the first result and is not executed again', () => {
-    const told = new Told();
-    told.apply(open());
-    expect(told.apply(send(1, 1))).toBe('executed x@2');
-    expect(told.apply(send(1, 1))).toBe('repeated x@2');
-    expect(told.apply(send(1, 2))).toBe('executed x@4');
-    expect(told.apply(send(1, 1))).toBe('repeated x@2');
-    expect(told.executed).toEqual(['x', 'x']);
-    expect(told.counts.repeated).toBe(2);
+    const driver = new TableDriver();
+    driver.apply(open());
+    expect(driver.apply(send(1, 1))).toBe('executed x@2');
+    expect(driver.apply(send(1, 1))).toBe('repeated x@2');
+    expect(driver.apply(send(1, 2))).toBe('executed x@4');
+    expect(driver.apply(send(1, 1))).toBe('repeated x@2');
+    expect(driver.executed).toEqual(['x', 'x']);
+    expect(driver.counts.repeated).toBe(2);
   });
 
   it('is refused if its sequence number has been acknowledged, even if it was never executed', () => {
-    const told = new Told();
-    told.apply(open());
-    told.apply(send(1, 1));
-    expect(told.apply(send(1, 3, { lowest: 3 }))).toBe('executed x@3');
-    expect(told.apply(send(1, 1))).toBe('refused acknowledged');
+    const driver = new TableDriver();
+    driver.apply(open());
+    driver.apply(send(1, 1));
+    expect(driver.apply(send(1, 3, { lowest: 3 }))).toBe('executed x@3');
+    expect(driver.apply(send(1, 1))).toBe('refused acknowledged');
     // This command was never executed, because the client gave it up.
-    expect(told.apply(send(1, 2))).toBe('refused acknowledged');
-    expect(told.apply(send(1, 3))).toBe('repeated x@3');
+    expect(driver.apply(send(1, 2))).toBe('refused acknowledged');
+    expect(driver.apply(send(1, 3))).toBe('repeated x@3');
   });
 
   it.each([
-    ['closed', (told: Told) => told.apply({ kind: 'close', stampMs: 0, id: { index: 1, salt } })],
-    ['expired', (told: Told) => [25, 50, 75, 100, 125].map((at) => told.apply(time(at)))],
-    ['evicted', (told: Told) => [1, 2, 3].map(() => told.apply(open()))],
+    ['closed', (driver: TableDriver) => driver.apply({ kind: 'close', stampMs: 0, id: { index: 1, salt } })],
+    ['expired', (driver: TableDriver) => [25, 50, 75, 100, 125].map((at) => driver.apply(time(at)))],
+    ['evicted', (driver: TableDriver) => [1, 2, 3].map(() => driver.apply(open()))],
   ])('in a session that was %s is refused, and is not executed again', (_how, end) => {
-    const told = new Told();
-    told.apply(open());
-    told.apply(send(1, 1));
-    end(told);
-    expect(told.apply(send(1, 1))).toBe('refused session-gone');
-    expect(told.apply(send(1, 2))).toBe('refused session-gone');
-    expect(told.executed).toEqual(['x']);
+    const driver = new TableDriver();
+    driver.apply(open());
+    driver.apply(send(1, 1));
+    end(driver);
+    expect(driver.apply(send(1, 1))).toBe('refused session-gone');
+    expect(driver.apply(send(1, 2))).toBe('refused session-gone');
+    expect(driver.executed).toEqual(['x']);
   });
 
   it('is refused, and not executed again, if its result was evicted', () => {
-    const told = new Told();
-    told.apply(open());
-    told.apply(send(1, 1, { text: '0123456789' }));
-    told.apply(send(1, 2, { text: '0123456789' }));
-    expect(told.table.resultBytes).toBe(12);
-    expect(told.apply(send(1, 1))).toBe('refused result-dropped');
-    expect(told.apply(send(1, 2))).toBe('repeated 0123456789@3');
-    expect(told.executed).toHaveLength(2);
+    const driver = new TableDriver();
+    driver.apply(open());
+    driver.apply(send(1, 1, { text: '0123456789' }));
+    driver.apply(send(1, 2, { text: '0123456789' }));
+    expect(driver.table.resultBytes).toBe(12);
+    expect(driver.apply(send(1, 1))).toBe('refused result-dropped');
+    expect(driver.apply(send(1, 2))).toBe('repeated 0123456789@3');
+    expect(driver.executed).toHaveLength(2);
   });
 
   it('is refused if its result alone exceeded the byte limit, which evicts no other results', () => {
-    const told = new Told();
-    told.apply(open());
-    told.apply(send(1, 1));
-    told.apply(send(1, 2, { text: 'a result of more than twenty bytes' }));
-    expect(told.apply(send(1, 2))).toBe('refused result-dropped');
-    expect(told.apply(send(1, 1))).toBe('repeated x@2');
+    const driver = new TableDriver();
+    driver.apply(open());
+    driver.apply(send(1, 1));
+    driver.apply(send(1, 2, { text: 'a result of more than twenty bytes' }));
+    expect(driver.apply(send(1, 2))).toBe('refused result-dropped');
+    expect(driver.apply(send(1, 1))).toBe('repeated x@2');
   });
 
   it('is refused if its session id has the right index but the salt of another cluster', () => {
-    const told = new Told();
-    told.apply(open());
-    expect(told.apply(send(1, 1, { salt: 'cd'.repeat(8) }))).toBe('refused session-gone');
+    const driver = new TableDriver();
+    driver.apply(open());
+    expect(driver.apply(send(1, 1, { salt: 'cd'.repeat(8) }))).toBe('refused session-gone');
   });
 });
 
 describe('the window of a session', () => {
   it('admits exactly `window` sequence numbers, starting at the lowest unanswered', () => {
-    const told = new Told();
-    told.apply(open());
-    expect(told.apply(send(1, 3))).toBe('executed x@2');
-    expect(told.apply(send(1, 4))).toBe('refused beyond-window');
-    expect(told.apply(send(1, 4, { lowest: 2 }))).toBe('executed x@4');
-    expect(told.apply(send(1, 2, { lowest: 2 }))).toBe('executed x@5');
+    const driver = new TableDriver();
+    driver.apply(open());
+    expect(driver.apply(send(1, 3))).toBe('executed x@2');
+    expect(driver.apply(send(1, 4))).toBe('refused beyond-window');
+    expect(driver.apply(send(1, 4, { lowest: 2 }))).toBe('executed x@4');
+    expect(driver.apply(send(1, 2, { lowest: 2 }))).toBe('executed x@5');
   });
 });
 
 describe('replicated time', () => {
   it('never goes backwards, and advances by at most one step per entry', () => {
-    const told = new Told();
-    told.apply(open());
+    const driver = new TableDriver();
+    driver.apply(open());
     for (const [stamp, expected] of [
       [10, 10],
       [5, 10],
@@ -174,78 +174,78 @@ describe('replicated time', () => {
       [36, 36],
       [0, 36],
     ] as const) {
-      told.apply(time(stamp));
-      expect(told.table.timeMs).toBe(expected);
+      driver.apply(time(stamp));
+      expect(driver.table.timeMs).toBe(expected);
     }
   });
 
   it('expires a session one millisecond after its timeout, not before', () => {
-    const told = new Told();
-    told.apply(open());
-    for (const stamp of [25, 50, 75, 100]) told.apply(time(stamp));
-    expect(told.table.size).toBe(1);
-    told.apply(time(101));
-    expect([told.table.size, told.counts.expired]).toEqual([0, 1]);
+    const driver = new TableDriver();
+    driver.apply(open());
+    for (const stamp of [25, 50, 75, 100]) driver.apply(time(stamp));
+    expect(driver.table.size).toBe(1);
+    driver.apply(time(101));
+    expect([driver.table.size, driver.counts.expired]).toEqual([0, 1]);
   });
 
   it('does not expire a session that stays active, however old it is', () => {
-    const told = new Told();
-    told.apply(open());
+    const driver = new TableDriver();
+    driver.apply(open());
     for (let stamp = 20; stamp < 1_000; stamp += 20) {
-      told.apply(stamp % 80 === 0 ? send(1, stamp, { stampMs: stamp, lowest: stamp }) : time(stamp));
+      driver.apply(stamp % 80 === 0 ? send(1, stamp, { stampMs: stamp, lowest: stamp }) : time(stamp));
     }
-    expect([told.table.timeMs, told.table.size, told.counts.expired]).toEqual([980, 1, 0]);
+    expect([driver.table.timeMs, driver.table.size, driver.counts.expired]).toEqual([980, 1, 0]);
   });
 
   it('does not expire a recently active session, however wrong the timestamps are', () => {
-    const told = new Told();
-    told.apply(open());
-    told.apply(time(Number.MAX_SAFE_INTEGER));
-    told.apply(time(Number.MAX_SAFE_INTEGER));
-    told.apply(send(1, 1, { stampMs: Number.MAX_SAFE_INTEGER }));
-    told.apply(time(Number.MAX_SAFE_INTEGER));
-    expect([told.table.timeMs, told.table.size]).toEqual([100, 1]);
+    const driver = new TableDriver();
+    driver.apply(open());
+    driver.apply(time(Number.MAX_SAFE_INTEGER));
+    driver.apply(time(Number.MAX_SAFE_INTEGER));
+    driver.apply(send(1, 1, { stampMs: Number.MAX_SAFE_INTEGER }));
+    driver.apply(time(Number.MAX_SAFE_INTEGER));
+    expect([driver.table.timeMs, driver.table.size]).toEqual([100, 1]);
   });
 
   it('uses the smallest step that any session was opened with, until the table is empty', () => {
-    const told = new Told();
-    told.apply(open());
-    told.apply(open(0, { timeStepMaxMs: 5 }));
-    told.apply(open(0, { timeStepMaxMs: 50 }));
-    expect(told.table.timeStepMaxMs).toBe(5);
-    for (const index of [1, 2, 3]) told.apply({ kind: 'close', stampMs: 0, id: { index, salt } });
-    told.apply(open(0, { timeStepMaxMs: 50 }));
-    expect(told.table.timeStepMaxMs).toBe(50);
+    const driver = new TableDriver();
+    driver.apply(open());
+    driver.apply(open(0, { timeStepMaxMs: 5 }));
+    driver.apply(open(0, { timeStepMaxMs: 50 }));
+    expect(driver.table.timeStepMaxMs).toBe(5);
+    for (const index of [1, 2, 3]) driver.apply({ kind: 'close', stampMs: 0, id: { index, salt } });
+    driver.apply(open(0, { timeStepMaxMs: 50 }));
+    expect(driver.table.timeStepMaxMs).toBe(50);
   });
 });
 
 describe('session eviction', () => {
   it('removes the least recently active session, not the oldest', () => {
-    const told = new Told();
-    for (let i = 0; i < 3; i += 1) told.apply(open());
-    told.apply(send(1, 1));
-    expect(told.apply(open())).toBe('opened 5');
-    expect(told.apply(send(2, 1))).toBe('refused session-gone');
-    expect(told.apply(send(1, 1))).toBe('repeated x@4');
-    expect(told.counts.evicted).toBe(1);
+    const driver = new TableDriver();
+    for (let i = 0; i < 3; i += 1) driver.apply(open());
+    driver.apply(send(1, 1));
+    expect(driver.apply(open())).toBe('opened 5');
+    expect(driver.apply(send(2, 1))).toBe('refused session-gone');
+    expect(driver.apply(send(1, 1))).toBe('repeated x@4');
+    expect(driver.counts.evicted).toBe(1);
   });
 
   it('uses the limit in the latest open entry, not that of earlier ones', () => {
-    const told = new Told();
-    for (let i = 0; i < 3; i += 1) told.apply(open());
-    told.apply(open(0, { sessionsMax: 1 }));
-    expect([told.table.size, told.counts.evicted]).toEqual([1, 3]);
+    const driver = new TableDriver();
+    for (let i = 0; i < 3; i += 1) driver.apply(open());
+    driver.apply(open(0, { sessionsMax: 1 }));
+    expect([driver.table.size, driver.counts.evicted]).toEqual([1, 3]);
   });
 });
 
 it('a copy from content() is not affected by later entries', () => {
-  const told = new Told();
-  told.apply(open());
-  told.apply(send(1, 1));
-  const before = told.table.content();
+  const driver = new TableDriver();
+  driver.apply(open());
+  driver.apply(send(1, 1));
+  const before = driver.table.content();
   const copy = JSON.stringify(before);
-  told.apply(send(1, 2, { lowest: 2, stampMs: 20 }));
-  told.apply(open());
+  driver.apply(send(1, 2, { lowest: 2, stampMs: 20 }));
+  driver.apply(open());
   expect(JSON.stringify(before)).toBe(copy);
 });
 
@@ -299,25 +299,25 @@ describe('the session table on random entries', () => {
     const seen = new Map<string, number>();
     await fc.assert(
       fc.asyncProperty(records, async (entries) => {
-        const told = new Told();
-        const twin = new NaiveTable();
+        const driver = new TableDriver();
+        const reference = new NaiveTable();
         const executed: string[] = [];
         for (const [position, { record, restartBytes }] of entries.entries()) {
-          const expected = twin.apply(position + 1, record, (command) => {
+          const expected = reference.apply(position + 1, record, (command) => {
             executed.push(Buffer.from(command).toString());
             return `${executed.at(-1)}@${position + 1}`;
           });
-          expect(told.apply(record)).toBe(expected);
+          expect(driver.apply(record)).toBe(expected);
           const kind = expected.startsWith('refused') ? expected : (expected.split(' ')[0] ?? '');
           seen.set(kind, (seen.get(kind) ?? 0) + 1);
-          expect(told.table.timeMs).toBe(twin.timeMs);
-          expect(told.table.size).toBe(twin.sessions.length);
-          expect(told.table.resultBytes).toBe(
-            twin.kept().reduce((sum, { result }) => sum + (result?.length ?? 0), 0),
+          expect(driver.table.timeMs).toBe(reference.timeMs);
+          expect(driver.table.size).toBe(reference.sessions.length);
+          expect(driver.table.resultBytes).toBe(
+            reference.kept().reduce((sum, { result }) => sum + (result?.length ?? 0), 0),
           );
-          if (restartBytes !== null) await told.restart(restartBytes);
+          if (restartBytes !== null) await driver.restart(restartBytes);
         }
-        expect(told.executed).toEqual(executed);
+        expect(driver.executed).toEqual(executed);
       }),
       { seed: 7, numRuns: 400 },
     );
@@ -338,7 +338,7 @@ describe('the session table on random entries', () => {
   it('stays within its limits after every entry', () => {
     fc.assert(
       fc.property(records, (entries) => {
-        const told = new Told();
+        const driver = new TableDriver();
         let bytesMax = 0;
         let sessionsMax = 0;
         for (const { record } of entries) {
@@ -346,10 +346,10 @@ describe('the session table on random entries', () => {
             bytesMax = record.resultBytesMax > bytesMax ? record.resultBytesMax : bytesMax;
             sessionsMax = record.sessionsMax > sessionsMax ? record.sessionsMax : sessionsMax;
           }
-          told.apply(record);
-          const { sessions } = told.table.content();
+          driver.apply(record);
+          const { sessions } = driver.table.content();
           expect(sessions.length).toBeLessThanOrEqual(sessionsMax);
-          expect(told.table.resultBytes).toBeLessThanOrEqual(bytesMax);
+          expect(driver.table.resultBytes).toBeLessThanOrEqual(bytesMax);
           for (const { results, window } of sessions) expect(results.length).toBeLessThanOrEqual(window);
         }
       }),

@@ -70,15 +70,15 @@ describe('a session', () => {
     const cycle: { self?: unknown } = {};
     cycle.self = cycle;
     const kept = [undefined, null, { at: [1n, new Date(5)] }, Buffer.from('bytes'), -0, 'text'];
-    const kin = [
+    const lossyResults = [
       new Point(),
       new Map([['a', 1]]),
       /(b)/.exec('abc'),
       Object.assign(new Error('no'), { code: 1 }),
     ];
     // The approximations that the first release returned to a retry.
-    const likeThem = [{ x: 1 }, { a: 1 }, ['b', 'b'], new Error('no')];
-    const results = [...kept, ...kin, cycle, Symbol('x')];
+    const approximations = [{ x: 1 }, { a: 1 }, ['b', 'b'], new Error('no')];
+    const results = [...kept, ...lossyResults, cycle, Symbol('x')];
     const node = await RaftNode.open<number, unknown, never, never>({
       ...alone,
       storage: memoryStorage(),
@@ -96,8 +96,8 @@ describe('a session', () => {
         const resume = { ...session.token, unanswered: [session.lastSequence] };
         const again = (await node.session({ resume })).retry(which);
         if (which < kept.length) expect(await again).toStrictEqual(result);
-        else if (which < kept.length + kin.length)
-          expect(await again).toStrictEqual(likeThem[which - kept.length]);
+        else if (which < kept.length + lossyResults.length)
+          expect(await again).toStrictEqual(approximations[which - kept.length]);
         else await expect(again).rejects.toMatchObject({ reason: 'result-dropped', outcomeKnown: false });
       }
       // Only the first such result was reported, and the node is still running.
@@ -197,13 +197,13 @@ describe('a session', () => {
   });
 
   it('can be opened and used on the leader only', async () => {
-    const { leader, followers } = await nodes.found(ids);
+    const { leader, followers } = await nodes.bootstrap(ids);
     const session = await leader.session();
     const [follower] = followers;
     if (follower === undefined) throw new Error('no follower');
     await expect(follower.session()).rejects.toBeInstanceOf(NotLeader);
-    const there = await follower.session({ resume: session.token });
-    await expect(there.propose(1)).rejects.toMatchObject({ leader: { id: leader.id } });
+    const onFollower = await follower.session({ resume: session.token });
+    await expect(onFollower.propose(1)).rejects.toMatchObject({ leader: { id: leader.id } });
     await expect(leader.session({ resume: { id: 'x' } as never })).rejects.toThrow(RangeError);
     await leader.close();
     await expect(leader.session()).rejects.toMatchObject({ code: 'KONTIKI_CLOSED' });
@@ -234,7 +234,7 @@ describe('a session', () => {
 describe('invalid or unsupported session entries', () => {
   function applier() {
     const outcomes: unknown[] = [];
-    const made = new Applier<number, unknown>(
+    const instance = new Applier<number, unknown>(
       { apply: (n) => n },
       msgpackCodec(),
       new PendingRequests(),
@@ -242,14 +242,14 @@ describe('invalid or unsupported session entries', () => {
       new ManualClock(),
       (_entry, outcome) => outcomes.push(outcome),
     );
-    return { made, outcomes };
+    return { made: instance, outcomes };
   }
   const session = (index: number, payload: Uint8Array) =>
     ({ kind: 'session', index, term: 1, payload }) as const;
 
   it('are refused if malformed, and later entries are still applied', () => {
-    const { made, outcomes } = applier();
-    made.apply([
+    const { made: instance, outcomes } = applier();
+    instance.apply([
       session(1, new Uint8Array(0)),
       session(2, Buffer.from([1, 99])),
       session(3, encodeSessionRecord({ kind: 'time' }, 5)),
@@ -259,20 +259,20 @@ describe('invalid or unsupported session entries', () => {
       { kind: 'refused', reason: 'malformed' },
       { kind: 'timed' },
     ]);
-    expect(made.appliedIndex).toBe(3);
+    expect(instance.appliedIndex).toBe(3);
   });
 
   it('stop the replica before it can diverge if they have a later version', () => {
-    const { made } = applier();
-    expect(() => made.apply([session(1, Buffer.from([2, 0]))])).toThrow(/entry has version 2.*upgrade/);
-    expect(made.appliedIndex).toBe(0);
+    const { made: instance } = applier();
+    expect(() => instance.apply([session(1, Buffer.from([2, 0]))])).toThrow(/entry has version 2.*upgrade/);
+    expect(instance.appliedIndex).toBe(0);
   });
 
   it('fail the state machine if their command cannot be decoded, as outside a session', () => {
-    const { made } = applier();
+    const { made: instance } = applier();
     const limits = { timeoutMs: 9, window: 1, sessionsMax: 1, resultBytesMax: 9, timeStepMaxMs: 1 };
     const salt = '0'.repeat(16);
-    made.apply([session(1, encodeSessionRecord({ kind: 'open', salt, ...limits }, 0))]);
+    instance.apply([session(1, encodeSessionRecord({ kind: 'open', salt, ...limits }, 0))]);
     const garbage = encodeSessionRecord(
       {
         kind: 'command',
@@ -283,13 +283,13 @@ describe('invalid or unsupported session entries', () => {
       },
       0,
     );
-    expect(() => made.apply([session(2, garbage)])).toThrow(StateMachineFailed);
+    expect(() => instance.apply([session(2, garbage)])).toThrow(StateMachineFailed);
   });
 });
 
 describe('replicas with different session options', () => {
   it('reach byte-identical state, because the limits in effect are recorded in the log', async () => {
-    const { nodes: all, leader } = await nodes.found(ids, (id) => ({
+    const { nodes: all, leader } = await nodes.bootstrap(ids, (id) => ({
       sessionsMax: id === 'n1' ? 1 : id === 'n2' ? 2 : 50,
       sessionWindow: id === 'n1' ? 1 : id === 'n2' ? 5 : 50,
       sessionResultBytesMax: id === 'n1' ? 1 : id === 'n2' ? 4 : 1_000,
@@ -301,9 +301,9 @@ describe('replicas with different session options', () => {
       const session = await leader.session();
       for (let j = 0; j < 5; j += 1) await session.propose(j).catch(() => {});
       await session.close().catch(() => {});
-      const left = await leader.session();
-      await left.propose(1_000_000).catch(() => {});
-      await left.propose(1_000_000).catch(() => {});
+      const leftOpen = await leader.session();
+      await leftOpen.propose(1_000_000).catch(() => {});
+      await leftOpen.propose(1_000_000).catch(() => {});
     }
     // The states also stay identical under another leader.
     await leader.close();
@@ -328,7 +328,7 @@ describe('opening a node', () => {
     });
     const error = await opening.catch((e: unknown) => e);
     expect(error).toBeInstanceOf(InvalidOptions);
-    expect((error as InvalidOptions).mistakes).toEqual([
+    expect((error as InvalidOptions).problems).toEqual([
       'resultCodec: expected an object with encode(), decode()',
       'sessionTimeoutMs: 1.5 is not a positive integer',
       'sessionsMax: 0 is not a positive integer',
@@ -341,8 +341,8 @@ describe('opening a node', () => {
     [{ sessionTimeStepMaxMs: 900_001 }, /more than a quarter/],
     [{ sessionTimeoutMs: 3 }, /sessionTimeoutMs: 3 is less than 4/],
     [{ sessionWindow: 65_537 }, /sessionWindow: 65537 is more than 65536/],
-  ])('refuses %o', async (settings, why) => {
-    await expect(nodes.open({ ...alone, ...settings })).rejects.toThrow(why);
+  ])('refuses %o', async (settings, message) => {
+    await expect(nodes.open({ ...alone, ...settings })).rejects.toThrow(message);
   });
 
   it('accepts session settings that are exactly at their limits', async () => {
@@ -381,7 +381,7 @@ describe('opening a node', () => {
 
 describe('snapshots', () => {
   it('that contain sessions are byte-identical on every replica', async () => {
-    const { nodes: all, leader } = await nodes.found(ids);
+    const { nodes: all, leader } = await nodes.bootstrap(ids);
     for (let i = 0; i < 5; i += 1) {
       const session = await leader.session();
       await Promise.all(Array.from({ length: 7 }, (_, n) => session.propose(n)));
@@ -393,7 +393,7 @@ describe('snapshots', () => {
     // The state is far larger than the largest chunk allowed.
     const chunk = Buffer.alloc(64 * 1024, 7);
     let held = 0;
-    let most = 0;
+    let largestChunk = 0;
     let restored = 0;
     const stateMachine = {
       apply: (n: number) => n,
@@ -404,7 +404,7 @@ describe('snapshots', () => {
       async restore(chunks: AsyncIterable<Uint8Array>) {
         for await (const one of chunks) {
           held = one.length;
-          if (held > most) most = held;
+          if (held > largestChunk) largestChunk = held;
           restored += one.length;
           if (one.some((byte) => byte !== 7))
             throw new Error('restore() received bytes that snapshot() did not produce');
@@ -420,7 +420,7 @@ describe('snapshots', () => {
     await before.close();
     const after = await nodes.open({ ...alone, storage, stateMachine });
     expect(restored).toBe(300 * chunk.length);
-    expect(most).toBeLessThanOrEqual(256 * 1024);
+    expect(largestChunk).toBeLessThanOrEqual(256 * 1024);
     expect(after.status().sessions).toBe(1);
   });
 });
@@ -434,7 +434,7 @@ describe('a follower that caught up from a snapshot', () => {
       storage: storages.get(id) ?? memoryStorage(),
       stateMachine: machines.get(id) ?? new Total(),
     });
-    const { leader, followers } = await nodes.found(ids, options);
+    const { leader, followers } = await nodes.bootstrap(ids, options);
     const [away] = followers;
     if (away === undefined) throw new Error('no follower');
     await away.close();
@@ -446,18 +446,18 @@ describe('a follower that caught up from a snapshot', () => {
 
     const members = ids.map((id) => ({ id, address: id }));
     const fresh = new Total();
-    const back = await nodes.open({
+    const restarted = await nodes.open({
       id: away.id,
       bootstrap: { members },
       ...options(away.id),
       stateMachine: fresh,
     });
-    await eventually(() => truth(back.status().appliedIndex === leader.status().appliedIndex));
-    expect([fresh.restored, back.status().sessions]).toEqual([1, 1]);
-    await leader.transferLeadership(back.id);
-    await eventually(() => truth(back.status().role === 'leader'));
-    const resumed = await back.session({ resume: token });
+    await eventually(() => truth(restarted.status().appliedIndex === leader.status().appliedIndex));
+    expect([fresh.restored, restarted.status().sessions]).toEqual([1, 1]);
+    await leader.transferLeadership(restarted.id);
+    await eventually(() => truth(restarted.status().role === 'leader'));
+    const resumed = await restarted.session({ resume: token });
     expect(await resumed.retry(5)).toBe(5);
-    expect(await back.read('total')).toBe(45);
+    expect(await restarted.read('total')).toBe(45);
   });
 });

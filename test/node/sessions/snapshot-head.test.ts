@@ -32,7 +32,7 @@ const content: SessionTableContent = {
     },
   ],
 };
-const whole = await bytesOf(withSnapshotHead(content, []));
+const encoded = await bytesOf(withSnapshotHead(content, []));
 
 async function* inChunks(bytes: Uint8Array, length: number): AsyncGenerator<Uint8Array> {
   for (let at = 0; at < bytes.length; at += length) yield bytes.subarray(at, at + length);
@@ -44,7 +44,7 @@ describe('the snapshot header', () => {
   it.each([1, 2, 13, 1_000])(
     'read in chunks of %i bytes gives the session table that was written',
     async (length) => {
-      expect(await read(whole, length)).toEqual(content);
+      expect(await read(encoded, length)).toEqual(content);
     },
   );
 
@@ -54,7 +54,7 @@ describe('the snapshot header', () => {
     const refusal = { sequence: 5, index: 13, bytes: Buffer.from('no'), isRefusal: true };
     const refused = { ...content, sessions: [{ ...first, results: [...first.results, refusal] }, ...others] };
     const later = await bytesOf(withSnapshotHead(refused, []));
-    expect([whole[4], later[4]]).toEqual([1, 2]);
+    expect([encoded[4], later[4]]).toEqual([1, 2]);
     expect(await read(later)).toEqual(refused);
     later[4] = 1;
     await expect(read(later)).rejects.toMatchObject({ reason: 'damaged' });
@@ -64,7 +64,7 @@ describe('the snapshot header', () => {
     "is followed by exactly the user's bytes when read in chunks of %i",
     async (length) => {
       for (const user of ['', 'u', 'the state of the user']) {
-        const bytes = Buffer.concat([whole, Buffer.from(user)]);
+        const bytes = Buffer.concat([encoded, Buffer.from(user)]);
         const reader = new ChunkReader(inChunks(bytes, length));
         await readSnapshotHead(reader, bytes.length);
         expect((await bytesOf(reader.rest())).toString()).toBe(user);
@@ -89,7 +89,7 @@ describe('the snapshot header', () => {
   });
 
   it('is refused as `other-format` if it has an unknown version or is missing', async () => {
-    const later = Buffer.from(whole);
+    const later = Buffer.from(encoded);
     later.writeUInt8(3, 4);
     await expect(read(later)).rejects.toMatchObject({
       reason: 'other-format',
@@ -101,20 +101,20 @@ describe('the snapshot header', () => {
   });
 
   it('is refused if it is truncated at any byte', async () => {
-    for (let length = 0; length < whole.length; length += 1) {
-      await expect(read(whole.subarray(0, length))).rejects.toBeInstanceOf(StorageRefused);
+    for (let length = 0; length < encoded.length; length += 1) {
+      await expect(read(encoded.subarray(0, length))).rejects.toBeInstanceOf(StorageRefused);
     }
   });
 
   it('with random bytes changed is either parsed or refused with StorageRefused', async () => {
     await fc.assert(
       fc.asyncProperty(
-        fc.array(fc.record({ at: fc.nat(whole.length - 1), to: fc.nat(255) }), {
+        fc.array(fc.record({ at: fc.nat(encoded.length - 1), to: fc.nat(255) }), {
           minLength: 1,
           maxLength: 4,
         }),
         async (changes) => {
-          const bytes = Buffer.from(whole);
+          const bytes = Buffer.from(encoded);
           for (const { at, to } of changes) bytes[at] = to;
           await read(bytes).catch((error: unknown) => expect(error).toBeInstanceOf(StorageRefused));
         },
@@ -140,13 +140,13 @@ describe('the snapshot header', () => {
 });
 
 it('ChunkReader closes the underlying stream when its consumer stops early', async () => {
-  let left = false;
+  let closed = false;
   const chunks = (async function* () {
     try {
       yield Buffer.from('one');
       yield Buffer.from('two');
     } finally {
-      left = true;
+      closed = true;
     }
   })();
   const reader = new ChunkReader(chunks);
@@ -155,7 +155,7 @@ it('ChunkReader closes the underlying stream when its consumer stops early', asy
     expect(Buffer.from(chunk).toString()).toBe('ne');
     break;
   }
-  expect(left).toBe(true);
+  expect(closed).toBe(true);
 });
 
 it('the snapshot header for an empty session table has 45 bytes', () => {

@@ -33,7 +33,7 @@ async function bank(changes: object = {}) {
   return { node, paid };
 }
 
-const taken = {
+const otherCommandRefusal = {
   code: 'KONTIKI_SESSION_REFUSED',
   reason: 'other-command',
   message: expect.stringMatching(/entry 4 applied another command under sequence 1/),
@@ -46,7 +46,10 @@ describe('two clients that use the same session', () => {
     const fresh = await node.session({ resume: old.token });
     expect(await old.propose({ pay: 'ann' })).toBe('paid ann');
     // A resumed session cannot rule out that the command was sent before the token was passed on.
-    await expect(fresh.propose({ pay: 'bob' })).rejects.toMatchObject({ ...taken, outcomeKnown: false });
+    await expect(fresh.propose({ pay: 'bob' })).rejects.toMatchObject({
+      ...otherCommandRefusal,
+      outcomeKnown: false,
+    });
     expect(
       await (await node.session({ resume: { ...fresh.token, unanswered: [1] } })).retry({ pay: 'ann' }),
     ).toBe('paid ann');
@@ -57,7 +60,10 @@ describe('two clients that use the same session', () => {
     const { node, paid } = await bank();
     const old = await node.session();
     await (await node.session({ resume: old.token })).propose({ pay: 'ann' });
-    await expect(old.propose({ pay: 'bob' })).rejects.toMatchObject({ ...taken, outcomeKnown: true });
+    await expect(old.propose({ pay: 'bob' })).rejects.toMatchObject({
+      ...otherCommandRefusal,
+      outcomeKnown: true,
+    });
     expect(paid).toEqual(['ann']);
   });
 
@@ -67,7 +73,7 @@ describe('two clients that use the same session', () => {
     const { token } = old;
     await old.propose({ pay: 'ann' });
     await expect((await node.session({ resume: token })).propose({ pay: 'bob' })).rejects.toMatchObject(
-      taken,
+      otherCommandRefusal,
     );
     const again = (await node.session({ resume: token })).propose({ pay: 'ann' });
     await expect(again).rejects.toMatchObject({ reason: 'result-dropped' });

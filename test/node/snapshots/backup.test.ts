@@ -13,7 +13,7 @@ import {
   restoreBackup,
   type Storage,
 } from '../../../src/storage/index.ts';
-import { changedInstance } from '../changed-instance.ts';
+import { wrapInstance } from '../changed-instance.ts';
 import { eventually, type Node, Nodes, Total, truth } from '../nodes.ts';
 
 const nodes = new Nodes();
@@ -27,9 +27,9 @@ afterEach(async () => {
 });
 
 const alone = { id: 'n1', bootstrap: { members: [{ id: 'n1', address: 'n1' }] } };
-const seldom = snapshotPolicy({ entries: 1_000_000 });
+const rareSnapshots = snapshotPolicy({ entries: 1_000_000 });
 
-async function whole(node: Pick<Node, 'backup'>): Promise<Buffer> {
+async function readBackup(node: Pick<Node, 'backup'>): Promise<Buffer> {
   const pieces: Uint8Array[] = [];
   for await (const piece of node.backup()) pieces.push(piece);
   return Buffer.concat(pieces);
@@ -53,10 +53,10 @@ async function restored(
 
 describe('a backup', () => {
   it('restores into a working cluster with different members and all applied state', async () => {
-    const { nodes: old, leader } = await nodes.found(['n1', 'n2', 'n3']);
+    const { nodes: old, leader } = await nodes.bootstrap(['n1', 'n2', 'n3']);
     for (let i = 0; i < 20; i += 1) await leader.propose(2);
     const before = leader.status();
-    const backup = await whole(leader);
+    const backup = await readBackup(leader);
     await Promise.all(old.map((node) => node.close()));
     const { cluster, leader: next, nodes: fresh } = await restored(backup, ['m1', 'm2']);
     expect(cluster.backup).toMatchObject({ clusterId: before.clusterId, group: 'default' });
@@ -76,7 +76,7 @@ describe('a backup', () => {
   });
 
   it('contains every resolved proposal under concurrent writes, and reuses a snapshot that is up to date', async () => {
-    const node = await nodes.open({ ...alone, snapshots: seldom });
+    const node = await nodes.open({ ...alone, snapshots: rareSnapshots });
     await node.waitForLeader();
     let resolved = 0;
     let proposing = true;
@@ -86,15 +86,15 @@ describe('a backup', () => {
     await eventually(() => truth(resolved > 10));
     for (let round = 0; round < 5; round += 1) {
       const atCall = resolved;
-      const backup = await whole(node);
+      const backup = await readBackup(node);
       const total = Number(backup.subarray(0, -32).toString('latin1').match(/\d+$/)?.[0]);
       expect(total).toBeGreaterThanOrEqual(atCall);
     }
     proposing = false;
     await writer;
-    await whole(node);
+    await readBackup(node);
     const taken = node.metrics().raft_snapshots_taken_total;
-    expect(await whole(node)).toEqual(await whole(node));
+    expect(await readBackup(node)).toEqual(await readBackup(node));
     expect(node.metrics().raft_snapshots_taken_total).toBe(taken);
   });
 
@@ -142,7 +142,7 @@ describe('a backup', () => {
       break;
     }
     expect(counted.held).toBe(0);
-    const cut = pipeline(
+    const interrupted = pipeline(
       Readable.from(node.backup()),
       async function* (pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
         for await (const piece of pieces) {
@@ -152,7 +152,7 @@ describe('a backup', () => {
       },
       createWriteStream(join(directory, 'backup')),
     );
-    await expect(cut).rejects.toThrow('the disk is full');
+    await expect(interrupted).rejects.toThrow('the disk is full');
     await eventually(() => truth(counted.held === 0));
     // A backup that was never started pins no snapshot.
     await node.backup().return(undefined);
@@ -197,7 +197,7 @@ describe('a backup that cannot be taken', () => {
     const node = await nodes.open({ ...alone, stateMachine });
     await node.waitForLeader();
     await node.propose(1);
-    const refused = whole(node);
+    const refused = readBackup(node);
     await expect(refused).rejects.toThrow(BackupFailed);
     await expect(refused).rejects.toThrow('no snapshot()');
   });
@@ -205,7 +205,7 @@ describe('a backup that cannot be taken', () => {
   it('is refused if the replica has not applied any entry', async () => {
     const members = ['n1', 'n2'].map((id) => ({ id, address: id }));
     const node = await nodes.open({ id: 'n1', bootstrap: { members } });
-    await expect(whole(node)).rejects.toThrow('no entry has been applied yet');
+    await expect(readBackup(node)).rejects.toThrow('no entry has been applied yet');
   });
 
   it('fails with Closed if the node is closed before or during the backup', async () => {
@@ -217,7 +217,7 @@ describe('a backup that cannot be taken', () => {
     await node.close();
     await expect(backup.next()).rejects.toThrow(Closed);
     await expect(backup.next()).resolves.toMatchObject({ done: true });
-    await expect(whole(node)).rejects.toThrow(Closed);
+    await expect(readBackup(node)).rejects.toThrow(Closed);
   });
 
   it('rethrows the error from the snapshot() method of the state machine', async () => {
@@ -228,7 +228,7 @@ describe('a backup that cannot be taken', () => {
     const node = await nodes.open({ ...alone, stateMachine });
     await node.waitForLeader();
     await node.propose(1);
-    await expect(whole(node)).rejects.toThrow('out of memory');
+    await expect(readBackup(node)).rejects.toThrow('out of memory');
   });
 
   it.each(['short', 'failing'] as const)(
@@ -280,7 +280,7 @@ function countingHolds(storage: Storage): {
     fault: 'none',
     storage: {
       async open(request) {
-        return changedInstance(await storage.open(request), {
+        return wrapInstance(await storage.open(request), {
           snapshots: (snapshots) => ({
             read: async (meta, range) => {
               counted.reads += 1;

@@ -46,10 +46,10 @@ describe('reading a stored snapshot for the state machine', () => {
     for await (const _ of skimmed.chunks()) break;
     await expect(skimmed.finish()).rejects.toBeInstanceOf(StorageRefused);
     for (const { failure } of [read, skimmed]) expect(failure?.error).toBeInstanceOf(StorageRefused);
-    const whole = new SnapshotContent(snapshots, meta, 3);
-    for await (const _ of whole.chunks()) break;
-    await whole.finish();
-    expect(whole.failure).toBeNull();
+    const intact = new SnapshotContent(snapshots, meta, 3);
+    for await (const _ of intact.chunks()) break;
+    await intact.finish();
+    expect(intact.failure).toBeNull();
   });
 
   it('reports a truncated snapshot and a read error as different failures', async () => {
@@ -58,9 +58,9 @@ describe('reading a stored snapshot for the state machine', () => {
     const short = new SnapshotContent({ read }, { ...meta, size: 9 }, 5);
     await expect(textOf(short.chunks())).rejects.toThrow(/but it ends at byte 8/);
     expect(short.failure?.error).toBeInstanceOf(StorageRefused);
-    const gone = new SnapshotContent({ read: () => Promise.reject(new Error('EIO')) }, meta, 5);
-    await expect(textOf(gone.chunks())).rejects.toThrow('EIO');
-    expect(gone.failure).toMatchObject({ error: { message: 'EIO' } });
+    const unreadable = new SnapshotContent({ read: () => Promise.reject(new Error('EIO')) }, meta, 5);
+    await expect(textOf(unreadable.chunks())).rejects.toThrow('EIO');
+    expect(unreadable.failure).toMatchObject({ error: { message: 'EIO' } });
   });
 });
 
@@ -85,7 +85,7 @@ describe('streaming a snapshot from the state machine to the storage', () => {
     await expect(textOf(failing)).rejects.toThrow('no more');
     expect(failing.failure).toMatchObject({ error: { message: 'no more' } });
     let ended = false;
-    const left = new SnapshotSource(
+    const abandoned = new SnapshotSource(
       (function* () {
         try {
           yield Buffer.from('a');
@@ -95,8 +95,8 @@ describe('streaming a snapshot from the state machine to the storage', () => {
         }
       })(),
     );
-    for await (const _ of left) break;
-    expect([left.failure, ended]).toEqual([null, true]);
+    for await (const _ of abandoned) break;
+    expect([abandoned.failure, ended]).toEqual([null, true]);
   });
 
   it('ends when it is cancelled, even if the next chunk never arrives', async () => {
@@ -105,7 +105,7 @@ describe('streaming a snapshot from the state machine to the storage', () => {
     });
     const reading = expect(textOf(source)).rejects.toThrow(/the snapshot was cancelled/);
     await turn();
-    source.cut();
+    source.cancel();
     await reading;
     expect(source.failure).toBeNull();
   });
@@ -117,12 +117,12 @@ describe('a snapshot received from the leader', () => {
   async function receiving() {
     const { meta } = await storageWith('abcdefgh');
     const snapshots = (await memoryStorage().open({ id: 'n2' })).snapshots('default');
-    const told: string[] = [];
+    const calls: string[] = [];
     const receiver = new SnapshotReceiver(snapshots, {
-      written: (_id, offset) => told.push(`written ${offset}`),
-      stored: (_id, stored) => told.push(`stored ${stored.index}`),
-      failed: (_id, _snapshot, error) => told.push(`failed: ${(error as Error).name}`),
-      storageFailed: (error) => told.push(`storage failed: ${(error as Error).message}`),
+      written: (_id, offset) => calls.push(`written ${offset}`),
+      stored: (_id, stored) => calls.push(`stored ${stored.index}`),
+      failed: (_id, _snapshot, error) => calls.push(`failed: ${(error as Error).name}`),
+      storageFailed: (error) => calls.push(`storage failed: ${(error as Error).message}`),
     });
     const send = (offset: number, text: string, id = transferId, snapshot = meta): void =>
       receiver.receive({
@@ -132,25 +132,25 @@ describe('a snapshot received from the leader', () => {
         offset,
         data: Buffer.from(text),
       });
-    return { meta, snapshots, told, receiver, send };
+    return { meta, snapshots, told: calls, receiver, send };
   }
 
   it('is written chunk by chunk with progress reports, and becomes visible only when complete', async () => {
-    const { meta, snapshots, told, send } = await receiving();
+    const { meta, snapshots, told: calls, send } = await receiving();
     send(0, 'abc');
     await turn();
-    expect(told).toEqual(['written 3']);
+    expect(calls).toEqual(['written 3']);
     expect(await snapshots.latest()).toBeNull();
     send(3, 'def');
     await turn();
     send(6, 'gh');
     await turn();
-    expect(told).toEqual(['written 3', 'written 6', 'written 8', 'stored 7']);
+    expect(calls).toEqual(['written 3', 'written 6', 'written 8', 'stored 7']);
     expect(await snapshots.latest()).toEqual(meta);
   });
 
   it('may be empty', async () => {
-    const { meta, snapshots, told, send } = await receiving();
+    const { meta, snapshots, told: calls, send } = await receiving();
     const empty = {
       ...meta,
       size: 0,
@@ -158,46 +158,46 @@ describe('a snapshot received from the leader', () => {
     };
     send(0, '', transferId, empty);
     await turn();
-    expect(told.at(-1)).toBe('stored 7');
+    expect(calls.at(-1)).toBe('stored 7');
     expect(await snapshots.latest()).toEqual(empty);
   });
 
   it('is refused if its content does not match the announced digest', async () => {
-    const { snapshots, told, send } = await receiving();
+    const { snapshots, told: calls, send } = await receiving();
     send(0, 'abcdefgX');
     await turn();
-    expect(told.at(-1)).toBe('failed: SnapshotMismatch');
+    expect(calls.at(-1)).toBe('failed: SnapshotMismatch');
     expect(await snapshots.latest()).toBeNull();
   });
 
   it('is discarded when its transfer is abandoned, and a new transfer can start', async () => {
-    const { meta, snapshots, told, receiver, send } = await receiving();
+    const { meta, snapshots, told: calls, receiver, send } = await receiving();
     send(0, 'abc');
     await turn();
     receiver.abandon({ boot: 1, sequence: 3 });
     send(3, 'de');
     await turn();
-    expect(told).toEqual(['written 3', 'written 5']);
+    expect(calls).toEqual(['written 3', 'written 5']);
     receiver.abandon(transferId);
     send(5, 'fgh');
     await turn();
-    expect(told).toEqual(['written 3', 'written 5']);
+    expect(calls).toEqual(['written 3', 'written 5']);
     send(0, 'abcdefgh', { boot: 1, sequence: 5 });
     await turn();
-    expect(told.slice(2)).toEqual(['written 8', 'stored 7']);
+    expect(calls.slice(2)).toEqual(['written 8', 'stored 7']);
     expect(await snapshots.latest()).toEqual(meta);
   });
 
   it('reports a disk error as a storage failure, not as a failed transfer', async () => {
-    const told: string[] = [];
+    const calls: string[] = [];
     const { meta } = await receiving();
     const receiver = new SnapshotReceiver(
       { write: () => Promise.reject(new Error('EIO')) },
       {
-        written: () => told.push('written'),
-        stored: () => told.push('stored'),
-        failed: () => told.push('failed'),
-        storageFailed: (error) => told.push((error as Error).message),
+        written: () => calls.push('written'),
+        stored: () => calls.push('stored'),
+        failed: () => calls.push('failed'),
+        storageFailed: (error) => calls.push((error as Error).message),
       },
     );
     receiver.receive({
@@ -208,6 +208,6 @@ describe('a snapshot received from the leader', () => {
       data: Buffer.from('abc'),
     });
     await turn();
-    expect(told).toEqual(['EIO']);
+    expect(calls).toEqual(['EIO']);
   });
 });

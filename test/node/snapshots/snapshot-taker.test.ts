@@ -25,14 +25,14 @@ async function takerOf(
   } = {},
 ) {
   const at = { index: 0, midCommand: false };
-  const told: string[] = [];
+  const calls: string[] = [];
   const { chunks: ownChunks, ...options } = given;
   const chunks = ownChunks ?? (() => [Buffer.from(`state at ${at.index}`)]);
   const taker = new SnapshotTaker(
     chunks,
     snapshotPolicy(options),
     () => at,
-    (index, error) => told.push(`failed ${index}: ${(error as Error).message}`),
+    (index, error) => calls.push(`failed ${index}: ${(error as Error).message}`),
   );
   const snapshots = (await memoryStorage().open({ id: 'n1' })).snapshots('default');
   const state = { snapshot: null as SnapshotMeta | null, settledIndex: 1_000, restoring: null };
@@ -41,9 +41,9 @@ async function takerOf(
     core: { state, termAt: () => 1, configurationAt: () => emptyConfiguration },
     taken: (meta: SnapshotMeta, keepFrom: number) => {
       state.snapshot = meta;
-      told.push(`taken ${meta.index}, keep from ${keepFrom}`);
+      calls.push(`taken ${meta.index}, keep from ${keepFrom}`);
     },
-    storageFailed: (error: unknown) => told.push(`storage failed: ${(error as Error).message}`),
+    storageFailed: (error: unknown) => calls.push(`storage failed: ${(error as Error).message}`),
   };
   const apply = (from: number, to: number): void => {
     for (let index = from; index <= to; index += 1) {
@@ -51,7 +51,7 @@ async function takerOf(
       taker.onApplied(entry(index));
     }
   };
-  return { taker, at, told, state, apply, snapshots, boot: boot as unknown as SnapshotTakerBoot };
+  return { taker, at, told: calls, state, apply, snapshots, boot: boot as unknown as SnapshotTakerBoot };
 }
 
 /** Returns snapshot chunks that stop halfway until the test calls `open`. */
@@ -67,14 +67,14 @@ function gated() {
 
 describe('a snapshot of the local state machine', () => {
   it('is taken exactly at the entry at which it is due, and reports which entries to keep', async () => {
-    const { taker, told, apply, snapshots, boot } = await takerOf({ entries: 10, keepEntries: 3 });
+    const { taker, told: calls, apply, snapshots, boot } = await takerOf({ entries: 10, keepEntries: 3 });
     taker.begin(boot);
     apply(1, 9);
     await turn();
-    expect(told).toEqual([]);
+    expect(calls).toEqual([]);
     apply(10, 12);
     await turn();
-    expect(told).toEqual(['taken 10, keep from 8']);
+    expect(calls).toEqual(['taken 10, keep from 8']);
     const meta = await snapshots.latest();
     expect(meta).toMatchObject({ index: 10, term: 1 });
     if (meta !== null) {
@@ -85,27 +85,32 @@ describe('a snapshot of the local state machine', () => {
   });
 
   it('keeps the entire log if keepEntries covers all of it', async () => {
-    const { taker, told, apply, boot } = await takerOf({ entries: 10, keepEntries: 10 });
+    const { taker, told: calls, apply, boot } = await takerOf({ entries: 10, keepEntries: 10 });
     taker.begin(boot);
     apply(1, 10);
     await turn();
-    expect(told).toEqual(['taken 10, keep from 1']);
+    expect(calls).toEqual(['taken 10, keep from 1']);
   });
 
   it('is taken when the byte limit is reached, and the byte count then restarts', async () => {
     const bytes = 5 * entryBytes(entry(1));
-    const { taker, told, apply, boot } = await takerOf({ entries: 1_000, bytes, keepEntries: 0 });
+    const { taker, told: calls, apply, boot } = await takerOf({ entries: 1_000, bytes, keepEntries: 0 });
     taker.begin(boot);
     for (const index of [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11]) {
       apply(index, index);
       await turn();
     }
-    expect(told).toEqual(['taken 5, keep from 6', 'taken 10, keep from 11']);
+    expect(calls).toEqual(['taken 5, keep from 6', 'taken 10, keep from 11']);
   });
 
   it('is taken once afterwards if any become due while another is being written', async () => {
     const gate = gated();
-    const { taker, told, apply, boot } = await takerOf({
+    const {
+      taker,
+      told: calls,
+      apply,
+      boot,
+    } = await takerOf({
       entries: 10,
       keepEntries: 0,
       chunks: gate.chunks,
@@ -113,65 +118,65 @@ describe('a snapshot of the local state machine', () => {
     taker.begin(boot);
     apply(1, 35);
     await turn();
-    expect(told).toEqual([]);
+    expect(calls).toEqual([]);
     gate.open();
     await turn();
-    expect(told).toEqual(['taken 10, keep from 11']);
+    expect(calls).toEqual(['taken 10, keep from 11']);
     gate.open();
     await turn();
-    expect(told).toEqual(['taken 10, keep from 11', 'taken 35, keep from 36']);
+    expect(calls).toEqual(['taken 10, keep from 11', 'taken 35, keep from 36']);
     gate.open();
     await turn();
-    expect(told).toHaveLength(2);
+    expect(calls).toHaveLength(2);
   });
 
   it('waits for the command in progress to finish', async () => {
     const gate = gated();
-    const { taker, at, told, apply, boot } = await takerOf({ entries: 10, chunks: gate.chunks });
+    const { taker, at, told: calls, apply, boot } = await takerOf({ entries: 10, chunks: gate.chunks });
     taker.begin(boot);
     apply(1, 25);
     await turn();
     at.midCommand = true;
     gate.open();
     await turn();
-    expect(told).toEqual(['taken 10, keep from 1']);
+    expect(calls).toEqual(['taken 10, keep from 1']);
     at.midCommand = false;
     apply(26, 26);
     await turn();
     gate.open();
     await turn();
-    expect(told).toEqual(['taken 10, keep from 1', 'taken 26, keep from 1']);
+    expect(calls).toEqual(['taken 10, keep from 1', 'taken 26, keep from 1']);
   });
 
   it('is taken again after the storage reopens if it closed during the write', async () => {
     const gate = gated();
-    const { taker, told, apply, boot } = await takerOf({ entries: 10, chunks: gate.chunks });
+    const { taker, told: calls, apply, boot } = await takerOf({ entries: 10, chunks: gate.chunks });
     taker.begin(boot);
     apply(1, 12);
     await turn();
     taker.end();
     await turn();
-    expect(told).toEqual([]);
+    expect(calls).toEqual([]);
     taker.begin(boot);
     await turn();
     gate.open();
     gate.open();
     await turn();
-    expect(told).toEqual(['taken 12, keep from 1']);
+    expect(calls).toEqual(['taken 12, keep from 1']);
   });
 
   it('waits until the log reaches the applied index after the storage reopened with fewer entries', async () => {
-    const { taker, told, apply, state, boot } = await takerOf({ entries: 10 });
+    const { taker, told: calls, apply, state, boot } = await takerOf({ entries: 10 });
     taker.begin(boot);
     state.settledIndex = 9;
     apply(1, 10);
-    taker.look();
+    taker.afterDrain();
     await turn();
-    expect(told).toEqual([]);
+    expect(calls).toEqual([]);
     state.settledIndex = 10;
-    taker.look();
+    taker.afterDrain();
     await turn();
-    expect(told).toEqual(['taken 10, keep from 1']);
+    expect(calls).toEqual(['taken 10, keep from 1']);
   });
 
   it('is reported as failed if its iterator throws at the start or midway, and later snapshots succeed', async () => {
@@ -184,7 +189,7 @@ describe('a snapshot of the local state machine', () => {
         if (fault !== undefined) throw new Error(fault);
       })();
     };
-    const { taker, told, apply, boot } = await takerOf({ entries: 10, chunks });
+    const { taker, told: calls, apply, boot } = await takerOf({ entries: 10, chunks });
     taker.begin(boot);
     apply(1, 10);
     await turn();
@@ -192,7 +197,7 @@ describe('a snapshot of the local state machine', () => {
     await turn();
     apply(21, 30);
     await turn();
-    expect(told).toEqual([
+    expect(calls).toEqual([
       'failed 10: at once',
       'failed 11: later',
       'taken 20, keep from 1',
@@ -201,7 +206,12 @@ describe('a snapshot of the local state machine', () => {
   });
 
   it('is retried after a state machine failure at doubling intervals, or when the next one is due', async () => {
-    const { taker, told, apply, boot } = await takerOf({
+    const {
+      taker,
+      told: calls,
+      apply,
+      boot,
+    } = await takerOf({
       entries: 20,
       chunks: () => {
         throw new Error('no');
@@ -210,17 +220,23 @@ describe('a snapshot of the local state machine', () => {
     taker.begin(boot);
     apply(1, 20);
     for (let turns = 0; turns < 3; turns += 1) {
-      taker.look();
+      taker.afterDrain();
       await turn();
     }
-    expect(told).toEqual(['failed 20: no']);
+    expect(calls).toEqual(['failed 20: no']);
     apply(21, 60);
-    expect(told).toEqual([20, 21, 23, 27, 35, 40, 60].map((index) => `failed ${index}: no`));
+    expect(calls).toEqual([20, 21, 23, 27, 35, 40, 60].map((index) => `failed ${index}: no`));
   });
 
   it('restarts its retry backoff after a snapshot succeeds or one is received from the leader', async () => {
     const faults = [true, true, false, true, true, true, false];
-    const { taker, told, apply, state, boot } = await takerOf({
+    const {
+      taker,
+      told: calls,
+      apply,
+      state,
+      boot,
+    } = await takerOf({
       entries: 100,
       chunks: () => {
         if (faults.shift() === true) throw new Error('no');
@@ -230,13 +246,13 @@ describe('a snapshot of the local state machine', () => {
     taker.begin(boot);
     apply(1, 110);
     await turn();
-    expect(told).toEqual(['failed 100: no', 'failed 101: no', 'taken 103, keep from 1']);
+    expect(calls).toEqual(['failed 100: no', 'failed 101: no', 'taken 103, keep from 1']);
     apply(111, 201);
     const received = { ...(state.snapshot as SnapshotMeta), index: 202 };
     taker.onRestored(received);
     apply(203, 310);
     await turn();
-    expect(told.slice(3)).toEqual([
+    expect(calls.slice(3)).toEqual([
       'failed 200: no',
       'failed 201: no',
       'failed 300: no',
@@ -245,7 +261,12 @@ describe('a snapshot of the local state machine', () => {
   });
 
   it('is not retried if it was requested on demand, and its failure does not cancel the retry of a due one', async () => {
-    const { taker, told, apply, boot } = await takerOf({
+    const {
+      taker,
+      told: calls,
+      apply,
+      boot,
+    } = await takerOf({
       entries: 10,
       chunks: () => {
         throw new Error('no');
@@ -257,11 +278,11 @@ describe('a snapshot of the local state machine', () => {
     apply(6, 10);
     await expect(taker.take()).rejects.toThrow('no');
     apply(11, 12);
-    expect(told).toEqual([5, 10, 10, 12].map((index) => `failed ${index}: no`));
+    expect(calls).toEqual([5, 10, 10, 12].map((index) => `failed ${index}: no`));
   });
 
   it('is taken again for its callers if it was superseded, and fails if that happens twice, without failing the storage', async () => {
-    const { taker, told, apply, snapshots, boot } = await takerOf({ entries: 1_000 });
+    const { taker, told: calls, apply, snapshots, boot } = await takerOf({ entries: 1_000 });
     let mismatches = 1;
     const write: typeof snapshots.write = (at, chunks) => {
       mismatches -= 1;
@@ -271,16 +292,16 @@ describe('a snapshot of the local state machine', () => {
     taker.begin({ ...boot, snapshots: { write } });
     apply(1, 5);
     expect((await taker.take())?.index).toBe(5);
-    expect(told).toEqual(['taken 5, keep from 1']);
+    expect(calls).toEqual(['taken 5, keep from 1']);
     apply(6, 6);
     mismatches = 2;
     await expect(taker.take()).rejects.toThrow('went as soon as it was there');
-    expect(told.slice(1)).toEqual(['failed 6: went as soon as it was there']);
+    expect(calls.slice(1)).toEqual(['failed 6: went as soon as it was there']);
     expect((await taker.take())?.index).toBe(6);
   });
 
   it('is skipped if a snapshot of a later entry superseded it, and callers get that one', async () => {
-    const { taker, told, apply, state, snapshots, boot } = await takerOf({ entries: 10 });
+    const { taker, told: calls, apply, state, snapshots, boot } = await takerOf({ entries: 10 });
     const later = { index: 12, term: 1, configuration: emptyConfiguration, size: 1, digest: 'd' };
     const write: typeof snapshots.write = () => {
       state.snapshot = later;
@@ -288,23 +309,23 @@ describe('a snapshot of the local state machine', () => {
     };
     taker.begin({ ...boot, snapshots: { write } });
     apply(1, 9);
-    const asked = taker.take();
+    const requested = taker.take();
     apply(10, 12);
-    expect(await asked).toBe(later);
-    expect(told).toEqual([]);
+    expect(await requested).toBe(later);
+    expect(calls).toEqual([]);
   });
 
   it('fails as a state machine error if a chunk is not a Uint8Array', async () => {
     const chunks = () => ['text'] as unknown as Uint8Array[];
-    const { taker, told, apply, boot } = await takerOf({ entries: 10, chunks });
+    const { taker, told: calls, apply, boot } = await takerOf({ entries: 10, chunks });
     taker.begin(boot);
     apply(1, 10);
     await turn();
-    expect(told).toEqual(['failed 10: snapshot chunks must be Uint8Arrays; found text']);
+    expect(calls).toEqual(['failed 10: snapshot chunks must be Uint8Arrays; found text']);
   });
 
   it('is reported as failed, without throwing, if the policy throws', async () => {
-    const { at, told } = await takerOf();
+    const { at, told: calls } = await takerOf();
     const due = (): boolean => {
       throw new Error('no opinion');
     };
@@ -312,10 +333,10 @@ describe('a snapshot of the local state machine', () => {
       () => [],
       { due, keepEntries: 0 },
       () => at,
-      (index, error) => told.push(`failed ${index}: ${(error as Error).message}`),
+      (index, error) => calls.push(`failed ${index}: ${(error as Error).message}`),
     );
     taker.onApplied(entry(1));
-    expect(told).toEqual(['failed 1: no opinion']);
+    expect(calls).toEqual(['failed 1: no opinion']);
   });
 
   it('resolves its callers if a received snapshot replaces it, and rejects them if the node stops', async () => {
@@ -343,31 +364,45 @@ describe('a snapshot of the local state machine', () => {
 
 describe('a damaged snapshot', () => {
   it('is replaced exactly once by a new snapshot of the same entry', async () => {
-    const { taker, told, apply, state, boot, snapshots } = await takerOf({ entries: 10, keepEntries: 3 });
+    const {
+      taker,
+      told: calls,
+      apply,
+      state,
+      boot,
+      snapshots,
+    } = await takerOf({ entries: 10, keepEntries: 3 });
     taker.begin(boot);
     apply(1, 10);
     await turn();
     state.snapshot = await snapshots.latest();
-    taker.look();
+    taker.afterDrain();
     await turn();
     expect(taker.replace()).toEqual({ isNews: true, isPossible: true });
     expect(taker.replace()).toEqual({ isNews: false, isPossible: true });
     await turn();
-    taker.look();
+    taker.afterDrain();
     apply(11, 12);
     await turn();
-    expect(told).toEqual(['taken 10, keep from 8', 'taken 10, keep from 8']);
+    expect(calls).toEqual(['taken 10, keep from 8', 'taken 10, keep from 8']);
   });
 
   it('is not returned to a caller that requests a snapshot', async () => {
-    const { taker, told, apply, state, boot, snapshots } = await takerOf({ entries: 10, keepEntries: 3 });
+    const {
+      taker,
+      told: calls,
+      apply,
+      state,
+      boot,
+      snapshots,
+    } = await takerOf({ entries: 10, keepEntries: 3 });
     taker.begin(boot);
     apply(1, 10);
     await turn();
     state.snapshot = await snapshots.latest();
     taker.replace();
     expect((await taker.take())?.index).toBe(10);
-    expect(told.filter((what) => what === 'taken 10, keep from 8').length).toBeGreaterThan(1);
+    expect(calls.filter((call) => call === 'taken 10, keep from 8').length).toBeGreaterThan(1);
   });
 });
 

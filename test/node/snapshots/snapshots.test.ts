@@ -43,14 +43,14 @@ describe('snapshots of the local state machine', () => {
   });
 
   it('compact the log even if the policy omits keepEntries and snapshot() returns a promise', async () => {
-    class Later extends Total {
+    class AsyncSnapshotTotal extends Total {
       // biome-ignore lint/suspicious/noExplicitAny: untyped code may return a promise here.
       override snapshot(): any {
         return Promise.resolve(super.snapshot());
       }
     }
     const snapshots = { due: ({ index }: { index: number }) => index % 100 === 0 };
-    const node = await nodes.open({ ...alone, snapshots, stateMachine: new Later() });
+    const node = await nodes.open({ ...alone, snapshots, stateMachine: new AsyncSnapshotTotal() });
     await node.waitForLeader();
     await Promise.all(Array.from({ length: 1200 }, () => node.propose(1)));
     // The snapshot due at entry 1,200 has a later index if another was still being written.
@@ -143,11 +143,11 @@ describe('snapshots of the local state machine', () => {
   it('emit snapshot-failed if the iterator throws, and are retried a few entries later', async () => {
     const stateMachine = new Total();
     let failing = true;
-    const whole = stateMachine.snapshot.bind(stateMachine);
+    const realSnapshot = stateMachine.snapshot.bind(stateMachine);
     stateMachine.snapshot = function* () {
       yield Buffer.from('1');
       if (failing) throw new Error('out of pencils');
-      yield* whole();
+      yield* realSnapshot();
     };
     const node = await nodes.open({ ...alone, ...every(10), stateMachine });
     await node.waitForLeader();
@@ -221,16 +221,16 @@ describe('snapshots of the local state machine', () => {
     await before.propose(5);
     await before.snapshot();
     await before.close();
-    const forgetful: StateMachine<number, number, string, number> = { apply: (n) => n, query: () => 0 };
-    const opening = nodes.open({ ...alone, storage, stateMachine: forgetful });
+    const withoutRestore: StateMachine<number, number, string, number> = { apply: (n) => n, query: () => 0 };
+    const opening = nodes.open({ ...alone, storage, stateMachine: withoutRestore });
     await expect(opening).rejects.toThrow(
       /the state machine has no restore\(\), but entries up to 3 are available only in/,
     );
-    const throwing = { ...forgetful, restore: () => Promise.reject(new Error('what is this?')) };
+    const throwing = { ...withoutRestore, restore: () => Promise.reject(new Error('what is this?')) };
     await expect(nodes.open({ ...alone, storage, stateMachine: throwing })).rejects.toThrow(
       /failed to restore the snapshot of entry 3 \(term 2\): what is this\?/,
     );
-    const lazy = { ...forgetful, restore: () => {} };
+    const lazy = { ...withoutRestore, restore: () => {} };
     const opened = await nodes.open({ ...alone, storage, stateMachine: lazy });
     expect(opened.status().appliedIndex).toBe(3);
   });
@@ -246,7 +246,7 @@ describe('snapshots sent by the leader', () => {
       storage: storages.get(id) ?? memoryStorage(),
       raft: { snapshotChunkBytes: 1 },
     });
-    const { leader, followers } = await nodes.found(['n1', 'n2', 'n3'], options);
+    const { leader, followers } = await nodes.bootstrap(['n1', 'n2', 'n3'], options);
     const away = followers[0];
     if (away === undefined) throw new Error('no follower');
     await away.close();
@@ -257,24 +257,32 @@ describe('snapshots sent by the leader', () => {
     leader.on('snapshot-transfer', ({ peer, phase }) => phases.push(`${peer} ${phase}`));
     const stateMachine = new Total();
     const members = ['n1', 'n2', 'n3'].map((id) => ({ id, address: id }));
-    const back = await nodes.open({ ...options(away.id), id: away.id, bootstrap: { members }, stateMachine });
-    const installed = next(back, 'snapshot-installed');
+    const restarted = await nodes.open({
+      ...options(away.id),
+      id: away.id,
+      bootstrap: { members },
+      stateMachine,
+    });
+    const installed = next(restarted, 'snapshot-installed');
     expect(await installed).toMatchObject({ index: 50 });
-    await eventually(() => truth(back.status().appliedIndex === leader.status().appliedIndex));
+    await eventually(() => truth(restarted.status().appliedIndex === leader.status().appliedIndex));
     expect(stateMachine.total).toBe(57);
     expect(stateMachine.restored).toBe(1);
-    expect(back.metrics()).toMatchObject({ raft_snapshots_installed_total: 1, raft_snapshot_receiving: 0 });
+    expect(restarted.metrics()).toMatchObject({
+      raft_snapshots_installed_total: 1,
+      raft_snapshot_receiving: 0,
+    });
     expect(phases).toEqual([`${away.id} begun`, `${away.id} completed`]);
     expect(await leader.propose(1)).toBe(58);
   });
 
   it('stop a replica whose state machine cannot restore them', async () => {
-    const forgetful: StateMachine<number, number, string, number> = { apply: (n) => n, query: () => 0 };
+    const withoutRestore: StateMachine<number, number, string, number> = { apply: (n) => n, query: () => 0 };
     const members = ['n1', 'n2', 'n3'].map((id) => ({ id, address: id }));
     const storage = memoryStorage();
-    const { leader, followers } = await nodes.found(['n1', 'n2', 'n3'], (id) => ({
+    const { leader, followers } = await nodes.bootstrap(['n1', 'n2', 'n3'], (id) => ({
       ...every(10),
-      ...(id === 'n3' ? { stateMachine: forgetful, storage } : {}),
+      ...(id === 'n3' ? { stateMachine: withoutRestore, storage } : {}),
     }));
     const away = [leader, ...followers].find(({ id }) => id === 'n3');
     await away?.close();
@@ -282,8 +290,13 @@ describe('snapshots sent by the leader', () => {
     const leading = await eventually(() => remaining.find((node) => node.status().role === 'leader'));
     await proposeOnes(leading, 30);
     await eventually(() => truth(leading.status().floorIndex >= 20));
-    const back = await nodes.open({ id: 'n3', bootstrap: { members }, stateMachine: forgetful, storage });
-    const { error } = await next(back, 'stopped');
+    const restarted = await nodes.open({
+      id: 'n3',
+      bootstrap: { members },
+      stateMachine: withoutRestore,
+      storage,
+    });
+    const { error } = await next(restarted, 'stopped');
     expect(error).toBeInstanceOf(StateMachineFailed);
     expect(error?.message).toMatch(/has no restore\(\)/);
   });
@@ -326,13 +339,13 @@ describe('a pending proposal whose index is covered by a received snapshot', () 
     // The leader is partitioned with a proposal in its log that the others never receive, and they compact
     // past its index.
     const ids = ['n1', 'n2', 'n3'];
-    const { leader, followers } = await nodes.found(ids, () => every(10));
+    const { leader, followers } = await nodes.bootstrap(ids, () => every(10));
     for (const { id } of followers) {
       nodes.network.cut({ from: leader.id, to: id });
       nodes.network.cut({ from: id, to: leader.id });
     }
-    const doubtful = leader.propose(1000, { timeoutMs: 60_000 });
-    const settled = expect(doubtful).rejects.toThrow(
+    const proposal = leader.propose(1000, { timeoutMs: 60_000 });
+    const settled = expect(proposal).rejects.toThrow(
       /restored a snapshot up to entry \d+ instead of applying the entry/,
     );
     const successor = await eventually(() => followers.find((node) => node.status().role === 'leader'));
@@ -343,7 +356,7 @@ describe('a pending proposal whose index is covered by a received snapshot', () 
       nodes.network.heal({ from: id, to: leader.id });
     }
     await settled;
-    await expect(doubtful).rejects.toBeInstanceOf(OutcomeUnknown);
+    await expect(proposal).rejects.toBeInstanceOf(OutcomeUnknown);
     await eventually(() => truth(leader.status().appliedIndex === successor.status().appliedIndex));
   });
 });

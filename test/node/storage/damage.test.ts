@@ -14,20 +14,20 @@ const ids = ['n1', 'n2', 'n3'];
 const members = ids.map((id) => ({ id, address: id }));
 
 /** A node with the damage events that it has emitted since it was opened, in order. */
-interface Told {
+interface WatchedNode {
   readonly node: Node;
   readonly machine: Total;
   readonly found: RaftNodeEvents['damage-found'][0][];
   readonly repaired: RaftNodeEvents['damage-repaired'][0][];
 }
 
-async function open(id: string, storage: DamagedStorage, listed = members): Promise<Told> {
+async function open(id: string, storage: DamagedStorage, listed = members): Promise<WatchedNode> {
   const machine = new Total();
   const node = await nodes.open({ id, storage, stateMachine: machine, bootstrap: { members: listed } });
-  const told: Told = { node, machine, found: [], repaired: [] };
-  node.on('damage-found', (event) => told.found.push(event));
-  node.on('damage-repaired', (event) => told.repaired.push(event));
-  return told;
+  const watched: WatchedNode = { node, machine, found: [], repaired: [] };
+  node.on('damage-found', (event) => watched.found.push(event));
+  node.on('damage-repaired', (event) => watched.repaired.push(event));
+  return watched;
 }
 
 /**
@@ -36,7 +36,7 @@ async function open(id: string, storage: DamagedStorage, listed = members): Prom
  */
 async function storagesOf(commands: number): Promise<Map<string, DamagedStorage>> {
   const storages = new Map(ids.map((id) => [id, new DamagedStorage()]));
-  const { leader, nodes: all } = await nodes.found(ids, (id) => ({
+  const { leader, nodes: all } = await nodes.bootstrap(ids, (id) => ({
     storage: storages.get(id) as DamagedStorage,
   }));
   for (let i = 0; i < commands; i += 1) await leader.propose(1);
@@ -58,8 +58,8 @@ const storageOf = (storages: ReadonlyMap<string, DamagedStorage>, id: string): D
   return storage;
 };
 
-const heals = (told: Told): Promise<true> =>
-  eventually(() => truth(told.repaired.length > 0 && told.node.status().damage === null));
+const waitForRepair = (watched: WatchedNode): Promise<true> =>
+  eventually(() => truth(watched.repaired.length > 0 && watched.node.status().damage === null));
 
 describe('a damaged log', () => {
   it('on all three replicas is repaired from the peers without a leader, after which they elect one', async () => {
@@ -68,7 +68,7 @@ describe('a damaged log', () => {
     storageOf(storages, 'n2').lose({ from: 9, to: 9 }, { from: 12, to: 15 });
     storageOf(storages, 'n3').lose({ from: 16, to: 22 });
     const all = await Promise.all(ids.map((id) => open(id, storageOf(storages, id))));
-    await Promise.all(all.map(heals));
+    await Promise.all(all.map(waitForRepair));
     for (const { node, found, repaired } of all) {
       expect(found).toHaveLength(1);
       expect(repaired).toHaveLength(1);
@@ -89,7 +89,7 @@ describe('a damaged log', () => {
     const all = await Promise.all(ids.map((id) => open(id, storageOf(storages, id))));
     const [first] = all;
     if (first === undefined) throw new Error('no n1');
-    await heals(first);
+    await waitForRepair(first);
     expect(first.repaired[0]).toMatchObject({ by: 'peers', entries: 4 });
     await eventually(() => truth(first.machine.total === 5));
   });
@@ -121,8 +121,8 @@ describe('a damaged log', () => {
     expect(alone.node.status().damage).toBeNull();
     // The repair resumes when the node is reopened and the others are back.
     const all = await Promise.all(ids.map((id) => open(id, storageOf(storages, id))));
-    const again = all[0] as Told;
-    await heals(again);
+    const again = all[0] as WatchedNode;
+    await waitForRepair(again);
     expect(again.repaired).toEqual([
       { report, by: 'peers', entries: 2, peers: [expect.stringMatching(/^n[23]$/)] },
     ]);
@@ -141,21 +141,23 @@ describe('a damaged log', () => {
     for (let i = 0; i < 10; i += 1) await leader.propose(1);
     await eventually(() => truth(others.every((node) => node.status().floorIndex > 12)));
     storageOf(storages, 'n1').lose({ from: 5, to: 6 });
-    const told = await open('n1', storageOf(storages, 'n1'));
-    await heals(told);
-    expect(told.repaired).toEqual([{ report: 'lost 5..6', by: 'leader', entries: 0, peers: [] }]);
-    await eventually(() => truth(told.machine.total === 20));
-    expect(told.node.status().damage).toBeNull();
+    const watched = await open('n1', storageOf(storages, 'n1'));
+    await waitForRepair(watched);
+    expect(watched.repaired).toEqual([{ report: 'lost 5..6', by: 'leader', entries: 0, peers: [] }]);
+    await eventually(() => truth(watched.machine.total === 20));
+    expect(watched.node.status().damage).toBeNull();
   });
 
   it('on a follower is repaired while the other replicas keep serving requests', async () => {
     const storages = await storagesOf(10);
     storageOf(storages, 'n3').lose({ from: 4, to: 9 });
     const [n1, n2] = await Promise.all(['n1', 'n2'].map((id) => open(id, storageOf(storages, id))));
-    const leader = await eventually(() => [n1, n2].find((told) => told?.node.status().role === 'leader'));
+    const leader = await eventually(() =>
+      [n1, n2].find((watched) => watched?.node.status().role === 'leader'),
+    );
     expect(await leader.node.propose(1)).toBe(11);
     const n3 = await open('n3', storageOf(storages, 'n3'));
-    await heals(n3);
+    await waitForRepair(n3);
     expect(n3.repaired).toEqual([
       { report: 'lost 4..9', by: 'peers', entries: 6, peers: [expect.stringMatching(/^n[12]$/)] },
     ]);
@@ -178,7 +180,7 @@ describe('a damaged log', () => {
       },
     });
     const others = await Promise.all(['n1', 'n3'].map((id) => open(id, storageOf(storages, id))));
-    await heals(n2);
+    await waitForRepair(n2);
     expect(n2.repaired).toEqual([{ report: 'lost 6..Infinity', by: 'leader', entries: 0, peers: [] }]);
     expect(others.map(({ found, node }) => [found, node.status().damage])).toEqual([
       [[], null],
@@ -189,7 +191,7 @@ describe('a damaged log', () => {
 
   it('on a sole voter is refused at every attempt to open it', async () => {
     const storage = new DamagedStorage();
-    const { leader } = await nodes.found(['n1'], () => ({ storage }));
+    const { leader } = await nodes.bootstrap(['n1'], () => ({ storage }));
     await leader.propose(1);
     await nodes.close();
     storage.lose({ from: 2, to: 2 });

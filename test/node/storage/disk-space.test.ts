@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { Overloaded, ReadFailed } from '../../../src/index.ts';
-import { spareOf } from '../../../src/node/storage/disk-space.ts';
+import { spareBytesOf } from '../../../src/node/storage/disk-space.ts';
 import { memoryStorage, type Storage, type StorageSpace } from '../../../src/storage/index.ts';
-import { changedInstance } from '../changed-instance.ts';
+import { wrapInstance } from '../changed-instance.ts';
 import { eventually, type Node, Nodes } from '../nodes.ts';
 
 const spaceOf = (freeBytes: number): StorageSpace => ({
@@ -24,21 +24,21 @@ class BoundedStorage implements Storage {
   /** The number of command entries written. */
   commands = 0;
   readonly #storage = memoryStorage();
-  #tell: (space: StorageSpace) => void = () => {};
+  #report: (space: StorageSpace) => void = () => {};
 
-  has(freeBytes: number): void {
+  setFreeBytes(freeBytes: number): void {
     this.freeBytes = freeBytes;
-    this.#tell(spaceOf(freeBytes));
+    this.#report(spaceOf(freeBytes));
   }
 
   async open(request: Parameters<Storage['open']>[0]): ReturnType<Storage['open']> {
     const instance = await this.#storage.open(request);
-    this.#tell = (space) => request.onSpace?.(space);
-    this.has(this.freeBytes);
-    return changedInstance(instance, {
-      closes: () => {
-        if (this.freeBytesAtClose !== null) this.has(this.freeBytesAtClose);
-        this.#tell = () => {};
+    this.#report = (space) => request.onSpace?.(space);
+    this.setFreeBytes(this.freeBytes);
+    return wrapInstance(instance, {
+      onClose: () => {
+        if (this.freeBytesAtClose !== null) this.setFreeBytes(this.freeBytesAtClose);
+        this.#report = () => {};
       },
       log: (log) => ({
         write: async (write) => {
@@ -69,7 +69,7 @@ async function three(): Promise<{
   readonly followers: Node[];
 }> {
   const disks = new Map(['a', 'b', 'c'].map((id) => [id, new BoundedStorage()]));
-  const { leader, followers } = await nodes.found([...disks.keys()], (id) => ({
+  const { leader, followers } = await nodes.bootstrap([...disks.keys()], (id) => ({
     storage: diskOf(disks, id),
   }));
   return { disks, leader, followers };
@@ -78,27 +78,27 @@ async function three(): Promise<{
 describe('a node that is closing', () => {
   it('emits no more disk space events', async () => {
     const disk = new BoundedStorage();
-    const { leader: node } = await nodes.found(['a'], () => ({ storage: disk }));
-    const told: string[] = [];
-    node.on('disk-nearly-full', () => told.push('nearly full'));
+    const { leader: node } = await nodes.bootstrap(['a'], () => ({ storage: disk }));
+    const events: string[] = [];
+    node.on('disk-nearly-full', () => events.push('nearly full'));
     disk.freeBytesAtClose = 500;
     await node.close();
     expect(disk.freeBytes).toBe(500);
-    expect(told).toEqual([]);
+    expect(events).toEqual([]);
   });
 });
 
 describe('a sole voter on a nearly full disk', () => {
   it('refuses proposals with a reason, still answers reads, and resumes once there is space', async () => {
     const disk = new BoundedStorage();
-    const { leader: node } = await nodes.found(['a'], () => ({ storage: disk }));
+    const { leader: node } = await nodes.bootstrap(['a'], () => ({ storage: disk }));
     await node.propose(1);
-    const told: unknown[] = [];
-    node.on('disk-nearly-full', (event) => told.push(event));
-    node.on('disk-has-space', (event) => told.push(event));
-    disk.has(999);
-    disk.has(998);
-    expect(told).toEqual([
+    const events: unknown[] = [];
+    node.on('disk-nearly-full', (event) => events.push(event));
+    node.on('disk-has-space', (event) => events.push(event));
+    disk.setFreeBytes(999);
+    disk.setFreeBytes(998);
+    expect(events).toEqual([
       { ...spaceOf(999), report: expect.stringMatching(/\/disk is nearly full: 999 bytes/) },
     ]);
     expect(node.status().disk).toEqual(spaceOf(998));
@@ -112,8 +112,8 @@ describe('a sole voter on a nearly full disk', () => {
     expect(refused).toMatchObject({ reason: 'disk-nearly-full', outcomeKnown: true });
     expect((refused as Error).message).toMatch(/nearly full/);
     expect([disk.commands, await node.read('')]).toEqual([1, 1]);
-    disk.has(1_500);
-    expect(told.at(-1)).toEqual(spaceOf(1_500));
+    disk.setFreeBytes(1_500);
+    expect(events.at(-1)).toEqual(spaceOf(1_500));
     expect(await node.propose(1)).toBe(2);
     expect(node.metrics()).toMatchObject({ storage_nearly_full: 0 });
   });
@@ -121,7 +121,7 @@ describe('a sole voter on a nearly full disk', () => {
   it('becomes leader but refuses proposals if the disk was nearly full at startup', async () => {
     const disk = new BoundedStorage();
     disk.freeBytes = 10;
-    const { leader: node } = await nodes.found(['a'], () => ({ storage: disk }));
+    const { leader: node } = await nodes.bootstrap(['a'], () => ({ storage: disk }));
     expect(await outcome(node.propose(1))).toMatchObject({ reason: 'disk-nearly-full' });
   });
 
@@ -129,33 +129,33 @@ describe('a sole voter on a nearly full disk', () => {
     const disk = new BoundedStorage();
     disk.freeBytes = 10;
     const node = await nodes.open({ id: 'a', storage: disk });
-    const told: unknown[] = [];
-    node.on('disk-nearly-full', ({ freeBytes }) => told.push(freeBytes));
-    node.on('disk-has-space', ({ freeBytes }) => told.push(freeBytes));
-    await eventually(() => told[0]);
-    disk.has(9);
-    disk.has(2_000);
-    expect(told).toEqual([10, 2_000]);
+    const events: unknown[] = [];
+    node.on('disk-nearly-full', ({ freeBytes }) => events.push(freeBytes));
+    node.on('disk-has-space', ({ freeBytes }) => events.push(freeBytes));
+    await eventually(() => events[0]);
+    disk.setFreeBytes(9);
+    disk.setFreeBytes(2_000);
+    expect(events).toEqual([10, 2_000]);
   });
 
   it('reopens its storage after a failed write, and emits disk-nearly-full only once', async () => {
     const disk = new BoundedStorage();
-    const { leader: node } = await nodes.found(['a'], () => ({ storage: disk }));
+    const { leader: node } = await nodes.bootstrap(['a'], () => ({ storage: disk }));
     await node.propose(1);
-    let told = 0;
+    let events = 0;
     node.on('disk-nearly-full', () => {
-      told += 1;
+      events += 1;
     });
     disk.fails = true;
     const reopened = new Promise((resolve) => node.once('storage-reopened', resolve));
     await outcome(node.propose(1, { timeoutMs: 500 }));
     disk.fails = false;
-    disk.has(50);
+    disk.setFreeBytes(50);
     await reopened;
-    disk.has(49);
+    disk.setFreeBytes(49);
     await node.waitForLeader();
     expect(await outcome(node.propose(1))).toMatchObject({ reason: 'disk-nearly-full' });
-    expect(told).toBe(1);
+    expect(events).toBe(1);
   });
 });
 
@@ -165,13 +165,13 @@ describe('a leader on a nearly full disk', () => {
     expect(await leader.propose(1)).toBe(1);
     const disk = diskOf(disks, leader.id);
     const written = disk.commands;
-    disk.has(0);
+    disk.setFreeBytes(0);
     const next = await eventually(() => followers.find((node) => node.status().role === 'leader'));
     expect(await next.propose(1)).toBe(2);
     expect(await next.propose(1)).toBe(3);
     expect(disk.commands).toBe(written);
     expect(leader.status()).toMatchObject({ role: 'follower', state: 'running' });
-    disk.has(10_000);
+    disk.setFreeBytes(10_000);
     await eventually(() => (leader.status().appliedIndex === next.status().appliedIndex ? true : undefined));
   });
 });
@@ -183,7 +183,7 @@ describe('the spare bytes for entries that a new leader needs', () => {
     [0, 0],
     [1_499, 250],
   ])('with %i bytes free and a reserve of 1000 are %i', (freeBytes, spare) => {
-    expect(spareOf(spaceOf(freeBytes))).toBe(spare);
+    expect(spareBytesOf(spaceOf(freeBytes))).toBe(spare);
   });
 });
 
@@ -192,13 +192,13 @@ describe('a follower on a nearly full disk', () => {
     const { disks, leader, followers } = await three();
     const [follower] = followers;
     if (follower === undefined) throw new Error('no follower');
-    diskOf(disks, follower.id).has(0);
+    diskOf(disks, follower.id).setFreeBytes(0);
     // Propose more entries than the follower accepts before its leader learns of the full disk.
     for (let count = 0; count < 30; count += 1) await leader.propose(1);
     const read = await outcome(follower.read(''));
     expect(read).toBeInstanceOf(ReadFailed);
     expect((read as Error).message).toMatch(/nearly full, so it accepts no entries/);
-    diskOf(disks, follower.id).has(10_000);
+    diskOf(disks, follower.id).setFreeBytes(10_000);
     expect(await follower.read('')).toBe(30);
   });
 });
@@ -206,16 +206,16 @@ describe('a follower on a nearly full disk', () => {
 describe('a snapshot on a nearly full disk', () => {
   it('is taken only if it fits and frees more space than it uses', async () => {
     const disk = new BoundedStorage();
-    const { leader: node } = await nodes.found(['a'], () => ({
+    const { leader: node } = await nodes.bootstrap(['a'], () => ({
       storage: disk,
       snapshots: { keepEntries: 0, due: ({ index }) => index === 3 },
     }));
     for (let count = 0; count < 20; count += 1) await node.propose(1);
-    disk.has(0);
+    disk.setFreeBytes(0);
     expect(node.status().snapshot?.index).toBe(3);
-    disk.has(10_000);
+    disk.setFreeBytes(10_000);
     const taken = new Promise((resolve) => node.once('snapshot-taken', resolve));
-    disk.has(999);
+    disk.setFreeBytes(999);
     expect(await taken).toMatchObject({ index: node.status().appliedIndex });
   });
 });

@@ -8,14 +8,14 @@ import type { LogHole } from '../../../src/storage/contract.ts';
 const hole: LogHole = { from: 5, to: 8, anchor: { index: 9, term: 5 } };
 /** The same range as `hole`, but entry 8 is the end of the log. */
 const end: LogHole = { from: 5, to: 8, anchor: { index: 8, term: 5 } };
-const around = { termBefore: 2, clusterId: 'c' };
+const context = { termBefore: 2, clusterId: 'c' };
 /** Parses text such as `5/2 6/3` into no-op entries with those indexes and terms. */
 const entriesOf = (text: string): Entry[] =>
   text
     .split(' ')
-    .filter((word) => word !== '')
-    .map((word) => {
-      const [index, term] = word.split('/').map(Number);
+    .filter((token) => token !== '')
+    .map((token) => {
+      const [index, term] = token.split('/').map(Number);
       return { kind: 'noop', index: index ?? 0, term: term ?? 0 };
     });
 
@@ -40,14 +40,14 @@ describe('validating entries for the end of a hole in the log', () => {
     ['the anchor entry with a lower term', end, '7/3 8/4', false],
     ['the anchor entry with a higher term', end, '7/3 8/6', false],
   ])('accepts only valid entries: %s', (_what, where, text, fills) => {
-    expect(fillsEnd(where, entriesOf(text), around)).toBe(fills);
+    expect(fillsEnd(where, entriesOf(text), context)).toBe(fills);
   });
 
   test('refuses a configuration entry from another cluster', () => {
     const configuration = (clusterId: string): Entry[] => [
       { kind: 'configuration', index: 8, term: 3, clusterId, configuration: emptyConfiguration },
     ];
-    expect(fillsEnd(hole, configuration('c'), around)).toBe(true);
-    expect(fillsEnd(hole, configuration('d'), around)).toBe(false);
+    expect(fillsEnd(hole, configuration('c'), context)).toBe(true);
+    expect(fillsEnd(hole, configuration('d'), context)).toBe(false);
   });
 });

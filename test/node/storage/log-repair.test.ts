@@ -49,16 +49,16 @@ async function damaged() {
     hardState: hardState as { term: number; votedFor: null; missing?: { term: number; index: number } },
     durable: { hardState: hardState as { term: number; votedFor: null; missing?: object } },
   };
-  const told: unknown[] = [];
+  const calls: unknown[] = [];
   const core = {
     state,
     repaired: (_now: number, { lastIndex }: { lastIndex: number }) => {
       state.repairing = false;
-      told.push(`intact up to ${lastIndex}`);
+      calls.push(`intact up to ${lastIndex}`);
     },
     repairAbandoned: () => {
       state.repairing = false;
-      told.push('abandoned');
+      calls.push('abandoned');
     },
   };
   const sent: Envelope[] = [];
@@ -67,23 +67,23 @@ async function damaged() {
     { self, instance, log, core } as unknown as Boot,
     { group: 'default', clock, random: { integer: (from) => from, bytes: () => new Uint8Array(8) } },
     {
-      input: (give) => give(clock.now()),
+      input: (feedCore) => feedCore(clock.now()),
       send: (envelope) => sent.push(envelope),
       others: () => [{ id: 'n1' }, { id: 'n7' }],
-      found: ({ report }) => told.push(`found: ${report}`),
-      covered: ({ report }) => told.push(`covered: ${report}`),
-      gained: (count) => told.push(`gained ${count}`),
-      repaired: (how) => told.push(how),
-      storageFailed: (error) => told.push(error),
+      found: ({ report }) => calls.push(`found: ${report}`),
+      covered: ({ report }) => calls.push(`covered: ${report}`),
+      entriesRepaired: (count) => calls.push(`gained ${count}`),
+      repaired: (outcome) => calls.push(outcome),
+      storageFailed: (error) => calls.push(error),
     },
   );
-  const hear = async (message: Message, rest: Partial<Envelope> = {}): Promise<boolean> => {
+  const deliver = async (message: Message, overrides: Partial<Envelope> = {}): Promise<boolean> => {
     const to = { id: self.id, incarnation: self.incarnation };
-    const taken = repair.receive({ clusterId, group: 'default', from: other, to, message, ...rest });
+    const taken = repair.receive({ clusterId, group: 'default', from: other, to, message, ...overrides });
     await settled();
     return taken;
   };
-  return { repair, state, told, sent, clock, hear };
+  return { repair, state, calls, sent, clock, deliver };
 }
 
 let d: Awaited<ReturnType<typeof damaged>>;
@@ -93,8 +93,8 @@ beforeEach(async () => {
 
 describe('LogRepair with a damaged log', () => {
   it('reports the damage, fetches the entries, gives the core the intact log, and reports the repair once it is durable', async () => {
-    d.repair.look();
-    expect(d.told.splice(0)).toEqual(['found: lost 4..6']);
+    d.repair.afterDrain();
+    expect(d.calls.splice(0)).toEqual(['found: lost 4..6']);
     expect(d.sent.splice(0)).toEqual([
       {
         clusterId,
@@ -105,44 +105,44 @@ describe('LogRepair with a damaged log', () => {
       },
     ]);
     const requestId = { boot: 2, sequence: 1 };
-    expect(await d.hear({ kind: 'RepairAnswer', requestId, held: true, entries: entries.slice(3, 6) })).toBe(
-      true,
-    );
-    expect(d.told.splice(0)).toEqual(['gained 3', 'intact up to 9']);
-    d.repair.look();
-    expect([d.told, d.repair.damage?.missing]).toEqual([[], { term: 1, index: 9 }]);
+    expect(
+      await d.deliver({ kind: 'RepairAnswer', requestId, held: true, entries: entries.slice(3, 6) }),
+    ).toBe(true);
+    expect(d.calls.splice(0)).toEqual(['gained 3', 'intact up to 9']);
+    d.repair.afterDrain();
+    expect([d.calls, d.repair.damage?.missing]).toEqual([[], { term: 1, index: 9 }]);
     d.state.hardState = { term: 1, votedFor: null };
-    d.repair.look();
-    expect(d.told).toEqual([]);
+    d.repair.afterDrain();
+    expect(d.calls).toEqual([]);
     d.state.durable.hardState = { term: 1, votedFor: null };
-    d.repair.look();
-    d.repair.look();
-    expect(d.told).toEqual([{ report: 'lost 4..6', by: 'peers', entries: 3, peers: ['n2'] }]);
+    d.repair.afterDrain();
+    d.repair.afterDrain();
+    expect(d.calls).toEqual([{ report: 'lost 4..6', by: 'peers', entries: 3, peers: ['n2'] }]);
     expect(d.repair.damage).toBeNull();
   });
 
   it('asks the leader, the members and other known nodes, but never itself', async () => {
     d.state.leader = { id: 'n9', incarnation: 'i' };
-    d.repair.look();
+    d.repair.afterDrain();
     for (let asked = 1; asked < 3; asked += 1) d.clock.advance(defaultRaftOptions.electionTimeoutMinMs);
     expect(d.sent.map(({ to }) => to.id)).toEqual(['n9', 'n2', 'n7']);
   });
 
   it('leaves entries that no peer has to the leader, and reports the leader as the source of the repair', async () => {
     d.state.leader = { id: 'n2', incarnation: other.incarnation };
-    d.repair.look();
+    d.repair.afterDrain();
     const requestId = { boot: 2, sequence: 1 };
-    await d.hear({ kind: 'RepairAnswer', requestId, held: false, reason: 'compacted' });
+    await d.deliver({ kind: 'RepairAnswer', requestId, held: false, reason: 'compacted' });
     d.clock.advance(defaultRaftOptions.electionTimeoutMinMs);
-    expect(d.told.splice(0)).toEqual(['found: lost 4..6', 'abandoned']);
+    expect(d.calls.splice(0)).toEqual(['found: lost 4..6', 'abandoned']);
     expect(d.repair.damage?.failures).toEqual([
       { peer: 'n2', reason: 'compacted' },
       { peer: 'n7', reason: 'no-answer' },
     ]);
     d.state.hardState = { term: 1, votedFor: null };
     d.state.durable.hardState = { term: 1, votedFor: null };
-    d.repair.look();
-    expect(d.told).toEqual([{ report: 'lost 4..6', by: 'leader', entries: 0, peers: [] }]);
+    d.repair.afterDrain();
+    expect(d.calls).toEqual([{ report: 'lost 4..6', by: 'leader', entries: 0, peers: [] }]);
   });
 });
 
@@ -158,7 +158,7 @@ describe('an envelope delivered to LogRepair', () => {
 
   it('with a repair request is answered even from a damaged log, whether or not it names the incarnation', async () => {
     for (const to of [self, { id: 'n1', incarnation: null }]) {
-      expect(await d.hear(request, { to: { id: to.id, incarnation: to.incarnation } })).toBe(true);
+      expect(await d.deliver(request, { to: { id: to.id, incarnation: to.incarnation } })).toBe(true);
     }
     expect(d.sent).toHaveLength(2);
     expect(d.sent[0]).toEqual({
@@ -182,24 +182,24 @@ describe('an envelope delivered to LogRepair', () => {
     ['for another replica', { to: { id: 'n3', incarnation: self.incarnation } }],
     ['for an earlier incarnation', { to: { id: 'n1', incarnation: '00000000000000ee' } }],
     ['from a sender with the local id', { from: { ...self, boot: 1 } }],
-  ])('%s is ignored', async (_what, rest) => {
-    d.repair.look();
+  ])('%s is ignored', async (_what, overrides) => {
+    d.repair.afterDrain();
     d.sent.length = 0;
-    expect(await d.hear(request, rest)).toBe(true);
+    expect(await d.deliver(request, overrides)).toBe(true);
     const requestId = { boot: 2, sequence: 1 };
-    await d.hear({ kind: 'RepairAnswer', requestId, held: true, entries: entries.slice(3, 6) }, rest);
-    expect([d.sent, d.told]).toEqual([[], ['found: lost 4..6']]);
+    await d.deliver({ kind: 'RepairAnswer', requestId, held: true, entries: entries.slice(3, 6) }, overrides);
+    expect([d.sent, d.calls]).toEqual([[], ['found: lost 4..6']]);
   });
 
   it('is passed on if it is not a repair message, and ignored after stop()', async () => {
-    expect(await d.hear({ kind: 'TimeoutNow', term: 1 })).toBe(false);
-    d.repair.look();
+    expect(await d.deliver({ kind: 'TimeoutNow', term: 1 })).toBe(false);
+    d.repair.afterDrain();
     d.repair.stop();
     d.sent.length = 0;
-    await d.hear(request);
+    await d.deliver(request);
     const requestId = { boot: 2, sequence: 1 };
-    await d.hear({ kind: 'RepairAnswer', requestId, held: true, entries: entries.slice(3, 6) });
+    await d.deliver({ kind: 'RepairAnswer', requestId, held: true, entries: entries.slice(3, 6) });
     d.clock.advance(60_000);
-    expect([d.sent, d.told, d.clock.timersSet]).toEqual([[], ['found: lost 4..6'], 0]);
+    expect([d.sent, d.calls, d.clock.timersSet]).toEqual([[], ['found: lost 4..6'], 0]);
   });
 });

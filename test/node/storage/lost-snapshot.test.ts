@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { RaftNodeEvents } from '../../../src/index.ts';
 import { StorageRefused, snapshotPolicy } from '../../../src/index.ts';
 import { fileStorage, memoryStorage, SnapshotDamaged, type Storage } from '../../../src/storage/index.ts';
-import { changedInstance } from '../changed-instance.ts';
+import { wrapInstance } from '../changed-instance.ts';
 import { eventually, type Node, Nodes, next, type Options, Total, truth } from '../nodes.ts';
 
 let nodes: Nodes;
@@ -26,7 +26,7 @@ const storageOf = (id: string) => fileStorage({ directory: join(home, id) });
 const compacting = { snapshots: snapshotPolicy({ entries: 8, keepEntries: 0 }) };
 const keepingAll = { snapshots: snapshotPolicy({ entries: 1_000_000 }) };
 
-interface Told {
+interface WatchedNode {
   readonly node: Node;
   readonly machine: Total;
   readonly found: RaftNodeEvents['damage-found'][0][];
@@ -34,22 +34,28 @@ interface Told {
   readonly roles: string[];
 }
 
-async function open(id: string, options: Partial<Options> = { bootstrap: { members } }): Promise<Told> {
+async function open(
+  id: string,
+  options: Partial<Options> = { bootstrap: { members } },
+): Promise<WatchedNode> {
   const machine = new Total();
   const node = await nodes.open({ id, storage: storageOf(id), stateMachine: machine, ...options });
-  const told: Told = { node, machine, found: [], repaired: [], roles: [] };
-  node.on('damage-found', (event) => told.found.push(event));
-  node.on('damage-repaired', (event) => told.repaired.push(event));
-  node.on('role-changed', ({ role }) => told.roles.push(role));
-  return told;
+  const watched: WatchedNode = { node, machine, found: [], repaired: [], roles: [] };
+  node.on('damage-found', (event) => watched.found.push(event));
+  node.on('damage-repaired', (event) => watched.repaired.push(event));
+  node.on('role-changed', ({ role }) => watched.roles.push(role));
+  return watched;
 }
 
 /**
  * Prepares directories of stopped replicas with the same log of `commands` commands that each add 1. `policy`
  * decides which replicas compact it.
  */
-async function written(commands: number, policy: (id: string) => Partial<Options>): Promise<void> {
-  const { leader, nodes: all } = await nodes.found(ids, (id) => ({ storage: storageOf(id), ...policy(id) }));
+async function prepareDirectories(commands: number, policy: (id: string) => Partial<Options>): Promise<void> {
+  const { leader, nodes: all } = await nodes.bootstrap(ids, (id) => ({
+    storage: storageOf(id),
+    ...policy(id),
+  }));
   for (let i = 0; i < commands; i += 1) await leader.propose(1);
   const { lastIndex } = leader.status();
   await eventually(() => truth(all.every((node) => node.status().appliedIndex === lastIndex)));
@@ -82,27 +88,27 @@ function rot(id: string): void {
 
 const sha256 = (bytes: Uint8Array): string => createHash('sha256').update(bytes).digest('hex');
 
-const heals = (told: Told): Promise<true> =>
-  eventually(() => truth(told.repaired.length > 0 && told.node.status().damage === null));
+const waitForRepair = (watched: WatchedNode): Promise<true> =>
+  eventually(() => truth(watched.repaired.length > 0 && watched.node.status().damage === null));
 
 describe('a replica whose snapshot is damaged', () => {
   it("is repaired by the leader's snapshot if the others have also compacted their logs", async () => {
-    await written(20, () => compacting);
+    await prepareDirectories(20, () => compacting);
     rot('n1');
     const others = await Promise.all(
       ['n2', 'n3'].map((id) => open(id, { bootstrap: { members }, ...compacting })),
     );
     const leader = await eventually(() => others.find(({ node }) => node.status().role === 'leader'));
-    const told = await open('n1', { bootstrap: { members }, ...compacting });
-    await heals(told);
-    expect(told.found).toHaveLength(1);
-    expect(told.found[0]?.report).toMatch(/there is no intact snapshot .* entries 1 to \d+/);
-    expect(told.repaired).toMatchObject([{ by: 'leader', report: told.found[0]?.report }]);
-    await eventually(() => truth(told.machine.total === 20));
-    expect(told.machine.restored).toBe(1);
-    expect(told.roles).toEqual([]);
+    const watched = await open('n1', { bootstrap: { members }, ...compacting });
+    await waitForRepair(watched);
+    expect(watched.found).toHaveLength(1);
+    expect(watched.found[0]?.report).toMatch(/there is no intact snapshot .* entries 1 to \d+/);
+    expect(watched.repaired).toMatchObject([{ by: 'leader', report: watched.found[0]?.report }]);
+    await eventually(() => truth(watched.machine.total === 20));
+    expect(watched.machine.restored).toBe(1);
+    expect(watched.roles).toEqual([]);
     expect(await leader.node.propose(1)).toBe(21);
-    await eventually(() => truth(told.machine.total === 21));
+    await eventually(() => truth(watched.machine.total === 21));
     await nodes.close();
     // The repair survives a restart.
     const again = await open('n1', { bootstrap: { members }, ...compacting });
@@ -111,42 +117,42 @@ describe('a replica whose snapshot is damaged', () => {
   });
 
   it('recovers its log from peers that have not compacted, and applies it from the first entry', async () => {
-    await written(20, (id) => (id === 'n1' ? compacting : keepingAll));
+    await prepareDirectories(20, (id) => (id === 'n1' ? compacting : keepingAll));
     rot('n1');
     await Promise.all(['n2', 'n3'].map((id) => open(id, { bootstrap: { members }, ...keepingAll })));
-    const told = await open('n1', { bootstrap: { members }, ...keepingAll });
-    await heals(told);
-    expect(told.repaired).toMatchObject([{ by: 'peers' }]);
-    await eventually(() => truth(told.machine.total === 20));
-    expect(told.machine.restored).toBe(0);
-    expect(told.node.status()).toMatchObject({ floorIndex: 0 });
+    const watched = await open('n1', { bootstrap: { members }, ...keepingAll });
+    await waitForRepair(watched);
+    expect(watched.repaired).toMatchObject([{ by: 'peers' }]);
+    await eventually(() => truth(watched.machine.total === 20));
+    expect(watched.machine.restored).toBe(0);
+    expect(watched.node.status()).toMatchObject({ floorIndex: 0 });
   });
 
   it('finds its peers from the configuration at its compaction point, and neither campaigns nor applies until repaired', async () => {
-    await written(20, () => compacting);
+    await prepareDirectories(20, () => compacting);
     rot('n1');
     // The replica has no bootstrap or join list, and no peer is running.
-    const told = await open('n1', {});
-    await eventually(() => truth(told.node.status().damage?.failures.length === 2));
-    const { damage, ...status } = told.node.status();
+    const watched = await open('n1', {});
+    await eventually(() => truth(watched.node.status().damage?.failures.length === 2));
+    const { damage, ...status } = watched.node.status();
     expect(damage?.failures.map(({ peer }) => peer).sort()).toEqual(['n2', 'n3']);
     expect(damage).toMatchObject({ holes: [{ from: 1 }], repairing: true, missing: { index: 22 } });
     expect(status).toMatchObject({ role: 'follower', lastIndex: 0, appliedIndex: 0 });
-    expect([told.roles, told.machine.total]).toEqual([[], 0]);
+    expect([watched.roles, watched.machine.total]).toEqual([[], 0]);
     await open('n2', {});
     await open('n3', {});
-    await heals(told);
-    await eventually(() => truth(told.machine.total === 20));
+    await waitForRepair(watched);
+    await eventually(() => truth(watched.machine.total === 20));
   });
 
   it('and a second such replica elect the intact third one, and are repaired by it', async () => {
-    await written(20, () => compacting);
+    await prepareDirectories(20, () => compacting);
     rot('n1');
     rot('n2');
     const all = await Promise.all(ids.map((id) => open(id, { bootstrap: { members }, ...compacting })));
     const [n1, n2, n3] = all;
     if (n1 === undefined || n2 === undefined || n3 === undefined) throw new Error('three were opened');
-    await Promise.all([heals(n1), heals(n2)]);
+    await Promise.all([waitForRepair(n1), waitForRepair(n2)]);
     expect(n3.found).toEqual([]);
     expect(n3.node.status().role).toBe('leader');
     expect(await n3.node.propose(1)).toBe(21);
@@ -189,13 +195,13 @@ describe('a replica whose snapshot covers the lost entries', () => {
     await node.waitForLeader();
     await node.close();
     const covered = { holes: [{ from: 1, to: 1 }], report: 'entry 1 is in a snapshot' };
-    const telling: Storage = {
+    const reportingCovered: Storage = {
       open: async (request) =>
-        changedInstance(await storage.open(request), {
+        wrapInstance(await storage.open(request), {
           log: ({ recovered }) => ({ recovered: { ...recovered, covered } }),
         }),
     };
-    const again = await nodes.open({ id: 'n1', storage: telling });
+    const again = await nodes.open({ id: 'n1', storage: reportingCovered });
     expect(await next(again, 'damage-covered')).toEqual(covered);
     expect(again.status().damage).toBeNull();
     await again.waitForLeader();
@@ -205,7 +211,7 @@ describe('a replica whose snapshot covers the lost entries', () => {
 
 describe('a snapshot that is corrupted just after it was installed', () => {
   it('causes the storage to reopen, and stops the replica because the state machine was partly restored', async () => {
-    await written(22, () => compacting);
+    await prepareDirectories(22, () => compacting);
     const others = await Promise.all(
       ['n1', 'n2'].map((id) => open(id, { bootstrap: { members }, ...compacting })),
     );
@@ -227,9 +233,9 @@ describe('a snapshot that is corrupted just after it was installed', () => {
     faults.isRotten = true;
     expect((await reopened).error).toBeInstanceOf(SnapshotDamaged);
     expect((await stopped).error?.message).toMatch(/restart it so that a fresh state machine/);
-    const told = await open('n3', { bootstrap: { members }, ...compacting });
-    await heals(told);
-    await eventually(() => truth(told.machine.total === leader.machine.total));
+    const watched = await open('n3', { bootstrap: { members }, ...compacting });
+    await waitForRepair(watched);
+    await eventually(() => truth(watched.machine.total === leader.machine.total));
   });
 });
 
@@ -240,7 +246,7 @@ describe('a snapshot that is corrupted just after it was installed', () => {
 function rottingBeforeRestore(id: string, faults: { isRotten: boolean }): Storage {
   return {
     open: async (request) =>
-      changedInstance(await storageOf(id).open(request), {
+      wrapInstance(await storageOf(id).open(request), {
         snapshots: (snapshots) => ({
           read: async (meta, range) => {
             if (faults.isRotten && range.length > 0) {
@@ -259,7 +265,7 @@ describe('a leader whose snapshot is corrupted on disk while it runs', () => {
     { what: 'of the last applied entry', more: 0 },
     { what: 'of an earlier entry', more: 3 },
   ])('reports the damaged snapshot $what once, and sends a new one instead', async ({ more }) => {
-    await written(22, () => compacting);
+    await prepareDirectories(22, () => compacting);
     // The third replica stays down until the others have compacted past the end of its log.
     const two = await Promise.all(
       ['n1', 'n2'].map((id) => open(id, { bootstrap: { members }, ...compacting })),

@@ -6,7 +6,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { Disk } from '../../../src/doors/disk.ts';
 import type { Observer, RaftNodeEvents } from '../../../src/index.ts';
 import { snapshotPolicy } from '../../../src/index.ts';
-import { nodeStorageDoors, type StorageDoors } from '../../../src/storage/disk/storage-doors.ts';
+import { nodeStoragePlatform, type StoragePlatform } from '../../../src/storage/disk/storage-doors.ts';
 import { fileStorage } from '../../../src/storage/index.ts';
 import { eventually, type Node, Nodes, next, truth } from '../nodes.ts';
 
@@ -28,7 +28,7 @@ const storageOf = (id: string) => fileStorage({ directory: folderOf(id) });
 /** Runs a cluster of three until every member has applied all entries, then stops it. */
 async function stopped(): Promise<{ total: number; incarnations: Map<string, string> }> {
   const snapshots = snapshotPolicy({ entries: 4, keepEntries: 2 });
-  const { leader, nodes: old } = await nodes.found(ids, (id) => ({ storage: storageOf(id), snapshots }));
+  const { leader, nodes: old } = await nodes.bootstrap(ids, (id) => ({ storage: storageOf(id), snapshots }));
   for (let i = 0; i < 10; i += 1) await leader.propose(1);
   const { appliedIndex } = leader.status();
   await eventually(() => truth(old.every((node) => node.status().appliedIndex === appliedIndex)));
@@ -62,7 +62,8 @@ async function damage(
   }
 }
 
-const lose = (id: string): Promise<void> => damage(id, damages['both copies of the hard state are missing']);
+const loseHardState = (id: string): Promise<void> =>
+  damage(id, damages['both copies of the hard state are missing']);
 
 /** Returns the SHA-256 of every file in a replica's directory, by relative path. */
 async function fileDigests(id: string): Promise<Record<string, string>> {
@@ -84,25 +85,26 @@ async function fileDigests(id: string): Promise<Record<string, string>> {
 
 interface Started {
   readonly node: Node;
-  readonly told: RaftNodeEvents['storage-put-aside'][0][];
+  readonly quarantines: RaftNodeEvents['storage-put-aside'][0][];
   /** The number of join requests that the node has sent. */
-  readonly asked: { count: number };
+  readonly joinRequests: { count: number };
 }
 
 async function start(id: string): Promise<Started> {
-  const told: Started['told'] = [];
-  const asked = { count: 0 };
+  const quarantines: Started['quarantines'] = [];
+  const joinRequests = { count: 0 };
   const observer: Observer = (observation) => {
-    if (observation.kind === 'sent' && observation.envelope.message.kind === 'JoinRequest') asked.count += 1;
+    if (observation.kind === 'sent' && observation.envelope.message.kind === 'JoinRequest')
+      joinRequests.count += 1;
   };
   const node = await nodes.open({ id, storage: storageOf(id), bootstrap: { members }, observer });
-  node.on('storage-put-aside', (event) => told.push(event));
-  return { node, told, asked };
+  node.on('storage-put-aside', (event) => quarantines.push(event));
+  return { node, quarantines, joinRequests };
 }
 
 /** Waits until each node has been sending join requests for as long as several elections take. */
-function askedOften(asking: readonly Started[]): Promise<unknown> {
-  return eventually(() => truth(asking.every(({ asked }) => asked.count >= 16)));
+function waitForManyJoinRequests(asking: readonly Started[]): Promise<unknown> {
+  return eventually(() => truth(asking.every(({ joinRequests }) => joinRequests.count >= 16)));
 }
 
 describe('a replica that lost its durable state', () => {
@@ -110,36 +112,36 @@ describe('a replica that lost its durable state', () => {
     const { total, incarnations } = await stopped();
     await damage('n1', files);
     const started = await Promise.all(ids.map(start));
-    const [struck] = started;
-    if (struck === undefined) throw new Error('no node was started');
+    const [damaged] = started;
+    if (damaged === undefined) throw new Error('no node was started');
     await eventually(() =>
       truth(
-        struck.node
+        damaged.node
           .status()
           .configuration.voters.some(
-            ({ id, incarnation }) => id === 'n1' && incarnation === struck.node.status().incarnation,
+            ({ id, incarnation }) => id === 'n1' && incarnation === damaged.node.status().incarnation,
           ),
       ),
     );
-    expect(struck.node.status().incarnation).not.toBe(incarnations.get('n1'));
+    expect(damaged.node.status().incarnation).not.toBe(incarnations.get('n1'));
     expect(
-      await eventually(() => (struck.node.status().leader !== null ? struck.node : undefined)).then((node) =>
-        node.read('total'),
+      await eventually(() => (damaged.node.status().leader !== null ? damaged.node : undefined)).then(
+        (node) => node.read('total'),
       ),
     ).toBe(total);
-    const aside = join(folderOf('n1'), 'damaged-1');
+    const quarantine = join(folderOf('n1'), 'damaged-1');
     const cause = [/hard.state/, /identity/, /floor/].find((pattern) => pattern.test(damageName));
     if (cause === undefined) throw new Error(`no expected cause for: ${damageName}`);
-    expect(struck.told).toEqual([{ directory: aside, why: expect.stringMatching(cause) }]);
-    expect(await readdir(aside)).toEqual(expect.arrayContaining(['mark', 'shard-0']));
-    expect(await readdir(join(aside, 'shard-0'))).not.toEqual([]);
-    const others = started.slice(1).flatMap(({ told }) => told);
+    expect(damaged.quarantines).toEqual([{ directory: quarantine, why: expect.stringMatching(cause) }]);
+    expect(await readdir(quarantine)).toEqual(expect.arrayContaining(['mark', 'shard-0']));
+    expect(await readdir(join(quarantine, 'shard-0'))).not.toEqual([]);
+    const others = started.slice(1).flatMap(({ quarantines }) => quarantines);
     expect(others).toEqual([]);
   });
 
   it('reports its quarantine if a majority is affected at once, and the survivor reports that it has no quorum', async () => {
     const { incarnations } = await stopped();
-    await Promise.all(['n1', 'n2'].map(lose));
+    await Promise.all(['n1', 'n2'].map(loseHardState));
     const started = await Promise.all(ids.map(start));
     const [n1, n2, n3] = started.map(({ node }) => node);
     if (n1 === undefined || n2 === undefined || n3 === undefined)
@@ -155,14 +157,14 @@ describe('a replica that lost its durable state', () => {
       ['n2', 'ask-leader'],
     ]);
     const { term } = n3.status();
-    await askedOften(started.slice(0, 2));
+    await waitForManyJoinRequests(started.slice(0, 2));
     for (const node of [n1, n2, n3]) expect(node.status()).toMatchObject({ state: 'running', leader: null });
     expect(n3.status().term).toBe(term);
     const quarantineOf = (id: string) => ({
       directory: join(folderOf(id), 'damaged-1'),
       why: expect.stringMatching(/hard.state/),
     });
-    expect(started.map((one) => one.told)).toEqual([[quarantineOf('n1')], [quarantineOf('n2')], []]);
+    expect(started.map((one) => one.quarantines)).toEqual([[quarantineOf('n1')], [quarantineOf('n2')], []]);
     const { quorum } = n3.status();
     expect(quorum.reachable).toBe(false);
     expect(quorum.missing.map(({ id }) => id).sort()).toEqual(['n1', 'n2']);
@@ -179,8 +181,8 @@ describe('a replica that lost its durable state', () => {
       await stopped();
       await Promise.all(ids.map((id) => damage(id, damages[what])));
       const started = await Promise.all(ids.map(start));
-      await eventually(() => truth(started.every(({ told }) => told.length === 1)));
-      await askedOften(started);
+      await eventually(() => truth(started.every(({ quarantines }) => quarantines.length === 1)));
+      await waitForManyJoinRequests(started);
       for (const { node } of started) {
         expect(node.status()).toMatchObject({ state: 'running', leader: null, lastIndex: 0 });
       }
@@ -190,8 +192,8 @@ describe('a replica that lost its durable state', () => {
       const again = await Promise.all(ids.map(start));
       await eventually(() => truth((again[0]?.node.status().bootstrap?.notEmpty.length ?? 0) > 0));
       for (const { node } of again) expect(node.status()).toMatchObject({ leader: null, lastIndex: 0 });
-      expect(again.map(({ told }) => told.length)).toEqual([0, 1, 1]);
-      await askedOften(again);
+      expect(again.map(({ quarantines }) => quarantines.length)).toEqual([0, 1, 1]);
+      await waitForManyJoinRequests(again);
       for (const { node } of again) {
         expect(node.status()).toMatchObject({ clusterId: null, leader: null, lastIndex: 0 });
       }
@@ -203,8 +205,8 @@ describe('a replica that lost its durable state', () => {
 describe('a running replica', () => {
   it('stops when it finds its durable state lost, and rejoins as a new server after a restart', async () => {
     const fault = { isDue: false };
-    const { leader, nodes: all } = await nodes.found(ids, (id) => ({
-      storage: fileStorage({ directory: folderOf(id), doors: failingOnce(fault, id) }),
+    const { leader, nodes: all } = await nodes.bootstrap(ids, (id) => ({
+      storage: fileStorage({ directory: folderOf(id), platform: failingOnce(fault, id) }),
     }));
     await leader.propose(1);
     const n2 = all.find(({ id }) => id === 'n2');
@@ -214,7 +216,7 @@ describe('a running replica', () => {
     await eventually(() => truth(n2.status().appliedIndex === leader.status().appliedIndex));
     const { incarnation } = n2.status();
     const stopped = next(n2, 'stopped');
-    await lose('n2');
+    await loseHardState('n2');
     fault.isDue = true;
     await leader.propose(1).catch(() => {});
     expect((await stopped).error).toMatchObject({
@@ -236,11 +238,11 @@ describe('a running replica', () => {
 });
 
 /** Returns a storage platform on which the next write of n2 fails once `fault.isDue` is set. */
-function failingOnce(fault: { isDue: boolean }, id: string): StorageDoors {
-  const doors = nodeStorageDoors();
-  if (id !== 'n2') return doors;
+function failingOnce(fault: { isDue: boolean }, id: string): StoragePlatform {
+  const platform = nodeStoragePlatform();
+  if (id !== 'n2') return platform;
   const open: Disk['open'] = async (path, options) => {
-    const file = await doors.disk.open(path, options);
+    const file = await platform.disk.open(path, options);
     const write = file.write.bind(file);
     file.write = (offset, data) => {
       if (!fault.isDue) return write(offset, data);
@@ -249,7 +251,7 @@ function failingOnce(fault: { isDue: boolean }, id: string): StorageDoors {
     };
     return file;
   };
-  return { ...doors, disk: { ...doors.disk, open } };
+  return { ...platform, disk: { ...platform.disk, open } };
 }
 
 describe('a replica that lost its durable state and has no peer to recover from', () => {
@@ -257,10 +259,10 @@ describe('a replica that lost its durable state and has no peer to recover from'
     ['its bootstrap list names only itself', { members: [{ id: 'n1', address: 'n1' }] }],
     ['its bootstrap list names other members', { members }],
   ])('is refused and left unchanged as the only voter, when %s', async (_what, bootstrap) => {
-    const { leader } = await nodes.found(['n1'], () => ({ storage: storageOf('n1') }));
+    const { leader } = await nodes.bootstrap(['n1'], () => ({ storage: storageOf('n1') }));
     await leader.propose(1);
     await nodes.close();
-    await lose('n1');
+    await loseHardState('n1');
     const before = await fileDigests('n1');
     for (let attempt = 0; attempt < 2; attempt += 1) {
       const opening = nodes.open({ id: 'n1', storage: storageOf('n1'), bootstrap });
@@ -274,7 +276,7 @@ describe('a replica that lost its durable state and has no peer to recover from'
 
   it('is refused and left unchanged if its options name no member that could readmit it', async () => {
     await stopped();
-    await lose('n2');
+    await loseHardState('n2');
     const before = await fileDigests('n2');
     const opening = nodes.open({ id: 'n2', storage: storageOf('n2') });
     await expect(opening).rejects.toMatchObject({

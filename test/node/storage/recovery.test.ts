@@ -24,7 +24,7 @@ it.each([
 ])(
   'a cluster recovered %s keeps working, and admits a new member that receives all its data',
   async (_what, snapshots) => {
-    const { leader, nodes: old } = await nodes.found(['n1', 'n2', 'n3'], (id) => {
+    const { leader, nodes: old } = await nodes.bootstrap(['n1', 'n2', 'n3'], (id) => {
       return { snapshots, storage: fileStorage({ directory: join(directory, id) }) };
     });
     // Put configuration entries of the old cluster among the commands, both before and after the snapshot.
@@ -72,7 +72,7 @@ it.each([
 );
 
 it('a session continues in a recovered or restored cluster, as far as that cluster has its history', async () => {
-  const { leader, nodes: old } = await nodes.found(['n1', 'n2', 'n3'], (id) => {
+  const { leader, nodes: old } = await nodes.bootstrap(['n1', 'n2', 'n3'], (id) => {
     return { storage: fileStorage({ directory: join(directory, id) }) };
   });
   const session = await leader.session();

@@ -44,21 +44,21 @@ function sourceOver(log: Pick<LogStorage, 'read' | 'termAt'>, bytesMax = 1_000_0
   const state = { log: { floorIndex: 0 } };
   const answers: RepairAnswer[] = [];
   const failures: unknown[] = [];
-  let told: () => void = () => {};
+  let notify: () => void = () => {};
   const source = new RepairSource(log, state, bytesMax, {
     send: (to, answer) => {
       expect(to).toBe(peer);
       answers.push(answer);
-      told();
+      notify();
     },
     storageFailed: (error) => {
       failures.push(error);
-      told();
+      notify();
     },
   });
   const ask = async (asked: RepairRequest): Promise<RepairAnswer | undefined> => {
     const done = new Promise<void>((resolve) => {
-      told = resolve;
+      notify = resolve;
     });
     source.receive(peer, asked);
     await done;
@@ -105,9 +105,9 @@ describe('entries requested from RepairSource', () => {
   });
 
   it('stay within the byte limit whether large entries come before or after small ones', async () => {
-    for (const weigh of [(i: number) => (i < 90 ? 5_000 : 1), (i: number) => (i < 90 ? 1 : 5_000)]) {
+    for (const sizeOf of [(i: number) => (i < 90 ? 5_000 : 1), (i: number) => (i < 90 ? 1 : 5_000)]) {
       const { log: uneven } = await logWith(
-        entries.map(({ index, term }) => command(index, term, weigh(index))),
+        entries.map(({ index, term }) => command(index, term, sizeOf(index))),
       );
       const bytesMax = 12_000;
       const answer = await sourceOver(uneven).ask(request(1, 99, { bytesMax }));
@@ -238,16 +238,16 @@ describe('a peer that requests a repair', () => {
       send: ({ id }, answer) => sent.push(`${id} ${answer.requestId.sequence}`),
       storageFailed: () => sent.push('failed'),
     });
-    const asks = (id: string, at: number): void =>
+    const sendRequest = (id: string, at: number): void =>
       source.receive({ ...peer, id }, request(40, 70, { requestId: { boot: 1, sequence: at } }));
-    for (let i = 1; i <= 10; i += 1) asks(`p${i}`, i);
-    asks('p1', 11);
-    asks('p1', 12);
+    for (let i = 1; i <= 10; i += 1) sendRequest(`p${i}`, i);
+    sendRequest('p1', 11);
+    sendRequest('p1', 12);
     expect(waiting).toHaveLength(8);
     for (let settled = 0; settled < 8; settled += 1) waiting[settled]?.();
     await new Promise((resolve) => setImmediate(resolve));
     expect(sent).toEqual(span(1, 8).map((i) => `p${i} ${i}`));
-    asks('p1', 13);
+    sendRequest('p1', 13);
     expect(waiting).toHaveLength(9);
     source.stop();
     waiting[8]?.();

@@ -35,13 +35,13 @@ async function damagedLog(...lost: { from: number; to: number }[]): Promise<LogS
   return (await storage.open({ id: 'n1' })).openLog('default');
 }
 
-function gives({ requestId }: RepairRequest, given: readonly Entry[]): RepairAnswer {
+function answerWith({ requestId }: RepairRequest, given: readonly Entry[]): RepairAnswer {
   return { kind: 'RepairAnswer', requestId, held: true, entries: given };
 }
 
-class Repairing {
+class RepairerHarness {
   readonly clock = new ManualClock();
-  readonly told: string[] = [];
+  readonly calls: string[] = [];
   readonly state = {
     repairing: true,
     leader: null as { id: string; incarnation: string } | null,
@@ -50,36 +50,36 @@ class Repairing {
     stall: { ...noStall },
   };
   peers = ['n2', 'n3'];
-  whole: RecoveredLog | null = null;
+  recoveredLog: RecoveredLog | null = null;
   readonly repairer: Repairer;
   #asked: { readonly to: string; readonly request: RepairRequest }[] = [];
 
   constructor(log: Pick<LogStorage, 'recovered' | 'repair' | 'termAt'>) {
-    const { clock, state, told } = this;
+    const { clock, state, calls } = this;
     this.repairer = new Repairer(
       { self, log, state, clock, random, peers: () => this.peers },
       {
         send: (to, request) => {
           this.#asked.push({ to, request });
-          told.push(
+          calls.push(
             `ask ${to} ${request.from}..${request.to} at ${request.anchor.index}/${request.anchor.term}`,
           );
         },
-        gained: (from, count) => told.push(`${count} of ${from}`),
-        repaired: (whole) => {
-          this.whole = whole;
-          told.push('repaired');
+        entriesRepaired: (from, count) => calls.push(`${count} of ${from}`),
+        repaired: (recoveredLog) => {
+          this.recoveredLog = recoveredLog;
+          calls.push('repaired');
         },
-        abandoned: () => told.push('abandoned'),
-        storageFailed: (error) => told.push(`failed: ${(error as Error).message}`),
+        abandoned: () => calls.push('abandoned'),
+        storageFailed: (error) => calls.push(`failed: ${(error as Error).message}`),
       },
     );
     this.repairer.start();
   }
 
   /** Returns and clears the calls recorded so far. */
-  news(): string[] {
-    return this.told.splice(0);
+  takeCalls(): string[] {
+    return this.calls.splice(0);
   }
 
   /** Returns the latest request, or the one `back` requests before it. */
@@ -92,7 +92,7 @@ class Repairing {
   /** Answers the latest request, or the one `back` requests before it, with these entries. */
   async give(given: readonly Entry[], back = 0): Promise<void> {
     const { to, request } = this.asked(back);
-    this.repairer.onAnswer(to, gives(request, given));
+    this.repairer.onAnswer(to, answerWith(request, given));
     await settled();
   }
 
@@ -106,26 +106,26 @@ const settled = (): Promise<void> => new Promise((resolve) => setImmediate(resol
 const span = (from: number, to: number): Entry[] => entries.slice(from - 1, to);
 
 let log: LogStorage;
-let r: Repairing;
+let r: RepairerHarness;
 beforeEach(async () => {
   log = await damagedLog({ from: 10, to: 15 });
-  r = new Repairing(log);
+  r = new RepairerHarness(log);
 });
 
 describe('a hole in the log', () => {
   it('is filled backwards from one peer, with a new anchor for each request', async () => {
-    expect(r.news()).toEqual(['ask n2 10..15 at 16/1']);
+    expect(r.takeCalls()).toEqual(['ask n2 10..15 at 16/1']);
     expect(r.asked().request).toMatchObject({
       requestId: { boot: 2, sequence: 1 },
       bytesMax: defaultRaftOptions.messageBytesMax,
     });
     await r.give(span(13, 15));
-    expect(r.news()).toEqual(['3 of n2', 'ask n2 10..12 at 13/1']);
+    expect(r.takeCalls()).toEqual(['3 of n2', 'ask n2 10..12 at 13/1']);
     expect(r.repairer.holes).toEqual([{ from: 10, to: 12, anchor: { index: 13, term: 1 } }]);
     await r.give(span(10, 12));
-    expect(r.news()).toEqual(['3 of n2', 'repaired']);
+    expect(r.takeCalls()).toEqual(['3 of n2', 'repaired']);
     expect([r.repairer.holes, r.clock.timersSet]).toEqual([[], 0]);
-    expect(r.whole).toMatchObject({
+    expect(r.recoveredLog).toMatchObject({
       lastIndex: 30,
       damage: null,
       runs: [
@@ -137,11 +137,11 @@ describe('a hole in the log', () => {
   });
 
   it('is filled after later holes, including holes at the start and the end of the log', async () => {
-    r = new Repairing(await damagedLog({ from: 1, to: 2 }, { from: 10, to: 15 }, { from: 30, to: 30 }));
+    r = new RepairerHarness(await damagedLog({ from: 1, to: 2 }, { from: 10, to: 15 }, { from: 30, to: 30 }));
     await r.give(span(30, 30));
     await r.give(span(10, 15));
     await r.give(span(1, 2));
-    expect(r.news()).toEqual([
+    expect(r.takeCalls()).toEqual([
       'ask n2 30..30 at 30/2',
       '1 of n2',
       'ask n2 10..15 at 16/1',
@@ -157,7 +157,7 @@ describe('a hole in the log', () => {
     r.refuse('compacted');
     expect(r.repairer.failures).toEqual(new Map([['n2', 'compacted']]));
     await r.give(span(10, 12));
-    expect(r.news()).toEqual([
+    expect(r.takeCalls()).toEqual([
       'ask n2 10..15 at 16/1',
       '3 of n2',
       'ask n2 10..12 at 13/1',
@@ -168,8 +168,8 @@ describe('a hole in the log', () => {
   });
 
   it('is not searched for in an intact log, which sends no requests', async () => {
-    r = new Repairing(await damagedLog());
-    expect([r.news(), r.clock.timersSet]).toEqual([[], 0]);
+    r = new RepairerHarness(await damagedLog());
+    expect([r.takeCalls(), r.clock.timersSet]).toEqual([[], 0]);
   });
 });
 
@@ -179,35 +179,35 @@ describe('a repair on a nearly full disk', () => {
   it('requests no more than the spare bytes until there is space again', async () => {
     r.state.stall = { ...noStall, diskNearlyFull: true, spareBytes: three };
     r.clock.advance(timeoutMs);
-    expect(r.news()).toEqual(['ask n2 10..15 at 16/1', 'ask n3 10..15 at 16/1']);
+    expect(r.takeCalls()).toEqual(['ask n2 10..15 at 16/1', 'ask n3 10..15 at 16/1']);
     expect(r.asked().request.bytesMax).toBe(three);
     await r.give(span(13, 15));
     r.clock.advance(10 * electionTimeoutMaxMs);
-    expect(r.news()).toEqual(['3 of n3']);
+    expect(r.takeCalls()).toEqual(['3 of n3']);
     r.state.stall = { ...noStall };
     r.clock.advance(timeoutMs);
-    expect(r.news()).toEqual(['ask n3 10..12 at 13/1']);
+    expect(r.takeCalls()).toEqual(['ask n3 10..12 at 13/1']);
     await r.give(span(10, 12));
-    expect(r.news()).toEqual(['3 of n3', 'repaired']);
+    expect(r.takeCalls()).toEqual(['3 of n3', 'repaired']);
   });
 
   it('does not write entries that were requested before the disk filled up', async () => {
     r.state.stall = { ...noStall, diskNearlyFull: true, spareBytes: 0 };
     await r.give(span(10, 15));
-    expect(r.news()).toEqual(['ask n2 10..15 at 16/1']);
+    expect(r.takeCalls()).toEqual(['ask n2 10..15 at 16/1']);
     expect(r.repairer.holes).toHaveLength(1);
     r.state.stall = { ...noStall };
     r.clock.advance(timeoutMs);
-    expect(r.news()).toEqual(['ask n2 10..15 at 16/1']);
+    expect(r.takeCalls()).toEqual(['ask n2 10..15 at 16/1']);
   });
 });
 
 describe('the repairer moves on to the next peer', () => {
   it('when a peer does not respond within an election timeout', () => {
     r.clock.advance(timeoutMs - 1);
-    expect(r.news()).toEqual(['ask n2 10..15 at 16/1']);
+    expect(r.takeCalls()).toEqual(['ask n2 10..15 at 16/1']);
     r.clock.advance(1);
-    expect(r.news()).toEqual(['ask n3 10..15 at 16/1']);
+    expect(r.takeCalls()).toEqual(['ask n3 10..15 at 16/1']);
     expect(r.repairer.failures).toEqual(new Map([['n2', 'no-answer']]));
   });
 
@@ -224,87 +224,87 @@ describe('the repairer moves on to the next peer', () => {
         { kind: 'noop', index: 15, term: 0 },
       ],
     ],
-  ])('when a peer returns %s, and writes none of it', async (_what, lie) => {
-    await r.give(lie);
-    expect(r.news()).toEqual(['ask n2 10..15 at 16/1', 'ask n3 10..15 at 16/1']);
+  ])('when a peer returns %s, and writes none of it', async (_what, invalid) => {
+    await r.give(invalid);
+    expect(r.takeCalls()).toEqual(['ask n2 10..15 at 16/1', 'ask n3 10..15 at 16/1']);
     expect(r.repairer.failures).toEqual(new Map([['n2', 'wrong-answer']]));
     await r.give(span(10, 15));
-    expect(r.news()).toEqual(['6 of n3', 'repaired']);
+    expect(r.takeCalls()).toEqual(['6 of n3', 'repaired']);
     expect(r.repairer.failures).toEqual(new Map([['n2', 'wrong-answer']]));
   });
 
   it('when a peer returns the last entry of the log with a different term', async () => {
-    r = new Repairing(await damagedLog({ from: 28, to: 30 }));
+    r = new RepairerHarness(await damagedLog({ from: 28, to: 30 }));
     await r.give([{ kind: 'noop', index: 30, term: 1 }]);
-    expect(r.news()).toEqual(['ask n2 28..30 at 30/2', 'ask n3 28..30 at 30/2']);
+    expect(r.takeCalls()).toEqual(['ask n2 28..30 at 30/2', 'ask n3 28..30 at 30/2']);
     await r.give(span(28, 30));
-    expect(r.news()).toEqual(['3 of n3', 'repaired']);
+    expect(r.takeCalls()).toEqual(['3 of n3', 'repaired']);
   });
 
   it('in repeated rounds until one has the entries, pausing after each round', async () => {
     for (let round = 0; round < 3; round += 1) {
-      expect(r.news()).toEqual(['ask n2 10..15 at 16/1']);
+      expect(r.takeCalls()).toEqual(['ask n2 10..15 at 16/1']);
       r.refuse();
-      expect(r.news()).toEqual(['ask n3 10..15 at 16/1']);
+      expect(r.takeCalls()).toEqual(['ask n3 10..15 at 16/1']);
       r.clock.advance(timeoutMs);
-      expect(r.news()).toEqual([]);
+      expect(r.takeCalls()).toEqual([]);
       r.clock.advance(timeoutMs - 1);
-      expect(r.news()).toEqual([]);
+      expect(r.takeCalls()).toEqual([]);
       r.clock.advance(1);
     }
     await r.give(span(10, 15));
-    expect(r.news()).toEqual(['ask n2 10..15 at 16/1', '6 of n2', 'repaired']);
+    expect(r.takeCalls()).toEqual(['ask n2 10..15 at 16/1', '6 of n2', 'repaired']);
   });
 
   it('from an up-to-date peer list at the start of each round', () => {
     r.peers = [];
     r.refuse();
     r.refuse();
-    r.news();
+    r.takeCalls();
     r.clock.advance(electionTimeoutMaxMs);
-    expect(r.news()).toEqual([]);
+    expect(r.takeCalls()).toEqual([]);
     r.peers = ['n4'];
     r.clock.advance(electionTimeoutMaxMs);
-    expect(r.news()).toEqual(['ask n4 10..15 at 16/1']);
+    expect(r.takeCalls()).toEqual(['ask n4 10..15 at 16/1']);
   });
 });
 
 describe('a repair response', () => {
   it('is accepted after its request has timed out', async () => {
     r.clock.advance(timeoutMs);
-    expect(r.news()).toEqual(['ask n2 10..15 at 16/1', 'ask n3 10..15 at 16/1']);
+    expect(r.takeCalls()).toEqual(['ask n2 10..15 at 16/1', 'ask n3 10..15 at 16/1']);
     await r.give(span(10, 15), 1);
-    expect(r.news()).toEqual(['6 of n2', 'repaired']);
+    expect(r.takeCalls()).toEqual(['6 of n2', 'repaired']);
   });
 
   it('is accepted from an earlier round', async () => {
     for (let wait = 0; wait < 3; wait += 1) r.clock.advance(timeoutMs);
-    expect(r.news().map((line) => line.slice(0, 6))).toEqual(['ask n2', 'ask n3', 'ask n2']);
+    expect(r.takeCalls().map((line) => line.slice(0, 6))).toEqual(['ask n2', 'ask n3', 'ask n2']);
     await r.give(span(10, 15), 2);
-    expect(r.news()).toEqual(['6 of n2', 'repaired']);
+    expect(r.takeCalls()).toEqual(['6 of n2', 'repaired']);
   });
 
   it('is ignored if it is for an outdated range, another boot or request, or from another peer', async () => {
     const { to, request } = r.asked();
-    const answer = gives(request, span(10, 15));
+    const answer = answerWith(request, span(10, 15));
     r.repairer.onAnswer('n3', answer);
     r.repairer.onAnswer(to, { ...answer, requestId: { boot: 1, sequence: 1 } });
     r.repairer.onAnswer(to, { ...answer, requestId: { boot: 2, sequence: 2 } });
     await settled();
-    expect(r.news()).toEqual(['ask n2 10..15 at 16/1']);
+    expect(r.takeCalls()).toEqual(['ask n2 10..15 at 16/1']);
     await r.give(span(14, 15));
     r.repairer.onAnswer(to, answer);
     await settled();
-    expect(r.news()).toEqual(['2 of n2', 'ask n2 10..13 at 14/1']);
+    expect(r.takeCalls()).toEqual(['2 of n2', 'ask n2 10..13 at 14/1']);
   });
 
   it('is written only once if it arrives twice', async () => {
     const { to, request } = r.asked();
-    const answer = gives(request, span(10, 15));
+    const answer = answerWith(request, span(10, 15));
     r.repairer.onAnswer(to, answer);
     r.repairer.onAnswer(to, answer);
     await settled();
-    expect(r.news()).toEqual(['ask n2 10..15 at 16/1', '6 of n2', 'repaired']);
+    expect(r.takeCalls()).toEqual(['ask n2 10..15 at 16/1', '6 of n2', 'repaired']);
   });
 });
 
@@ -312,47 +312,47 @@ describe('leaving missing entries to replication from the leader', () => {
   it('happens once the leader reports that it lacks them and every other peer has been asked', () => {
     r.state.leader = { id: 'n2', incarnation: 'i' };
     r.refuse('compacted');
-    expect(r.news()).toEqual(['ask n2 10..15 at 16/1', 'ask n3 10..15 at 16/1']);
+    expect(r.takeCalls()).toEqual(['ask n2 10..15 at 16/1', 'ask n3 10..15 at 16/1']);
     r.refuse('compacted');
-    expect([r.news(), r.clock.timersSet]).toEqual([['abandoned'], 0]);
+    expect([r.takeCalls(), r.clock.timersSet]).toEqual([['abandoned'], 0]);
     r.clock.advance(60_000);
-    expect(r.news()).toEqual([]);
+    expect(r.takeCalls()).toEqual([]);
   });
 
   it('does not wait indefinitely for peers that are down', () => {
     r.state.leader = { id: 'n2', incarnation: 'i' };
     r.refuse();
     r.clock.advance(timeoutMs);
-    expect(r.news()).toEqual(['ask n2 10..15 at 16/1', 'ask n3 10..15 at 16/1', 'abandoned']);
+    expect(r.takeCalls()).toEqual(['ask n2 10..15 at 16/1', 'ask n3 10..15 at 16/1', 'abandoned']);
   });
 
   it('waits for the leader to respond, and then happens at once', () => {
     r.state.leader = { id: 'n2', incarnation: 'i' };
     r.clock.advance(timeoutMs);
     r.refuse();
-    expect(r.news()).toEqual(['ask n2 10..15 at 16/1', 'ask n3 10..15 at 16/1']);
+    expect(r.takeCalls()).toEqual(['ask n2 10..15 at 16/1', 'ask n3 10..15 at 16/1']);
     r.refuse('compacted', 1);
-    expect(r.news()).toEqual(['abandoned']);
+    expect(r.takeCalls()).toEqual(['abandoned']);
   });
 
   it('needs a known leader, and one that appears is asked in the next round', () => {
     r.refuse();
     r.refuse();
     r.state.leader = { id: 'n3', incarnation: 'i' };
-    expect(r.news()).toEqual(['ask n2 10..15 at 16/1', 'ask n3 10..15 at 16/1']);
+    expect(r.takeCalls()).toEqual(['ask n2 10..15 at 16/1', 'ask n3 10..15 at 16/1']);
     r.clock.advance(timeoutMs);
     r.refuse();
     r.refuse();
-    expect(r.news()).toEqual(['ask n2 10..15 at 16/1', 'ask n3 10..15 at 16/1', 'abandoned']);
+    expect(r.takeCalls()).toEqual(['ask n2 10..15 at 16/1', 'ask n3 10..15 at 16/1', 'abandoned']);
   });
 
   it('does not happen if the leader returns invalid entries, so it is asked again', async () => {
     r.state.leader = { id: 'n2', incarnation: 'i' };
     await r.give([]);
     r.refuse();
-    expect(r.news()).toEqual(['ask n2 10..15 at 16/1', 'ask n3 10..15 at 16/1']);
+    expect(r.takeCalls()).toEqual(['ask n2 10..15 at 16/1', 'ask n3 10..15 at 16/1']);
     r.clock.advance(timeoutMs);
-    expect(r.news()).toEqual(['ask n2 10..15 at 16/1']);
+    expect(r.takeCalls()).toEqual(['ask n2 10..15 at 16/1']);
   });
 
   it('also happens after part of the hole has been filled', async () => {
@@ -360,7 +360,7 @@ describe('leaving missing entries to replication from the leader', () => {
     await r.give(span(14, 15));
     r.refuse('compacted');
     r.refuse('compacted');
-    expect(r.news().at(-1)).toBe('abandoned');
+    expect(r.takeCalls().at(-1)).toBe('abandoned');
   });
 });
 
@@ -368,7 +368,7 @@ describe('a repair ends', () => {
   it('on stop(), ignoring the response to a pending request', async () => {
     r.repairer.stop();
     await r.give(span(10, 15));
-    expect([r.news(), r.clock.timersSet]).toEqual([['ask n2 10..15 at 16/1'], 0]);
+    expect([r.takeCalls(), r.clock.timersSet]).toEqual([['ask n2 10..15 at 16/1'], 0]);
     expect(log.termAt(12)).toBeNull();
   });
 
@@ -376,13 +376,13 @@ describe('a repair ends', () => {
     const given = r.give(span(10, 15));
     r.repairer.stop();
     await given;
-    expect([r.news(), r.whole]).toEqual([['ask n2 10..15 at 16/1'], null]);
+    expect([r.takeCalls(), r.recoveredLog]).toEqual([['ask n2 10..15 at 16/1'], null]);
   });
 
   it('when the core no longer waits for it', async () => {
     r.state.repairing = false;
     await r.give(span(10, 15));
-    expect([r.news(), r.clock.timersSet]).toEqual([['ask n2 10..15 at 16/1'], 0]);
+    expect([r.takeCalls(), r.clock.timersSet]).toEqual([['ask n2 10..15 at 16/1'], 0]);
     expect(log.termAt(12)).toBeNull();
   });
 
@@ -393,7 +393,7 @@ describe('a repair ends', () => {
       entries: [{ kind: 'noop', index: 8, term: 2 }],
     });
     await r.give(span(10, 15));
-    expect([r.news(), r.clock.timersSet, r.whole]).toEqual([['ask n2 10..15 at 16/1'], 0, null]);
+    expect([r.takeCalls(), r.clock.timersSet, r.recoveredLog]).toEqual([['ask n2 10..15 at 16/1'], 0, null]);
   });
 
   it('with a storage failure if a write fails', async () => {
@@ -402,10 +402,10 @@ describe('a repair ends', () => {
       termAt: () => 1,
       repair: () => Promise.reject(new StorageFailed('the disk is gone')),
     };
-    r = new Repairing(broken);
+    r = new RepairerHarness(broken);
     await r.give(span(10, 15));
-    expect(r.news()).toEqual(['ask n2 10..15 at 16/1', 'failed: the disk is gone']);
+    expect(r.takeCalls()).toEqual(['ask n2 10..15 at 16/1', 'failed: the disk is gone']);
     r.clock.advance(60_000);
-    expect(r.news()).toEqual([]);
+    expect(r.takeCalls()).toEqual([]);
   });
 });

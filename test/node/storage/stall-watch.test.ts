@@ -4,64 +4,64 @@ import { ManualClock } from '../manual-clock.ts';
 
 function setUp() {
   const clock = new ManualClock();
-  const seen: string[] = [];
+  const events: string[] = [];
   const applied = { index: 0 };
   const watch = new StallWatch(clock, { storageStallMs: 100, applyStallMs: 1000 }, () => applied.index, {
-    stalled: (what, forMs) => seen.push(`${what} for ${forMs}`),
-    answered: (what) => seen.push(`${what} resumed`),
+    stalled: (component, forMs) => events.push(`${component} for ${forMs}`),
+    resumed: (component) => events.push(`${component} resumed`),
   });
   const pass = (ms: number): void => {
     clock.advance(ms);
     clock.endTurn();
   };
-  return { clock, seen, applied, watch, pass };
+  return { clock, seen: events, applied, watch, pass };
 }
 
 describe('a write watched by StallWatch', () => {
   it('is reported as stalled at the time limit, and as resumed when it ends', () => {
-    const { watch, seen, pass } = setUp();
+    const { watch, seen: events, pass } = setUp();
     watch.writeBegun();
     pass(99);
-    expect(seen).toEqual([]);
+    expect(events).toEqual([]);
     pass(1);
-    expect(seen).toEqual(['storage for 100']);
+    expect(events).toEqual(['storage for 100']);
     pass(500);
-    expect(seen).toHaveLength(1);
+    expect(events).toHaveLength(1);
     watch.writeEnded();
-    expect(seen).toEqual(['storage for 100', 'storage resumed']);
+    expect(events).toEqual(['storage for 100', 'storage resumed']);
   });
 
   it('that is queued behind another is timed from the last completed write', () => {
-    const { watch, seen, pass } = setUp();
+    const { watch, seen: events, pass } = setUp();
     watch.writeBegun();
     pass(60);
     watch.writeBegun();
     pass(30);
     watch.writeEnded();
     pass(90);
-    expect(seen).toEqual([]);
+    expect(events).toEqual([]);
     pass(10);
     // The second write was submitted 130 ms ago, 30 ms before the first one completed.
-    expect(seen).toEqual(['storage for 100']);
+    expect(events).toEqual(['storage for 100']);
   });
 
   it('is not reported if it completes in the same event-loop turn in which the timer fires', () => {
-    const { clock, watch, seen } = setUp();
+    const { clock, watch, seen: events } = setUp();
     watch.writeBegun();
     // The process was paused, so the timer and the completion are both due.
     clock.advance(5000);
     watch.writeEnded();
     clock.endTurn();
-    expect(seen).toEqual([]);
+    expect(events).toEqual([]);
   });
 
   it('is no longer watched after stop()', () => {
-    const { clock, watch, seen, pass } = setUp();
+    const { clock, watch, seen: events, pass } = setUp();
     watch.writeBegun();
     pass(100);
     watch.stop();
     pass(1000);
-    expect(seen).toEqual(['storage for 100']);
+    expect(events).toEqual(['storage for 100']);
     expect(clock.timersSet).toBe(0);
   });
 
@@ -79,20 +79,20 @@ describe('a write watched by StallWatch', () => {
 
 describe('commands watched by StallWatch', () => {
   it('are reported as stalled only if none finishes within the time limit', () => {
-    const { watch, seen, applied, pass } = setUp();
+    const { watch, seen: events, applied, pass } = setUp();
     watch.applyBegun();
     for (let i = 1; i <= 5; i += 1) {
       pass(900);
       applied.index = i;
     }
     pass(1000);
-    expect(seen).toEqual([]);
+    expect(events).toEqual([]);
     pass(1000);
-    expect(seen).toEqual(['state-machine for 1000']);
+    expect(events).toEqual(['state-machine for 1000']);
     applied.index = 6;
     pass(1000);
-    expect(seen).toEqual(['state-machine for 1000', 'state-machine resumed']);
+    expect(events).toEqual(['state-machine for 1000', 'state-machine resumed']);
     watch.applyEnded();
-    expect(seen).toHaveLength(2);
+    expect(events).toHaveLength(2);
   });
 });

@@ -12,7 +12,7 @@ const requestVote = (term: number) =>
     lastLogTerm: term - 1,
     leadershipTransfer: false,
   }) as const;
-const answer = (round: number, term = 2): HeartbeatResponse => ({
+const heartbeatResponse = (round: number, term = 2): HeartbeatResponse => ({
   kind: 'HeartbeatResponse',
   term,
   round,
@@ -26,51 +26,51 @@ describe('vote hold-off after contact with a leader (dissertation 4.2.3)', () =>
   test('a follower ignores RequestVote and its term for the minimum election timeout after a heartbeat', () => {
     const n1 = new Single();
     n1.now = 700;
-    n1.hear('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null }).said();
+    n1.receive('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null }).takeSent();
     n1.now = 1199;
-    n1.hear('n3', requestVote(5));
-    expect(n1.said()).toEqual([]);
+    n1.receive('n3', requestVote(5));
+    expect(n1.takeSent()).toEqual([]);
     expect(n1.state.hardState.term).toBe(1);
     expect(n1.state.drops).toEqual({ 'promised-to-leader': 1 });
     n1.now = 1200;
-    n1.hear('n3', requestVote(5)).persistAll();
-    expect(n1.said()).toEqual([{ kind: 'VoteResponse', term: 5, granted: true }]);
+    n1.receive('n3', requestVote(5)).persistAll();
+    expect(n1.takeSent()).toEqual([{ kind: 'VoteResponse', term: 5, granted: true }]);
   });
 
   test('the hold-off continues even if another message reveals a higher term', () => {
     const n1 = new Single();
     n1.now = 700;
-    n1.hear('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null });
-    n1.hear('n3', { kind: 'VoteResponse', term: 4, granted: false });
+    n1.receive('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null });
+    n1.receive('n3', { kind: 'VoteResponse', term: 4, granted: false });
     expect(n1.state.hardState.term).toBe(4);
     expect(n1.state.leader).toBe(null);
-    n1.hear('n3', requestVote(5));
+    n1.receive('n3', requestVote(5));
     expect(n1.state.hardState.term).toBe(4);
     expect(n1.state.drops['promised-to-leader']).toBe(1);
   });
 
   test('a leader ignores the higher term in a RequestVote from a non-member', () => {
     const n1 = new Single().lead();
-    n1.hear('n9', requestVote(50));
+    n1.receive('n9', requestVote(50));
     expect(n1.state.role).toBe('leader');
     expect(n1.state.hardState.term).toBe(2);
   });
 
   test('a heartbeat response reports the remaining hold-off time in promiseMs', () => {
     const n1 = new Single();
-    n1.hear('n2', { kind: 'Heartbeat', term: 2, round: 1, leaderCommit: 0, freshness: null });
+    n1.receive('n2', { kind: 'Heartbeat', term: 2, round: 1, leaderCommit: 0, freshness: null });
     n1.now = 120;
     n1.persistAll();
-    expect(n1.said()).toMatchObject([{ kind: 'HeartbeatResponse', round: 1, promiseMs: 380 }]);
+    expect(n1.takeSent()).toMatchObject([{ kind: 'HeartbeatResponse', round: 1, promiseMs: 380 }]);
   });
 
   test('without CheckQuorum there is no hold-off, and the follower votes in the higher term', () => {
     const n1 = new Single({ options: { checkQuorum: false } });
     n1.now = 700;
-    n1.hear('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null });
-    expect(n1.said()).toMatchObject([{ kind: 'HeartbeatResponse', promiseMs: 0 }]);
-    n1.hear('n3', requestVote(5)).persistAll();
-    expect(n1.said()).toEqual([{ kind: 'VoteResponse', term: 5, granted: true }]);
+    n1.receive('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null });
+    expect(n1.takeSent()).toMatchObject([{ kind: 'HeartbeatResponse', promiseMs: 0 }]);
+    n1.receive('n3', requestVote(5)).persistAll();
+    expect(n1.takeSent()).toEqual([{ kind: 'VoteResponse', term: 5, granted: true }]);
   });
 });
 
@@ -78,14 +78,14 @@ describe('vote hold-off after startup', () => {
   test("a replica grants no vote or pre-vote, and ignores the request's term, for the minimum election timeout", () => {
     const n1 = new Single();
     n1.now = 499;
-    n1.hear('n2', requestVote(5));
-    expect(n1.said()).toEqual([]);
+    n1.receive('n2', requestVote(5));
+    expect(n1.takeSent()).toEqual([]);
     expect(n1.state.hardState.term).toBe(1);
-    n1.hear('n2', { kind: 'RequestPreVote', term: 5, lastLogIndex: 9, lastLogTerm: 4 });
-    expect(n1.said()).toEqual([{ kind: 'PreVoteResponse', term: 1, granted: false }]);
+    n1.receive('n2', { kind: 'RequestPreVote', term: 5, lastLogIndex: 9, lastLogTerm: 4 });
+    expect(n1.takeSent()).toEqual([{ kind: 'PreVoteResponse', term: 1, granted: false }]);
     n1.now = 500;
-    n1.hear('n2', requestVote(5)).persistAll();
-    expect(n1.said()).toEqual([{ kind: 'VoteResponse', term: 5, granted: true }]);
+    n1.receive('n2', requestVote(5)).persistAll();
+    expect(n1.takeSent()).toEqual([{ kind: 'VoteResponse', term: 5, granted: true }]);
   });
 
   test('a follower that restarts still refuses to vote against its leader', () => {
@@ -106,20 +106,20 @@ describe('vote hold-off after startup', () => {
 
   test('a replica in term 0 votes at once, because it has never followed a leader', () => {
     const n1 = new Single({ entries: [] });
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'RequestVote',
       term: 2,
       lastLogIndex: 1,
       lastLogTerm: 1,
       leadershipTransfer: false,
     }).persistAll();
-    expect(n1.said()).toEqual([{ kind: 'VoteResponse', term: 2, granted: true }]);
+    expect(n1.takeSent()).toEqual([{ kind: 'VoteResponse', term: 2, granted: true }]);
   });
 
   test('a replica follows and acknowledges a leader during the hold-off', () => {
     const n1 = new Single();
-    n1.hear('n2', { kind: 'Heartbeat', term: 3, round: 1, leaderCommit: 0, freshness: null }).persistAll();
-    expect(n1.said()).toMatchObject([{ kind: 'HeartbeatResponse', round: 1 }]);
+    n1.receive('n2', { kind: 'Heartbeat', term: 3, round: 1, leaderCommit: 0, freshness: null }).persistAll();
+    expect(n1.takeSent()).toMatchObject([{ kind: 'HeartbeatResponse', round: 1 }]);
   });
 });
 
@@ -130,7 +130,7 @@ describe('a leader without a quorum (dissertation 6.2)', () => {
     n1.at(elected + 100);
     const round = n1.state.lastRound;
     n1.now = elected + 190;
-    n1.hear('n2', answer(round));
+    n1.receive('n2', heartbeatResponse(round));
     expect(n1.state.quorumConfirmedAt).toBe(elected + 100);
     for (let time = 200; time < 600; time += 100) n1.at(elected + time);
     n1.at(elected + 599);
@@ -152,7 +152,7 @@ describe('a leader without a quorum (dissertation 6.2)', () => {
     const elected = n1.now;
     for (let time = 100; time < 500; time += 100) n1.at(elected + time);
     n1.now = elected + 490;
-    n1.hear('n2', answer(1));
+    n1.receive('n2', heartbeatResponse(1));
     expect(n1.state.quorumConfirmedAt).toBe(elected);
     n1.at(elected + 500);
     expect(n1.state.role).toBe('follower');
@@ -161,13 +161,13 @@ describe('a leader without a quorum (dissertation 6.2)', () => {
   test('does not count repeated responses from one follower as a quorum of five voters', () => {
     const n1 = new Single({ configuration: votersOf('n1', 'n2', 'n3', 'n4', 'n5') });
     n1.at(n1.core.deadline ?? 0);
-    for (const id of ['n2', 'n3']) n1.hear(id, { kind: 'PreVoteResponse', term: 2, granted: true });
+    for (const id of ['n2', 'n3']) n1.receive(id, { kind: 'PreVoteResponse', term: 2, granted: true });
     n1.persistAll();
-    for (const id of ['n2', 'n3']) n1.hear(id, { kind: 'VoteResponse', term: 2, granted: true });
+    for (const id of ['n2', 'n3']) n1.receive(id, { kind: 'VoteResponse', term: 2, granted: true });
     n1.persistAll();
     const elected = n1.now;
     for (let time = 100; time <= 500; time += 100) {
-      for (let again = 0; again < 3; again += 1) n1.hear('n2', answer(n1.state.lastRound));
+      for (let again = 0; again < 3; again += 1) n1.receive('n2', heartbeatResponse(n1.state.lastRound));
       n1.at(elected + time);
     }
     expect(n1.state.role).toBe('follower');
@@ -184,18 +184,18 @@ describe('a leader without a quorum (dissertation 6.2)', () => {
       const cluster = new Cluster(['n1', 'n2', 'n3'], { seed, options: { clockGapMs: 250 } });
       cluster.run(4000);
       const old = cluster.leaders[0]?.id ?? '';
-      const apart = ({ from, to }: Envelope) => from.id !== old && to.id !== old;
+      const isolatesOldLeader = ({ from, to }: Envelope) => from.id !== old && to.id !== old;
       let steppedDownAt = 0;
       let electedAt = 0;
-      const cutAt = cluster.now;
+      const partitionedAt = cluster.now;
       cluster.onStep = ({ id, core }) => {
         if (id === old && core?.state.role !== 'leader' && steppedDownAt === 0) steppedDownAt = cluster.now;
         if (id !== old && core?.state.role === 'leader' && electedAt === 0) electedAt = cluster.now;
       };
-      cluster.run(4000, apart);
+      cluster.run(4000, isolatesOldLeader);
       expect(steppedDownAt).toBeGreaterThan(0);
       expect(steppedDownAt).toBeLessThanOrEqual(electedAt);
-      expect(electedAt - cutAt).toBeLessThan(2000);
+      expect(electedAt - partitionedAt).toBeLessThan(2000);
     }
   });
 });

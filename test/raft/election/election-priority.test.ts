@@ -35,21 +35,21 @@ describe('election priority', () => {
     const cluster = withPriorities({ n3: 0 });
     cluster.elect('n1');
     cluster.run(300);
-    const startOf = (): number => cluster.core('n3').state.headStartMs;
-    expect(startOf()).toBe(1000);
+    const headStart = (): number => cluster.core('n3').state.headStartMs;
+    expect(headStart()).toBe(1000);
     cluster.pause('n1');
     cluster.pause('n2');
-    const seen = [startOf()];
+    const seen = [headStart()];
     for (let time = 0; time < 11; time += 1) {
-      cluster.fire('n3');
-      seen.push(startOf());
+      cluster.fireTimer('n3');
+      seen.push(headStart());
     }
     expect(seen).toEqual([1000, 500, 250, 125, 62, 31, 15, 7, 3, 1, 0, 0]);
     cluster.network = [];
     cluster.resume('n1');
     cluster.resume('n2');
     cluster.run(3000);
-    expect(startOf()).toBe(cluster.core('n3').state.role === 'leader' ? 0 : 1000);
+    expect(headStart()).toBe(cluster.core('n3').state.role === 'leader' ? 0 : 1000);
   });
 
   test('a leader that steps down is not re-elected before the other voters can campaign', () => {

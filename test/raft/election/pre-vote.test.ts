@@ -5,17 +5,18 @@ import { logOf, votersOf } from '../sample-log.ts';
 import { Single } from '../single.ts';
 
 const voters = votersOf('n1', 'n2', 'n3');
-const ask = (term: number) => ({ kind: 'RequestPreVote', term, lastLogIndex: 1, lastLogTerm: 1 }) as const;
+const requestPreVote = (term: number) =>
+  ({ kind: 'RequestPreVote', term, lastLogIndex: 1, lastLogTerm: 1 }) as const;
 
 describe('pre-vote (dissertation 9.6)', () => {
   test('a replica requests pre-votes for the next term without entering that term or writing to disk', () => {
     const n1 = new Single();
     n1.at(n1.core.deadline ?? 0);
     expect(n1.state.role).toBe('pre-candidate');
-    expect(n1.said()).toEqual([ask(2), ask(2)]);
+    expect(n1.takeSent()).toEqual([requestPreVote(2), requestPreVote(2)]);
     expect(n1.state.hardState.term).toBe(1);
     expect(n1.writes).toEqual([]);
-    n1.hear('n2', { kind: 'PreVoteResponse', term: 2, granted: true });
+    n1.receive('n2', { kind: 'PreVoteResponse', term: 2, granted: true });
     expect(n1.state.role).toBe('candidate');
     expect(n1.state.hardState.term).toBe(2);
   });
@@ -29,8 +30,8 @@ describe('pre-vote (dissertation 9.6)', () => {
     n1.core.tick(500);
     n1.drain();
     const before = structuredClone(n1.state);
-    n1.hear('n2', ask(2));
-    expect(n1.said()).toEqual([{ kind: 'PreVoteResponse', term: 2, granted: true }]);
+    n1.receive('n2', requestPreVote(2));
+    expect(n1.takeSent()).toEqual([{ kind: 'PreVoteResponse', term: 2, granted: true }]);
     expect({ ...structuredClone(n1.state), boots: before.boots }).toEqual(before);
   });
 
@@ -38,11 +39,11 @@ describe('pre-vote (dissertation 9.6)', () => {
     const n1 = new Single({ configuration: votersOf('n0', 'n1', 'n2') });
     n1.at(n1.core.deadline ?? 0);
     const again = n1.core.deadline;
-    n1.hear('n0', ask(2));
+    n1.receive('n0', requestPreVote(2));
     expect(n1.state.role).toBe('pre-candidate');
-    n1.hear('n2', ask(2));
+    n1.receive('n2', requestPreVote(2));
     expect(n1.state.role).toBe('follower');
-    n1.hear('n2', { kind: 'PreVoteResponse', term: 2, granted: true });
+    n1.receive('n2', { kind: 'PreVoteResponse', term: 2, granted: true });
     expect(n1.state.role).toBe('follower');
     expect(n1.core.deadline).toBe(again);
     n1.at(again ?? 0);
@@ -52,43 +53,43 @@ describe('pre-vote (dissertation 9.6)', () => {
   test('a pre-candidate does not yield to a non-voter', () => {
     const n1 = new Single();
     n1.at(n1.core.deadline ?? 0);
-    n1.hear('n9', ask(2));
+    n1.receive('n9', requestPreVote(2));
     expect(n1.state.role).toBe('pre-candidate');
   });
 
   test('the leader, and a follower in contact with it, refuse pre-votes', () => {
     const n1 = new Single();
     n1.now = 600;
-    n1.hear('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null }).said();
+    n1.receive('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null }).takeSent();
     n1.now = 1099;
-    n1.hear('n3', ask(2));
-    expect(n1.said()).toEqual([{ kind: 'PreVoteResponse', term: 1, granted: false }]);
+    n1.receive('n3', requestPreVote(2));
+    expect(n1.takeSent()).toEqual([{ kind: 'PreVoteResponse', term: 1, granted: false }]);
     n1.now = 1100;
-    n1.hear('n3', ask(2));
-    expect(n1.said()).toEqual([{ kind: 'PreVoteResponse', term: 2, granted: true }]);
+    n1.receive('n3', requestPreVote(2));
+    expect(n1.takeSent()).toEqual([{ kind: 'PreVoteResponse', term: 2, granted: true }]);
     const leader = new Single().lead();
-    leader.hear('n3', ask(3));
-    expect(leader.said()).toEqual([{ kind: 'PreVoteResponse', term: 2, granted: false }]);
+    leader.receive('n3', requestPreVote(3));
+    expect(leader.takeSent()).toEqual([{ kind: 'PreVoteResponse', term: 2, granted: false }]);
   });
 
   test('a pre-candidate with a stale term is refused and adopts the current term', () => {
     const n1 = new Single({ hardState: { term: 8, votedFor: null } });
     n1.now = 600;
-    n1.hear('n2', ask(8));
-    expect(n1.said()).toEqual([{ kind: 'PreVoteResponse', term: 8, granted: false }]);
-    const asker = new Single();
-    asker.at(asker.core.deadline ?? 0);
-    asker.hear('n2', { kind: 'PreVoteResponse', term: 8, granted: false });
-    expect(asker.state.role).toBe('follower');
-    expect(asker.state.hardState.term).toBe(8);
+    n1.receive('n2', requestPreVote(8));
+    expect(n1.takeSent()).toEqual([{ kind: 'PreVoteResponse', term: 8, granted: false }]);
+    const preCandidate = new Single();
+    preCandidate.at(preCandidate.core.deadline ?? 0);
+    preCandidate.receive('n2', { kind: 'PreVoteResponse', term: 8, granted: false });
+    expect(preCandidate.state.role).toBe('follower');
+    expect(preCandidate.state.hardState.term).toBe(8);
   });
 
   test('pre-vote responses for another term do not count', () => {
     const n1 = new Single();
     n1.at(n1.core.deadline ?? 0);
-    n1.hear('n2', { kind: 'PreVoteResponse', term: 7, granted: true });
-    n1.hear('n3', { kind: 'PreVoteResponse', term: 1, granted: true });
-    n1.hear('n2', { kind: 'PreVoteResponse', term: 0, granted: false });
+    n1.receive('n2', { kind: 'PreVoteResponse', term: 7, granted: true });
+    n1.receive('n3', { kind: 'PreVoteResponse', term: 1, granted: true });
+    n1.receive('n2', { kind: 'PreVoteResponse', term: 0, granted: false });
     expect(n1.state.role).toBe('pre-candidate');
     expect(n1.state.hardState.term).toBe(1);
     expect(n1.state.drops).toEqual({ 'stale-term': 3 });
@@ -98,10 +99,10 @@ describe('pre-vote (dissertation 9.6)', () => {
     const cluster = new Cluster(['n1', 'n2', 'n3'], { options: { clockGapMs: 250 } });
     cluster.run(3000);
     const leader = cluster.leaders[0];
-    const cut = cluster.replicas.find(({ id }) => id !== leader?.id)?.id ?? '';
+    const isolated = cluster.replicas.find(({ id }) => id !== leader?.id)?.id ?? '';
     const term = leader?.core?.state.hardState.term;
-    cluster.run(30_000, ({ from, to }: Envelope) => from.id !== cut && to.id !== cut);
-    expect(cluster.core(cut).state.hardState.term).toBe(term);
+    cluster.run(30_000, ({ from, to }: Envelope) => from.id !== isolated && to.id !== isolated);
+    expect(cluster.core(isolated).state.hardState.term).toBe(term);
     cluster.run(5000);
     expect(cluster.leaders.map(({ id }) => id)).toEqual([leader?.id]);
     expect(leader?.core?.state.hardState.term).toBe(term);

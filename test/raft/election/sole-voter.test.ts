@@ -11,7 +11,7 @@ import { memberOf } from '../sample-log.ts';
  * Returns a cluster in which leader a is removing itself from {a, b}. Replica b has appended C_new = {b}, and
  * a has not received the acknowledgement yet.
  */
-function alone(): Cluster {
+function clusterAfterLeaderRemoval(): Cluster {
   const cluster = new Cluster(['a', 'b']);
   cluster.elect('a');
   cluster.run(500);
@@ -28,7 +28,7 @@ function alone(): Cluster {
 }
 
 test('a sole voter does not campaign while the leader that removed itself may still be leading', () => {
-  const cluster = alone();
+  const cluster = clusterAfterLeaderRemoval();
   const until = cluster.now + cluster.options.electionTimeoutMinMs;
   for (const act of [() => {}, () => cluster.start('b')]) {
     act();
@@ -37,12 +37,12 @@ test('a sole voter does not campaign while the leader that removed itself may st
     expect(cluster.core('b').state.role).toBe('follower');
   }
   expect(cluster.core('a').state.role).toBe('leader');
-  while (cluster.core('b').state.role !== 'leader') cluster.fire('b');
+  while (cluster.core('b').state.role !== 'leader') cluster.fireTimer('b');
   expect(cluster.now).toBeGreaterThanOrEqual(until);
 });
 
 test('a sole voter becomes leader as soon as it learns that its configuration is committed', () => {
-  const cluster = alone();
+  const cluster = clusterAfterLeaderRemoval();
   const before = cluster.now;
   cluster.run(cluster.options.heartbeatIntervalMs + 10);
   expect(cluster.core('a').state.role).toBe('follower');
@@ -63,10 +63,10 @@ test('a sole voter stays leader when it aborts the addition of a voter that beca
   cluster.run(50);
   cluster.change('a', { add: [memberOf('b')] });
   // b catches up, but never receives the joint configuration that makes it a voter.
-  const isHeard = ({ message }: Envelope): boolean =>
+  const isDelivered = ({ message }: Envelope): boolean =>
     message.kind !== 'AppendEntries' ||
     !message.entries.some((entry) => entry.kind === 'configuration' && isJoint(entry.configuration));
-  for (let turn = 0; turn < 400 && cluster.membersAt('a') !== 'ab|a|'; turn += 1) cluster.run(5, isHeard);
+  for (let turn = 0; turn < 400 && cluster.membersAt('a') !== 'ab|a|'; turn += 1) cluster.run(5, isDelivered);
   expect(cluster.membersAt('a')).toBe('ab|a|');
   const { term } = cluster.core('a').state.hardState;
   cluster.run(5_000, without('b'));

@@ -1,12 +1,12 @@
 import { describe, expect, test } from 'vitest';
 import type { Message } from '../../../src/raft/message.ts';
 import type { Cluster } from '../cluster.ts';
-import { led, without } from '../led-cluster.ts';
+import { clusterWithLeader, without } from '../led-cluster.ts';
 
-const toldOf = (cluster: Cluster, id: string): number =>
+const noTargetEventCount = (cluster: Cluster, id: string): number =>
   cluster.replica(id).events.filter(({ kind }) => kind === 'no-transfer-target').length;
 
-const isAnswer = ({ kind }: Message): boolean =>
+const isResponse = ({ kind }: Message): boolean =>
   kind === 'AppendEntriesResponse' || kind === 'HeartbeatResponse';
 
 /**
@@ -21,24 +21,24 @@ function stallWhileOthersWrite(cluster: Cluster, id: string, forMs: number): voi
   cluster.run(forMs);
   replica.disk.persistsAtOnce = true;
   while (replica.disk.pending.length > 0) cluster.persistOne(replica);
-  cluster.answer(id, 'storage');
+  cluster.unstall(id, 'storage');
 }
 
 describe('a leader whose disk or state machine stalls (ZOO S12)', () => {
   test('emits no-transfer-target once per stall when no follower can take over', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.stall('n1', 'storage');
     cluster.run(20_000);
     expect(cluster.leaders.map(({ id }) => id)).toEqual(['n1']);
-    expect(toldOf(cluster, 'n1')).toBe(1);
-    cluster.answer('n1', 'storage');
+    expect(noTargetEventCount(cluster, 'n1')).toBe(1);
+    cluster.unstall('n1', 'storage');
     cluster.stall('n1', 'storage');
     cluster.run(100);
-    expect(toldOf(cluster, 'n1')).toBe(2);
+    expect(noTargetEventCount(cluster, 'n1')).toBe(2);
   });
 
   test('stays leader when the other live voters are too few to elect a new one', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.crash('n3');
     cluster.run(2000);
     cluster.replica('n1').disk.persistsAtOnce = false;
@@ -47,7 +47,7 @@ describe('a leader whose disk or state machine stalls (ZOO S12)', () => {
     cluster.stall('n1', 'storage');
     cluster.run(60_000);
     expect(cluster.leaders.map(({ id }) => id)).toEqual(['n1']);
-    expect(toldOf(cluster, 'n1')).toBe(1);
+    expect(noTargetEventCount(cluster, 'n1')).toBe(1);
     const read = cluster.read('n2');
     cluster.run(1000);
     expect(cluster.grantedAt('n2', read)).not.toBeNull();
@@ -58,14 +58,14 @@ describe('a leader whose disk or state machine stalls (ZOO S12)', () => {
   });
 
   test('steps down when the followers need entries that are only on its stalled disk', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     for (const id of ['n2', 'n3']) cluster.crash(id);
     for (const text of ['x', 'y']) cluster.propose('n1', text);
     cluster.settle(() => false);
     cluster.crash('n1');
     // With n3 down, only the replica with the longest log (n1) can win.
     for (const id of ['n1', 'n2']) cluster.start(id);
-    while (cluster.leaders.length === 0) cluster.run(10, ({ message }) => !isAnswer(message));
+    while (cluster.leaders.length === 0) cluster.run(10, ({ message }) => !isResponse(message));
     expect(cluster.leaders.map(({ id }) => id)).toEqual(['n1']);
 
     cluster.replica('n1').disk.persistsAtOnce = false;
@@ -77,11 +77,11 @@ describe('a leader whose disk or state machine stalls (ZOO S12)', () => {
   });
 
   test('transfers leadership after a clock jump, even though no follower acknowledges a new entry', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.replica('n1').disk.persistsAtOnce = false;
     cluster.propose('n1', 'x');
     cluster.settle();
-    cluster.core('n1').clocksParted(cluster.now, 300);
+    cluster.core('n1').clocksDiverged(cluster.now, 300);
     cluster.stall('n1', 'storage');
     cluster.run(2000);
     expect(cluster.core('n1').state.role).toBe('follower');
@@ -89,7 +89,11 @@ describe('a leader whose disk or state machine stalls (ZOO S12)', () => {
   });
 
   test('transfers leadership when its write backlog is full and a snapshot covers its whole log', () => {
-    const cluster = led({ messageBytesMax: 100, inflightBytesMax: 200, diskBacklogBytesMax: 300 });
+    const cluster = clusterWithLeader({
+      messageBytesMax: 100,
+      inflightBytesMax: 200,
+      diskBacklogBytesMax: 300,
+    });
     cluster.replica('n1').disk.persistsAtOnce = false;
     do cluster.settle();
     while (cluster.propose('n1', 'x'.repeat(40)).accepted);
@@ -102,7 +106,7 @@ describe('a leader whose disk or state machine stalls (ZOO S12)', () => {
   });
 
   test('transfers leadership, if its disk is also nearly full, once a follower has free space', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     for (const id of ['n2', 'n3', 'n1']) {
       cluster.diskSpace(id, 0);
       cluster.run(200);
@@ -117,27 +121,27 @@ describe('a leader whose disk or state machine stalls (ZOO S12)', () => {
   });
 
   test('does not transfer leadership, after a clock jump, to a follower that was already unreachable', () => {
-    const cluster = led({}, ['n1', 'n2', 'n3', 'n4', 'n5']);
+    const cluster = clusterWithLeader({}, ['n1', 'n2', 'n3', 'n4', 'n5']);
     cluster.replica('n1').disk.persistsAtOnce = false;
     cluster.propose('n1', 'x');
     cluster.settle();
     cluster.run(1500, without('n2'));
-    cluster.core('n1').clocksParted(cluster.now, 300);
+    cluster.core('n1').clocksDiverged(cluster.now, 300);
     cluster.stall('n1', 'storage');
     cluster.run(2000, without('n2'));
-    const hands = cluster.replica('n1').events.filter(({ kind }) => kind === 'leadership-transfer-begun');
-    expect(hands).toMatchObject([{ to: 'n3' }]);
+    const transfers = cluster.replica('n1').events.filter(({ kind }) => kind === 'leadership-transfer-begun');
+    expect(transfers).toMatchObject([{ to: 'n3' }]);
   });
 
   test('transfers leadership to a reachable follower when its state machine stalls', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.stall('n1', 'state-machine');
     cluster.run(100);
     expect(cluster.leaders.map(({ id }) => id)).toEqual(['n2']);
   });
 
   test('doubles its wait before each further transfer, and resets the wait after a long time without stalls', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     const patience: number[] = [];
     for (let time = 0; time < 4; time += 1) {
       if (cluster.core('n1').state.role !== 'leader') {
@@ -157,7 +161,7 @@ describe('a leader whose disk or state machine stalls (ZOO S12)', () => {
   });
 
   test('stays leader if the stall ends before its wait is over', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     stallWhileOthersWrite(cluster, 'n1', 100);
     expect(cluster.leaders.map(({ id }) => id)).toEqual(['n2']);
     cluster.transfer('n2', 'n1');

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { heldBytes } from '../../../src/raft/log/entry-size.ts';
+import { entryMemoryBytes } from '../../../src/raft/log/entry-size.ts';
 import { cacheBytes } from '../../../src/raft/log/log.ts';
 import { uncommittedBytes } from '../../../src/raft/log/proposals.ts';
 import { command, logOf, votersOf } from '../sample-log.ts';
@@ -12,7 +12,7 @@ const bytes = (size: number) => ({ kind: 'command', payload: new Uint8Array(size
 describe('applying committed entries', () => {
   test('the core emits the next range only after the previous one is fully applied', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 1, 1, 1, 1, 1]), options: { applyEntriesMax: 3 } });
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntries',
       term: 1,
       prevLogIndex: 7,
@@ -37,7 +37,7 @@ describe('applying committed entries', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 1]) });
     n1.core.applied(0, 3);
     expect(n1.drain().state.appliedIndex).toBe(0);
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntries',
       term: 1,
       prevLogIndex: 2,
@@ -54,7 +54,7 @@ describe('applying committed entries', () => {
 
   test('a committed entry is applied while its local write is still pending', () => {
     const n1 = new Single();
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntries',
       term: 1,
       prevLogIndex: 1,
@@ -73,7 +73,7 @@ describe('applying committed entries', () => {
   test('each range is either entirely on disk or entirely in the cache', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 1]), options: { cacheBytesMax: 0 } });
     const entries = [command(4, 1), command(5, 1)];
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntries',
       term: 1,
       prevLogIndex: 3,
@@ -87,7 +87,7 @@ describe('applying committed entries', () => {
     expect(n1.applies.at(-1)).toEqual({ kind: 'apply', from: 4, to: 5 });
     expect(n1.core.cachedEntries(4, 5)?.length).toBe(2);
     // Entries 4 and 5 exist only in memory until their write completes, so the cache keeps them until then.
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntries',
       term: 1,
       prevLogIndex: 5,
@@ -107,7 +107,7 @@ describe('applying committed entries', () => {
 describe('the entry cache', () => {
   test('exceeds its limit to keep entries that are not durable, and evicts them once they are', () => {
     const n1 = new Single({ configuration: alone, options: { cacheBytesMax: 5480 } }).persistAll();
-    const one = heldBytes({ kind: 'command', index: 1, term: 1, payload: new Uint8Array(84) });
+    const one = entryMemoryBytes({ kind: 'command', index: 1, term: 1, payload: new Uint8Array(84) });
     for (let count = 0; count < 50; count += 1) {
       n1.core.propose(0, [bytes(84)]);
       n1.drain();
@@ -133,8 +133,13 @@ describe('the entry cache of a leader', () => {
       n1.drain().persistAll();
       const { lastIndex } = n1.state.log;
       for (const id of peers) {
-        const said = { accepted: true, term: 2, matchIndex: lastIndex, verifiedIndex: lastIndex } as const;
-        n1.hear(id, { kind: 'AppendEntriesResponse', ...said });
+        const response = {
+          accepted: true,
+          term: 2,
+          matchIndex: lastIndex,
+          verifiedIndex: lastIndex,
+        } as const;
+        n1.receive(id, { kind: 'AppendEntriesResponse', ...response });
       }
       for (const { to } of n1.applies.splice(0)) n1.core.applied(n1.now, to);
       n1.drain();
@@ -188,7 +193,7 @@ describe("a leader's limit on uncommitted bytes", () => {
     n1.core.propose(n1.now, [bytes(84)]);
     n1.drain();
     expect(uncommittedBytes(n1.state)).toBe(1012);
-    n1.hear('n3', { kind: 'Heartbeat', term: 9, round: 1, leaderCommit: 0, freshness: null });
+    n1.receive('n3', { kind: 'Heartbeat', term: 9, round: 1, leaderCommit: 0, freshness: null });
     expect(uncommittedBytes(n1.state)).toBe(0);
   });
 

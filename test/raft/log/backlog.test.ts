@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { checkInvariants, checkWholeLog } from '../../../src/raft/invariants.ts';
+import { checkEntireLog, checkInvariants } from '../../../src/raft/invariants.ts';
 import { backlogBytes } from '../../../src/raft/log/backlog.ts';
-import { entryBytes, heldBytes } from '../../../src/raft/log/entry-size.ts';
+import { entryBytes, entryMemoryBytes } from '../../../src/raft/log/entry-size.ts';
 import { cacheBytes, lastWithin } from '../../../src/raft/log/log.ts';
 import { uncommittedBytes } from '../../../src/raft/log/proposals.ts';
 import type { AppendEntries } from '../../../src/raft/message.ts';
@@ -25,10 +25,10 @@ const small: Partial<RaftOptions> = {
  * Returns n1 as a follower of n2, with only entry 1 in its log. Its writes stay pending until the test
  * completes them.
  */
-function hung(options: Partial<RaftOptions> = small): Single {
+function followerWithHungDisk(options: Partial<RaftOptions> = small): Single {
   const n1 = new Single({ entries: logOf(voters, [1]), options });
-  n1.hear('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null }).persistAll();
-  n1.said();
+  n1.receive('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null }).persistAll();
+  n1.takeSent();
   return n1;
 }
 
@@ -39,58 +39,62 @@ function append(from: number, to: number, term = 1, prevLogTerm = 1): AppendEntr
 
 describe('a follower whose disk hangs', () => {
   test('accepts entries only up to its backlog limit, and reports the verified index', () => {
-    const n1 = hung();
-    n1.hear('n2', append(2, 4)).hear('n2', append(5, 9));
+    const n1 = followerWithHungDisk();
+    n1.receive('n2', append(2, 4)).receive('n2', append(5, 9));
     expect(n1.state.log.lastIndex).toBe(6);
     expect(n1.state.verifiedIndex).toBe(6);
     expect(backlogBytes(n1.state)).toBe(5 * 548);
     expect(n1.state.drops).toEqual({ 'disk-backlog': 1 });
-    n1.hear('n2', { kind: 'Heartbeat', term: 1, round: 2, leaderCommit: 0, freshness: null });
-    expect(n1.said().at(-1)).toMatchObject({ kind: 'HeartbeatResponse', matchIndex: 1, verifiedIndex: 6 });
-    n1.hear('n2', append(7, 9));
+    n1.receive('n2', { kind: 'Heartbeat', term: 1, round: 2, leaderCommit: 0, freshness: null });
+    expect(n1.takeSent().at(-1)).toMatchObject({
+      kind: 'HeartbeatResponse',
+      matchIndex: 1,
+      verifiedIndex: 6,
+    });
+    n1.receive('n2', append(7, 9));
     expect(n1.state.log.lastIndex).toBe(6);
   });
 
   test('accepts further entries once its writes complete', () => {
-    const n1 = hung();
-    n1.hear('n2', append(2, 9)).persistAll();
-    expect(n1.said().at(-1)).toMatchObject({ accepted: true, matchIndex: 6, verifiedIndex: 6 });
-    n1.hear('n2', append(7, 9)).persistAll();
-    expect(n1.said().at(-1)).toMatchObject({ accepted: true, matchIndex: 9, verifiedIndex: 9 });
+    const n1 = followerWithHungDisk();
+    n1.receive('n2', append(2, 9)).persistAll();
+    expect(n1.takeSent().at(-1)).toMatchObject({ accepted: true, matchIndex: 6, verifiedIndex: 6 });
+    n1.receive('n2', append(7, 9)).persistAll();
+    expect(n1.takeSent().at(-1)).toMatchObject({ accepted: true, matchIndex: 9, verifiedIndex: 9 });
     expect(backlogBytes(n1.state)).toBe(0);
   });
 
   test('does not commit beyond the entries that it accepted', () => {
-    const n1 = hung();
-    n1.hear('n2', { ...append(2, 9), leaderCommit: 9 });
+    const n1 = followerWithHungDisk();
+    n1.receive('n2', { ...append(2, 9), leaderCommit: 9 });
     expect(n1.state.commitIndex).toBe(6);
   });
 
   test('accepts one entry larger than the backlog limit when the backlog is empty', () => {
-    const n1 = hung();
-    const great = command(2, 1, 'x'.repeat(5000));
-    n1.hear('n2', { ...append(2, 1), entries: [great, hundred(3)] });
+    const n1 = followerWithHungDisk();
+    const oversized = command(2, 1, 'x'.repeat(5000));
+    n1.receive('n2', { ...append(2, 1), entries: [oversized, hundred(3)] });
     expect(n1.state.log.lastIndex).toBe(2);
   });
 
   test("keeps its backlog bounded when successive leaders overwrite each other's entries", () => {
-    const n1 = hung();
-    let given = 0;
+    const n1 = followerWithHungDisk();
+    let sentBytes = 0;
     for (let term = 2; term < 40; term += 1) {
       const leader = term % 2 === 0 ? 'n2' : 'n3';
-      n1.hear(leader, append(2, 4, term));
-      given += 300;
+      n1.receive(leader, append(2, 4, term));
+      sentBytes += 300;
       // Truncated entries still count, because they remain in the storage's write queue.
       expect(backlogBytes(n1.state)).toBeLessThanOrEqual(5 * 548);
       expect(checkInvariants(n1.state)).toEqual([]);
     }
-    expect(given).toBeGreaterThan(10_000);
+    expect(sentBytes).toBeGreaterThan(10_000);
     expect(n1.writes.flatMap(({ entries }) => entries).length).toBeLessThanOrEqual(5);
   });
 
   test('does not drop a repeated AppendEntries for entries that it already has, even with a full backlog', () => {
-    const n1 = hung();
-    n1.hear('n2', append(2, 6)).hear('n2', append(2, 6));
+    const n1 = followerWithHungDisk();
+    n1.receive('n2', append(2, 6)).receive('n2', append(2, 6));
     expect(n1.state.drops).toEqual({});
     expect(n1.state.verifiedIndex).toBe(6);
   });
@@ -104,8 +108,8 @@ describe('a leader whose disk is slower than those of a quorum', () => {
       const { lastIndex } = n1.state.log;
       n1.drain();
       for (const id of ['n2', 'n3']) {
-        const said = { kind: 'AppendEntriesResponse', accepted: true, term: 2 } as const;
-        n1.hear(id, { ...said, matchIndex: lastIndex, verifiedIndex: lastIndex });
+        const response = { kind: 'AppendEntriesResponse', accepted: true, term: 2 } as const;
+        n1.receive(id, { ...response, matchIndex: lastIndex, verifiedIndex: lastIndex });
       }
       expect(uncommittedBytes(n1.state)).toBe(0);
     };
@@ -122,7 +126,7 @@ describe('a leader whose disk is slower than those of a quorum', () => {
 
 describe("the leader's in-flight window for a follower", () => {
   const one = entryBytes(command(1, 1, 'x'));
-  const beat = (round: number, matchIndex: number, verifiedIndex: number) =>
+  const heartbeatResponse = (round: number, matchIndex: number, verifiedIndex: number) =>
     ({
       kind: 'HeartbeatResponse',
       term: 2,
@@ -140,7 +144,7 @@ describe("the leader's in-flight window for a follower", () => {
 
   test("still counts the entries that await the follower's disk after a message is lost", () => {
     const n1 = new Single({ options: { messageBytesMax: one, inflightBytesMax: 4 * one } }).lead();
-    n1.hear('n2', beat(1, 2, 2));
+    n1.receive('n2', heartbeatResponse(1, 2, 2));
     for (let count = 0; count < 20; count += 1) {
       n1.core.propose(n1.now, [{ kind: 'command', payload: new Uint8Array(1) }]);
       n1.drain();
@@ -150,13 +154,13 @@ describe("the leader's in-flight window for a follower", () => {
     let verified = 5;
     for (let time = 0; time < 10; time += 1) {
       n1.at(n1.now + 100);
-      n1.hear('n2', beat(n1.state.lastRound, 2, verified));
+      n1.receive('n2', heartbeatResponse(n1.state.lastRound, 2, verified));
       const { mode, nextIndex } = progressOf(n1);
       if (mode === 'probe') verified = nextIndex;
     }
     // The leader resends one probe on top of the window, not a full window after each heartbeat round.
     expect(progressOf(n1)).toMatchObject({ mode: 'replicate', nextIndex: 7, inflightBytes: 4 * one });
-    n1.hear('n2', beat(n1.state.lastRound, 6, 6));
+    n1.receive('n2', heartbeatResponse(n1.state.lastRound, 6, 6));
     expect(progressOf(n1)).toMatchObject({ matchIndex: 6, nextIndex: 11, inflightBytes: 4 * one });
   });
 
@@ -165,12 +169,12 @@ describe("the leader's in-flight window for a follower", () => {
     const n1 = new Single({ entries, options: { messageBytesMax: one, inflightBytesMax: 2 * one } }).lead();
     // The follower has all entries, but only the first is durable. The leader has not cached them, so it does
     // not know their sizes.
-    n1.hear('n2', { ...beat(1, 1, 10), term: 2 });
+    n1.receive('n2', { ...heartbeatResponse(1, 1, 10), term: 2 });
     expect(progressOf(n1)).toMatchObject({ mode: 'replicate', nextIndex: 11, inflightBytes: 2 * one });
     n1.core.propose(n1.now, [{ kind: 'command', payload: new Uint8Array(1) }]);
     n1.drain();
     expect(progressOf(n1).nextIndex).toBe(11);
-    n1.hear('n2', beat(1, 10, 10));
+    n1.receive('n2', heartbeatResponse(1, 10, 10));
     expect(progressOf(n1)).toMatchObject({ nextIndex: 12, inflightBytes: one });
   });
 
@@ -197,7 +201,7 @@ describe("the leader's in-flight window for a follower", () => {
     fc.assert(
       fc.property(fc.array(step, { minLength: 40, maxLength: 250 }), fc.nat(), (steps, seed) => {
         const ids = ['n1', 'n2', 'n3'];
-        const most = heldBytes(command(1, 1, 'x'.repeat(80)));
+        const largestEntryBytes = entryMemoryBytes(command(1, 1, 'x'.repeat(80)));
         const cluster = new Cluster(ids, {
           seed,
           options: {
@@ -214,11 +218,15 @@ describe("the leader's in-flight window for a follower", () => {
           for (const { core } of cluster.replicas) {
             if (core === null) continue;
             const { state } = core;
-            expect([...checkInvariants(state), ...checkWholeLog(state)]).toEqual([]);
+            expect([...checkInvariants(state), ...checkEntireLog(state)]).toEqual([]);
             const { options } = state;
-            expect(backlogBytes(state)).toBeLessThanOrEqual(options.diskBacklogBytesMax + most);
-            expect(uncommittedBytes(state)).toBeLessThanOrEqual(options.uncommittedBytesMax + most);
-            expect(cacheBytes(state.log)).toBeLessThanOrEqual(((1000 + 1500 + 3 * most) * 4) / 3 + most);
+            expect(backlogBytes(state)).toBeLessThanOrEqual(options.diskBacklogBytesMax + largestEntryBytes);
+            expect(uncommittedBytes(state)).toBeLessThanOrEqual(
+              options.uncommittedBytesMax + largestEntryBytes,
+            );
+            expect(cacheBytes(state.log)).toBeLessThanOrEqual(
+              ((1000 + 1500 + 3 * largestEntryBytes) * 4) / 3 + largestEntryBytes,
+            );
             for (const { inflight, inflightBytes } of state.progress) {
               expect(inflight.length).toBeLessThanOrEqual(options.inflightMessagesMax);
               expect(inflightBytes).toBeGreaterThanOrEqual(0);

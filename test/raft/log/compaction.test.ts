@@ -17,10 +17,10 @@ function snapshot(index: Index, term = 1, change: Partial<SnapshotMeta> = {}): S
  * Returns a follower of n2 with ten entries of term 1. It has applied them up to `applied`, and has emitted
  * an apply effect for those up to `committed`.
  */
-function follower(applied: Index, handedOut = applied): Single {
+function follower(applied: Index, committed = applied): Single {
   const n1 = new Single({ entries: logOf(voters, Array(10).fill(1)), options: { applyEntriesMax: 1024 } });
   const commit = (leaderCommit: Index): unknown =>
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntries',
       term: 1,
       prevLogIndex: 10,
@@ -30,10 +30,10 @@ function follower(applied: Index, handedOut = applied): Single {
     });
   commit(applied);
   n1.core.applied(0, applied);
-  commit(handedOut);
+  commit(committed);
   n1.drain();
   n1.writes.length = 0;
-  n1.said();
+  n1.takeSent();
   return n1;
 }
 
@@ -47,7 +47,7 @@ describe('the floor (compaction point) of the log', () => {
     ['is never above the snapshot index', { at: 6, keepFrom: 9, applied: 8, floor: 6 }],
     ['is never above the applied index', { at: 8, keepFrom: 9, applied: 7, floor: 7 }],
     ['does not move when all entries are retained', { at: 8, keepFrom: 1, applied: 8, floor: 0 }],
-  ])('%s', (_what, { at, keepFrom, applied, floor }) => {
+  ])('%s', (_name, { at, keepFrom, applied, floor }) => {
     const n1 = follower(applied, 8);
     n1.core.snapshotTaken(0, snapshot(at), keepFrom);
     n1.drain();
@@ -148,7 +148,7 @@ describe('the configuration at the floor (compaction point)', () => {
       };
     }
     const n1 = new Single({ entries });
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntries',
       term: 1,
       prevLogIndex: 8,
@@ -203,7 +203,7 @@ describe('entries covered by a stored snapshot count as durable', () => {
   function ahead(): Single {
     const n1 = follower(10);
     const entries = logOf(voters, Array(12).fill(1)).slice(10);
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntries',
       term: 1,
       prevLogIndex: 10,
@@ -218,10 +218,10 @@ describe('entries covered by a stored snapshot count as durable', () => {
   test('and are acknowledged before their log write completes', () => {
     const n1 = ahead();
     expect(n1.state.durable.index).toBe(10);
-    n1.said();
+    n1.takeSent();
     n1.core.snapshotTaken(0, snapshot(11), 12);
     n1.drain();
-    expect(n1.said()).toEqual([
+    expect(n1.takeSent()).toEqual([
       { kind: 'AppendEntriesResponse', accepted: true, term: 1, matchIndex: 11, verifiedIndex: 12 },
     ]);
     const [first] = n1.writes;
@@ -291,7 +291,7 @@ describe('stale AppendEntries after a compaction', () => {
     n1.drain();
     const all = logOf(voters, Array(10).fill(1));
     for (let prevLogIndex = 0; prevLogIndex <= 9; prevLogIndex += 1) {
-      n1.hear('n2', {
+      n1.receive('n2', {
         kind: 'AppendEntries',
         term: 1,
         prevLogIndex,
@@ -300,7 +300,7 @@ describe('stale AppendEntries after a compaction', () => {
         leaderCommit: 3,
       });
     }
-    n1.hear('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 2, freshness: null });
+    n1.receive('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 2, freshness: null });
     expect(n1.state).toMatchObject({ commitIndex: 9, log: { floorIndex: 8, lastIndex: 10 } });
     expect(n1.writes.filter(({ entries, cutFrom }) => entries.length > 0 || cutFrom !== undefined)).toEqual(
       [],
@@ -312,7 +312,7 @@ describe('stale AppendEntries after a compaction', () => {
     n1.core.snapshotTaken(0, snapshot(8), 9);
     n1.drain();
     const probe = (prevLogTerm: number) =>
-      n1.hear('n2', {
+      n1.receive('n2', {
         kind: 'AppendEntries',
         term: 3,
         prevLogIndex: 8,

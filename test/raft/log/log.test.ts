@@ -1,14 +1,14 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import type { Entry, Term } from '../../../src/raft/log/entry.ts';
-import { entryBytes, heldBytes } from '../../../src/raft/log/entry-size.ts';
+import { entryBytes, entryMemoryBytes } from '../../../src/raft/log/entry-size.ts';
 import type { LogState } from '../../../src/raft/log/log.ts';
 import {
   append,
   cacheBytes,
   cachedBatch,
   cachedRange,
-  countHeld,
+  countMatching,
   dropPrefix,
   evict,
   firstCachedIndex,
@@ -21,7 +21,7 @@ import {
 } from '../../../src/raft/log/log.ts';
 import { command, runsOf } from '../sample-log.ts';
 
-const noLog = (): LogState => ({
+const emptyLog = (): LogState => ({
   floorIndex: 0,
   floorTerm: 0,
   lastIndex: 0,
@@ -32,7 +32,7 @@ const noLog = (): LogState => ({
 });
 
 function logOfTerms(terms: readonly Term[]): LogState {
-  const log = noLog();
+  const log = emptyLog();
   for (const [position, term] of terms.entries()) append(log, command(position + 1, term));
   return log;
 }
@@ -61,12 +61,12 @@ describe('term lookup in a log', () => {
 
   test('agrees with a plain array after a prefix is compacted', () => {
     fc.assert(
-      fc.property(terms, fc.array(fc.nat(25), { minLength: 1, maxLength: 3 }), (list, cuts) => {
+      fc.property(terms, fc.array(fc.nat(25), { minLength: 1, maxLength: 3 }), (list, floors) => {
         const log = logOfTerms(list);
         let floor = 0;
-        for (const cut of cuts) {
-          if (cut <= floor || cut > list.length) continue;
-          floor = cut;
+        for (const nextFloor of floors) {
+          if (nextFloor <= floor || nextFloor > list.length) continue;
+          floor = nextFloor;
           dropPrefix(log, floor);
           for (const index of list.keys()) {
             const expected = index + 1 < floor ? null : (list[index] ?? null);
@@ -78,7 +78,7 @@ describe('term lookup in a log', () => {
           expect(log.cache.map(({ index }) => index)).toEqual(
             [...list.keys()].slice(floor).map((at) => at + 1),
           );
-          expect(cacheBytes(log)).toBe(log.cache.reduce((sum, entry) => sum + heldBytes(entry), 0));
+          expect(cacheBytes(log)).toBe(log.cache.reduce((sum, entry) => sum + entryMemoryBytes(entry), 0));
           expect(lastTerm(log)).toBe(list.at(-1));
         }
       }),
@@ -107,7 +107,7 @@ describe('term lookup in a log', () => {
 
   test('returns the term at the floor, and null below it', () => {
     const log: LogState = {
-      ...noLog(),
+      ...emptyLog(),
       floorIndex: 5,
       floorTerm: 2,
       lastIndex: 7,
@@ -154,7 +154,7 @@ describe('countHeld counts the leading entries of a message that the log already
     [[1, 1, 2, 2], 3, [], 0],
   ])('local terms %j, sent from index %i with terms %j: %i', (own, from, sent, held) => {
     const entries = sent.map((term, position) => command(from + position, term));
-    expect(countHeld(logOfTerms(own), entries)).toBe(held);
+    expect(countMatching(logOfTerms(own), entries)).toBe(held);
   });
 
   test('agrees with comparing the entries one by one', () => {
@@ -164,7 +164,7 @@ describe('countHeld counts the leading entries of a message that the log already
         const entries = sent.map((term, position) => command(from + position, term));
         let naive = 0;
         while (naive < entries.length && own[from - 1 + naive] === entries[naive]?.term) naive += 1;
-        expect(countHeld(logOfTerms(own), entries)).toBe(naive);
+        expect(countMatching(logOfTerms(own), entries)).toBe(naive);
       }),
     );
   });
@@ -210,9 +210,9 @@ describe('lastIndexNotAfterTerm', () => {
 
 describe('the entry cache', () => {
   const size = entryBytes(command(1, 1, 'x'));
-  const held = heldBytes(command(1, 1, 'x'));
+  const held = entryMemoryBytes(command(1, 1, 'x'));
   const filled = (count: number): LogState => {
-    const log = noLog();
+    const log = emptyLog();
     for (let index = 1; index <= count; index += 1) append(log, command(index, 1, 'x'));
     return log;
   };

@@ -8,18 +8,25 @@ const voters = votersOf('n1', 'n2', 'n3');
 
 function append(n1: Single, from: string, term: Term, prev: [Index, Term], entries: Entry[]): Single {
   const [prevLogIndex, prevLogTerm] = prev;
-  return n1.hear(from, { kind: 'AppendEntries', term, prevLogIndex, prevLogTerm, entries, leaderCommit: 0 });
+  return n1.receive(from, {
+    kind: 'AppendEntries',
+    term,
+    prevLogIndex,
+    prevLogTerm,
+    entries,
+    leaderCommit: 0,
+  });
 }
 
 function heartbeat(n1: Single, from: string, term: Term, round: number): Single {
-  return n1.hear(from, { kind: 'Heartbeat', term, round, leaderCommit: 0, freshness: null });
+  return n1.receive(from, { kind: 'Heartbeat', term, round, leaderCommit: 0, freshness: null });
 }
 
 /** Returns a follower that has acknowledged entry 1 to n2, the leader of term 1. */
 function follower(boot = 1): Single {
   const n1 = new Single({ boot });
   append(n1, 'n2', 1, [1, 1], []);
-  expect(n1.said()).toEqual([accepted(1, 1)]);
+  expect(n1.takeSent()).toEqual([accepted(1, 1)]);
   return n1;
 }
 
@@ -35,32 +42,32 @@ describe("a replica's responses depend on what is durable", () => {
   test('a granted vote is sent only after its write completes, and a refusal is sent at once', () => {
     const n1 = new Single();
     n1.now = 600;
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'RequestVote',
       term: 2,
       lastLogIndex: 1,
       lastLogTerm: 1,
       leadershipTransfer: false,
     });
-    expect(n1.said()).toEqual([]);
-    n1.hear('n3', {
+    expect(n1.takeSent()).toEqual([]);
+    n1.receive('n3', {
       kind: 'RequestVote',
       term: 2,
       lastLogIndex: 1,
       lastLogTerm: 1,
       leadershipTransfer: false,
     });
-    expect(n1.said()).toEqual([{ kind: 'VoteResponse', term: 2, granted: false }]);
+    expect(n1.takeSent()).toEqual([{ kind: 'VoteResponse', term: 2, granted: false }]);
     n1.persistAll();
-    expect(n1.said()).toEqual([{ kind: 'VoteResponse', term: 2, granted: true }]);
+    expect(n1.takeSent()).toEqual([{ kind: 'VoteResponse', term: 2, granted: true }]);
     n1.persistAll();
-    expect(n1.said()).toEqual([]);
+    expect(n1.takeSent()).toEqual([]);
   });
 
   test('a vote is never sent if a higher term arrives before its write completes', () => {
     const n1 = new Single();
     n1.now = 600;
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'RequestVote',
       term: 2,
       lastLogIndex: 1,
@@ -68,7 +75,7 @@ describe("a replica's responses depend on what is durable", () => {
       leadershipTransfer: false,
     });
     heartbeat(n1, 'n3', 3, 1).persistAll();
-    expect(n1.said().map(({ kind }) => kind)).toEqual(['HeartbeatResponse']);
+    expect(n1.takeSent().map(({ kind }) => kind)).toEqual(['HeartbeatResponse']);
     expect(n1.state.durable.hardState).toEqual({ term: 3, votedFor: null });
   });
 
@@ -76,9 +83,9 @@ describe("a replica's responses depend on what is durable", () => {
     const n1 = new Single();
     heartbeat(n1, 'n2', 2, 1);
     append(n1, 'n2', 2, [1, 1], []);
-    expect(n1.said()).toEqual([]);
+    expect(n1.takeSent()).toEqual([]);
     n1.persistAll();
-    expect(n1.said()).toEqual([
+    expect(n1.takeSent()).toEqual([
       {
         kind: 'HeartbeatResponse',
         term: 2,
@@ -94,7 +101,7 @@ describe("a replica's responses depend on what is durable", () => {
   test('an AppendEntries rejection is sent without waiting for a write', () => {
     const n1 = new Single();
     append(n1, 'n2', 2, [5, 1], []);
-    expect(n1.said()).toMatchObject([{ accepted: false, term: 2, rejectedIndex: 5, hintIndex: 1 }]);
+    expect(n1.takeSent()).toMatchObject([{ accepted: false, term: 2, rejectedIndex: 5, hintIndex: 1 }]);
     expect(n1.writes.length).toBe(1);
   });
 
@@ -104,19 +111,19 @@ describe("a replica's responses depend on what is durable", () => {
     append(n1, 'n2', 1, [2, 1], [command(3, 1)]);
     append(n1, 'n2', 1, [3, 1], [command(4, 1)]);
     const [first, , third] = n1.writes;
-    expect(n1.said()).toEqual([]);
+    expect(n1.takeSent()).toEqual([]);
     if (first === undefined || third === undefined) throw new Error('three writes were expected');
     n1.persist(first);
-    expect(n1.said()).toEqual([accepted(1, 2, 4)]);
+    expect(n1.takeSent()).toEqual([accepted(1, 2, 4)]);
     n1.persist(third);
-    expect(n1.said()).toEqual([accepted(1, 4)]);
+    expect(n1.takeSent()).toEqual([accepted(1, 4)]);
   });
 
   test('a heartbeat response reports the durable index and the verified index separately', () => {
     const n1 = follower();
     append(n1, 'n2', 1, [1, 1], [command(2, 1)]);
     heartbeat(n1, 'n2', 1, 7);
-    expect(n1.said()).toEqual([
+    expect(n1.takeSent()).toEqual([
       {
         kind: 'HeartbeatResponse',
         term: 1,
@@ -132,26 +139,26 @@ describe("a replica's responses depend on what is durable", () => {
   test('a duplicate AppendEntries is acknowledged again and writes nothing', () => {
     const n1 = new Single();
     append(n1, 'n2', 1, [1, 1], [command(2, 1)]).persistAll();
-    n1.said();
+    n1.takeSent();
     append(n1, 'n2', 1, [1, 1], [command(2, 1)]);
-    expect(n1.said()).toEqual([accepted(1, 2)]);
+    expect(n1.takeSent()).toEqual([accepted(1, 2)]);
     expect(n1.writes).toEqual([]);
   });
 
   test("durable entries are not acknowledged until they are verified against the current leader's log", () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 2, 2]) });
     append(n1, 'n2', 2, [2, 1], []);
-    expect(n1.said()).toEqual([accepted(2, 2)]);
+    expect(n1.takeSent()).toEqual([accepted(2, 2)]);
     heartbeat(n1, 'n2', 2, 1);
-    expect(n1.said()).toMatchObject([{ matchIndex: 2, verifiedIndex: 2 }]);
+    expect(n1.takeSent()).toMatchObject([{ matchIndex: 2, verifiedIndex: 2 }]);
   });
 
   test('the verified index resets to 0 in a new term', () => {
     const n1 = new Single();
     append(n1, 'n2', 1, [1, 1], [command(2, 1)]).persistAll();
-    n1.said();
+    n1.takeSent();
     heartbeat(n1, 'n3', 2, 1).persistAll();
-    expect(n1.said()).toMatchObject([
+    expect(n1.takeSent()).toMatchObject([
       { kind: 'HeartbeatResponse', term: 2, matchIndex: 0, verifiedIndex: 0 },
     ]);
   });
@@ -164,12 +171,12 @@ describe("a replica's responses depend on what is durable", () => {
     const [old, replacing] = n1.writes;
     if (old === undefined || replacing === undefined) throw new Error('two writes were expected');
     expect(replacing.cutFrom).toBe(2);
-    n1.said();
+    n1.takeSent();
     n1.persist(old);
-    expect(n1.said()).toEqual([]);
+    expect(n1.takeSent()).toEqual([]);
     expect(n1.state.durable.index).toBe(1);
     n1.persist(replacing);
-    expect(n1.said()).toEqual([accepted(2, 3)]);
+    expect(n1.takeSent()).toEqual([accepted(2, 3)]);
   });
 
   test('truncation lowers the durable index', () => {
@@ -192,7 +199,7 @@ describe("a replica's responses depend on what is durable", () => {
     expect(n1.state.durable.index).toBe(1);
     n1.persist(second).persist(first).persist(second);
     expect(n1.state.durable.index).toBe(3);
-    expect(n1.said()).toEqual([accepted(1, 3)]);
+    expect(n1.takeSent()).toEqual([accepted(1, 3)]);
   });
 
   test('the term, truncation and entries of one message go into one write', () => {
@@ -224,19 +231,19 @@ describe("a replica's responses depend on what is durable", () => {
     ]);
     const [, second] = writes;
     if (second === undefined) throw new Error('three writes were expected');
-    n1.said();
+    n1.takeSent();
     n1.persist(second);
-    expect(n1.said()).toEqual([accepted(4, 5, 6)]);
+    expect(n1.takeSent()).toEqual([accepted(4, 5, 6)]);
   });
 
   test('a leader replicates an entry before persisting it, and counts itself only afterwards', () => {
     const n1 = new Single().lead();
     n1.core.propose(n1.now, [{ kind: 'noop' }]);
     n1.drain();
-    n1.hear('n2', accepted(2, 2));
-    n1.said();
+    n1.receive('n2', accepted(2, 2));
+    n1.takeSent();
     expect(n1.writes.length).toBe(1);
-    n1.hear('n2', accepted(2, 3));
+    n1.receive('n2', accepted(2, 3));
     expect(n1.state.commitIndex).toBe(2);
     n1.persistAll();
     expect(n1.state.commitIndex).toBe(3);
@@ -256,7 +263,7 @@ describe('after a failed write', () => {
       role: 'follower',
       reason: 'a write failed',
     });
-    expect(n1.said()).toEqual([]);
+    expect(n1.takeSent()).toEqual([]);
     expect(n1.writes).toEqual([]);
     expect(n1.core.deadline).toBe(null);
     heartbeat(n1, 'n2', 9, 1);
@@ -264,7 +271,7 @@ describe('after a failed write', () => {
     n1.core.applied(n1.now, 5);
     n1.core.writeFailed(n1.now);
     expect(n1.core.propose(n1.now, [])).toEqual({ accepted: false, reason: 'not-leader' });
-    expect(n1.said()).toEqual([]);
+    expect(n1.takeSent()).toEqual([]);
     expect(n1.state.hardState.term).toBe(2);
   });
 
@@ -275,6 +282,6 @@ describe('after a failed write', () => {
     if (write === undefined) throw new Error('a write was expected');
     n1.core.writeFailed(0);
     n1.persist(write);
-    expect(n1.said()).toEqual([]);
+    expect(n1.takeSent()).toEqual([]);
   });
 });

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { entryBytes, heldBytes } from '../../../src/raft/log/entry-size.ts';
+import { entryBytes, entryMemoryBytes } from '../../../src/raft/log/entry-size.ts';
 import { uncommittedBytes } from '../../../src/raft/log/proposals.ts';
 import { Single } from '../single.ts';
 
@@ -7,10 +7,10 @@ const payload = (bytes: number): Uint8Array => new Uint8Array(bytes).fill(1);
 
 describe('a session entry', () => {
   it('has the same size as a command with an equally long payload', () => {
-    const place = { index: 1, term: 1 };
+    const position = { index: 1, term: 1 };
     for (const bytes of [0, 1, 1_000]) {
-      const session = entryBytes({ kind: 'session', ...place, payload: payload(bytes) });
-      expect(session).toBe(entryBytes({ kind: 'command', ...place, payload: payload(bytes) }));
+      const session = entryBytes({ kind: 'session', ...position, payload: payload(bytes) });
+      expect(session).toBe(entryBytes({ kind: 'command', ...position, payload: payload(bytes) }));
     }
   });
 
@@ -29,11 +29,11 @@ describe('a session entry', () => {
       ['command', 6],
       ['session', 7],
     ]);
-    const bytes = entries.reduce((sum, entry) => sum + heldBytes(entry), 0);
+    const bytes = entries.reduce((sum, entry) => sum + entryMemoryBytes(entry), 0);
     expect(uncommittedBytes(n1.state) - before).toBe(bytes);
     n1.drain();
     for (const peer of ['n2', 'n3']) {
-      n1.hear(peer, {
+      n1.receive(peer, {
         kind: 'AppendEntriesResponse',
         accepted: true,
         term: 2,

@@ -5,7 +5,7 @@ import { Single } from '../single.ts';
 test('an empty replica starts its election timer when its first AppendEntries makes it a voter', () => {
   const n1 = new Single({ entries: [] });
   expect(n1.core.deadline).toBeNull();
-  n1.hear('n2', {
+  n1.receive('n2', {
     kind: 'AppendEntries',
     term: 2,
     prevLogIndex: 0,

@@ -11,7 +11,7 @@ import { clusterId, group, memberOf, replica } from '../sample-log.ts';
 /**
  * Delivers a JoinRequest to `to` from the given disk generation and boot of a server, and returns the answer.
  */
-function ask(
+function requestJoin(
   cluster: ChangingCluster,
   to: string,
   from: {
@@ -58,11 +58,11 @@ function catchUp(cluster: ChangingCluster, leader: string, id: string): void {
 }
 
 /** Delivers messages one at a time until the joint configuration is in effect on `leader`. */
-function untilJoint(cluster: ChangingCluster, leader: string): void {
+function runUntilJoint(cluster: ChangingCluster, leader: string): void {
   for (let step = 0; cluster.configurationOf(leader).outgoing.length === 0; step += 1) {
     if (step > 2000) throw new Error('the leader never entered the joint configuration');
     const [envelope] = cluster.network;
-    if (envelope === undefined) cluster.fire(leader);
+    if (envelope === undefined) cluster.fireTimer(leader);
     else cluster.deliver(envelope);
   }
 }
@@ -72,7 +72,7 @@ describe('a sole voter that is being replaced', () => {
     const cluster = new ChangingCluster('a', 'b');
     cluster.elect('a');
     cluster.change('a', { replace: [{ id: 'a', by: memberOf('b') }] });
-    untilJoint(cluster, 'a');
+    runUntilJoint(cluster, 'a');
     return cluster;
   };
 
@@ -102,7 +102,7 @@ describe('when the new voters become unreachable in the joint configuration', ()
     cluster.elect('a');
     cluster.run(500);
     cluster.change('a', { add: [memberOf('c'), memberOf('d')] });
-    untilJoint(cluster, 'a');
+    runUntilJoint(cluster, 'a');
     cluster.run(5000, among('ab'));
     expect(cluster.outcome('a')).toBe('aborted');
     expect(cluster.membersAt('b')).toBe('ab||');
@@ -114,7 +114,7 @@ describe('when the new voters become unreachable in the joint configuration', ()
     cluster.elect('a');
     cluster.run(500);
     cluster.change('a', { add: [memberOf('c'), memberOf('d')] });
-    untilJoint(cluster, 'a');
+    runUntilJoint(cluster, 'a');
     cluster.run(2000, () => false);
     expect(cluster.core('a').state.role).not.toBe('leader');
     expect(cluster.outcome('a')).toBe('superseded');
@@ -151,8 +151,8 @@ describe('a member that is removed and added again with the same incarnation', (
     cluster.change('a', { add: [memberOf('c')] });
     cluster.run(50);
     cluster.start('c');
-    const isPassing = (): boolean => cluster.core('c').state.log.lastIndex >= removedAt;
-    cluster.runUntil(isPassing, ({ to }) => to.id !== 'c' || !isPassing());
+    const hasReachedRemoval = (): boolean => cluster.core('c').state.log.lastIndex >= removedAt;
+    cluster.runUntil(hasReachedRemoval, ({ to }) => to.id !== 'c' || !hasReachedRemoval());
     expect(cluster.membersAt('c')).toBe('abd||');
     cluster.crash('a');
     cluster.run(5000);
@@ -218,7 +218,7 @@ describe('automatic replacement of an unresponsive member', () => {
     cluster.elect('a');
     cluster.run(3000);
     cluster.run(600, among('ac'));
-    expect(ask(cluster, 'a', { id: 'b', generation: 2 })).toBe('replacing');
+    expect(requestJoin(cluster, 'a', { id: 'b', generation: 2 })).toBe('replacing');
     return cluster;
   };
 
@@ -235,9 +235,9 @@ describe('automatic replacement of an unresponsive member', () => {
     cluster.run(200, among('ac'));
     for (let round = 0; round < 3; round += 1) catchUp(cluster, 'a', 'b');
     expect(cluster.configurationOf('a').outgoing).not.toEqual([]);
-    expect(ask(cluster, 'a', { id: 'b', generation: 1 })).toBe('listed');
+    expect(requestJoin(cluster, 'a', { id: 'b', generation: 1 })).toBe('listed');
     cluster.abort('a');
-    expect(ask(cluster, 'a', { id: 'b', generation: 2 })).toBe('waiting-for-change');
+    expect(requestJoin(cluster, 'a', { id: 'b', generation: 2 })).toBe('waiting-for-change');
   });
 
   test('does not start when the member only seems unresponsive because the leader was paused', () => {
@@ -249,7 +249,7 @@ describe('automatic replacement of an unresponsive member', () => {
       cluster.elect('a');
       cluster.run(3000);
       cluster.now += 700;
-      expect(ask(cluster, 'a', stray)).not.toBe('replacing');
+      expect(requestJoin(cluster, 'a', stray)).not.toBe('replacing');
       cluster.run(2000);
       expect(cluster.membersAt('a')).toBe('abc||');
       expect(cluster.configurationOf('a').voters.map(({ address }) => address)).toContain('b:1');
@@ -262,13 +262,13 @@ describe('automatic replacement of an unresponsive member', () => {
     cluster.run(2000);
     cluster.wipe('b');
     cluster.run(1500, among('acde'));
-    expect(ask(cluster, 'a', { id: 'b', generation: 2 })).toBe('replacing');
+    expect(requestJoin(cluster, 'a', { id: 'b', generation: 2 })).toBe('replacing');
     cluster.run(300, among('acde'));
     cluster.crash('a');
     cluster.run(5000, among('cde'));
     const second = cluster.leaders[0]?.id ?? '';
     cluster.wipe('b');
-    expect(ask(cluster, second, { id: 'b', generation: 3 })).toBe('replacing');
+    expect(requestJoin(cluster, second, { id: 'b', generation: 3 })).toBe('replacing');
     cluster.run(300, among('cde'));
     cluster.start('a');
     cluster.crash(second);
@@ -288,7 +288,7 @@ test('a wiped member that is demoted while it rejoins is replaced as a learner',
   cluster.run(2000);
   cluster.wipe('b');
   cluster.run(1500, among('acd'));
-  expect(ask(cluster, 'a', { id: 'b', generation: 2 })).toBe('replacing');
+  expect(requestJoin(cluster, 'a', { id: 'b', generation: 2 })).toBe('replacing');
   cluster.run(300, among('acd'));
   cluster.crash('a');
   cluster.run(5000, among('cd'));
@@ -313,12 +313,12 @@ test('a change that is waiting for a wiped member is aborted so that the member 
   cluster.propose('a', 'what it lacks');
   cluster.change('a', { promote: ['d'] });
   cluster.run(3000);
-  expect(ask(cluster, 'a', { id: 'd', generation: 2 })).toBe('waiting-for-change');
+  expect(requestJoin(cluster, 'a', { id: 'd', generation: 2 })).toBe('waiting-for-change');
   expect(cluster.eventsOf('a', 'membership-ended').at(-1)).toMatchObject({
     outcome: 'aborted',
     reason: 'd lost its disk, and asks to be let in again',
   });
-  expect(ask(cluster, 'a', { id: 'd', generation: 2 })).toBe('replacing');
+  expect(requestJoin(cluster, 'a', { id: 'd', generation: 2 })).toBe('replacing');
 });
 
 test('a change is refused if it would have to wait for a wiped member', () => {
@@ -329,7 +329,7 @@ test('a change is refused if it would have to wait for a wiped member', () => {
   cluster.run(2000);
   cluster.wipe('d');
   cluster.run(3000);
-  expect(ask(cluster, 'a', { id: 'd', generation: 2 })).toBe('waiting-for-operator');
+  expect(requestJoin(cluster, 'a', { id: 'd', generation: 2 })).toBe('waiting-for-operator');
   expect(cluster.change('a', { promote: ['d'] })).toMatchObject({
     accepted: false,
     reason: 'change-in-progress',
@@ -341,10 +341,10 @@ test('an old JoinRequest from an earlier incarnation does not abort the addition
   const cluster = new ChangingCluster('abc', 'd');
   cluster.elect('a');
   cluster.run(2000);
-  expect(ask(cluster, 'a', { id: 'd', generation: 1 })).toBe('waiting-for-operator');
+  expect(requestJoin(cluster, 'a', { id: 'd', generation: 1 })).toBe('waiting-for-operator');
   cluster.wipe('d');
   cluster.run(500);
-  expect(ask(cluster, 'a', { id: 'd', generation: 2 })).toBe('waiting-for-operator');
+  expect(requestJoin(cluster, 'a', { id: 'd', generation: 2 })).toBe('waiting-for-operator');
   cluster.run(500);
   cluster.change('a', { add: [{ ...memberOf('d'), incarnation: 'd-incarnation-2' }] });
   // The entry that adds d is committed before d responds for the first time.
@@ -355,7 +355,7 @@ test('an old JoinRequest from an earlier incarnation does not abort the addition
 
 /** A pause of the leader must not make a peer that was already unreachable count as being in contact. */
 describe('a leader that was paused briefly', () => {
-  const stoodStill = (cluster: ChangingCluster): void => {
+  const pauseLeader = (cluster: ChangingCluster): void => {
     cluster.now += 450;
     cluster.run(0);
     expect(cluster.core('a').state.clockAnomalies).toBe(1);
@@ -367,8 +367,8 @@ describe('a leader that was paused briefly', () => {
     cluster.run(2000);
     cluster.wipe('b');
     cluster.run(1000);
-    expect(ask(cluster, 'a', { id: 'b', generation: 2 })).toBe('replacing');
-    stoodStill(cluster);
+    expect(requestJoin(cluster, 'a', { id: 'b', generation: 2 })).toBe('replacing');
+    pauseLeader(cluster);
     cluster.run(5000);
     expect(cluster.outcome('a')).toBe('completed');
     expect(cluster.configurationOf('a').voters.map(({ incarnation }) => incarnation)).toContain(
@@ -385,7 +385,7 @@ describe('a leader that was paused briefly', () => {
     for (let turn = 0; turn < 10; turn += 1) {
       cluster.run(200);
       cluster.now += 390;
-      answers.add(ask(cluster, 'a', { id: 'b', generation: 2 }));
+      answers.add(requestJoin(cluster, 'a', { id: 'b', generation: 2 }));
     }
     expect(cluster.core('a').state.clockAnomalies).toBeGreaterThan(3);
     expect(answers).toContain('replacing');
@@ -398,7 +398,7 @@ describe('a leader that was paused briefly', () => {
     cluster.crash('b');
     cluster.run(1000);
     cluster.change('a', { remove: ['c'] });
-    stoodStill(cluster);
+    pauseLeader(cluster);
     cluster.run(1000);
     expect(cluster.history('a')).toEqual([]);
     expect(cluster.leaders.map(({ id }) => id)).toEqual(['a']);
@@ -408,9 +408,9 @@ describe('a leader that was paused briefly', () => {
     const cluster = new ChangingCluster('abc', '', { clockGapMs: 250 });
     cluster.elect('a');
     cluster.run(2000);
-    cluster.fire('a');
+    cluster.fireTimer('a');
     for (const envelope of cluster.network.filter(({ to }) => to.id === 'b')) cluster.deliver(envelope);
-    expect(cluster.underWay('HeartbeatResponse', 'a')).toHaveLength(1);
+    expect(cluster.inFlight('HeartbeatResponse', 'a')).toHaveLength(1);
     cluster.crash('b');
     cluster.now += 1000;
     cluster.settle();
@@ -425,7 +425,7 @@ describe('a leader that was paused briefly', () => {
     cluster.run(2000);
     cluster.crash('b');
     cluster.run(100);
-    stoodStill(cluster);
+    pauseLeader(cluster);
     expect(cluster.transfer('a')).toMatchObject({ accepted: false, reason: 'nobody-fit' });
   });
 });
@@ -435,9 +435,9 @@ describe('answers to a JoinRequest', () => {
     const cluster = new ChangingCluster('abc', '', { clockGapMs: 250 });
     cluster.elect('a');
     cluster.run(3000);
-    expect(ask(cluster, 'a', { id: 'x', generation: 1 })).toBe('waiting-for-operator');
+    expect(requestJoin(cluster, 'a', { id: 'x', generation: 1 })).toBe('waiting-for-operator');
     cluster.now += 700;
-    expect(ask(cluster, 'a', { id: 'x', generation: 1 })).toBe('waiting-for-change');
+    expect(requestJoin(cluster, 'a', { id: 'x', generation: 1 })).toBe('waiting-for-change');
   });
 });
 
@@ -452,12 +452,12 @@ describe('a data directory restored from an older copy', () => {
     cluster.crash('b');
     cluster.replica('b').disk = backup;
     cluster.start('b');
-    const told: string[] = [];
+    const answers: string[] = [];
     cluster.onSend = (_sender, { message }) => {
-      if (message.kind === 'JoinAnswer') told.push(message.answer);
+      if (message.kind === 'JoinAnswer') answers.push(message.answer);
     };
     cluster.run(2000, among('ab'));
-    expect(told).toContain('boot-went-back');
+    expect(answers).toContain('boot-went-back');
   });
 
   test('is not reported when a restart loses only unacknowledged entries', () => {
@@ -469,12 +469,12 @@ describe('a data directory restored from an older copy', () => {
     cluster.settle();
     cluster.crash('b');
     cluster.start('b');
-    const told: string[] = [];
+    const answers: string[] = [];
     cluster.onSend = (_sender, { message }) => {
-      if (message.kind === 'JoinAnswer') told.push(message.answer);
+      if (message.kind === 'JoinAnswer') answers.push(message.answer);
     };
     cluster.run(2000);
-    expect(told).toEqual([]);
+    expect(answers).toEqual([]);
   });
 
   test("does not make the leader drop the original's messages when it runs as a clone, even without pre-vote", () => {

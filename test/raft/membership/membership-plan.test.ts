@@ -9,7 +9,7 @@ import {
   planMembership,
 } from '../../../src/raft/membership/membership-plan.ts';
 import { naivePlan } from '../models/naive-plan.ts';
-import { pair } from '../models/naive-quorum.ts';
+import { identityKey } from '../models/naive-quorum.ts';
 import { memberOf } from '../sample-log.ts';
 
 /**
@@ -162,7 +162,7 @@ describe('planMembership and its naive reference implementation', () => {
       ...member(`${id}${generation}`),
       address: generation === '3' ? 'moved:1' : `${id}:1`,
     }));
-  const anyName = fc.constantFrom(...names);
+  const anyId = fc.constantFrom(...names);
   const few = <Item>(one: fc.Arbitrary<Item>) => fc.array(one, { maxLength: 2 });
 
   /**
@@ -196,14 +196,14 @@ describe('planMembership and its naive reference implementation', () => {
       add: few(
         fc.tuple(anyMember, fc.constantFrom('voter', 'learner')).map(([one, role]) => ({ ...one, role })),
       ),
-      promote: few(anyName),
-      demote: few(anyName),
-      remove: few(anyName),
-      replace: few(fc.record({ id: anyName, by: anyMember })),
+      promote: few(anyId),
+      demote: few(anyId),
+      remove: few(anyId),
+      replace: few(fc.record({ id: anyId, by: anyMember })),
       update: few(
         fc.record(
           {
-            id: anyName,
+            id: anyId,
             address: fc.constantFrom('a:1', 'moved:1'),
             metadata: fc.constantFrom({}, { zone: 'x' }),
           },
@@ -220,22 +220,22 @@ describe('planMembership and its naive reference implementation', () => {
     fc.assert(
       fc.property(anyConfiguration, anyChange, (from, change) => {
         const plan = planMembership(from, change);
-        const twin = naivePlan(from, change);
+        const naive = naivePlan(from, change);
         if (!plan.accepted) {
-          expect('refused' in twin ? [...twin.refused] : twin).toContain(plan.reason);
+          expect('refused' in naive ? [...naive.refused] : naive).toContain(plan.reason);
           count(plan.reason);
           return;
         }
         const { voters, learners, retired } = plan.target;
         const set = (members: readonly { readonly id: string; readonly incarnation: string }[]) =>
-          new Set(members.map(pair));
+          new Set(members.map(identityKey));
         expect({
           voters: set(voters),
           learners: set(learners),
           retired: set(retired),
           catchUp: set(plan.catchUp),
           needsJoint: plan.needsJoint,
-        }).toEqual(twin);
+        }).toEqual(naive);
         // Check that no member is listed twice, which comparing sets would not reveal.
         expect(voters.length + learners.length).toBe(set([...voters, ...learners]).size);
         count(plan.needsJoint ? 'joint' : 'simple');

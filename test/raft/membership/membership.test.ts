@@ -5,7 +5,7 @@ import { ChangingCluster, namesIn } from '../changing-cluster.ts';
 import { memberOf } from '../sample-log.ts';
 
 /** Delivers a JoinRequest from c to `to`, and returns the answer. */
-function askToBeLetIn(cluster: ChangingCluster, to: string, from = cluster.core('c').state.self) {
+function requestJoin(cluster: ChangingCluster, to: string, from = cluster.core('c').state.self) {
   const target = cluster.replica(to);
   target.core?.receive(cluster.now, {
     clusterId: null,
@@ -15,7 +15,7 @@ function askToBeLetIn(cluster: ChangingCluster, to: string, from = cluster.core(
     message: { kind: 'JoinRequest', address: 'c:1', metadata: {}, lastLogIndex: 0 },
   });
   cluster.drain(target);
-  return cluster.underWay('JoinAnswer', 'c').at(-1)?.answer;
+  return cluster.inFlight('JoinAnswer', 'c').at(-1)?.answer;
 }
 
 describe('a membership change', () => {
@@ -41,7 +41,7 @@ describe('a membership change', () => {
     expect(cluster.core('a').state.progress.map(({ member }) => member.id)).toEqual(['b']);
     expect(cluster.core('c').deadline).toBeNull();
     expect(cluster.core('c').state).toMatchObject({ leader: null, wasMember: true });
-    expect(askToBeLetIn(cluster, 'a')).toBe('waiting-for-operator');
+    expect(requestJoin(cluster, 'a')).toBe('waiting-for-operator');
   });
 
   test('removes the leader, which steps down once the change is committed', () => {
@@ -114,17 +114,17 @@ describe('a member that restarts with a wiped disk', () => {
     cluster.elect('a');
     cluster.run(2000);
     cluster.wipe('c');
-    expect(askToBeLetIn(cluster, 'b')).toBe('ask-leader');
-    expect(askToBeLetIn(cluster, 'a')).toBe('member-is-alive');
+    expect(requestJoin(cluster, 'b')).toBe('ask-leader');
+    expect(requestJoin(cluster, 'a')).toBe('member-is-alive');
     cluster.run(cluster.options.electionTimeoutMinMs);
-    expect(askToBeLetIn(cluster, 'a')).toBe('replacing');
+    expect(requestJoin(cluster, 'a')).toBe('replacing');
     cluster.run(5000);
     expect(cluster.outcome('a')).toBe('completed');
     const configuration = cluster.configurationOf('c');
     expect(namesIn(configuration)).toBe('abc||');
     expect(configuration.retired).toEqual([{ id: 'c', incarnation: 'c-incarnation' }]);
     expect(members(configuration).find(({ id }) => id === 'c')?.incarnation).toBe('c-incarnation-2');
-    expect(askToBeLetIn(cluster, 'a', { id: 'c', incarnation: 'c-incarnation', boot: 9 })).toBe('retired');
+    expect(requestJoin(cluster, 'a', { id: 'c', incarnation: 'c-incarnation', boot: 9 })).toBe('retired');
   });
 
   test('does not consider itself removed when its replacement is aborted, and can ask to join again', () => {
@@ -133,18 +133,18 @@ describe('a member that restarts with a wiped disk', () => {
     cluster.run(2000);
     cluster.wipe('c');
     cluster.run(1000);
-    expect(askToBeLetIn(cluster, 'a')).toBe('replacing');
+    expect(requestJoin(cluster, 'a')).toBe('replacing');
     // c receives the log, but its acknowledgements are dropped.
-    const holdsIt = ({ from, message }: Envelope) =>
+    const acknowledgesLog = ({ from, message }: Envelope) =>
       from.id === 'c' && 'matchIndex' in message && message.matchIndex === 3;
-    cluster.run(300, (envelope) => !holdsIt(envelope));
+    cluster.run(300, (envelope) => !acknowledgesLog(envelope));
     expect(cluster.membersAt('c')).toBe('abc||c');
     expect(cluster.committedBy('c')).toBe(3);
     expect(cluster.core('c').state.wasMember).toBe(false);
     cluster.abort('a');
     cluster.run(2000);
     expect(cluster.core('c').state).toMatchObject({ leader: null, wasMember: false });
-    expect(askToBeLetIn(cluster, 'a')).toBe('replacing');
+    expect(requestJoin(cluster, 'a')).toBe('replacing');
     cluster.run(2000);
     expect(cluster.core('c').state.wasMember).toBe(true);
   });
@@ -155,9 +155,9 @@ describe('a member that restarts with a wiped disk', () => {
     cluster.run(2000);
     cluster.wipe('c');
     cluster.run(1000);
-    const beforeC = ({ to }: { to: { id: string } }): boolean => to.id !== 'c';
-    expect(askToBeLetIn(cluster, 'a')).toBe('replacing');
-    cluster.run(300, beforeC);
+    const skipsC = ({ to }: { to: { id: string } }): boolean => to.id !== 'c';
+    expect(requestJoin(cluster, 'a')).toBe('replacing');
+    cluster.run(300, skipsC);
     expect(cluster.membersAt('b')).toBe('abc||c');
     cluster.crash('a');
     cluster.start('a');

@@ -3,7 +3,7 @@ import type { Envelope } from '../../../src/raft/message.ts';
 import { ChangingCluster } from '../changing-cluster.ts';
 import { clusterId, group, memberOf, replica } from '../sample-log.ts';
 
-function ledByA(): ChangingCluster {
+function clusterWithLeaderA(): ChangingCluster {
   const cluster = new ChangingCluster('ac', 'b');
   cluster.elect('a');
   cluster.run(200);
@@ -11,7 +11,7 @@ function ledByA(): ChangingCluster {
 }
 
 /** Delivers to leader a the JoinRequest with which `id` reports its address when no leader reaches it. */
-function ask(cluster: ChangingCluster, id: string, address: string): void {
+function requestJoin(cluster: ChangingCluster, id: string, address: string): void {
   cluster.core('a').receive(cluster.now, {
     clusterId,
     group,
@@ -23,29 +23,29 @@ function ask(cluster: ChangingCluster, id: string, address: string): void {
 }
 
 test('a newcomer that was added with a wrong address catches up once it reports the right one', () => {
-  const cluster = ledByA();
-  const whereBIs = (): string | undefined => {
+  const cluster = clusterWithLeaderA();
+  const addressOfB = (): string | undefined => {
     const { voters, learners } = cluster.configurationOf('a');
     return [...voters, ...learners].find(({ id }) => id === 'b')?.address;
   };
-  const arrives = ({ to }: Envelope): boolean => to.id !== 'b' || whereBIs() === 'b:right';
+  const arrives = ({ to }: Envelope): boolean => to.id !== 'b' || addressOfB() === 'b:right';
   cluster.change('a', { add: [{ ...memberOf('b'), address: 'b:wrong' }] });
   cluster.run(1000, arrives);
   expect(cluster.membersAt('a')).toBe('ac||b');
-  ask(cluster, 'b', 'b:right');
-  expect(whereBIs()).toBe('b:right');
+  requestJoin(cluster, 'b', 'b:right');
+  expect(addressOfB()).toBe('b:right');
   cluster.run(3000, arrives);
   expect(cluster.outcome('a')).toBe('completed');
   expect(cluster.membersAt('b')).toBe('acb||');
-  expect(whereBIs()).toBe('b:right');
+  expect(addressOfB()).toBe('b:right');
 });
 
 test("a member's new address is kept when a concurrent membership change is aborted", () => {
-  const cluster = ledByA();
+  const cluster = clusterWithLeaderA();
   const arrives = ({ to }: Envelope): boolean => to.id !== 'b';
   cluster.change('a', { add: [memberOf('b')] });
   cluster.run(50, arrives);
-  ask(cluster, 'c', 'c:moved');
+  requestJoin(cluster, 'c', 'c:moved');
   cluster.run(50, arrives);
   cluster.abort('a');
   cluster.run(200);

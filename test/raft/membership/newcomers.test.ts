@@ -3,34 +3,36 @@ import { defaultRaftOptions } from '../../../src/raft/options.ts';
 import { clusterId, memberOf, votersOf } from '../sample-log.ts';
 import { Single } from '../single.ts';
 
-const ask = (address: string) => ({ kind: 'JoinRequest', address, metadata: {}, lastLogIndex: 0 }) as const;
+const joinRequest = (address: string) =>
+  ({ kind: 'JoinRequest', address, metadata: {}, lastLogIndex: 0 }) as const;
 const silentAfterMs = 20 * defaultRaftOptions.electionTimeoutMaxMs;
 
 describe('a newcomer that sent a JoinRequest', () => {
   test('is marked silent a fixed time after its own last request', () => {
     const n1 = new Single();
-    const asking = () =>
+    const activeNewcomers = () =>
       n1.state.newcomers.filter(({ isSilent }) => !isSilent).map(({ member }) => member.id);
-    n1.hear('x', ask('x:1'));
+    n1.receive('x', joinRequest('x:1'));
     n1.now = 100;
-    n1.hear('y', ask('y:1'));
+    n1.receive('y', joinRequest('y:1'));
     n1.now = 200;
-    n1.hear('x', ask('x:1'));
-    expect(asking()).toEqual(['y', 'x']);
+    n1.receive('x', joinRequest('x:1'));
+    expect(activeNewcomers()).toEqual(['y', 'x']);
     n1.at(99 + silentAfterMs);
-    expect(asking()).toEqual(['y', 'x']);
+    expect(activeNewcomers()).toEqual(['y', 'x']);
     n1.at(100 + silentAfterMs);
-    expect(asking()).toEqual(['x']);
+    expect(activeNewcomers()).toEqual(['x']);
     n1.at(200 + silentAfterMs);
-    expect(asking()).toEqual([]);
+    expect(activeNewcomers()).toEqual([]);
     expect(n1.state.timers.newcomers).toBeNull();
   });
 
   test('is marked silent once it becomes a member at the address that it reported', () => {
     const n1 = new Single({ configuration: votersOf('n1', 'n2') });
-    for (const id of ['x', 'y']) n1.hear(id, ask(id === 'x' ? memberOf('x').address : 'corrected:1'));
+    for (const id of ['x', 'y'])
+      n1.receive(id, joinRequest(id === 'x' ? memberOf('x').address : 'corrected:1'));
     const configuration = { ...votersOf('n1', 'n2', 'x', 'y'), id: '2.1' };
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntries',
       term: 1,
       prevLogIndex: 1,

@@ -3,16 +3,16 @@ import { describe, expect, test } from 'vitest';
 import type { Configuration, Member } from '../../../src/raft/membership/configuration.ts';
 import { members } from '../../../src/raft/membership/configuration.ts';
 import { isQuorum, quorumValue } from '../../../src/raft/membership/quorum.ts';
-import { pair, quorumsOf, reachedByAQuorum, someQuorumAgrees } from '../models/naive-quorum.ts';
+import { identityKey, quorumsOf, reachedByAQuorum, someQuorumAgrees } from '../models/naive-quorum.ts';
 import { memberOf, votersOf } from '../sample-log.ts';
 
 /** The members that configurations are built from. The ids a and b also appear with a second incarnation. */
-const everybody: readonly Member[] = [
+const allMembers: readonly Member[] = [
   ...[...'abcde'].map(memberOf),
   ...[...'ab'].map((id) => ({ ...memberOf(id), incarnation: `${id}-incarnation-2` })),
 ];
 
-const anySet = fc.subarray([...everybody], { maxLength: 5 });
+const anySet = fc.subarray([...allMembers], { maxLength: 5 });
 
 const anyConfiguration: fc.Arbitrary<Configuration> = fc
   .record({ voters: anySet, outgoing: fc.oneof(fc.constant([]), anySet), learners: anySet })
@@ -20,15 +20,15 @@ const anyConfiguration: fc.Arbitrary<Configuration> = fc
 
 /** Generates the value that each of `allMembers` has reached. A member that never responded has 0. */
 const anyValues = fc
-  .array(fc.option(fc.nat(6), { nil: 0 }), { minLength: everybody.length, maxLength: everybody.length })
-  .map((values) => new Map(everybody.map((member, at) => [pair(member), values[at] ?? 0])));
+  .array(fc.option(fc.nat(6), { nil: 0 }), { minLength: allMembers.length, maxLength: allMembers.length })
+  .map((values) => new Map(allMembers.map((member, at) => [identityKey(member), values[at] ?? 0])));
 
 describe('the quorum functions and their naive reference implementation', () => {
   test('agree on the highest value (commit index or heartbeat round) that a quorum has reached', () => {
     const seen = { nothing: 0, something: 0 };
     fc.assert(
       fc.property(anyConfiguration, anyValues, (configuration, values) => {
-        const found = quorumValue(configuration, (member) => values.get(pair(member)) ?? 0);
+        const found = quorumValue(configuration, (member) => values.get(identityKey(member)) ?? 0);
         expect(found).toBe(reachedByAQuorum(configuration, (member) => values.get(member) ?? 0, 6));
         seen[found === 0 ? 'nothing' : 'something'] += 1;
       }),
@@ -40,10 +40,10 @@ describe('the quorum functions and their naive reference implementation', () => 
   test('agree on the outcome of a vote', () => {
     const seen = { won: 0, open: 0 };
     fc.assert(
-      fc.property(anyConfiguration, fc.subarray([...everybody]), (configuration, granted) => {
-        const said = new Set(granted.map(pair));
-        const won = isQuorum(configuration, (member) => said.has(pair(member)));
-        expect(won).toBe(someQuorumAgrees(configuration, (member) => said.has(member)));
+      fc.property(anyConfiguration, fc.subarray([...allMembers]), (configuration, granted) => {
+        const granting = new Set(granted.map(identityKey));
+        const won = isQuorum(configuration, (member) => granting.has(identityKey(member)));
+        expect(won).toBe(someQuorumAgrees(configuration, (member) => granting.has(member)));
         seen[won ? 'won' : 'open'] += 1;
       }),
       { numRuns: 1500 },
@@ -56,19 +56,19 @@ describe('quorum properties that the dissertation relies on', () => {
   const share = (one: ReadonlySet<string>, other: ReadonlySet<string>): boolean =>
     [...one].some((member) => other.has(member));
   const decidesAlone = (member: Member, configuration: Configuration): boolean =>
-    isQuorum(configuration, (one) => pair(one) === pair(member));
+    isQuorum(configuration, (one) => identityKey(one) === identityKey(member));
 
   test('every joint quorum intersects every old, joint and new quorum', () => {
     fc.assert(
       fc.property(
-        fc.subarray([...everybody], { minLength: 1, maxLength: 4 }),
-        fc.subarray([...everybody], { minLength: 1, maxLength: 4 }),
+        fc.subarray([...allMembers], { minLength: 1, maxLength: 4 }),
+        fc.subarray([...allMembers], { minLength: 1, maxLength: 4 }),
         (from, to) => {
           const old: Configuration = { ...votersOf(), voters: from };
           const joint: Configuration = { ...votersOf(), voters: to, outgoing: from };
           const next: Configuration = { ...votersOf(), voters: to };
           for (const quorum of quorumsOf(joint)) {
-            expect(isQuorum(joint, (member) => quorum.has(pair(member)))).toBe(true);
+            expect(isQuorum(joint, (member) => quorum.has(identityKey(member)))).toBe(true);
             for (const other of [...quorumsOf(old), ...quorumsOf(next), ...quorumsOf(joint)]) {
               expect(share(quorum, other)).toBe(true);
             }
@@ -87,13 +87,13 @@ describe('quorum properties that the dissertation relies on', () => {
 
   test('a quorum plus one member is still a quorum, and a quorum minus one is judged as by the reference', () => {
     fc.assert(
-      fc.property(anyConfiguration, fc.constantFrom(...everybody), (configuration, member) => {
+      fc.property(anyConfiguration, fc.constantFrom(...allMembers), (configuration, member) => {
         for (const quorum of quorumsOf(configuration)) {
-          const more = new Set([...quorum, pair(member)]);
-          expect(isQuorum(configuration, (one) => more.has(pair(one)))).toBe(true);
+          const more = new Set([...quorum, identityKey(member)]);
+          expect(isQuorum(configuration, (one) => more.has(identityKey(one)))).toBe(true);
           const fewer = [...quorum].slice(1);
           const still = someQuorumAgrees(configuration, (one) => fewer.includes(one));
-          expect(isQuorum(configuration, (one) => fewer.includes(pair(one)))).toBe(still);
+          expect(isQuorum(configuration, (one) => fewer.includes(identityKey(one)))).toBe(still);
         }
       }),
       { numRuns: 200 },
@@ -103,11 +103,11 @@ describe('quorum properties that the dissertation relies on', () => {
   test('learners and other incarnations of a voter never count towards a quorum', () => {
     fc.assert(
       fc.property(anyConfiguration, (configuration) => {
-        const counted = new Set([...configuration.voters, ...configuration.outgoing].map(pair));
-        const others = everybody.filter((member) => !counted.has(pair(member)));
-        expect(isQuorum(configuration, (member) => others.some((one) => pair(one) === pair(member)))).toBe(
-          false,
-        );
+        const counted = new Set([...configuration.voters, ...configuration.outgoing].map(identityKey));
+        const others = allMembers.filter((member) => !counted.has(identityKey(member)));
+        expect(
+          isQuorum(configuration, (member) => others.some((one) => identityKey(one) === identityKey(member))),
+        ).toBe(false);
       }),
       { numRuns: 500 },
     );
@@ -119,7 +119,7 @@ describe('quorum properties that the dissertation relies on', () => {
         const { voters, outgoing } = configuration;
         for (const member of members(configuration)) {
           const onlyOne = (set: readonly Member[]): boolean =>
-            set.length === 1 && set.every((one) => pair(one) === pair(member));
+            set.length === 1 && set.every((one) => identityKey(one) === identityKey(member));
           expect(decidesAlone(member, configuration)).toBe(
             onlyOne(voters) && (outgoing.length === 0 || onlyOne(outgoing)),
           );

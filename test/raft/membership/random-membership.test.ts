@@ -45,7 +45,7 @@ class Churn {
     for (const target of this.cluster.replicas) target.disk.persistsAtOnce = this.#random.integer(0, 2) === 0;
     this.reads = new ReadOracle(this.cluster);
     this.cluster.onStep = (target) => {
-      this.reads.look(target);
+      this.reads.afterStep(target);
       this.#check(target);
     };
     // A sole voter elects itself and commits during startup, before `onStep` was set.
@@ -63,7 +63,7 @@ class Churn {
     else if (roll < 764) this.#compact(target);
     else if (roll < 900) this.#tick();
     else if (roll < 925) this.#propose(target);
-    else if (roll < 940) this.reads.ask(target.id, { lease: false });
+    else if (roll < 940) this.reads.requestRead(target.id, { lease: false });
     else if (roll < 975) this.#change(target);
     else if (roll < 980) this.#abort(target);
     else if (roll < 984) this.#crash(target);
@@ -163,7 +163,7 @@ class Churn {
       return latest === undefined || latest.id === '0.0' || latest.id === configuration.id;
     });
     if (!settled || isJoint(configuration) || configuration.learners.length > 0) return;
-    const remembering = configuration.voters.filter((voter) => {
+    const intactVoters = configuration.voters.filter((voter) => {
       const { core, disk: other } = this.cluster.replica(voter.id);
       return (
         voter.id !== id &&
@@ -171,7 +171,7 @@ class Churn {
         other.floor.index + other.entries.length > 0
       );
     });
-    if (remembering.length * 2 <= configuration.voters.length) return;
+    if (intactVoters.length * 2 <= configuration.voters.length) return;
     this.cluster.wipe(id);
     this.#wipedAt = this.cluster.now;
   }
@@ -263,11 +263,13 @@ class Churn {
 
   #checkConfiguration(configuration: Configuration): void {
     this.history.push(configuration);
-    const back = members(configuration).find((one) =>
+    const retiredMember = members(configuration).find((one) =>
       configuration.retired.some(({ incarnation }) => incarnation === one.incarnation),
     );
-    if (back !== undefined && !configuration.outgoing.includes(back)) {
-      throw new Error(`${back.id} is both retired and a member in configuration ${configuration.id}`);
+    if (retiredMember !== undefined && !configuration.outgoing.includes(retiredMember)) {
+      throw new Error(
+        `${retiredMember.id} is both retired and a member in configuration ${configuration.id}`,
+      );
     }
   }
 }

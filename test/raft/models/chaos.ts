@@ -16,12 +16,12 @@ export class Chaos {
   readonly cluster: Cluster;
   readonly oracle: SafetyOracle;
   readonly reads: ReadOracle;
-  readonly #cutOff = new Set<string>();
+  readonly #partitioned = new Set<string>();
   /**
    * The time at which each replica was last paused, by its local clock (`reads`) and by the cluster's
    * (`now`).
    */
-  readonly #stopped = new Map<string, { readonly reads: number; readonly now: number }>();
+  readonly #pausedAt = new Map<string, { readonly reads: number; readonly now: number }>();
   /** The cores whose disks complete no writes, until the stall ends or the replica restarts. */
   readonly #hanging = new WeakSet<Raft>();
   readonly #random;
@@ -58,10 +58,10 @@ export class Chaos {
     }
     this.oracle = new SafetyOracle(this.cluster);
     this.reads = new ReadOracle(this.cluster);
-    this.cluster.onSend = (sender, envelope) => this.oracle.checkSaid(sender, envelope);
+    this.cluster.onSend = (sender, envelope) => this.oracle.checkSent(sender, envelope);
     this.cluster.onStep = (target) => {
-      if (target.core !== null) this.reads.look(target);
-      this.oracle.look(target);
+      if (target.core !== null) this.reads.afterStep(target);
+      this.oracle.afterStep(target);
     };
   }
 
@@ -76,7 +76,7 @@ export class Chaos {
   readonly #actions: Record<keyof Weights, (target: FakeReplica) => void> = {
     deliver: () =>
       this.#withMessage((envelope) => {
-        if (this.#cutOff.has(envelope.from.id) === this.#cutOff.has(envelope.to.id)) {
+        if (this.#partitioned.has(envelope.from.id) === this.#partitioned.has(envelope.to.id)) {
           this.cluster.deliver(envelope);
         } else {
           this.#remove(envelope);
@@ -152,7 +152,7 @@ export class Chaos {
       this.cluster.drain(target);
     },
     read: ({ id, core }) => {
-      if (core !== null) this.reads.ask(id, { lease: this.#random.integer(0, 2) === 0 });
+      if (core !== null) this.reads.requestRead(id, { lease: this.#random.integer(0, 2) === 0 });
     },
     transfer: ({ id, core }) => {
       if (core === null) return;
@@ -172,16 +172,16 @@ export class Chaos {
         this.cluster.stall(id, 'storage');
       } else if (hangs || stall.stateMachineStalled) {
         this.#hanging.delete(core);
-        this.cluster.answer(id, 'storage');
-        this.cluster.answer(id, 'state-machine');
+        this.cluster.unstall(id, 'storage');
+        this.cluster.unstall(id, 'state-machine');
       } else if (this.#random.integer(0, 6) === 0) {
         if (this.#random.integer(0, 2) === 0) this.#hanging.add(core);
         else this.cluster.stall(id, 'state-machine');
       }
     },
     pause: ({ id, core }) => {
-      if (this.cluster.paused.has(id)) this.#wake(id);
-      else if (core !== null && this.#random.integer(0, 5) === 0) this.#stop(id);
+      if (this.cluster.paused.has(id)) this.#resume(id);
+      else if (core !== null && this.#random.integer(0, 5) === 0) this.#pause(id);
     },
     drift: ({ id }) => this.cluster.setClock(id, { rate: this.#rate() }),
     step: (target) => {
@@ -197,28 +197,28 @@ export class Chaos {
       this.cluster.drain(target);
     },
     ambush: (target) => {
-      const how = this.#random.integer(0, 10);
-      this.#cutOff.clear();
-      if (how > 4) return;
+      const variant = this.#random.integer(0, 10);
+      this.#partitioned.clear();
+      if (variant > 4) return;
       const [leader] = this.cluster.leaders.sort((a, b) => termOf(b) - termOf(a));
       if (leader === undefined || this.cluster.paused.has(leader.id)) return;
       const others = this.cluster.replicas.filter(({ id, core }) => id !== leader.id && core !== null);
       if (others.length === 0) return;
       const other = this.#pick(others).id;
-      if (how === 0) {
+      if (variant === 0) {
         this.cluster.transfer(leader.id, other);
         const sent = this.cluster.network.find(({ message }) => message.kind === 'TimeoutNow');
         if (sent !== undefined) this.cluster.deliver(sent);
-      } else if (how === 1) {
+      } else if (variant === 1) {
         this.cluster.crash(other);
         this.#actions.restart(this.cluster.replica(other));
-      } else if (how === 2) {
+      } else if (variant === 2) {
         this.#actions.step(leader);
-      } else if (how === 3) {
-        this.#stop(leader.id);
+      } else if (variant === 3) {
+        this.#pause(leader.id);
       }
-      this.#cutOff.add(leader.id);
-      if (this.cluster.replicas.length > 3 && target.id !== other) this.#cutOff.add(target.id);
+      this.#partitioned.add(leader.id);
+      if (this.cluster.replicas.length > 3 && target.id !== other) this.#partitioned.add(target.id);
     },
     damage: (target) => {
       const { id, disk } = target;
@@ -232,7 +232,7 @@ export class Chaos {
       const from = last - this.#random.integer(0, Math.min(disk.entries.length, 12));
       const isTail = disk.damage !== null || this.#random.integer(0, 2) === 0;
       const to = isTail ? last : this.#random.integer(from, last + 1);
-      this.oracle.noteLost(target, from);
+      this.oracle.recordLoss(target, from);
       this.cluster.damage(id, from, to, isTail);
     },
     repair: ({ id, core }) => {
@@ -248,14 +248,14 @@ export class Chaos {
     },
     partition: ({ id }) => {
       // Move this replica to the other side of the partition, or sometimes heal the partition.
-      if (this.#cutOff.has(id) || this.#random.integer(0, 3) === 0) this.#cutOff.clear();
-      else this.#cutOff.add(id);
+      if (this.#partitioned.has(id) || this.#random.integer(0, 3) === 0) this.#partitioned.clear();
+      else this.#partitioned.add(id);
     },
   };
 
-  #stop(id: string): void {
+  #pause(id: string): void {
     const { now } = this.cluster;
-    this.#stopped.set(id, { reads: this.cluster.timeOf(this.cluster.replica(id)), now });
+    this.#pausedAt.set(id, { reads: this.cluster.timeOf(this.cluster.replica(id)), now });
     this.cluster.pause(id);
   }
 
@@ -263,22 +263,22 @@ export class Chaos {
    * Resumes a paused replica. Its clock either kept running, stepped back to before the pause, or stopped as
    * on a suspended machine. Reads are requested before the replica receives any message.
    */
-  #wake(id: string): void {
+  #resume(id: string): void {
     const target = this.cluster.replica(id);
     this.cluster.resume(id);
     const { core } = target;
-    const stopped = this.#stopped.get(id);
+    const stopped = this.#pausedAt.get(id);
     if (core === null || stopped === undefined) return;
-    const how = this.#random.integer(0, 3);
+    const variant = this.#random.integer(0, 3);
     const reads = this.cluster.timeOf(target);
-    if (how === 0) {
+    if (variant === 0) {
       const known = core.state.now - core.state.clockOffsetMs;
       this.cluster.setClock(id, { byMs: known - reads - this.#random.integer(1, 100) });
-    } else if (how === 1) {
+    } else if (variant === 1) {
       this.cluster.setClock(id, { byMs: stopped.reads - reads });
-      core.clocksParted(stopped.reads, this.cluster.now - stopped.now);
+      core.clocksDiverged(stopped.reads, this.cluster.now - stopped.now);
     }
-    for (const lease of [true, false]) this.reads.ask(id, { lease });
+    for (const lease of [true, false]) this.reads.requestRead(id, { lease });
   }
 
   /**
@@ -303,13 +303,13 @@ export class Chaos {
       if (target.core === null) cluster.start(target.id);
       cluster.finishApply(target);
       cluster.persist(target.id);
-      cluster.answer(target.id, 'storage');
-      cluster.answer(target.id, 'state-machine');
+      cluster.unstall(target.id, 'storage');
+      cluster.unstall(target.id, 'state-machine');
       cluster.diskSpace(target.id, null);
     }
     // Give the replicas time to recover from the clock jumps and to repair their logs.
     for (let round = 0; round < 8; round += 1) {
-      for (const { id } of cluster.replicas) this.#repairFromAnyone(id);
+      for (const { id } of cluster.replicas) this.#repairFromAnyPeer(id);
       cluster.run(1000);
     }
     const [leader] = cluster.leaders.sort((a, b) => termOf(b) - termOf(a));
@@ -318,7 +318,7 @@ export class Chaos {
     cluster.run(1000);
   }
 
-  #repairFromAnyone(id: string): void {
+  #repairFromAnyPeer(id: string): void {
     const { core } = this.cluster.replica(id);
     if (!core?.state.repairing) return;
     if (this.cluster.replicas.some((peer) => this.cluster.repair(id, peer.id))) return;

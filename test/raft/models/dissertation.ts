@@ -11,8 +11,8 @@ import {
   termAt,
   withFloor,
 } from './abstract-log.ts';
-import { isOutBy, mayCampaign, mustLeave } from './membership-rules.ts';
-import { decides, list, pair } from './naive-quorum.ts';
+import { isRemovedVoter, mayCampaign, mustStepDown } from './membership-rules.ts';
+import { decides, formatMembers, identityKey } from './naive-quorum.ts';
 import {
   appended,
   appendedByLeader,
@@ -23,7 +23,7 @@ import {
 } from './replication-rules.ts';
 import { diverge } from './rules.ts';
 import { checkSent } from './sending-rules.ts';
-import { enterTerm, type Observed, questionKey, type Server, type Step, snapshotKey } from './server.ts';
+import { enterTerm, type Observed, readRequestKey, type Server, type Step, snapshotKey } from './server.ts';
 
 /**
  * A reference model of Raft: figure 2 of the paper, plus chapters 4 (membership) and 5 (snapshots) and
@@ -33,15 +33,15 @@ import { enterTerm, type Observed, questionKey, type Server, type Step, snapshot
  *
  * The model checks only what a server may do. It knows nothing about timers, flow control or when to act.
  */
-export class Dissertation {
+export class ReferenceModel {
   readonly preVote: boolean;
   /**
    * The vote hold-off of each member identity: which leader it supports, and until when. Entries are never
    * removed, because a hold-off still applies after the server restarts.
    */
-  readonly promises = new Map<string, { readonly to: string; readonly until: number }>();
+  readonly holdOffs = new Map<string, { readonly to: string; readonly until: number }>();
   /** Every snapshot that any server has taken, by `snapshotKey`. */
-  readonly #taken = new Map<string, SnapshotMeta>();
+  readonly #snapshots = new Map<string, SnapshotMeta>();
 
   constructor(options: { readonly preVote: boolean }) {
     this.preVote = options.preVote;
@@ -60,7 +60,7 @@ export class Dissertation {
     this.#storeSnapshots(server, step);
     this.#changeTerm(server, step);
     this.#changeVote(server, step);
-    hear(server, step.heard);
+    recordMessage(server, step.received);
     this.#changeRole(server, observed);
     const expected = this.#changeLog(server, step);
     if (observed.applyingIndex > server.commitIndex) {
@@ -72,7 +72,7 @@ export class Dissertation {
     }
     if (server.role === 'leader' && observed.role !== 'leader') server.termStart = null;
     server.role = observed.role;
-    if (mustLeave(server)) diverge('leave', server, 'is still the leader');
+    if (mustStepDown(server)) diverge('leave', server, 'is still the leader');
     const wasLeader = ledBefore || server.role === 'leader';
     for (const envelope of observed.sent) {
       checkSent(this, server, { envelope, step, wasLeader, log: expected });
@@ -86,7 +86,7 @@ export class Dissertation {
   #storeSnapshots(server: Server, { stored }: Step): void {
     for (const meta of stored) {
       const key = snapshotKey(meta);
-      if (!this.#taken.has(key)) {
+      if (!this.#snapshots.has(key)) {
         const { index, term, configuration } = meta;
         const inForce = index <= server.log.floor.index ? null : configurationAt(server.log, index);
         if (index > server.commitIndex || termAt(server.log, index) !== term) {
@@ -95,75 +95,88 @@ export class Dissertation {
         if (inForce !== null && inForce.id !== configuration.id) {
           diverge('snapshot', server, `took a snapshot of ${index} with configuration ${configuration.id}`);
         }
-        this.#taken.set(key, meta);
+        this.#snapshots.set(key, meta);
       }
       server.snapshots.add(key);
     }
   }
 
-  #changeTerm(server: Server, { heard, now, observed }: Step): void {
+  #changeTerm(server: Server, { received, now, observed }: Step): void {
     const { currentTerm } = observed;
     if (currentTerm === server.currentTerm) return;
     const moved = `went from term ${server.currentTerm} to ${currentTerm}`;
     if (currentTerm < server.currentTerm) diverge('currentTerm', server, moved);
-    const asked = heard?.message;
-    if (asked?.kind === 'TimeoutNow' && currentTerm === asked.term + 1 && asked.term >= server.currentTerm) {
-      campaignByTransfer(server, asked.term, observed);
+    const request = received?.message;
+    if (
+      request?.kind === 'TimeoutNow' &&
+      currentTerm === request.term + 1 &&
+      request.term >= server.currentTerm
+    ) {
+      campaignByTransfer(server, request.term, observed);
       return;
     }
-    if (asked !== undefined && 'term' in asked && asked.term === currentTerm && tellsTerm(asked)) {
-      if (asked.kind === 'RequestVote' && !asked.leadershipTransfer)
-        this.#keepPromise(server, pair(heard?.from ?? missing()), now);
+    if (
+      request !== undefined &&
+      'term' in request &&
+      request.term === currentTerm &&
+      carriesRealTerm(request)
+    ) {
+      if (request.kind === 'RequestVote' && !request.leadershipTransfer)
+        this.#checkHoldOff(server, identityKey(received?.from ?? missing()), now);
       enterTerm(server, currentTerm, null);
       return;
     }
-    if (observed.votedFor !== server.pair) diverge('currentTerm', server, moved);
+    if (observed.votedFor !== server.identity) diverge('currentTerm', server, moved);
     if (currentTerm !== server.currentTerm + 1) diverge('campaign', server, moved);
     if (server.role === 'leader') diverge('campaign', server, 'campaigns while it is the leader');
     if (!mayCampaign(server)) diverge('campaign', server, 'campaigns but is not a voter');
-    if (this.preVote) this.#checkPreVotes(server, heard);
-    this.#keepPromise(server, server.pair, now);
-    enterTerm(server, currentTerm, server.pair);
+    if (this.preVote) this.#checkPreVotes(server, received);
+    this.#checkHoldOff(server, server.identity, now);
+    enterTerm(server, currentTerm, server.identity);
     server.role = 'candidate';
   }
 
   #checkPreVotes(server: Server, heard: Envelope | null): void {
     const { configuration } = latestConfigurations(server.log).latest;
-    const granted = new Set([...server.preVotes, server.pair]);
-    const said = heard?.message;
-    if (said?.kind === 'PreVoteResponse' && said.granted && said.term === server.currentTerm + 1)
-      granted.add(pair(heard?.from ?? missing()));
+    const granted = new Set([...server.preVotes, server.identity]);
+    const response = heard?.message;
+    if (response?.kind === 'PreVoteResponse' && response.granted && response.term === server.currentTerm + 1)
+      granted.add(identityKey(heard?.from ?? missing()));
     if (!decides(granted, configuration))
-      diverge('preVote', server, `campaigns with pre-votes only from ${list(granted)}`);
+      diverge('preVote', server, `campaigns with pre-votes only from ${formatMembers(granted)}`);
   }
 
-  #changeVote(server: Server, { heard, now, observed }: Step): void {
+  #changeVote(server: Server, { received, now, observed }: Step): void {
     const { votedFor } = observed;
     if (votedFor === server.votedFor) return;
     const moved = `voted for ${server.votedFor} and then for ${votedFor} in term ${server.currentTerm}`;
     if (server.votedFor !== null || votedFor === null) diverge('oneVote', server, moved);
-    const asked = heard?.message;
-    if (heard === null || asked?.kind !== 'RequestVote' || pair(heard.from) !== votedFor)
+    const request = received?.message;
+    if (received === null || request?.kind !== 'RequestVote' || identityKey(received.from) !== votedFor)
       diverge('oneVote', server, moved);
-    else if (asked.term !== server.currentTerm)
-      diverge('oneVote', server, `${moved}, for a request in term ${asked.term}`);
-    else if (!isUpToDate(server.log, asked.lastLogIndex, asked.lastLogTerm)) {
-      diverge('upToDate', server, `voted for a log that ends at ${asked.lastLogIndex}/${asked.lastLogTerm}`);
+    else if (request.term !== server.currentTerm)
+      diverge('oneVote', server, `${moved}, for a request in term ${request.term}`);
+    else if (!isUpToDate(server.log, request.lastLogIndex, request.lastLogTerm)) {
+      diverge(
+        'upToDate',
+        server,
+        `voted for a log that ends at ${request.lastLogIndex}/${request.lastLogTerm}`,
+      );
     }
-    if (asked?.kind === 'RequestVote' && !asked.leadershipTransfer)
-      this.#keepPromise(server, votedFor ?? '', now);
+    if (request?.kind === 'RequestVote' && !request.leadershipTransfer)
+      this.#checkHoldOff(server, votedFor ?? '', now);
     server.votedFor = votedFor;
   }
 
-  #keepPromise(server: Server, candidate: string, now: number): void {
-    const promise = this.promises.get(server.pair);
-    if (promise === undefined || now >= promise.until || promise.to === candidate) return;
+  #checkHoldOff(server: Server, candidate: string, now: number): void {
+    const holdOff = this.holdOffs.get(server.identity);
+    if (holdOff === undefined || now >= holdOff.until || holdOff.to === candidate) return;
     // The hold-off no longer applies: that leader stepped down when it committed its own removal.
-    if (isOutBy(server, promise.to)) return;
+    if (isRemovedVoter(server, holdOff.to)) return;
     diverge(
       'promise',
       server,
-      `supports ${candidate} at ${now}, but its vote hold-off for ${promise.to} lasts until ${promise.until}`,
+      `supports ${candidate} at ${now}, but its vote hold-off for ${holdOff.to} lasts until ${holdOff.until}`,
     );
   }
 
@@ -198,8 +211,8 @@ export class Dissertation {
    * built.
    */
   #changeLog(server: Server, step: Step): AbstractLog {
-    const { heard, observed } = step;
-    const message = heard?.message;
+    const { received, observed } = step;
+    const message = received?.message;
     let { log } = server;
     if (server.role === 'leader') commitByCounting(server, observed);
     else if (message?.kind === 'AppendEntries' && message.term === server.currentTerm) {
@@ -220,19 +233,19 @@ export class Dissertation {
 
   #withFloor(server: Server, log: AbstractLog, { log: { floor } }: Observed): AbstractLog {
     if (floor.index === log.floor.index && floor.term === log.floor.term) return log;
-    const what = `moved its floor to ${floor.index}/${floor.term}`;
-    if (floor.index <= log.floor.index) diverge('compact', server, what);
-    const held = [...server.snapshots].map((key) => this.#taken.get(key) ?? missing());
+    const description = `moved its floor to ${floor.index}/${floor.term}`;
+    if (floor.index <= log.floor.index) diverge('compact', server, description);
+    const held = [...server.snapshots].map((key) => this.#snapshots.get(key) ?? missing());
     if (!held.some((meta) => meta.index >= floor.index))
-      diverge('compact', server, `${what} without a snapshot`);
+      diverge('compact', server, `${description} without a snapshot`);
     const whole = held.find((meta) => meta.index === floor.index && meta.term === floor.term);
     if (termAt(log, floor.index) === floor.term) {
-      if (whole === undefined && floor.index > server.commitIndex) diverge('compact', server, what);
+      if (whole === undefined && floor.index > server.commitIndex) diverge('compact', server, description);
       if (floor.index > server.commitIndex) server.commitIndex = floor.index;
       if (server.verifiedIndex < floor.index && whole !== undefined) server.verifiedIndex = floor.index;
       return withFloor(log, floor.index);
     }
-    if (whole === undefined || server.role === 'leader') diverge('install', server, what);
+    if (whole === undefined || server.role === 'leader') diverge('install', server, description);
     if (floor.index > server.commitIndex) server.commitIndex = floor.index;
     if (server.verifiedIndex < floor.index) server.verifiedIndex = floor.index;
     return replacedBy(whole ?? missing());
@@ -244,12 +257,12 @@ export class Dissertation {
  * hold-off for the leader that requested it.
  */
 function campaignByTransfer(server: Server, term: Term, { votedFor }: Observed): void {
-  const what = `campaigns in term ${term + 1} after a TimeoutNow`;
+  const description = `campaigns in term ${term + 1} after a TimeoutNow`;
   if (term === server.currentTerm && server.role === 'leader')
-    diverge('campaign', server, `${what}, but is the leader`);
-  if (votedFor !== server.pair) diverge('campaign', server, `${what}, but voted for ${votedFor}`);
-  if (!mayCampaign(server)) diverge('campaign', server, `${what}, but is not a voter`);
-  enterTerm(server, term + 1, server.pair);
+    diverge('campaign', server, `${description}, but is the leader`);
+  if (votedFor !== server.identity) diverge('campaign', server, `${description}, but voted for ${votedFor}`);
+  if (!mayCampaign(server)) diverge('campaign', server, `${description}, but is not a voter`);
+  enterTerm(server, term + 1, server.identity);
   server.role = 'candidate';
   server.byTransfer = true;
 }
@@ -271,9 +284,9 @@ function checkUntouched(server: Server, { currentTerm, votedFor, log }: Observed
  * Records what the server learns from a message. Except for pre-votes, only messages of the current term
  * count.
  */
-function hear(server: Server, heard: Envelope | null): void {
+function recordMessage(server: Server, heard: Envelope | null): void {
   if (heard === null) return;
-  const from = pair(heard.from);
+  const from = identityKey(heard.from);
   const { message } = heard;
   if (message.kind === 'PreVoteResponse') {
     if (message.granted && message.term === server.currentTerm + 1) server.preVotes.add(from);
@@ -285,10 +298,10 @@ function hear(server: Server, heard: Envelope | null): void {
       if (message.granted) server.votes.add(from);
       break;
     case 'AppendEntriesResponse':
-      if (message.accepted) noteMatch(server, from, message.matchIndex);
+      if (message.accepted) recordMatch(server, from, message.matchIndex);
       break;
     case 'HeartbeatResponse':
-      noteMatch(server, from, message.matchIndex);
+      recordMatch(server, from, message.matchIndex);
       server.answeredRounds.set(from, Math.max(message.round, server.answeredRounds.get(from) ?? 0));
       break;
     case 'AppendEntries':
@@ -297,8 +310,8 @@ function hear(server: Server, heard: Envelope | null): void {
       server.leader = from;
       break;
     case 'ReadIndexRequest': {
-      const key = questionKey(from, message.readId);
-      if (!server.questions.has(key)) server.questions.set(key, server.lastRound);
+      const key = readRequestKey(from, message.readId);
+      if (!server.readRequests.has(key)) server.readRequests.set(key, server.lastRound);
       break;
     }
     case 'InstallSnapshot':
@@ -311,7 +324,7 @@ function hear(server: Server, heard: Envelope | null): void {
   }
 }
 
-function noteMatch(server: Server, from: string, matchIndex: Index): void {
+function recordMatch(server: Server, from: string, matchIndex: Index): void {
   if (server.role !== 'leader') return;
   const known = server.matchIndex.get(from) ?? 0;
   if (matchIndex > known) server.matchIndex.set(from, matchIndex);
@@ -326,18 +339,22 @@ function win(server: Server): void {
     diverge('win', server, `became leader directly from the role ${server.role}`);
   const { configuration } = latestConfigurations(server.log).latest;
   const { stable } = server;
-  const voted = stable.currentTerm === server.currentTerm && stable.votedFor === server.pair;
+  const voted = stable.currentTerm === server.currentTerm && stable.votedFor === server.identity;
   const votes = new Set(server.votes);
-  if (voted) votes.add(server.pair);
+  if (voted) votes.add(server.identity);
   if (!decides(votes, configuration)) {
-    diverge('win', server, `became leader of term ${server.currentTerm} with votes only from ${list(votes)}`);
+    diverge(
+      'win',
+      server,
+      `became leader of term ${server.currentTerm} with votes only from ${formatMembers(votes)}`,
+    );
   }
   server.role = 'leader';
   server.termStart = lastIndex(server.log) + 1;
 }
 
 /** Returns false for pre-vote requests and grants, whose term is one that no server has entered yet. */
-function tellsTerm(message: Envelope['message']): boolean {
+function carriesRealTerm(message: Envelope['message']): boolean {
   if (message.kind === 'RequestPreVote') return false;
   return message.kind !== 'PreVoteResponse' || !message.granted;
 }

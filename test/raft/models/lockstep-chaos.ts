@@ -53,7 +53,7 @@ export class LockstepChaos {
   };
   readonly #random;
   readonly #profile: Profile;
-  readonly #cutOff = new Set<string>();
+  readonly #partitioned = new Set<string>();
   #wipedAt = Number.NEGATIVE_INFINITY;
 
   constructor(seed: number, profile: Profile) {
@@ -148,16 +148,16 @@ export class LockstepChaos {
     partition: ({ id }) => {
       // Partition the leader away more often than other replicas, and long enough for an election to start.
       const [leader] = this.cluster.leaders;
-      if (this.#random.integer(0, 3) === 0) this.#cutOff.clear();
-      else this.#cutOff.add(this.#random.integer(0, 2) === 0 ? (leader?.id ?? id) : id);
+      if (this.#random.integer(0, 3) === 0) this.#partitioned.clear();
+      else this.#partitioned.add(this.#random.integer(0, 2) === 0 ? (leader?.id ?? id) : id);
     },
   };
 
   #deliverOne(): void {
     this.#withMessage((envelope) => {
       if (envelope.message.kind === 'ReadIndexResponse') this.seen.answers += 1;
-      const isCut = this.#cutOff.has(envelope.from.id) !== this.#cutOff.has(envelope.to.id);
-      if (isCut) this.#remove(envelope);
+      const isPartitioned = this.#partitioned.has(envelope.from.id) !== this.#partitioned.has(envelope.to.id);
+      if (isPartitioned) this.#remove(envelope);
       else this.cluster.deliver(envelope);
     });
   }
@@ -193,12 +193,12 @@ export class LockstepChaos {
       const latest = core?.state.configurations.at(-1)?.configuration;
       return latest === undefined || latest.id === '0.0' || latest.id === configuration.id;
     });
-    const remembering = configuration.voters.filter((voter) => {
+    const intactVoters = configuration.voters.filter((voter) => {
       const { core, disk: other } = this.cluster.replica(voter.id);
       const isListed = core?.state.self.incarnation === voter.incarnation;
       return voter.id !== id && isListed && other.floor.index + other.entries.length > 0;
     });
-    if (!settled || remembering.length * 2 <= configuration.voters.length) return;
+    if (!settled || intactVoters.length * 2 <= configuration.voters.length) return;
     this.cluster.wipe(id);
     this.cluster.replica(id).disk.persistsAtOnce = false;
     this.#wipedAt = this.cluster.now;

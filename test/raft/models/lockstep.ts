@@ -9,8 +9,8 @@ import type { FakeDisk } from '../fake-disk.ts';
 import { latestSnapshot } from '../fake-disk.ts';
 import type { AbstractLog } from './abstract-log.ts';
 import { entryAt, replacedBy, termAt } from './abstract-log.ts';
-import { Dissertation } from './dissertation.ts';
-import { pair } from './naive-quorum.ts';
+import { ReferenceModel } from './dissertation.ts';
+import { identityKey } from './naive-quorum.ts';
 import { Divergence } from './rules.ts';
 import { newServer, type Observed, type Server, type Stable, snapshotKey } from './server.ts';
 
@@ -23,25 +23,25 @@ const TRACE_LENGTH = 40;
  */
 export class Lockstep {
   readonly cluster: Cluster;
-  readonly model: Dissertation;
+  readonly model: ReferenceModel;
   steps = 0;
   /** Alters what the model observes. Tests use this to prove that the model detects bugs. */
   tamper: (observed: Observed, target: FakeReplica) => Observed = (observed) => observed;
   readonly #cores = new Map<string, { readonly core: Raft; readonly server: Server }>();
   readonly #trace: string[] = [];
-  #heard: Envelope | null = null;
+  #received: Envelope | null = null;
   #sent: Envelope[] = [];
 
   constructor(cluster: Cluster) {
     this.cluster = cluster;
-    this.model = new Dissertation({ preVote: cluster.options.preVote });
+    this.model = new ReferenceModel({ preVote: cluster.options.preVote });
     cluster.onSend = (_sender, envelope) => this.#sent.push(envelope);
     cluster.onStep = (target) => this.#compare(target);
     const deliver = cluster.deliver.bind(cluster);
     cluster.deliver = (envelope) => {
-      this.#heard = envelope;
+      this.#received = envelope;
       deliver(envelope);
-      this.#heard = null;
+      this.#received = null;
     };
     cluster.network = [];
     for (const target of cluster.replicas) {
@@ -86,7 +86,7 @@ export class Lockstep {
   elect(id: string, passes: (envelope: Envelope) => boolean = () => true): void {
     for (let attempt = 0; attempt < 40; attempt += 1) {
       if (this.cluster.core(id).state.role === 'leader') return;
-      this.cluster.fire(id);
+      this.cluster.fireTimer(id);
       this.settle(passes);
     }
     throw new Error(`${id} did not become leader`);
@@ -98,17 +98,18 @@ export class Lockstep {
     this.steps += 1;
     const stable = stableOf(disk);
     const server = this.#serverOf(target, core, stable);
-    const heard = this.#heard !== null && isFor(this.#heard, core) ? this.#heard : null;
-    const misaddressed = this.#heard !== null && heard === null && this.#heard.message.kind !== 'JoinRequest';
+    const received = this.#received !== null && isFor(this.#received, core) ? this.#received : null;
+    const misaddressed =
+      this.#received !== null && received === null && this.#received.message.kind !== 'JoinRequest';
     const sent = this.#sent;
     this.#sent = [];
-    if (this.#heard !== null) this.#note(`${describeEnvelope(this.#heard)}`);
-    else this.#note(`${id} takes a step without a message`);
-    for (const envelope of sent) this.#note(`    ${describeEnvelope(envelope)}`);
+    if (this.#received !== null) this.#record(`${describeEnvelope(this.#received)}`);
+    else this.#record(`${id} takes a step without a message`);
+    for (const envelope of sent) this.#record(`    ${describeEnvelope(envelope)}`);
     const observed = this.tamper(observe(core, server, { stable, sent }), target);
     const stored = disk.snapshots.map(({ meta }) => meta).filter((meta) => isNew(server, meta));
     try {
-      this.model.step(server, { heard, misaddressed, now: this.cluster.now, observed, stable, stored });
+      this.model.step(server, { received, misaddressed, now: this.cluster.now, observed, stable, stored });
     } catch (error) {
       if (error instanceof Divergence) error.message += `\n\n${this.#trace.join('\n')}`;
       throw error;
@@ -124,18 +125,18 @@ export class Lockstep {
     if (known?.core === core) return known.server;
     const { snapshots } = this.cluster.replica(id).disk;
     const covered = snapshots.at(-1)?.meta.index ?? 0;
-    const server = newServer(id, pair(core.state.self), {
+    const server = newServer(id, identityKey(core.state.self), {
       // Copy the entries, because the disk keeps mutating its array.
       stable: { ...stable, log: { ...stable.log, entries: [...stable.log.entries] } },
       commitIndex: covered > applied.length ? covered : applied.length,
       snapshots: snapshots.map(({ meta }) => meta),
     });
     this.#cores.set(id, { core, server });
-    this.#note(`${id} starts, boot ${core.state.self.boot}`);
+    this.#record(`${id} starts, boot ${core.state.self.boot}`);
     return server;
   }
 
-  #note(line: string): void {
+  #record(line: string): void {
     this.#trace.push(line);
     if (this.#trace.length > TRACE_LENGTH) this.#trace.shift();
   }
@@ -153,7 +154,7 @@ function stableOf(disk: FakeDisk): Stable {
   const { term, votedFor } = hardState;
   return {
     currentTerm: isAhead && snapshot.term > term ? snapshot.term : term,
-    votedFor: votedFor === null || (isAhead && snapshot.term > term) ? null : pair(votedFor),
+    votedFor: votedFor === null || (isAhead && snapshot.term > term) ? null : identityKey(votedFor),
     log: isAhead ? replacedBy(snapshot) : onDisk,
   };
 }
@@ -196,7 +197,7 @@ function observe(
   }
   return {
     currentTerm: hardState.term,
-    votedFor: hardState.votedFor === null ? null : pair(hardState.votedFor),
+    votedFor: hardState.votedFor === null ? null : identityKey(hardState.votedFor),
     role,
     commitIndex,
     applyingIndex,

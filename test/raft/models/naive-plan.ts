@@ -1,6 +1,6 @@
 import type { Configuration, Member } from '../../../src/raft/membership/configuration.ts';
 import type { MembershipChange, MembershipRefusal } from '../../../src/raft/membership/membership-change.ts';
-import { pair } from './naive-quorum.ts';
+import { identityKey } from './naive-quorum.ts';
 
 /**
  * The result of a membership change, computed naively as unordered sets of voters, learners and retired
@@ -28,28 +28,28 @@ export function naivePlan(configuration: Configuration, change: MembershipChange
   const { add = [], promote = [], demote = [], remove = [], replace = [], update = [] } = change;
   const before = listed(configuration);
   const after = new Map(before);
-  const retired = new Set(configuration.retired.map(pair));
+  const retired = new Set(configuration.retired.map(identityKey));
 
   for (const [key, { member }] of before) if (remove.includes(member.id)) after.delete(key);
-  for (const id of promote) turn(after, id, 'voter');
-  for (const id of demote) turn(after, id, 'learner');
+  for (const id of promote) changeRole(after, id, 'voter');
+  for (const id of demote) changeRole(after, id, 'learner');
   for (const { role = 'voter', ...member } of add) {
-    const known = after.get(pair(member));
-    if (known?.role !== 'voter') after.set(pair(member), { member, role });
+    const known = after.get(identityKey(member));
+    if (known?.role !== 'voter') after.set(identityKey(member), { member, role });
   }
   for (const { id, by } of replace) {
-    const leaving = [...before].filter(([key, { member }]) => member.id === id && key !== pair(by));
+    const leaving = [...before].filter(([key, { member }]) => member.id === id && key !== identityKey(by));
     const role = leaving.some(([, one]) => one.role === 'voter') ? 'voter' : 'learner';
     for (const [key] of leaving) {
       after.delete(key);
       if (by.id === id) retired.add(key);
     }
-    after.set(pair(by), { member: by, role });
+    after.set(identityKey(by), { member: by, role });
   }
   for (const { id, address, metadata } of update) {
     const namesakes = [...after].filter(([, { member }]) => member.id === id);
-    const meant = namesakes.find(([, { role }]) => role === 'voter') ?? namesakes[0];
-    for (const [key, one] of meant === undefined ? [] : [meant]) {
+    const targeted = namesakes.find(([, { role }]) => role === 'voter') ?? namesakes[0];
+    for (const [key, one] of targeted === undefined ? [] : [targeted]) {
       const member = {
         ...one.member,
         address: address ?? one.member.address,
@@ -63,7 +63,7 @@ export function naivePlan(configuration: Configuration, change: MembershipChange
   const wereVoters = withRole(before, 'voter');
   const consequences = new Set<MembershipRefusal>();
   if (voters.size === 0) consequences.add('no-voters-left');
-  if (text(before) === text(after)) consequences.add('nothing-to-change');
+  if (format(before) === format(after)) consequences.add('nothing-to-change');
   if (consequences.size > 0) return { refused: consequences };
   return {
     voters,
@@ -78,11 +78,11 @@ export function naivePlan(configuration: Configuration, change: MembershipChange
  * Promotes or demotes the member `id`. A promotion does nothing if an incarnation of that id is already a
  * voter, and only a voter can be demoted.
  */
-function turn(after: Map<string, Listed>, id: string, role: Listed['role']): void {
+function changeRole(after: Map<string, Listed>, id: string, role: Listed['role']): void {
   const namesakes = [...after].filter(([, { member }]) => member.id === id);
   const voter = namesakes.find(([, listed]) => listed.role === 'voter');
-  const turned = role === 'learner' ? voter : voter === undefined ? namesakes[0] : undefined;
-  if (turned !== undefined) after.set(turned[0], { ...turned[1], role });
+  const changed = role === 'learner' ? voter : voter === undefined ? namesakes[0] : undefined;
+  if (changed !== undefined) after.set(changed[0], { ...changed[1], role });
 }
 
 function refusals(configuration: Configuration, change: MembershipChange): Set<MembershipRefusal> {
@@ -92,7 +92,7 @@ function refusals(configuration: Configuration, change: MembershipChange): Set<M
   const voters = new Set(configuration.voters.map(({ id }) => id));
   const pairs = new Set(listed(configuration).keys());
   const isRetired = (member: Member): boolean =>
-    configuration.retired.some((one) => pair(one) === pair(member));
+    configuration.retired.some((one) => identityKey(one) === identityKey(member));
 
   const mentions = new Map<string, number>();
   const mention = (id: string) => mentions.set(id, (mentions.get(id) ?? 0) + 1);
@@ -101,22 +101,23 @@ function refusals(configuration: Configuration, change: MembershipChange): Set<M
   for (const { id, by } of replace) if (by.id !== id) mention(by.id);
   for (const count of mentions.values()) if (count > 1) found.add('contradiction');
 
-  const meant = [...promote, ...demote, ...remove, ...[...replace, ...update].map(({ id }) => id)];
-  for (const id of meant) if (!names.has(id)) found.add('unknown-member');
+  const targeted = [...promote, ...demote, ...remove, ...[...replace, ...update].map(({ id }) => id)];
+  for (const id of targeted) if (!names.has(id)) found.add('unknown-member');
   for (const member of add) {
-    if (names.has(member.id) && !pairs.has(pair(member))) found.add('already-member');
+    if (names.has(member.id) && !pairs.has(identityKey(member))) found.add('already-member');
     // Also refuse the member if another incarnation with the same id is listed.
     const namesakes = [...pairs].filter((key) => key.startsWith(`${member.id}/`));
-    if (namesakes.some((key) => key !== pair(member))) found.add('already-member');
+    if (namesakes.some((key) => key !== identityKey(member))) found.add('already-member');
     if (isRetired(member)) found.add('retired');
   }
   for (const { id, by } of replace) {
     if (by.id !== id && voters.has(by.id)) found.add('already-member');
     const namesakes = [...pairs].filter((key) => key.startsWith(`${id}/`));
-    const others = [...pairs].filter((key) => key.startsWith(`${by.id}/`) && key !== pair(by));
+    const others = [...pairs].filter((key) => key.startsWith(`${by.id}/`) && key !== identityKey(by));
     if (by.id !== id && others.length > 0) found.add('already-member');
-    if (configuration.voters.some((one) => pair(one) === pair(by))) found.add('already-member');
-    if (by.id === id && namesakes.length === 1 && namesakes[0] === pair(by)) found.add('already-member');
+    if (configuration.voters.some((one) => identityKey(one) === identityKey(by))) found.add('already-member');
+    if (by.id === id && namesakes.length === 1 && namesakes[0] === identityKey(by))
+      found.add('already-member');
     if (isRetired(by)) found.add('retired');
   }
   return found;
@@ -124,8 +125,8 @@ function refusals(configuration: Configuration, change: MembershipChange): Set<M
 
 function listed({ voters, learners }: Configuration): Map<string, Listed> {
   const found = new Map<string, Listed>();
-  for (const member of voters) found.set(pair(member), { member, role: 'voter' });
-  for (const member of learners) found.set(pair(member), { member, role: 'learner' });
+  for (const member of voters) found.set(identityKey(member), { member, role: 'voter' });
+  for (const member of learners) found.set(identityKey(member), { member, role: 'learner' });
   return found;
 }
 
@@ -134,7 +135,7 @@ function withRole(after: ReadonlyMap<string, Listed>, role: Listed['role']): Set
 }
 
 /** Formats each member's role, address and metadata for comparison. Empty and absent metadata are equal. */
-function text(after: ReadonlyMap<string, Listed>): string {
+function format(after: ReadonlyMap<string, Listed>): string {
   const lines = [...after].map(([key, { member, role }]) => {
     const { address, metadata = {} } = member;
     return `${key} ${role} ${address} ${JSON.stringify(metadata)}`;

@@ -7,16 +7,16 @@ import type { Configuration } from '../../../src/raft/membership/configuration.t
  */
 
 /** Returns a member's identity (id and incarnation) as one string. */
-export function pair({ id, incarnation }: MemberId): string {
+export function identityKey({ id, incarnation }: MemberId): string {
   return `${id}/${incarnation}`;
 }
 
 /** Returns whether more than half of `of` agree (paper 5.2). An empty set has no majority. */
 export function isMajority(agreeing: ReadonlySet<string>, of: readonly MemberId[]): boolean {
-  const everybody = new Set(of.map(pair));
+  const allVoters = new Set(of.map(identityKey));
   let count = 0;
-  for (const one of everybody) if (agreeing.has(one)) count += 1;
-  return count > everybody.size - count;
+  for (const one of allVoters) if (agreeing.has(one)) count += 1;
+  return count > allVoters.size - count;
 }
 
 /**
@@ -30,8 +30,8 @@ export function decides(agreeing: ReadonlySet<string>, configuration: Configurat
 
 /** Returns every subset of the voters that is a quorum. */
 export function quorumsOf(configuration: Configuration): ReadonlySet<string>[] {
-  const everybody = new Set([...configuration.voters, ...configuration.outgoing].map(pair));
-  return subsets([...everybody]).filter((subset) => decides(subset, configuration));
+  const allVoters = new Set([...configuration.voters, ...configuration.outgoing].map(identityKey));
+  return subsets([...allVoters]).filter((subset) => decides(subset, configuration));
 }
 
 /** Returns whether there is a quorum whose members all agree. */
@@ -52,12 +52,12 @@ export function reachedByAQuorum(
 }
 
 /** Formats a list of members for an error message. */
-export function list(pairs: Iterable<string>): string {
+export function formatMembers(pairs: Iterable<string>): string {
   return [...pairs].join(', ') || 'no server';
 }
 
-function subsets(words: readonly string[]): Set<string>[] {
-  const [first, ...rest] = words;
+function subsets(keys: readonly string[]): Set<string>[] {
+  const [first, ...rest] = keys;
   if (first === undefined) return [new Set()];
   const without = subsets(rest);
   return [...without, ...without.map((subset) => new Set([first, ...subset]))];

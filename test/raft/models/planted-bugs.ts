@@ -68,7 +68,7 @@ export const plantedBugs = {
     };
   },
   'the lease ignores the time for which the machine was suspended': (cluster) => {
-    for (const { core } of cluster.replicas) if (core !== null) core.clocksParted = () => {};
+    for (const { core } of cluster.replicas) if (core !== null) core.clocksDiverged = () => {};
   },
   'the lease does not allow for clock drift': inState((state) => {
     for (const one of state.progress) {
@@ -76,7 +76,7 @@ export const plantedBugs = {
     }
   }),
   'the lease starts when the heartbeat response arrives': (cluster) => {
-    cluster.asHeard = (envelope) => {
+    cluster.interceptMessage = (envelope) => {
       const { message, to } = envelope;
       if (message.kind !== 'HeartbeatResponse') return envelope;
       const target = cluster.replica(to.id);
@@ -91,19 +91,19 @@ export const plantedBugs = {
     state.silentUntil = 0;
   }),
   'the vote hold-off is ignored': (cluster) => {
-    cluster.asHeard = (envelope) =>
+    cluster.interceptMessage = (envelope) =>
       envelope.message.kind === 'RequestVote'
         ? { ...envelope, message: { ...envelope.message, leadershipTransfer: true } }
         : envelope;
   },
   'a vote for a transfer target skips the log comparison': (cluster) => {
-    cluster.asHeard = (envelope) =>
+    cluster.interceptMessage = (envelope) =>
       envelope.message.kind === 'RequestVote' && envelope.message.leadershipTransfer
         ? { ...envelope, message: { ...envelope.message, lastLogIndex: 1_000_000, lastLogTerm: 1_000_000 } }
         : envelope;
   },
   'a freshness stamp from an earlier boot is accepted': (cluster) => {
-    cluster.asHeard = (envelope) => {
+    cluster.interceptMessage = (envelope) => {
       const { message } = envelope;
       if (message.kind !== 'Heartbeat' || message.freshness === null) return envelope;
       const { boot } = cluster.replica(envelope.to.id).disk;

@@ -22,11 +22,11 @@ interface Sample {
 export class ReadOracle {
   granted = 0;
   grantedByLease = 0;
-  stalenessTold = 0;
+  stalenessChecks = 0;
   readonly #cluster: Cluster;
   /** Each increase of the highest commit index in the cluster, with the cluster time at which it happened. */
-  readonly #greatest: { readonly now: number; readonly index: Index }[] = [{ now: -1, index: 0 }];
-  readonly #asked = new Map<string, { readonly floor: Index; readonly lease: boolean }>();
+  readonly #commitHistory: { readonly now: number; readonly index: Index }[] = [{ now: -1, index: 0 }];
+  readonly #pendingReads = new Map<string, { readonly floor: Index; readonly lease: boolean }>();
   /** Samples of each core's local time against the cluster time, oldest first, keyed by replica and boot. */
   readonly #times = new Map<string, Sample[]>();
 
@@ -35,28 +35,31 @@ export class ReadOracle {
     cluster.onGranted = (target, { readId, index }) => this.#onGranted(keyOf(target, readId), index);
   }
 
-  ask(id: string, how: { readonly lease: boolean }): void {
+  requestRead(id: string, options: { readonly lease: boolean }): void {
     const target = this.#cluster.replica(id);
     const { core } = target;
     if (core === null) return;
     // Predict the id of the read, because the core may grant the read before `read` returns the id.
     const { self, lastSequence } = core.state;
     const readId = { boot: self.boot, sequence: lastSequence + 1 };
-    this.#asked.set(keyOf(target, readId), { floor: this.#greatest.at(-1)?.index ?? 0, lease: how.lease });
-    this.#cluster.read(id, how);
+    this.#pendingReads.set(keyOf(target, readId), {
+      floor: this.#commitHistory.at(-1)?.index ?? 0,
+      lease: options.lease,
+    });
+    this.#cluster.read(id, options);
   }
 
   /**
    * Records the core's commit index and checks its staleness bound. Call this after each drain of its
    * effects.
    */
-  look(target: FakeReplica): void {
+  afterStep(target: FakeReplica): void {
     const { core, id } = target;
     if (core === null) return;
     const { state } = core;
     const { now } = this.#cluster;
-    if (state.commitIndex > (this.#greatest.at(-1)?.index ?? 0)) {
-      this.#greatest.push({ now, index: state.commitIndex });
+    if (state.commitIndex > (this.#commitHistory.at(-1)?.index ?? 0)) {
+      this.#commitHistory.push({ now, index: state.commitIndex });
     }
     const run = `${id} ${state.self.incarnation} ${state.self.boot}`;
     const times = this.#times.get(run) ?? [];
@@ -69,13 +72,13 @@ export class ReadOracle {
       times.push({ now, local: state.now, anomalies });
     const { proven } = state.freshness;
     if (proven === null) return;
-    this.stalenessTold += 1;
+    this.stalenessChecks += 1;
     // Convert `proven.at` to cluster time. If the local clock stopped, use the last matching sample, because
     // no earlier time can be proven. If it precedes all samples, it is from before this boot, so extrapolate.
     const [first = { now, local: state.now }] = times;
     const since =
       times.findLast(({ local }) => local <= proven.at)?.now ?? first.now - 2 * (first.local - proven.at);
-    const known = this.#greatest.findLast((one) => one.now < since)?.index ?? 0;
+    const known = this.#commitHistory.findLast((one) => one.now < since)?.index ?? 0;
     if (state.appliedIndex >= known) return;
     throw new Error(
       `${id} reports a staleness of ${state.now - proven.at} ms, but has applied only ${state.appliedIndex} and lacks ` +
@@ -84,14 +87,14 @@ export class ReadOracle {
   }
 
   #onGranted(key: string, index: Index): void {
-    const asked = this.#asked.get(key);
-    if (asked === undefined) return;
-    this.#asked.delete(key);
+    const pending = this.#pendingReads.get(key);
+    if (pending === undefined) return;
+    this.#pendingReads.delete(key);
     this.granted += 1;
-    if (asked.lease) this.grantedByLease += 1;
-    if (index >= asked.floor) return;
+    if (pending.lease) this.grantedByLease += 1;
+    if (index >= pending.floor) return;
     throw new Error(
-      `read ${key}${asked.lease ? ' by lease' : ''} was granted at index ${index}, but ${asked.floor} was committed before it was requested`,
+      `read ${key}${pending.lease ? ' by lease' : ''} was granted at index ${index}, but ${pending.floor} was committed before it was requested`,
     );
   }
 }

@@ -13,7 +13,7 @@ import {
   withAppended,
 } from './abstract-log.ts';
 import { checkConfiguration } from './membership-rules.ts';
-import { decides, list } from './naive-quorum.ts';
+import { decides, formatMembers } from './naive-quorum.ts';
 import { diverge } from './rules.ts';
 import type { Observed, Server, Step } from './server.ts';
 
@@ -80,36 +80,38 @@ export function commitByCounting(server: Server, { commitIndex }: Observed): voi
   const holders = new Set(
     [...server.matchIndex].filter(([, index]) => index >= commitIndex).map(([one]) => one),
   );
-  if (stablePrefix(log, server.stable.log) >= commitIndex) holders.add(server.pair);
+  if (stablePrefix(log, server.stable.log) >= commitIndex) holders.add(server.identity);
   const { latest } = latestConfigurations(log);
   if (!decides(holders, latest.configuration)) {
     diverge(
       'commitQuorum',
       server,
-      `${moved}, stored only by ${list(holders)} in configuration ${latest.configuration.id}`,
+      `${moved}, stored only by ${formatMembers(holders)} in configuration ${latest.configuration.id}`,
     );
   }
   server.commitIndex = commitIndex;
 }
 
-export function followCommit(server: Server, { heard, observed: { commitIndex } }: Step): void {
+export function followCommit(server: Server, { received, observed: { commitIndex } }: Step): void {
   if (commitIndex === server.commitIndex) return;
   const moved = `moved its commit index ${server.commitIndex} -> ${commitIndex}`;
   if (commitIndex < server.commitIndex) diverge('commitForward', server, moved);
-  const message = heard?.message;
-  const told =
-    message !== undefined && 'term' in message && message.term === server.currentTerm ? toldBy(message) : 0;
-  if (commitIndex > told || commitIndex > server.verifiedIndex) {
+  const message = received?.message;
+  const leaderCommit =
+    message !== undefined && 'term' in message && message.term === server.currentTerm
+      ? leaderCommitOf(message)
+      : 0;
+  if (commitIndex > leaderCommit || commitIndex > server.verifiedIndex) {
     diverge(
       'commitFollow',
       server,
-      `${moved}, but the leader sent ${told} and the logs are verified up to ${server.verifiedIndex}`,
+      `${moved}, but the leader sent ${leaderCommit} and the logs are verified up to ${server.verifiedIndex}`,
     );
   }
   server.commitIndex = commitIndex;
 }
 
-function toldBy(message: Envelope['message']): Index {
+function leaderCommitOf(message: Envelope['message']): Index {
   if (message.kind === 'AppendEntries' || message.kind === 'Heartbeat') return message.leaderCommit;
   return message.kind === 'ReadIndexResponse' ? message.index : 0;
 }

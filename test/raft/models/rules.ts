@@ -60,13 +60,13 @@ export type Rule = keyof typeof rules;
 export class Divergence extends Error {
   readonly rule: Rule;
 
-  constructor(rule: Rule, who: string, what: string) {
-    super(`rule "${rules[rule]}": ${who} ${what}`);
+  constructor(rule: Rule, serverName: string, description: string) {
+    super(`rule "${rules[rule]}": ${serverName} ${description}`);
     this.name = 'Divergence';
     this.rule = rule;
   }
 }
 
-export function diverge(rule: Rule, { name }: { readonly name: string }, what: string): never {
-  throw new Divergence(rule, name, what);
+export function diverge(rule: Rule, { name }: { readonly name: string }, description: string): never {
+  throw new Divergence(rule, name, description);
 }

@@ -18,13 +18,13 @@ export class SafetyOracle {
   }
 
   /** Records that the replica's disk is about to lose its entries from index `from` on. */
-  noteLost({ id, disk }: FakeReplica, from: Index): void {
+  recordLoss({ id, disk }: FakeReplica, from: Index): void {
     for (const { index, term } of disk.entries) if (index >= from) this.#lost.add(`${id} ${index}/${term}`);
     for (const { index, term } of disk.damage?.beyond ?? []) this.#lost.add(`${id} ${index}/${term}`);
   }
 
   /** Checks Election Safety, Leader Completeness and State Machine Safety after a step of the replica. */
-  look(target: FakeReplica): void {
+  afterStep(target: FakeReplica): void {
     const { id, core, applied } = target;
     if (core === null) return;
     const { state } = core;
@@ -82,7 +82,7 @@ export class SafetyOracle {
         entryOn(disk, index)?.term === term ||
         (latestSnapshot(disk)?.meta.index ?? 0) >= index ||
         disk.damage?.beyond.some((entry) => entry.index === index && entry.term === term) ||
-        (this.#lost.has(`${id} ${index}/${term}`) && promises(disk, { index, term })),
+        (this.#lost.has(`${id} ${index}/${term}`) && remembersLoss(disk, { index, term })),
     ).length;
     if (holders * 2 <= replicas.length) {
       throw new Error(`${index}/${term} is committed but is on only ${holders} of ${replicas.length} disks`);
@@ -93,17 +93,17 @@ export class SafetyOracle {
    * Checks an outgoing message: votes and acknowledgements must be backed by the sender's disk, no replica
    * votes twice in a term, and no replica is wrongly accused of a rolled-back disk.
    */
-  checkSaid({ id, disk }: FakeReplica, { message, to }: Envelope): void {
+  checkSent({ id, disk }: FakeReplica, { message, to }: Envelope): void {
     if (message.kind === 'JoinAnswer' && message.answer === 'boot-went-back') {
       throw new Error(
         `${id} answered boot-went-back to ${to.id}, whose disk was never copied or rolled back`,
       );
     }
-    const says = `${id} sent ${message.kind} of term ${message.kind === 'RequestVote' ? message.term : ''}`;
+    const sent = `${id} sent ${message.kind} of term ${message.kind === 'RequestVote' ? message.term : ''}`;
     if (message.kind === 'RequestVote' || (message.kind === 'VoteResponse' && message.granted)) {
       const candidate = message.kind === 'RequestVote' ? id : to.id;
       if (disk.hardState.term !== message.term || disk.hardState.votedFor?.id !== candidate) {
-        throw new Error(`${says}, but its hard state on disk is ${JSON.stringify(disk.hardState)}`);
+        throw new Error(`${sent}, but its hard state on disk is ${JSON.stringify(disk.hardState)}`);
       }
       const key = `${id} in ${message.term}`;
       if ((this.votes.get(key) ?? candidate) !== candidate) throw new Error(`${key} voted twice`);
@@ -114,17 +114,17 @@ export class SafetyOracle {
       (message.kind === 'HeartbeatResponse' && message.round > 0)
     ) {
       const leader = this.#cluster.replica(to.id);
-      if (disk.hardState.term !== message.term) throw new Error(`${says}: the term is not on disk`);
+      if (disk.hardState.term !== message.term) throw new Error(`${sent}: the term is not on disk`);
       // Entries covered by a durable snapshot survive a crash, whatever the log on disk contains at those
       // indexes.
       if (message.matchIndex <= (latestSnapshot(disk)?.meta.index ?? 0)) return;
       const own = entryOn(disk, message.matchIndex);
-      if (own === undefined) throw new Error(`${says}: matchIndex is beyond the log on its disk`);
+      if (own === undefined) throw new Error(`${sent}: matchIndex is beyond the log on its disk`);
       const { core } = leader;
       if (core?.state.role !== 'leader' || core.state.hardState.term !== message.term) return;
       if (own.index < core.state.log.floorIndex) return;
       if (termAt(core.state.log, own.index) !== own.term)
-        throw new Error(`${says}: the entry at matchIndex differs from the leader's`);
+        throw new Error(`${sent}: the entry at matchIndex differs from the leader's`);
     }
   }
 
@@ -150,7 +150,7 @@ export class SafetyOracle {
  * had the entry. That covers both an entry lost to damage and one after the hole that a leader's log or
  * snapshot then replaced.
  */
-function promises(
+function remembersLoss(
   { damage, hardState: { missing } }: FakeDisk,
   entry: Pick<Entry, 'index' | 'term'>,
 ): boolean {

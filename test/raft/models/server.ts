@@ -20,7 +20,7 @@ export interface Server {
   /** The server's id, for error messages. */
   readonly name: string;
   /** The server's identity as the string `id/incarnation`. The model refers to all members in this form. */
-  readonly pair: string;
+  readonly identity: string;
   stable: Stable;
   currentTerm: Term;
   votedFor: string | null;
@@ -45,7 +45,7 @@ export interface Server {
   /** Whether the server is campaigning because the previous term's leader sent it a TimeoutNow. */
   byTransfer: boolean;
   /** On a leader, the peers to which it has sent a valid TimeoutNow in this term. */
-  readonly handedOverTo: Set<string>;
+  readonly transferTargets: Set<string>;
   /**
    * On a leader, the last heartbeat round that it sent. `answeredRounds` has the last round each peer
    * acknowledged.
@@ -53,7 +53,7 @@ export interface Server {
   lastRound: number;
   readonly answeredRounds: Map<string, number>;
   /** On a leader, each ReadIndex request received, with the last heartbeat round sent before it arrived. */
-  readonly questions: Map<string, number>;
+  readonly readRequests: Map<string, number>;
   /** The snapshots that the server has stored, by `snapshotKey`. */
   readonly snapshots: Set<string>;
 }
@@ -73,7 +73,7 @@ export interface Observed {
 
 export interface Step {
   /** The message that caused this step, or null if a timer, the storage or an operator caused it. */
-  readonly heard: Envelope | null;
+  readonly received: Envelope | null;
   /** Whether the step was caused by a message addressed to another incarnation or cluster. */
   readonly misaddressed: boolean;
   readonly now: number;
@@ -88,18 +88,18 @@ export function snapshotKey({ index, term, size, digest }: SnapshotMeta): string
 }
 
 /** Returns a key that identifies one ReadIndex request from one server. */
-export function questionKey(asker: string, { boot, sequence }: RequestId): string {
-  return `${asker} ${boot}.${sequence}`;
+export function readRequestKey(requester: string, { boot, sequence }: RequestId): string {
+  return `${requester} ${boot}.${sequence}`;
 }
 
 export function newServer(
   name: string,
-  pair: string,
+  identity: string,
   from: { readonly stable: Stable; readonly commitIndex: Index; readonly snapshots: readonly SnapshotMeta[] },
 ): Server {
   return {
     name,
-    pair,
+    identity,
     ...from,
     currentTerm: from.stable.currentTerm,
     votedFor: from.stable.votedFor,
@@ -112,10 +112,10 @@ export function newServer(
     verifiedIndex: 0,
     termStart: null,
     byTransfer: false,
-    handedOverTo: new Set(),
+    transferTargets: new Set(),
     lastRound: 0,
     answeredRounds: new Map(),
-    questions: new Map(),
+    readRequests: new Map(),
     snapshots: new Set(from.snapshots.map(snapshotKey)),
   };
 }
@@ -132,8 +132,8 @@ export function enterTerm(server: Server, term: Term, votedFor: string | null): 
   server.verifiedIndex = 0;
   server.termStart = null;
   server.byTransfer = false;
-  server.handedOverTo.clear();
+  server.transferTargets.clear();
   server.lastRound = 0;
   server.answeredRounds.clear();
-  server.questions.clear();
+  server.readRequests.clear();
 }

@@ -13,15 +13,15 @@ describe('the staleness bound of a follower', () => {
   function stamped(): Single {
     const n1 = new Single({ options: { clockGapMs: 1_000_000 } });
     n1.now = 1000;
-    n1.hear('n2', heartbeat(1));
-    expect(n1.said()).toMatchObject([{ stamp: 1000 }]);
+    n1.receive('n2', heartbeat(1));
+    expect(n1.takeSent()).toMatchObject([{ stamp: 1000 }]);
     return n1;
   }
 
   test("is the age, by the follower's clock, of the timestamp that the leader echoed", () => {
     const n1 = stamped();
     n1.now = 1200;
-    n1.hear('n2', heartbeat(2, { boot: 1, stamp: 1000, index: 0 }));
+    n1.receive('n2', heartbeat(2, { boot: 1, stamp: 1000, index: 0 }));
     expect(n1.core.staleness(1250)).toBe(250);
   });
 
@@ -29,29 +29,29 @@ describe('the staleness bound of a follower', () => {
     const n1 = stamped();
     // After the step back, the follower cannot know how long ago its clock read 1000.
     n1.at(400);
-    n1.hear('n2', heartbeat(2, { boot: 1, stamp: 1000, index: 0 }));
+    n1.receive('n2', heartbeat(2, { boot: 1, stamp: 1000, index: 0 }));
     expect(n1.core.staleness(400)).toBe(null);
     n1.now = 500;
-    n1.hear('n2', heartbeat(3));
-    expect(n1.said().at(-1)).toMatchObject({ stamp: 1100 });
-    n1.hear('n2', heartbeat(4, { boot: 1, stamp: 1100, index: 0 }));
+    n1.receive('n2', heartbeat(3));
+    expect(n1.takeSent().at(-1)).toMatchObject({ stamp: 1100 });
+    n1.receive('n2', heartbeat(4, { boot: 1, stamp: 1100, index: 0 }));
     expect(n1.core.staleness(520)).toBe(20);
   });
 
   test('is not proven by a timestamp from another boot or from the future', () => {
     const n1 = stamped();
-    n1.hear('n2', heartbeat(2, { boot: 2, stamp: 900, index: 0 }));
-    n1.hear('n2', heartbeat(3, { boot: 1, stamp: 1001, index: 0 }));
+    n1.receive('n2', heartbeat(2, { boot: 2, stamp: 900, index: 0 }));
+    n1.receive('n2', heartbeat(3, { boot: 1, stamp: 1001, index: 0 }));
     expect(n1.core.staleness(1100)).toBe(null);
   });
 
   test('is proven only once the index that came with the timestamp is applied', () => {
     const n1 = stamped();
     n1.now = 1100;
-    n1.hear('n2', heartbeat(2, { boot: 1, stamp: 1000, index: 1 }));
+    n1.receive('n2', heartbeat(2, { boot: 1, stamp: 1000, index: 1 }));
     expect(n1.core.staleness(1100)).toBe(null);
     const entries = [] as const;
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntries',
       term: 1,
       prevLogIndex: 1,
@@ -67,7 +67,7 @@ describe('the staleness bound of a follower', () => {
 describe('the staleness bound of a leader', () => {
   test("is unknown until an entry from the leader's term is committed", () => {
     const n1 = new Single().lead();
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'HeartbeatResponse',
       term: 2,
       round: 1,
@@ -92,7 +92,7 @@ describe('the staleness bound of a leader', () => {
     const configuration = { ...votersOf('n1'), learners: [memberOf('n2')] };
     const n1 = new Single({ entries: logOf(configuration, [1, 1, 1]) }).persistAll();
     expect(n1.state).toMatchObject({ role: 'leader', appliedIndex: 0 });
-    expect(n1.said().map(({ kind }) => kind)).toContain('Heartbeat');
+    expect(n1.takeSent().map(({ kind }) => kind)).toContain('Heartbeat');
     expect(n1.core.staleness(0)).toBe(null);
   });
 

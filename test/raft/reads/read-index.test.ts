@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Envelope } from '../../../src/raft/message.ts';
 import type { Cluster } from '../cluster.ts';
-import { led } from '../led-cluster.ts';
+import { clusterWithLeader } from '../led-cluster.ts';
 import { votersOf } from '../sample-log.ts';
 import { Single } from '../single.ts';
 
@@ -14,7 +14,7 @@ const notTo =
 
 describe('a read', () => {
   test('that does not allow the lease is not granted along with a later lease read', () => {
-    const cluster = led(leases);
+    const cluster = clusterWithLeader(leases);
     const linearizable = cluster.read('n1');
     const byLease = cluster.read('n1', { lease: true });
     expect(cluster.grantedAt('n1', byLease)).toBe(2);
@@ -24,9 +24,9 @@ describe('a read', () => {
   });
 
   test('is granted under its own id, even if one ReadIndex request covered several reads', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     const last = cluster.read('n2', { count: 3 });
-    expect(cluster.underWay('ReadIndexRequest').map(({ readId }) => readId)).toEqual([last]);
+    expect(cluster.inFlight('ReadIndexRequest').map(({ readId }) => readId)).toEqual([last]);
     cluster.settle();
     expect(cluster.replica('n2').reads.map(({ readId }) => readId.sequence)).toEqual(
       [2, 1, 0].map((before) => last.sequence - before),
@@ -34,19 +34,19 @@ describe('a read', () => {
   });
 
   test('that is cancelled does not block later reads', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     const abandoned = cluster.read('n2');
     cluster.network = [];
     cluster.core('n2').cancelRead(cluster.now, abandoned);
     const wanted = cluster.read('n2');
-    expect(cluster.underWay('ReadIndexRequest').map(({ readId }) => readId)).toEqual([wanted]);
+    expect(cluster.inFlight('ReadIndexRequest').map(({ readId }) => readId)).toEqual([wanted]);
     cluster.settle();
     expect(cluster.grantedAt('n2', wanted)).toBe(2);
     expect(cluster.grantedAt('n2', abandoned)).toBe(null);
   });
 
   test('that is cancelled does not affect the other pending reads', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     const first = cluster.read('n2');
     const second = cluster.read('n2');
     cluster.core('n2').cancelRead(cluster.now, second);
@@ -56,7 +56,7 @@ describe('a read', () => {
   });
 
   test("on a learner is granted like any other, but a learner's response confirms no read", () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.core('n1').proposeMembership(cluster.now, { demote: ['n3'] }, null);
     cluster.drain(cluster.replica('n1'));
     cluster.run(1000);
@@ -71,7 +71,7 @@ describe('a read', () => {
 
   test('from a non-member is dropped', () => {
     const n1 = new Single().lead();
-    n1.hear('n9', { kind: 'ReadIndexRequest', term: 2, readId: { boot: 1, sequence: 1 }, lease: false });
+    n1.receive('n9', { kind: 'ReadIndexRequest', term: 2, readId: { boot: 1, sequence: 1 }, lease: false });
     expect(n1.state.drops).toEqual({ 'not-a-member': 1 });
     expect(n1.state.reads).toEqual([]);
   });
@@ -79,24 +79,28 @@ describe('a read', () => {
   test("replaces the same peer's earlier request on the leader, so each peer takes one slot", () => {
     const n1 = new Single().lead();
     for (let sequence = 1; sequence <= 50; sequence += 1) {
-      n1.hear('n2', { kind: 'ReadIndexRequest', term: 2, readId: { boot: 1, sequence }, lease: false });
+      n1.receive('n2', { kind: 'ReadIndexRequest', term: 2, readId: { boot: 1, sequence }, lease: false });
     }
     expect(n1.state.reads.map(({ readId }) => readId.sequence)).toEqual([50]);
   });
 
   test('from a later boot replaces one from an earlier boot, even with a lower sequence number', () => {
     const n1 = new Single().lead();
-    n1.hear('n2', { kind: 'ReadIndexRequest', term: 2, readId: { boot: 1, sequence: 90 }, lease: false });
-    n1.hear('n2', { kind: 'ReadIndexRequest', term: 2, readId: { boot: 2, sequence: 1 }, lease: false }, 2);
+    n1.receive('n2', { kind: 'ReadIndexRequest', term: 2, readId: { boot: 1, sequence: 90 }, lease: false });
+    n1.receive(
+      'n2',
+      { kind: 'ReadIndexRequest', term: 2, readId: { boot: 2, sequence: 1 }, lease: false },
+      2,
+    );
     expect(n1.state.reads.map(({ readId }) => readId)).toEqual([{ boot: 2, sequence: 1 }]);
   });
 
   test('is not granted by a response addressed to an earlier boot', () => {
     const n1 = new Single({ boot: 2 });
-    n1.hear('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null });
+    n1.receive('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null });
     n1.core.requestRead(0, false);
     n1.drain();
-    n1.hear('n2', { kind: 'ReadIndexResponse', term: 1, readId: { boot: 1, sequence: 99 }, index: 1 });
+    n1.receive('n2', { kind: 'ReadIndexResponse', term: 1, readId: { boot: 1, sequence: 99 }, index: 1 });
     expect(n1.reads).toEqual([]);
     expect(n1.state.reads).toHaveLength(1);
   });
@@ -119,16 +123,16 @@ describe('continuous reads', () => {
   }
 
   test('do not delay the resending of a lost TimeoutNow', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.transfer('n1', 'n2');
-    expect(cluster.underWay('TimeoutNow')).toHaveLength(1);
+    expect(cluster.inFlight('TimeoutNow')).toHaveLength(1);
     cluster.network = [];
     readOn(cluster, () => true);
     expect(cluster.leaders.map(({ id }) => id)).toEqual(['n2']);
   });
 
   test('cause one heartbeat round each, in addition to the regular heartbeats', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     const before = cluster.core('n1').state.lastRound;
     readOn(cluster, () => true);
     expect(cluster.core('n1').state.lastRound - before).toBe(40 + 8);

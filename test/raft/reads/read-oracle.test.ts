@@ -8,13 +8,13 @@ import { ReadOracle } from '../models/read-oracle.ts';
  * A cluster checked by a `ReadOracle`, optionally with an injected bug. It starts with n1 as leader and its
  * no-op (entry 2) committed on every replica.
  */
-class Story extends Cluster {
+class CheckedCluster extends Cluster {
   readonly oracle: ReadOracle;
 
   constructor(bug: PlantedBug | null, ids: readonly string[], options = {}) {
     super(ids, { options: { clockDriftMaxRatio: 0.1, electionTimeoutMaxMs: 501, ...options } });
     this.oracle = new ReadOracle(this);
-    this.onStep = (target) => this.oracle.look(target);
+    this.onStep = (target) => this.oracle.afterStep(target);
     this.elect('n1');
     this.run(300);
     if (bug !== null) plantedBugs[bug](this);
@@ -22,7 +22,7 @@ class Story extends Cluster {
   }
 
   /** Delivers the messages for which `passes` returns true, and leaves the others in flight. */
-  pass(passes: (envelope: Envelope) => boolean): void {
+  deliverMatching(passes: (envelope: Envelope) => boolean): void {
     for (let next = this.network.find(passes); next !== undefined; next = this.network.find(passes)) {
       this.deliver(next);
     }
@@ -37,10 +37,10 @@ class Story extends Cluster {
       return inside.includes(from.id) && inside.includes(to.id);
     };
     const isVote = ({ message }: Envelope): boolean => message.kind.includes('Vote');
-    this.fire(id);
-    this.pass((envelope) => isVote(envelope) && among(envelope));
+    this.fireTimer(id);
+    this.deliverMatching((envelope) => isVote(envelope) && among(envelope));
     if (this.core(id).state.role !== 'leader') return;
-    this.pass(among);
+    this.deliverMatching(among);
   }
 
   tick(id: string): void {
@@ -63,217 +63,217 @@ const between =
     ids.includes(from.id) && ids.includes(to.id);
 
 /** Returns a cluster in which leader n1 is paused, and n2 and n3 have since elected n3. */
-function leaderPaused(bug: PlantedBug | null, options = {}): Story {
-  const story = new Story(bug, three, options);
-  story.pause('n1');
-  story.now += 600;
-  story.campaign('n3', 'n2');
-  expect(story.core('n3').state.commitIndex).toBe(3);
-  return story;
+function leaderPaused(bug: PlantedBug | null, options = {}): CheckedCluster {
+  const cluster = new CheckedCluster(bug, three, options);
+  cluster.pause('n1');
+  cluster.now += 600;
+  cluster.campaign('n3', 'n2');
+  expect(cluster.core('n3').state.commitIndex).toBe(3);
+  return cluster;
 }
 
 /**
  * Returns a cluster in which n3 was partitioned for almost an election timeout, while n2's vote hold-off for
  * leader n1 is still active.
  */
-function thirdCutOff(bug: PlantedBug | null, options = {}): Story {
-  const story = new Story(bug, three, options);
-  story.network = [];
-  const since = story.core('n3').state.leaderHeardAt ?? 0;
-  story.run(since + 450 - story.now, between('n1', 'n2'));
-  return story;
+function thirdPartitioned(bug: PlantedBug | null, options = {}): CheckedCluster {
+  const cluster = new CheckedCluster(bug, three, options);
+  cluster.network = [];
+  const since = cluster.core('n3').state.leaderHeardAt ?? 0;
+  cluster.run(since + 450 - cluster.now, between('n1', 'n2'));
+  return cluster;
 }
 
 /**
  * One scenario per planted bug. Each makes a core report something false if, and only if, the bug is present.
  */
-const stories: Readonly<Record<PlantedBug, (bug: PlantedBug | null) => Story>> = {
+const scenarios: Readonly<Record<PlantedBug, (bug: PlantedBug | null) => CheckedCluster>> = {
   "a read is granted before an entry of the leader's term is committed (L1)": (bug) => {
-    const story = new Story(bug, three);
+    const cluster = new CheckedCluster(bug, three);
     // n1 knows that x is committed, and n2 does not.
-    story.propose('n1', 'x');
-    story.pass(link('n1', 'n2'));
-    story.pass(link('n2', 'n1'));
-    story.crash('n1');
-    story.now += 600;
+    cluster.propose('n1', 'x');
+    cluster.deliverMatching(link('n1', 'n2'));
+    cluster.deliverMatching(link('n2', 'n1'));
+    cluster.crash('n1');
+    cluster.now += 600;
     const heartbeats = ({ message }: Envelope): boolean =>
       message.kind.includes('Vote') || message.kind.includes('Heartbeat');
-    story.fire('n2');
-    story.pass((envelope) => between('n2', 'n3')(envelope) && heartbeats(envelope));
-    story.oracle.ask('n2', { lease: false });
-    story.now += 100;
-    story.tick('n2');
-    story.pass((envelope) => between('n2', 'n3')(envelope) && heartbeats(envelope));
-    return story;
+    cluster.fireTimer('n2');
+    cluster.deliverMatching((envelope) => between('n2', 'n3')(envelope) && heartbeats(envelope));
+    cluster.oracle.requestRead('n2', { lease: false });
+    cluster.now += 100;
+    cluster.tick('n2');
+    cluster.deliverMatching((envelope) => between('n2', 'n3')(envelope) && heartbeats(envelope));
+    return cluster;
   },
   'a read is granted without a heartbeat round (L2)': (bug) => {
-    const story = leaderPaused(bug);
-    story.resume('n1');
-    story.oracle.ask('n1', { lease: false });
-    return story;
+    const cluster = leaderPaused(bug);
+    cluster.resume('n1');
+    cluster.oracle.requestRead('n1', { lease: false });
+    return cluster;
   },
   'a read is confirmed by a heartbeat round that was already in flight': (bug) => {
-    const story = new Story(bug, three);
-    story.oracle.ask('n1', { lease: false });
-    story.pass(link('n1', 'n2'));
-    story.pause('n1');
-    story.now += 600;
-    story.campaign('n3', 'n2');
-    story.resume('n1');
-    story.oracle.ask('n1', { lease: false });
-    story.pass(link('n2', 'n1', 'HeartbeatResponse'));
-    return story;
+    const cluster = new CheckedCluster(bug, three);
+    cluster.oracle.requestRead('n1', { lease: false });
+    cluster.deliverMatching(link('n1', 'n2'));
+    cluster.pause('n1');
+    cluster.now += 600;
+    cluster.campaign('n3', 'n2');
+    cluster.resume('n1');
+    cluster.oracle.requestRead('n1', { lease: false });
+    cluster.deliverMatching(link('n2', 'n1', 'HeartbeatResponse'));
+    return cluster;
   },
   'the lease stays valid after a TimeoutNow': (bug) => {
-    const story = new Story(bug, three);
-    story.transfer('n1', 'n2');
-    story.pass(link('n1', 'n2', 'TimeoutNow'));
-    story.pass(between('n2', 'n3'));
-    expect(story.core('n2').state.commitIndex).toBe(3);
-    story.oracle.ask('n1', { lease: true });
-    return story;
+    const cluster = new CheckedCluster(bug, three);
+    cluster.transfer('n1', 'n2');
+    cluster.deliverMatching(link('n1', 'n2', 'TimeoutNow'));
+    cluster.deliverMatching(between('n2', 'n3'));
+    expect(cluster.core('n2').state.commitIndex).toBe(3);
+    cluster.oracle.requestRead('n1', { lease: true });
+    return cluster;
   },
   'the lease stays valid after the clock steps back (L3)': (bug) => {
-    const story = leaderPaused(bug);
-    story.setClock('n1', { byMs: -700 });
-    story.resume('n1');
-    story.tick('n1');
-    story.oracle.ask('n1', { lease: true });
-    return story;
+    const cluster = leaderPaused(bug);
+    cluster.setClock('n1', { byMs: -700 });
+    cluster.resume('n1');
+    cluster.tick('n1');
+    cluster.oracle.requestRead('n1', { lease: true });
+    return cluster;
   },
   'the lease ignores the time for which the machine was suspended': (bug) => {
-    const story = new Story(bug, three, { clockGapMs: 250 });
+    const cluster = new CheckedCluster(bug, three, { clockGapMs: 250 });
     // The lease would end in about 450 ms. Of the 540 ms that pass, n1 is suspended for 240 ms.
-    story.pause('n1');
-    story.now += 540;
-    story.campaign('n3', 'n2');
-    expect(story.core('n3').state.commitIndex).toBe(3);
-    story.setClock('n1', { byMs: -240 });
-    story.resume('n1');
-    story.core('n1').clocksParted(story.timeOf(story.replica('n1')), 240);
-    story.oracle.ask('n1', { lease: true });
-    return story;
+    cluster.pause('n1');
+    cluster.now += 540;
+    cluster.campaign('n3', 'n2');
+    expect(cluster.core('n3').state.commitIndex).toBe(3);
+    cluster.setClock('n1', { byMs: -240 });
+    cluster.resume('n1');
+    cluster.core('n1').clocksDiverged(cluster.timeOf(cluster.replica('n1')), 240);
+    cluster.oracle.requestRead('n1', { lease: true });
+    return cluster;
   },
   'the lease does not allow for clock drift': (bug) => {
-    const story = new Story(bug, three, { clockDriftMaxRatio: 0.4 });
-    story.setClock('n1', { rate: 0.75 });
-    for (const id of ['n2', 'n3']) story.setClock(id, { rate: 1.25 });
-    story.tick('n1');
-    story.now += 140;
-    story.tick('n1');
-    story.settle();
-    story.campaign('n3', 'n2');
-    expect(story.core('n3').state.commitIndex).toBe(3);
-    story.oracle.ask('n1', { lease: true });
-    return story;
+    const cluster = new CheckedCluster(bug, three, { clockDriftMaxRatio: 0.4 });
+    cluster.setClock('n1', { rate: 0.75 });
+    for (const id of ['n2', 'n3']) cluster.setClock(id, { rate: 1.25 });
+    cluster.tick('n1');
+    cluster.now += 140;
+    cluster.tick('n1');
+    cluster.settle();
+    cluster.campaign('n3', 'n2');
+    expect(cluster.core('n3').state.commitIndex).toBe(3);
+    cluster.oracle.requestRead('n1', { lease: true });
+    return cluster;
   },
   'the lease starts when the heartbeat response arrives': (bug) => {
-    const story = new Story(bug, three);
-    story.now += 100;
-    story.tick('n1');
-    story.pass(link('n1', 'n2'));
-    story.pass(link('n1', 'n3'));
-    story.now += 400;
-    story.pass(link('n2', 'n1'));
-    story.campaign('n3', 'n2');
-    expect(story.core('n3').state.commitIndex).toBe(3);
-    story.oracle.ask('n1', { lease: true });
-    return story;
+    const cluster = new CheckedCluster(bug, three);
+    cluster.now += 100;
+    cluster.tick('n1');
+    cluster.deliverMatching(link('n1', 'n2'));
+    cluster.deliverMatching(link('n1', 'n3'));
+    cluster.now += 400;
+    cluster.deliverMatching(link('n2', 'n1'));
+    cluster.campaign('n3', 'n2');
+    expect(cluster.core('n3').state.commitIndex).toBe(3);
+    cluster.oracle.requestRead('n1', { lease: true });
+    return cluster;
   },
   'a restart clears the vote hold-off': (bug) => {
-    const story = thirdCutOff(bug);
-    story.crash('n2');
-    story.start('n2');
-    story.campaign('n3', 'n2');
-    story.oracle.ask('n1', { lease: true });
-    return story;
+    const cluster = thirdPartitioned(bug);
+    cluster.crash('n2');
+    cluster.start('n2');
+    cluster.campaign('n3', 'n2');
+    cluster.oracle.requestRead('n1', { lease: true });
+    return cluster;
   },
   'the vote hold-off is ignored': (bug) => {
-    const story = thirdCutOff(bug, { preVote: false });
-    story.campaign('n3', 'n2');
-    story.oracle.ask('n1', { lease: true });
-    return story;
+    const cluster = thirdPartitioned(bug, { preVote: false });
+    cluster.campaign('n3', 'n2');
+    cluster.oracle.requestRead('n1', { lease: true });
+    return cluster;
   },
   'a vote for a transfer target skips the log comparison': (bug) => {
-    const story = new Story(bug, three);
-    story.transfer('n1', 'n3');
-    story.run(600, between('n1', 'n2'));
-    story.propose('n1', 'x');
-    story.run(150, between('n1', 'n2'));
-    const { clusterId, group, self } = story.core('n1').state;
-    const to = story.core('n3').state.self;
-    story.deliver({ clusterId, group, from: self, to, message: { kind: 'TimeoutNow', term: 2 } });
-    story.pass(between('n2', 'n3'));
-    story.oracle.ask('n3', { lease: false });
-    story.pass(between('n2', 'n3'));
-    return story;
+    const cluster = new CheckedCluster(bug, three);
+    cluster.transfer('n1', 'n3');
+    cluster.run(600, between('n1', 'n2'));
+    cluster.propose('n1', 'x');
+    cluster.run(150, between('n1', 'n2'));
+    const { clusterId, group, self } = cluster.core('n1').state;
+    const to = cluster.core('n3').state.self;
+    cluster.deliver({ clusterId, group, from: self, to, message: { kind: 'TimeoutNow', term: 2 } });
+    cluster.deliverMatching(between('n2', 'n3'));
+    cluster.oracle.requestRead('n3', { lease: false });
+    cluster.deliverMatching(between('n2', 'n3'));
+    return cluster;
   },
   'a freshness stamp from an earlier boot is accepted': (bug) => {
-    const story = new Story(bug, three, { applyEntriesMax: 1 });
-    story.run(200);
-    const stamp = story.core('n1').state.progress[0]?.provenFreshness?.stamp ?? 0;
-    story.crash('n2');
-    story.run(2000);
-    story.propose('n1', 'x');
-    story.run(2000);
+    const cluster = new CheckedCluster(bug, three, { applyEntriesMax: 1 });
+    cluster.run(200);
+    const stamp = cluster.core('n1').state.progress[0]?.provenFreshness?.stamp ?? 0;
+    cluster.crash('n2');
+    cluster.run(2000);
+    cluster.propose('n1', 'x');
+    cluster.run(2000);
     // After the restart, the clock of n2 starts at about the time where it stopped in the previous boot.
-    story.setClock('n2', { byMs: stamp + 20 - story.timeOf(story.replica('n2')) });
-    story.start('n2');
-    const target = story.replica('n2');
+    cluster.setClock('n2', { byMs: stamp + 20 - cluster.timeOf(cluster.replica('n2')) });
+    cluster.start('n2');
+    const target = cluster.replica('n2');
     target.appliesAtOnce = false;
-    story.run(210);
+    cluster.run(210);
     while (target.applying !== null) {
-      story.finishApply(target);
-      story.drain(target);
+      cluster.finishApply(target);
+      cluster.drain(target);
     }
-    return story;
+    return cluster;
   },
   'a freshness stamp is confirmed by a round sent before it': (bug) => {
-    const story = new Story(bug, ['n1', 'n2', 'n3', 'n4', 'n5']);
-    story.transfer('n1', 'n3');
-    story.pass(link('n1', 'n3', 'TimeoutNow'));
-    story.pass(between('n3', 'n4', 'n5'));
-    expect(story.core('n3').state.commitIndex).toBe(3);
+    const cluster = new CheckedCluster(bug, ['n1', 'n2', 'n3', 'n4', 'n5']);
+    cluster.transfer('n1', 'n3');
+    cluster.deliverMatching(link('n1', 'n3', 'TimeoutNow'));
+    cluster.deliverMatching(between('n3', 'n4', 'n5'));
+    expect(cluster.core('n3').state.commitIndex).toBe(3);
     for (let round = 0; round < 3; round += 1) {
-      story.now += 100;
-      story.tick('n1');
-      story.pass(between('n1', 'n2'));
+      cluster.now += 100;
+      cluster.tick('n1');
+      cluster.deliverMatching(between('n1', 'n2'));
     }
-    return story;
+    return cluster;
   },
   'a freshness stamp stays valid after the clock steps back': (bug) => {
-    const story = new Story(bug, three);
-    story.pause('n2');
-    story.run(300);
-    story.propose('n1', 'x');
-    story.run(1000);
+    const cluster = new CheckedCluster(bug, three);
+    cluster.pause('n2');
+    cluster.run(300);
+    cluster.propose('n1', 'x');
+    cluster.run(1000);
     // Step the clock back to just before the pause.
-    const sinceStopped = story.timeOf(story.replica('n2')) - story.core('n2').state.now;
-    story.setClock('n2', { byMs: -sinceStopped - 1 });
-    story.resume('n2');
-    story.pass(link('n1', 'n2', 'Heartbeat'));
-    return story;
+    const sincePaused = cluster.timeOf(cluster.replica('n2')) - cluster.core('n2').state.now;
+    cluster.setClock('n2', { byMs: -sincePaused - 1 });
+    cluster.resume('n2');
+    cluster.deliverMatching(link('n1', 'n2', 'Heartbeat'));
+    return cluster;
   },
   'unapplied entries count as fresh': (bug) => {
-    const story = new Story(bug, three);
-    story.replica('n2').appliesAtOnce = false;
-    story.propose('n1', 'x');
-    story.run(1000);
-    return story;
+    const cluster = new CheckedCluster(bug, three);
+    cluster.replica('n2').appliesAtOnce = false;
+    cluster.propose('n1', 'x');
+    cluster.run(1000);
+    return cluster;
   },
 };
 
 describe("ReadOracle and the core's invariant checks", () => {
-  test.each(Object.keys(stories) as PlantedBug[])('detect the bug where %s', (bug) => {
-    expect(() => stories[bug](bug)).toThrow(
+  test.each(Object.keys(scenarios) as PlantedBug[])('detect the bug where %s', (bug) => {
+    expect(() => scenarios[bug](bug)).toThrow(
       /was committed before|has a conflicting entry|the index of the usable freshness proof is applied/,
     );
   });
 
-  test.each(Object.keys(stories) as PlantedBug[])(
+  test.each(Object.keys(scenarios) as PlantedBug[])(
     'report nothing when the bug is not injected: %s',
     (bug) => {
-      expect(() => stories[bug](null)).not.toThrow();
+      expect(() => scenarios[bug](null)).not.toThrow();
     },
   );
 });

@@ -3,7 +3,7 @@ import type { MissingEntries } from '../../../src/raft/effect.ts';
 import type { Message } from '../../../src/raft/message.ts';
 import { isPastMissing, missingAtStart } from '../../../src/raft/replication/damage.ts';
 import type { Cluster } from '../cluster.ts';
-import { led, without } from '../led-cluster.ts';
+import { clusterWithLeader, without } from '../led-cluster.ts';
 import { command } from '../sample-log.ts';
 
 const kinds = (cluster: Cluster, id: string): string[] => cluster.replica(id).events.map(({ kind }) => kind);
@@ -12,18 +12,18 @@ const missingOf = (cluster: Cluster, id: string): MissingEntries | undefined =>
 
 /** Returns a cluster of three with leader n1, in which every replica has entries 1 to 8 committed. */
 function threeWithEntries(): Cluster {
-  const cluster = led();
+  const cluster = clusterWithLeader();
   for (let count = 0; count < 6; count += 1) cluster.propose('n1', `${count}`);
   cluster.run(200);
   expect(cluster.replicas.map(({ disk }) => disk.entries.length)).toEqual([8, 8, 8]);
   return cluster;
 }
 
-function asks(cluster: Cluster, id: string, lastLogIndex: number, lastLogTerm: number): boolean[] {
+function requestVote(cluster: Cluster, id: string, lastLogIndex: number, lastLogTerm: number): boolean[] {
   const target = cluster.core(id);
   const term = target.state.hardState.term + 1;
-  const said: Message[] = [];
-  cluster.onSend = (_replica, { message }) => said.push(message);
+  const sent: Message[] = [];
+  cluster.onSend = (_replica, { message }) => sent.push(message);
   const from = { id: 'n3', incarnation: 'n3-incarnation', boot: 1 };
   cluster.deliver({
     clusterId: target.state.clusterId,
@@ -32,7 +32,7 @@ function asks(cluster: Cluster, id: string, lastLogIndex: number, lastLogTerm: n
     to: target.state.self,
     message: { kind: 'RequestVote', term, lastLogIndex, lastLogTerm, leadershipTransfer: false },
   });
-  return said.flatMap((message) => (message.kind === 'VoteResponse' ? [message.granted] : []));
+  return sent.flatMap((message) => (message.kind === 'VoteResponse' ? [message.granted] : []));
 }
 
 describe('the record of missing entries', () => {
@@ -76,11 +76,11 @@ describe('the record of missing entries', () => {
  * that of n3 is full. n2 then lost its entries from 6 on. It cleared its record of missing entries based on
  * the leader's commit index alone, and has received no AppendEntries since.
  */
-function healedByWordAlone(): { cluster: Cluster; told: string[] } {
-  const cluster = led({ messageBytesMax: 40 });
-  const told: string[] = [];
+function repairedWithoutAppends(): { cluster: Cluster; joinAnswers: string[] } {
+  const cluster = clusterWithLeader({ messageBytesMax: 40 });
+  const joinAnswers: string[] = [];
   cluster.onSend = (_sender, { message }) => {
-    if (message.kind === 'JoinAnswer') told.push(message.answer);
+    if (message.kind === 'JoinAnswer') joinAnswers.push(message.answer);
   };
   cluster.replica('n1').disk.persistsAtOnce = false;
   cluster.diskSpace('n3', 0);
@@ -94,19 +94,19 @@ function healedByWordAlone(): { cluster: Cluster; told: string[] } {
   cluster.run(150, ({ message, to }) => to.id !== 'n2' || message.kind !== 'AppendEntries');
   expect(missingOf(cluster, 'n2')).toBeUndefined();
   expect(cluster.core('n2').state.log.lastIndex).toBe(5);
-  return { cluster, told };
+  return { cluster, joinAnswers };
 }
 
 describe('a damaged replica that cleared its record of missing entries', () => {
   test('keeps reporting the loss to its leader, and does not receive boot-went-back', () => {
-    const { cluster, told } = healedByWordAlone();
+    const { cluster, joinAnswers } = repairedWithoutAppends();
     cluster.run(300);
     expect(cluster.core('n2').state.durable.index).toBe(12);
-    expect(told).toEqual([]);
+    expect(joinAnswers).toEqual([]);
   });
 
   test('can restart before it has regained the entries that it had acknowledged', () => {
-    const { cluster, told } = healedByWordAlone();
+    const { cluster, joinAnswers } = repairedWithoutAppends();
     // The leader's probes reach n2, but the missing entries do not.
     cluster.run(300, ({ message, to }) => {
       return to.id !== 'n2' || message.kind !== 'AppendEntries' || message.prevLogIndex > 5;
@@ -115,7 +115,7 @@ describe('a damaged replica that cleared its record of missing entries', () => {
     cluster.start('n2');
     cluster.run(300);
     expect(cluster.core('n2').state.durable.index).toBe(12);
-    expect(told).toEqual([]);
+    expect(joinAnswers).toEqual([]);
   });
 });
 
@@ -128,8 +128,8 @@ describe('a replica whose disk lost entries', () => {
     expect(missingOf(cluster, 'n2')).toEqual({ index: 8, term: 2 });
     cluster.now += 10_000;
     // The log of n2 now ends at entry 3, but n2 had acknowledged entry 8.
-    expect(asks(cluster, 'n2', 7, 2)).toEqual([false]);
-    expect(asks(cluster, 'n2', 8, 2)).toEqual([true]);
+    expect(requestVote(cluster, 'n2', 7, 2)).toEqual([false]);
+    expect(requestVote(cluster, 'n2', 8, 2)).toEqual([true]);
   });
 
   test('votes only for a log from a later term if the end of its own log is unknown', () => {
@@ -139,8 +139,8 @@ describe('a replica whose disk lost entries', () => {
     cluster.start('n2');
     expect(missingOf(cluster, 'n2')).toEqual({ index: null, term: 2 });
     cluster.now += 10_000;
-    expect(asks(cluster, 'n2', 100, 2)).toEqual([false]);
-    expect(asks(cluster, 'n2', 3, 3)).toEqual([true]);
+    expect(requestVote(cluster, 'n2', 100, 2)).toEqual([false]);
+    expect(requestVote(cluster, 'n2', 3, 3)).toEqual([true]);
   });
 
   test('never campaigns, neither after an election timeout nor on a TimeoutNow', () => {
@@ -276,22 +276,22 @@ describe('a replica whose disk lost entries', () => {
 
   test('does not receive boot-went-back, because it reports the loss itself', () => {
     const cluster = threeWithEntries();
-    const told: string[] = [];
+    const joinAnswers: string[] = [];
     cluster.onSend = (_replica, { message }) => {
-      if (message.kind === 'JoinAnswer') told.push(message.answer);
+      if (message.kind === 'JoinAnswer') joinAnswers.push(message.answer);
     };
     cluster.crash('n2');
     cluster.damage('n2', 4, 8, true);
     cluster.start('n2');
     cluster.run(500);
-    expect(told).toEqual([]);
+    expect(joinAnswers).toEqual([]);
     // If the replica does not report the loss, the same disk looks as if it was rolled back.
     cluster.crash('n2');
     cluster.damage('n2', 4, 8, true);
     cluster.replica('n2').disk.damage = null;
     cluster.start('n2');
     cluster.run(500);
-    expect(told).toContain('boot-went-back');
+    expect(joinAnswers).toContain('boot-went-back');
   });
 
   test('clears its known leader after an election timeout without contact', () => {

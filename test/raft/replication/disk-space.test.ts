@@ -1,15 +1,15 @@
 import { describe, expect, test } from 'vitest';
 import type { Envelope } from '../../../src/raft/message.ts';
 import type { Cluster } from '../cluster.ts';
-import { led, without } from '../led-cluster.ts';
+import { clusterWithLeader, without } from '../led-cluster.ts';
 
 const lastOf = (cluster: Cluster, id: string): number => cluster.core(id).state.log.lastIndex;
 const commitOf = (cluster: Cluster, id: string): number => cluster.core(id).state.commitIndex;
-const ids = (cluster: Cluster): string[] => cluster.leaders.map(({ id }) => id);
+const leaderIds = (cluster: Cluster): string[] => cluster.leaders.map(({ id }) => id);
 
 describe('a follower whose disk is nearly full', () => {
   test('accepts no entries, and is sent none, until it has space', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.diskSpace('n3', 0);
     cluster.run(200);
     const before = lastOf(cluster, 'n3');
@@ -23,14 +23,14 @@ describe('a follower whose disk is nearly full', () => {
     }
     expect([lastOf(cluster, 'n3'), sent]).toEqual([before, []]);
     expect([commitOf(cluster, 'n1'), commitOf(cluster, 'n2')]).toEqual([before + 5, before + 5]);
-    expect(ids(cluster)).toEqual(['n1']);
+    expect(leaderIds(cluster)).toEqual(['n1']);
     cluster.diskSpace('n3', null);
     cluster.run(300);
     expect(lastOf(cluster, 'n3')).toBe(before + 5);
   });
 
   test('drops and counts the entries sent before its leader knows, and acknowledges only what it has', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.diskSpace('n3', 0);
     const before = lastOf(cluster, 'n3');
     cluster.propose('n1', 'x');
@@ -43,14 +43,14 @@ describe('a follower whose disk is nearly full', () => {
   });
 
   test('does not truncate its log for entries that it cannot accept', () => {
-    const cluster = led({}, ['n1', 'n2', 'n3', 'n4', 'n5']);
+    const cluster = clusterWithLeader({}, ['n1', 'n2', 'n3', 'n4', 'n5']);
     cluster.propose('n1', 'lost');
     cluster.run(5, without('n2', 'n3', 'n4'));
     const left = lastOf(cluster, 'n5');
     const term = cluster.core('n5').termAt(left);
     cluster.diskSpace('n5', 0);
     cluster.run(3_000, without('n1'));
-    expect(ids(cluster)).not.toEqual(['n1']);
+    expect(leaderIds(cluster)).not.toEqual(['n1']);
     expect(cluster.core('n5').state.drops['disk-nearly-full']).toBeGreaterThan(0);
     expect([lastOf(cluster, 'n5'), cluster.core('n5').termAt(left)]).toEqual([left, term]);
     cluster.diskSpace('n5', null);
@@ -59,7 +59,7 @@ describe('a follower whose disk is nearly full', () => {
   });
 
   test('receives no snapshot until it has space', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.diskSpace('n3', 0);
     cluster.run(200);
     for (let count = 0; count < 5; count += 1) {
@@ -76,23 +76,23 @@ describe('a follower whose disk is nearly full', () => {
   });
 
   test('still votes, but campaigns only after healthy voters have had time to', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     for (const id of ['n2', 'n3']) cluster.diskSpace(id, 0);
     cluster.run(200);
     cluster.crash('n1');
     const { electionTimeoutMaxMs } = cluster.core('n2').state.options;
     cluster.run(electionTimeoutMaxMs);
-    expect(ids(cluster)).toEqual([]);
+    expect(leaderIds(cluster)).toEqual([]);
     cluster.run(3 * electionTimeoutMaxMs);
-    expect(ids(cluster)).toHaveLength(1);
+    expect(leaderIds(cluster)).toHaveLength(1);
   });
 
   test('does not accept a leadership transfer', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.diskSpace('n2', 0);
     cluster.transfer('n1', 'n2');
     cluster.run(200);
-    expect(ids(cluster)).toEqual(['n1']);
+    expect(leaderIds(cluster)).toEqual(['n1']);
     expect(cluster.core('n2').state.drops['not-fit-to-lead']).toBeGreaterThan(0);
     // Once the leader knows, it refuses the transfer itself. A failed transfer would block proposals while it
     // lasts, and forfeit the lease for the rest of the term.
@@ -104,11 +104,11 @@ describe('a follower whose disk is nearly full', () => {
 
 describe('a leader whose disk is nearly full', () => {
   test('refuses proposals, transfers leadership to a voter with space, and becomes a follower', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.diskSpace('n1', 0);
     expect(cluster.propose('n1', 'x')).toMatchObject({ accepted: false, bound: 'disk-nearly-full' });
     cluster.run(100);
-    expect(ids(cluster)).toEqual(['n2']);
+    expect(leaderIds(cluster)).toEqual(['n2']);
     const before = lastOf(cluster, 'n1');
     cluster.propose('n2', 'x');
     cluster.run(300);
@@ -116,56 +116,56 @@ describe('a leader whose disk is nearly full', () => {
   });
 
   test('stays leader, and emits no-transfer-target once, if the voters with space are not a quorum', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.diskSpace('n3', 0);
     cluster.run(200);
     cluster.diskSpace('n1', 0);
     cluster.run(5_000);
-    expect(ids(cluster)).toEqual(['n1']);
+    expect(leaderIds(cluster)).toEqual(['n1']);
     expect(cluster.propose('n1', 'x')).toMatchObject({ accepted: false, bound: 'disk-nearly-full' });
     const read = cluster.read('n1');
     cluster.run(100);
     expect(cluster.grantedAt('n1', read)).toBe(commitOf(cluster, 'n1'));
-    const told = cluster.replica('n1').events.filter(({ kind }) => kind === 'no-transfer-target');
-    expect(told).toEqual([{ kind: 'no-transfer-target', stalled: 'disk-space' }]);
+    const events = cluster.replica('n1').events.filter(({ kind }) => kind === 'no-transfer-target');
+    expect(events).toEqual([{ kind: 'no-transfer-target', stalled: 'disk-space' }]);
     cluster.diskSpace('n3', null);
     cluster.run(2_000);
-    expect(ids(cluster)).toEqual(['n2']);
+    expect(leaderIds(cluster)).toEqual(['n2']);
   });
 
   test('stays leader while a voter with space is down, because the rest could not commit', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.crash('n3');
     cluster.run(2_000);
     cluster.diskSpace('n1', 1_000);
     cluster.run(3_000);
-    expect(ids(cluster)).toEqual(['n1']);
+    expect(leaderIds(cluster)).toEqual(['n1']);
     cluster.start('n3');
     cluster.run(3_000);
-    expect(ids(cluster)).not.toEqual(['n1']);
+    expect(leaderIds(cluster)).not.toEqual(['n1']);
   });
 
   test('does not emit no-transfer-target before the followers have had time to respond', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.diskSpace('n3', 1_000);
     cluster.run(200);
     const unanswered = ({ message }: Envelope): boolean => message.kind !== 'HeartbeatResponse';
     cluster.elect('n3', unanswered);
     cluster.run(1, unanswered);
     cluster.run(3_000);
-    expect(ids(cluster)).not.toEqual(['n3']);
+    expect(leaderIds(cluster)).not.toEqual(['n3']);
     expect(cluster.replica('n3').events.filter(({ kind }) => kind === 'no-transfer-target')).toEqual([]);
   });
 
   test('as a sole voter refuses proposals but grants reads, and resumes once it has space', () => {
-    const cluster = led({}, ['n1']);
+    const cluster = clusterWithLeader({}, ['n1']);
     const before = lastOf(cluster, 'n1');
     cluster.diskSpace('n1', 0);
     expect(cluster.propose('n1', 'x')).toMatchObject({ accepted: false, reason: 'overloaded' });
     const read = cluster.read('n1');
     cluster.run(1_000);
     expect(cluster.grantedAt('n1', read)).toBe(before);
-    expect(ids(cluster)).toEqual(['n1']);
+    expect(leaderIds(cluster)).toEqual(['n1']);
     cluster.diskSpace('n1', null);
     cluster.propose('n1', 'x');
     cluster.run(100);
@@ -175,7 +175,7 @@ describe('a leader whose disk is nearly full', () => {
 
 describe('a leader whose voters with free disk space are not a quorum', () => {
   test('refuses proposals until a follower has space again', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     for (const id of ['n2', 'n3']) cluster.diskSpace(id, 0);
     cluster.run(200);
     expect(cluster.propose('n1', 'x')).toMatchObject({ accepted: false, bound: 'disk-nearly-full' });
@@ -185,7 +185,7 @@ describe('a leader whose voters with free disk space are not a quorum', () => {
   });
 
   test('refuses proposals while the only follower with space is down', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     cluster.diskSpace('n2', 1_000);
     cluster.run(200);
     expect(cluster.propose('n1', 'x')).toMatchObject({ accepted: true });
@@ -199,7 +199,7 @@ describe('a leader whose voters with free disk space are not a quorum', () => {
   });
 
   test("can change the membership using the followers' spare bytes", () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     for (const id of ['n2', 'n3']) cluster.diskSpace(id, 1_000);
     cluster.run(200);
     const changed = cluster.core('n1').proposeMembership(cluster.now, { remove: ['n3'] }, null);
@@ -216,12 +216,12 @@ describe('a leader whose voters with free disk space are not a quorum', () => {
   });
 
   test("commits its no-op using the followers' spare bytes, but accepts no commands", () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     for (const id of ['n1', 'n2', 'n3']) cluster.diskSpace(id, 1_000);
     cluster.run(200);
     cluster.crash('n1');
     cluster.run(5_000);
-    const [leader = ''] = ids(cluster);
+    const [leader = ''] = leaderIds(cluster);
     expect(commitOf(cluster, leader)).toBe(lastOf(cluster, leader));
     const read = cluster.read(leader);
     cluster.run(200);
@@ -230,12 +230,12 @@ describe('a leader whose voters with free disk space are not a quorum', () => {
   });
 
   test('commits nothing if the followers have too few spare bytes', () => {
-    const cluster = led();
+    const cluster = clusterWithLeader();
     for (const id of ['n1', 'n2', 'n3']) cluster.diskSpace(id, 10);
     cluster.run(200);
     cluster.crash('n1');
     cluster.run(5_000);
-    const [leader = ''] = ids(cluster);
+    const [leader = ''] = leaderIds(cluster);
     expect(commitOf(cluster, leader)).toBeLessThan(lastOf(cluster, leader));
   });
 });

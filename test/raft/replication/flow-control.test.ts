@@ -7,15 +7,21 @@ import { Cluster } from '../cluster.ts';
 import { command, logOf, memberOf, votersOf } from '../sample-log.ts';
 import { Single } from '../single.ts';
 
-const one = entryBytes(command(1, 1, 'x'));
+const ENTRY_BYTES = entryBytes(command(1, 1, 'x'));
 
 /**
  * Returns n1 as leader of term 2 with its no-op at index 2. Follower n2 is caught up and in `replicate` mode.
  */
 function leading(options: Partial<RaftOptions> = {}): Single {
   const n1 = new Single({ options }).lead();
-  n1.hear('n2', { kind: 'AppendEntriesResponse', accepted: true, term: 2, matchIndex: 2, verifiedIndex: 2 });
-  n1.said();
+  n1.receive('n2', {
+    kind: 'AppendEntriesResponse',
+    accepted: true,
+    term: 2,
+    matchIndex: 2,
+    verifiedIndex: 2,
+  });
+  n1.takeSent();
   return n1;
 }
 
@@ -56,7 +62,7 @@ const refuse = (prevLogIndex: Index, lastIndex: Index) =>
     hintIndex: lastIndex,
     hintTerm: 2,
   }) as const;
-const beat = (round: number, matchIndex: Index, verifiedIndex = matchIndex) =>
+const heartbeatResponse = (round: number, matchIndex: Index, verifiedIndex = matchIndex) =>
   ({
     kind: 'HeartbeatResponse',
     term: 2,
@@ -72,20 +78,20 @@ describe('the window of in-flight appends', () => {
     const n1 = leading({ inflightMessagesMax: 2 });
     propose(n1, 4);
     expect(ranges(appends(n1))).toEqual(['3..3', '4..4']);
-    n1.hear('n2', accept(3));
+    n1.receive('n2', accept(3));
     expect(ranges(appends(n1))).toEqual(['5..6']);
-    n1.hear('n2', accept(6));
+    n1.receive('n2', accept(6));
     expect(progressOf(n1)).toMatchObject({ matchIndex: 6, nextIndex: 7, inflight: [], inflightBytes: 0 });
   });
 
   test('is limited in bytes', () => {
-    const n1 = leading({ messageBytesMax: 2 * one, inflightBytesMax: 2 * one });
+    const n1 = leading({ messageBytesMax: 2 * ENTRY_BYTES, inflightBytesMax: 2 * ENTRY_BYTES });
     propose(n1, 4);
     expect(ranges(appends(n1))).toEqual(['3..3', '4..4']);
   });
 
   test('limits each message to messageBytesMax, but puts at least one entry in it', () => {
-    const n1 = leading({ messageBytesMax: 2 * one });
+    const n1 = leading({ messageBytesMax: 2 * ENTRY_BYTES });
     n1.core.propose(
       n1.now,
       [1, 1, 1, 500, 1].map((size) => ({ kind: 'command', payload: new Uint8Array(size) })),
@@ -97,7 +103,7 @@ describe('the window of in-flight appends', () => {
   test('keeps entries that the follower has received but not yet persisted', () => {
     const n1 = leading();
     propose(n1, 2);
-    n1.hear('n2', accept(2, 4));
+    n1.receive('n2', accept(2, 4));
     expect(progressOf(n1).inflight.length).toBe(2);
     expect(progressOf(n1).matchIndex).toBe(2);
   });
@@ -105,9 +111,9 @@ describe('the window of in-flight appends', () => {
   test('is not affected by stale or duplicate responses', () => {
     const n1 = leading();
     propose(n1, 3);
-    n1.hear('n2', accept(5)).hear('n2', accept(3)).hear('n2', accept(5));
+    n1.receive('n2', accept(5)).receive('n2', accept(3)).receive('n2', accept(5));
     expect(progressOf(n1)).toMatchObject({ matchIndex: 5, nextIndex: 6 });
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntriesResponse',
       accepted: false,
       term: 2,
@@ -120,7 +126,9 @@ describe('the window of in-flight appends', () => {
 
   test("treats a response beyond the leader's log or last round as malformed", () => {
     const n1 = leading();
-    n1.hear('n2', accept(7)).hear('n2', beat(1, 7)).hear('n2', beat(99, 2));
+    n1.receive('n2', accept(7))
+      .receive('n2', heartbeatResponse(1, 7))
+      .receive('n2', heartbeatResponse(99, 2));
     expect(n1.state.drops).toEqual({ malformed: 3 });
     expect(n1.state.commitIndex).toBe(2);
   });
@@ -132,12 +140,12 @@ describe('lost appends are resent without a retransmission timer', () => {
     propose(n1, 4);
     appends(n1);
     n1.at(n1.now + 100);
-    n1.hear('n2', beat(n1.state.lastRound, 2));
+    n1.receive('n2', heartbeatResponse(n1.state.lastRound, 2));
     expect(ranges(appends(n1))).toEqual(['5..4']);
-    n1.hear('n2', refuse(4, 2));
+    n1.receive('n2', refuse(4, 2));
     expect(ranges(appends(n1))).toEqual(['3..6']);
     expect(progressOf(n1)).toMatchObject({ mode: 'probe', nextIndex: 3, inflight: [], inflightBytes: 0 });
-    n1.hear('n2', accept(6));
+    n1.receive('n2', accept(6));
     expect(progressOf(n1)).toMatchObject({ mode: 'replicate', matchIndex: 6, nextIndex: 7 });
   });
 
@@ -148,10 +156,10 @@ describe('lost appends are resent without a retransmission timer', () => {
     for (let time = 0; time < 3; time += 1) {
       n1.at(n1.now + 100);
       const { lastRound } = n1.state;
-      n1.hear('n2', beat(lastRound, 2)).hear('n2', beat(lastRound, 2));
+      n1.receive('n2', heartbeatResponse(lastRound, 2)).receive('n2', heartbeatResponse(lastRound, 2));
       expect(ranges(appends(n1))).toEqual(['5..4']);
     }
-    n1.hear('n2', accept(4));
+    n1.receive('n2', accept(4));
     expect(ranges(appends(n1))).toEqual(['5..6']);
     expect(progressOf(n1)).toMatchObject({ mode: 'replicate', matchIndex: 4 });
   });
@@ -161,7 +169,7 @@ describe('lost appends are resent without a retransmission timer', () => {
     const before = n1.state.lastRound;
     propose(n1, 1);
     appends(n1);
-    n1.hear('n2', beat(before, 2));
+    n1.receive('n2', heartbeatResponse(before, 2));
     expect(progressOf(n1).mode).toBe('replicate');
     expect(appends(n1)).toEqual([]);
   });
@@ -172,24 +180,24 @@ describe('lost appends are resent without a retransmission timer', () => {
     appends(n1);
     for (let time = 0; time < 3; time += 1) {
       n1.at(n1.now + 100);
-      n1.hear('n2', beat(n1.state.lastRound, 2, 4));
+      n1.receive('n2', heartbeatResponse(n1.state.lastRound, 2, 4));
     }
     expect(appends(n1)).toEqual([]);
-    expect(progressOf(n1)).toMatchObject({ mode: 'replicate', inflightBytes: 2 * one });
+    expect(progressOf(n1)).toMatchObject({ mode: 'replicate', inflightBytes: 2 * ENTRY_BYTES });
   });
 
   test('a lost probe is resent, without entries, only after the response to a later heartbeat', () => {
     const n1 = new Single().lead();
     expect(progressOf(n1).probeRound).toBe(1);
-    n1.hear('n2', beat(1, 0));
+    n1.receive('n2', heartbeatResponse(1, 0));
     expect(appends(n1)).toEqual([]);
     n1.at(n1.now + 100);
-    n1.said();
-    n1.hear('n2', beat(2, 0));
+    n1.takeSent();
+    n1.receive('n2', heartbeatResponse(2, 0));
     expect(ranges(appends(n1))).toEqual(['2..1']);
-    n1.hear('n2', beat(2, 0));
+    n1.receive('n2', heartbeatResponse(2, 0));
     expect(appends(n1)).toEqual([]);
-    n1.hear('n2', accept(1));
+    n1.receive('n2', accept(1));
     expect(ranges(appends(n1))).toEqual(['2..2']);
   });
 
@@ -204,9 +212,9 @@ describe('lost appends are resent without a retransmission timer', () => {
       hintIndex: 2,
       hintTerm: 2,
     } as const;
-    n1.hear('n2', { ...refused, rejectedIndex: 3 });
+    n1.receive('n2', { ...refused, rejectedIndex: 3 });
     expect(ranges(appends(n1))).toEqual(['3..5']);
-    n1.hear('n2', { ...refused, rejectedIndex: 4 });
+    n1.receive('n2', { ...refused, rejectedIndex: 4 });
     expect(appends(n1)).toEqual([]);
   });
 
@@ -228,8 +236,8 @@ describe('a peer that restarted', () => {
   test('is probed again, and its matchIndex is reset', () => {
     const n1 = leading();
     propose(n1, 2);
-    n1.hear('n2', accept(4));
-    n1.hear('n2', beat(1, 0), 2);
+    n1.receive('n2', accept(4));
+    n1.receive('n2', heartbeatResponse(1, 0), 2);
     expect(progressOf(n1)).toMatchObject({ boot: 2, mode: 'probe', matchIndex: 0, nextIndex: 5 });
     expect(n1.state.commitIndex).toBe(2);
   });
@@ -237,8 +245,8 @@ describe('a peer that restarted', () => {
   test('has its messages from an earlier boot dropped', () => {
     const n1 = leading();
     propose(n1, 1);
-    n1.hear('n2', beat(1, 0), 2);
-    n1.hear('n2', accept(3), 1);
+    n1.receive('n2', heartbeatResponse(1, 0), 2);
+    n1.receive('n2', accept(3), 1);
     expect(n1.state.drops).toEqual({ 'stale-boot': 1 });
     expect(progressOf(n1).matchIndex).toBe(0);
   });
@@ -247,7 +255,7 @@ describe('a peer that restarted', () => {
     const n1 = leading();
     propose(n1, 1);
     n1.persistAll();
-    n1.hearEnvelope({
+    n1.receiveEnvelope({
       clusterId: n1.state.clusterId,
       group: 'main',
       from: { id: 'n2', incarnation: 'emptied', boot: 9 },
@@ -262,28 +270,28 @@ describe('a peer that restarted', () => {
     const configuration = { ...votersOf('n1', 'n3'), learners: [memberOf('n2')] };
     const n1 = new Single({ configuration });
     n1.at(n1.core.deadline ?? 0);
-    n1.hear('n3', { kind: 'PreVoteResponse', term: 2, granted: true }).persistAll();
-    n1.hear('n3', { kind: 'VoteResponse', term: 2, granted: true }).persistAll();
+    n1.receive('n3', { kind: 'PreVoteResponse', term: 2, granted: true }).persistAll();
+    n1.receive('n3', { kind: 'VoteResponse', term: 2, granted: true }).persistAll();
     // Nothing is committed yet, so the learner receives only an empty probe.
     expect(ranges(appends(n1))).toEqual(['2..1']);
-    n1.hear('n2', accept(1));
+    n1.receive('n2', accept(1));
     expect(n1.state.commitIndex).toBe(0);
-    n1.hear('n3', accept(2));
+    n1.receive('n3', accept(2));
     expect(n1.state.commitIndex).toBe(2);
     expect(ranges(appends(n1))).toContain('2..2');
   });
 });
 
 describe("a peer that needs entries that are not in the leader's cache", () => {
-  const old = (count: number) =>
+  const oldEntries = (count: number) =>
     logOf(
       votersOf('n1', 'n2', 'n3'),
       Array.from({ length: count }, () => 1),
     );
   /** Returns n1 as leader of term 2 with 9 old entries that are only on disk. Follower n2 has the first 4. */
   function behind(): Single {
-    const n1 = new Single({ entries: old(9) }).lead();
-    n1.hear('n2', {
+    const n1 = new Single({ entries: oldEntries(9) }).lead();
+    n1.receive('n2', {
       kind: 'AppendEntriesResponse',
       accepted: false,
       term: 2,
@@ -298,16 +306,16 @@ describe("a peer that needs entries that are not in the leader's cache", () => {
     const n1 = behind();
     expect(n1.loads).toEqual([]);
     expect(appends(n1)).toMatchObject([{ prevLogIndex: 4, prevLogTerm: 1, entries: [] }]);
-    n1.hear('n2', accept(4));
+    n1.receive('n2', accept(4));
     expect(n1.loads).toMatchObject([{ from: 5, to: 9, loadId: { boot: 1 } }]);
-    n1.hear('n2', accept(4));
+    n1.receive('n2', accept(4));
     expect(n1.loads.length).toBe(1);
     const [load] = n1.loads;
-    n1.core.loaded(n1.now, load?.loadId ?? { boot: 0, sequence: 0 }, old(9).slice(4, 7));
+    n1.core.loaded(n1.now, load?.loadId ?? { boot: 0, sequence: 0 }, oldEntries(9).slice(4, 7));
     n1.drain();
     expect(ranges(appends(n1))).toEqual(['5..7']);
     expect(n1.loads[1]).toMatchObject({ from: 8, to: 9 });
-    n1.core.loaded(n1.now, n1.loads[1]?.loadId ?? { boot: 0, sequence: 0 }, old(9).slice(7));
+    n1.core.loaded(n1.now, n1.loads[1]?.loadId ?? { boot: 0, sequence: 0 }, oldEntries(9).slice(7));
     n1.drain();
     expect(ranges(appends(n1))).toEqual(['8..9', '10..10']);
   });
@@ -320,7 +328,7 @@ describe("a peer that needs entries that are not in the leader's cache", () => {
     { name: 'skipped an entry', entries: [command(5, 1), command(7, 1)] },
   ])('is sent nothing from a load that $name, and the load is retried later', ({ entries }) => {
     const n1 = behind();
-    n1.hear('n2', accept(4));
+    n1.receive('n2', accept(4));
     appends(n1);
     const [load] = n1.loads.splice(0);
     n1.core.loaded(n1.now, load?.loadId ?? { boot: 0, sequence: 0 }, entries);
@@ -328,20 +336,20 @@ describe("a peer that needs entries that are not in the leader's cache", () => {
     expect(appends(n1)).toEqual([]);
     expect(n1.loads).toEqual([]);
     n1.at(n1.now + 100);
-    n1.hear('n2', beat(n1.state.lastRound, 4));
+    n1.receive('n2', heartbeatResponse(n1.state.lastRound, 4));
     expect(n1.loads).toMatchObject([{ from: 5 }]);
   });
 
   test('is sent nothing from a load that belongs to another boot, or that completes after the leader stepped down', () => {
     const n1 = behind();
-    n1.hear('n2', accept(4));
+    n1.receive('n2', accept(4));
     const [load] = n1.loads;
     if (load === undefined) throw new Error('a load was expected');
-    n1.core.loaded(n1.now, { boot: 7, sequence: load.loadId.sequence }, old(9).slice(4));
+    n1.core.loaded(n1.now, { boot: 7, sequence: load.loadId.sequence }, oldEntries(9).slice(4));
     n1.drain();
     expect(ranges(appends(n1)).filter((range) => range !== '5..4')).toEqual([]);
-    n1.hear('n3', { kind: 'Heartbeat', term: 5, round: 1, leaderCommit: 0, freshness: null });
-    n1.core.loaded(n1.now, load.loadId, old(9).slice(4));
+    n1.receive('n3', { kind: 'Heartbeat', term: 5, round: 1, leaderCommit: 0, freshness: null });
+    n1.core.loaded(n1.now, load.loadId, oldEntries(9).slice(4));
     n1.drain();
     expect(appends(n1)).toEqual([]);
   });

@@ -19,19 +19,19 @@ function chunk(term: Term, snapshot: SnapshotMeta, offset: number, length = 10):
   return { kind: 'InstallSnapshot', term, snapshot, offset, data };
 }
 
-function question(term: Term, snapshot: SnapshotMeta): InstallSnapshot {
+function offsetQuery(term: Term, snapshot: SnapshotMeta): InstallSnapshot {
   return chunk(term, snapshot, snapshot.size, 0);
 }
 
 /** Returns a follower with these terms in its log. Its writes stay pending until the test completes them. */
 function follower(...terms: Term[]): Single {
   const n1 = new Single({ entries: logOf(voters, terms) });
-  n1.said();
+  n1.takeSent();
   return n1;
 }
 
 /** Completes the write of the oldest chunk that the core submitted to the storage. */
-function written(n1: Single): Single {
+function writeNextChunk(n1: Single): Single {
   const next = n1.chunks.shift();
   if (next === undefined) throw new Error('no chunk was submitted to the storage');
   n1.core.snapshotWritten(n1.now, next.transferId, next.offset + next.data.length);
@@ -40,43 +40,43 @@ function written(n1: Single): Single {
 }
 
 /** Delivers the complete snapshot from n2, the leader of `term`, and reports it to the core as stored. */
-function receive(n1: Single, term: Term, snapshot: SnapshotMeta): Single {
-  for (let offset = 0; offset < snapshot.size; offset += 10) n1.hear('n2', chunk(term, snapshot, offset));
+function receiveSnapshot(n1: Single, term: Term, snapshot: SnapshotMeta): Single {
+  for (let offset = 0; offset < snapshot.size; offset += 10) n1.receive('n2', chunk(term, snapshot, offset));
   const { transferId } = n1.state.receiving ?? {};
   if (transferId === undefined) throw new Error('no snapshot is being received');
-  while (n1.chunks.length > 0) written(n1);
+  while (n1.chunks.length > 0) writeNextChunk(n1);
   n1.core.snapshotStored(n1.now, transferId);
   return n1.drain();
 }
 
 const offsets = (messages: Message[]): number[] =>
   messages.flatMap((message) => (message.kind === 'InstallSnapshotResponse' ? [message.offset] : []));
-const handed = (n1: Single): number[] => n1.chunks.map(({ offset }) => offset);
+const submittedOffsets = (n1: Single): number[] => n1.chunks.map(({ offset }) => offset);
 
 describe('snapshot chunks on a follower', () => {
   test('are submitted to the storage one at a time, and acknowledged once written', () => {
     const n1 = follower(1, 1);
-    for (const offset of [0, 10, 20]) n1.hear('n2', chunk(2, meta(20, 2), offset));
-    expect(handed(n1)).toEqual([0]);
-    expect(n1.said()).toEqual([]);
-    written(n1);
-    expect(n1.said()).toEqual([
+    for (const offset of [0, 10, 20]) n1.receive('n2', chunk(2, meta(20, 2), offset));
+    expect(submittedOffsets(n1)).toEqual([0]);
+    expect(n1.takeSent()).toEqual([]);
+    writeNextChunk(n1);
+    expect(n1.takeSent()).toEqual([
       { kind: 'InstallSnapshotResponse', term: 2, snapshotIndex: 20, snapshotTerm: 2, offset: 10 },
     ]);
-    expect(handed(n1)).toEqual([10]);
-    written(n1);
-    written(n1);
-    expect(offsets(n1.said())).toEqual([20, 30]);
+    expect(submittedOffsets(n1)).toEqual([10]);
+    writeNextChunk(n1);
+    writeNextChunk(n1);
+    expect(offsets(n1.takeSent())).toEqual([20, 30]);
     expect(n1.chunks).toEqual([]);
   });
 
   test('can arrive in any order', () => {
     const n1 = follower(1, 1);
-    for (const offset of [20, 10, 0]) n1.hear('n2', chunk(2, meta(20, 2), offset));
+    for (const offset of [20, 10, 0]) n1.receive('n2', chunk(2, meta(20, 2), offset));
     const bytes: number[] = [];
     while (n1.chunks[0] !== undefined) {
       bytes.push(...n1.chunks[0].data);
-      written(n1);
+      writeNextChunk(n1);
     }
     expect(bytes).toEqual(Array.from({ length: 30 }, (_, position) => position));
     expect(n1.state.receiving?.complete).toBe(true);
@@ -85,56 +85,56 @@ describe('snapshot chunks on a follower', () => {
   test('that arrive twice are submitted once, and acknowledged only after they are written', () => {
     const n1 = follower(1, 1);
     const first = chunk(2, meta(20, 2), 0);
-    n1.hear('n2', first).hear('n2', first);
-    expect(handed(n1)).toEqual([0]);
-    expect(offsets(n1.said())).toEqual([]);
-    written(n1).hear('n2', first);
-    expect(offsets(n1.said())).toEqual([10, 10]);
+    n1.receive('n2', first).receive('n2', first);
+    expect(submittedOffsets(n1)).toEqual([0]);
+    expect(offsets(n1.takeSent())).toEqual([]);
+    writeNextChunk(n1).receive('n2', first);
+    expect(offsets(n1.takeSent())).toEqual([10, 10]);
     expect(n1.chunks).toEqual([]);
   });
 
   test('that overlap written data contribute only their new bytes', () => {
     const n1 = follower(1, 1);
-    written(n1.hear('n2', chunk(2, meta(20, 2), 0)));
-    n1.hear('n2', chunk(2, meta(20, 2), 5, 15));
+    writeNextChunk(n1.receive('n2', chunk(2, meta(20, 2), 0)));
+    n1.receive('n2', chunk(2, meta(20, 2), 5, 15));
     expect(n1.chunks.map(({ offset, data }) => [offset, data[0], data.length])).toEqual([[10, 10, 10]]);
   });
 
   test('that arrive after a gap are answered with the offset of the gap', () => {
     const n1 = follower(1, 1);
-    written(n1.hear('n2', chunk(2, meta(20, 2), 0)));
-    n1.said();
-    n1.hear('n2', chunk(2, meta(20, 2), 20));
-    expect(offsets(n1.said())).toEqual([10]);
+    writeNextChunk(n1.receive('n2', chunk(2, meta(20, 2), 0)));
+    n1.takeSent();
+    n1.receive('n2', chunk(2, meta(20, 2), 20));
+    expect(offsets(n1.takeSent())).toEqual([10]);
     expect(n1.chunks).toEqual([]);
   });
 
   test('are buffered in memory, up to snapshotChunksInflightMax', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1]), options: { snapshotChunksInflightMax: 2 } });
     const large = meta(20, 2, { size: 100 });
-    for (const offset of [10, 20, 30]) n1.hear('n2', chunk(2, large, offset));
+    for (const offset of [10, 20, 30]) n1.receive('n2', chunk(2, large, offset));
     expect(n1.state.receiving?.waiting.map(({ offset }) => offset)).toEqual([10, 20]);
     // The next chunk in order is accepted even when the buffer is full.
-    n1.hear('n2', chunk(2, large, 0));
-    expect(handed(n1)).toEqual([0]);
+    n1.receive('n2', chunk(2, large, 0));
+    expect(submittedOffsets(n1)).toEqual([0]);
   });
 
   test('without data query the offset, and start a transfer if there is none', () => {
     const n1 = follower(1, 1);
-    n1.hear('n2', question(2, meta(20, 2)));
-    expect(offsets(n1.said())).toEqual([0]);
+    n1.receive('n2', offsetQuery(2, meta(20, 2)));
+    expect(offsets(n1.takeSent())).toEqual([0]);
     expect(n1.chunks).toEqual([]);
-    written(n1.hear('n2', chunk(2, meta(20, 2), 0))).said();
-    n1.hear('n2', question(2, meta(20, 2)));
-    expect(offsets(n1.said())).toEqual([10]);
+    writeNextChunk(n1.receive('n2', chunk(2, meta(20, 2), 0))).takeSent();
+    n1.receive('n2', offsetQuery(2, meta(20, 2)));
+    expect(offsets(n1.takeSent())).toEqual([10]);
   });
 
   test('without data are enough to install an empty snapshot', () => {
     const n1 = follower(1, 1);
     const empty = meta(20, 2, { size: 0 });
-    n1.hear('n2', question(2, empty)).hear('n2', question(2, empty));
+    n1.receive('n2', offsetQuery(2, empty)).receive('n2', offsetQuery(2, empty));
     expect(n1.chunks.map(({ offset, data }) => [offset, data.length])).toEqual([[0, 0]]);
-    expect(offsets(n1.said())).toEqual([0]);
+    expect(offsets(n1.takeSent())).toEqual([0]);
     n1.core.snapshotStored(0, n1.chunks[0]?.transferId ?? { boot: 0, sequence: 0 });
     n1.drain();
     expect(n1.state.log.floorIndex).toBe(20);
@@ -143,7 +143,7 @@ describe('snapshot chunks on a follower', () => {
   test('count as contact with the leader', () => {
     const n1 = follower(1, 1);
     n1.at(400);
-    n1.hear('n2', chunk(2, meta(20, 2), 0));
+    n1.receive('n2', chunk(2, meta(20, 2), 0));
     expect(n1.state).toMatchObject({ leader: { id: 'n2' }, leaderHeardAt: 400 });
     expect(n1.core.deadline).toBeGreaterThanOrEqual(900);
   });
@@ -151,17 +151,17 @@ describe('snapshot chunks on a follower', () => {
   test('turn a candidate of the same term into a follower', () => {
     const n1 = follower(1, 1);
     n1.at(n1.core.deadline ?? 0);
-    n1.hear('n2', { kind: 'PreVoteResponse', term: 2, granted: true });
+    n1.receive('n2', { kind: 'PreVoteResponse', term: 2, granted: true });
     expect(n1.state.role).toBe('candidate');
-    n1.hear('n2', chunk(2, meta(20, 2), 0));
+    n1.receive('n2', chunk(2, meta(20, 2), 0));
     expect(n1.state.role).toBe('follower');
-    expect(handed(n1)).toEqual([0]);
+    expect(submittedOffsets(n1)).toEqual([0]);
   });
 
   test('with a stale term are refused with the current term and change nothing', () => {
     const n1 = follower(1, 3);
-    n1.hear('n2', chunk(2, meta(20, 2), 0));
-    expect(n1.said()).toEqual([
+    n1.receive('n2', chunk(2, meta(20, 2), 0));
+    expect(n1.takeSent()).toEqual([
       { kind: 'InstallSnapshotResponse', term: 3, snapshotIndex: 20, snapshotTerm: 2, offset: 0 },
     ]);
     expect(n1.state.receiving).toBe(null);
@@ -176,34 +176,34 @@ describe('snapshot chunks on a follower', () => {
     ['of a snapshot at index 0', chunk(2, meta(0, 0), 0)],
     ['of a snapshot at index 0 with a term', chunk(2, meta(0, 1), 0)],
     ['of a snapshot whose size is NaN', chunk(2, meta(20, 2, { size: Number.NaN }), 0)],
-  ])('%s are malformed', (_what, message) => {
+  ])('%s are malformed', (_name, message) => {
     const n1 = follower(1, 1);
-    n1.hear('n2', message);
+    n1.receive('n2', message);
     expect(n1.state.drops).toEqual({ malformed: 1 });
-    n1.hear('n2', chunk(2, meta(20, 2), 20));
+    n1.receive('n2', chunk(2, meta(20, 2), 20));
     expect(n1.state.drops).toEqual({ malformed: 1 });
   });
 });
 
 describe('an interrupted snapshot transfer', () => {
-  const broken = (): Single => {
+  const interrupted = (): Single => {
     const n1 = follower(1, 1);
-    written(n1.hear('n2', chunk(2, meta(20, 2), 0)));
-    n1.hear('n2', chunk(2, meta(20, 2), 20));
-    n1.said();
+    writeNextChunk(n1.receive('n2', chunk(2, meta(20, 2), 0)));
+    n1.receive('n2', chunk(2, meta(20, 2), 20));
+    n1.takeSent();
     return n1;
   };
 
   test('resumes under a new leader that has the same snapshot', () => {
-    const n1 = broken();
-    n1.hear('n3', question(3, meta(20, 2)));
-    expect(offsets(n1.said())).toEqual([10]);
-    n1.hear('n3', chunk(3, meta(20, 2), 10));
-    expect(handed(n1)).toEqual([10]);
-    written(n1);
+    const n1 = interrupted();
+    n1.receive('n3', offsetQuery(3, meta(20, 2)));
+    expect(offsets(n1.takeSent())).toEqual([10]);
+    n1.receive('n3', chunk(3, meta(20, 2), 10));
+    expect(submittedOffsets(n1)).toEqual([10]);
+    writeNextChunk(n1);
     expect(n1.sent.map(({ to }) => to.id)).toEqual(['n3']);
     // The chunk that arrived before the gap was filled is used too.
-    expect(handed(n1)).toEqual([20]);
+    expect(submittedOffsets(n1)).toEqual([20]);
     expect(n1.abandoned).toEqual([]);
   });
 
@@ -211,45 +211,45 @@ describe('an interrupted snapshot transfer', () => {
     ['a later snapshot', meta(21, 2)],
     ['an older snapshot, which is the only one it has', meta(19, 2)],
     ['a snapshot of the same index with a different digest', meta(20, 2, { digest: 'other' })],
-  ])('is abandoned when a new leader sends %s', (_what, snapshot) => {
-    const n1 = broken();
+  ])('is abandoned when a new leader sends %s', (_name, snapshot) => {
+    const n1 = interrupted();
     const old = n1.state.receiving?.transferId;
-    n1.hear('n3', chunk(3, snapshot, 0));
+    n1.receive('n3', chunk(3, snapshot, 0));
     expect(n1.abandoned.map(({ transferId }) => transferId)).toEqual([old]);
     expect(n1.chunks.map(({ snapshot: one, offset }) => [one.index, offset])).toEqual([[snapshot.index, 0]]);
     expect(n1.chunks[0]?.transferId).not.toEqual(old);
   });
 
   test('is not abandoned for a delayed chunk of an older snapshot from the same leader', () => {
-    const n1 = broken();
-    n1.hear('n2', chunk(2, meta(19, 2), 0));
+    const n1 = interrupted();
+    n1.receive('n2', chunk(2, meta(19, 2), 0));
     expect(n1.abandoned).toEqual([]);
-    expect(n1.said()).toEqual([]);
+    expect(n1.takeSent()).toEqual([]);
     expect(n1.state.receiving?.snapshot.index).toBe(20);
-    n1.hear('n2', chunk(2, meta(21, 2), 0));
+    n1.receive('n2', chunk(2, meta(21, 2), 0));
     expect(n1.abandoned.length).toBe(1);
   });
 
   test('is allowed to finish once its last byte has been submitted to the storage', () => {
     const n1 = follower(1, 1);
-    for (const offset of [0, 10, 20]) written(n1.hear('n2', chunk(2, meta(20, 2), offset)));
-    n1.said();
-    n1.hear('n3', chunk(3, meta(25, 2), 0));
+    for (const offset of [0, 10, 20]) writeNextChunk(n1.receive('n2', chunk(2, meta(20, 2), offset)));
+    n1.takeSent();
+    n1.receive('n3', chunk(3, meta(25, 2), 0));
     expect(n1.abandoned).toEqual([]);
     expect(n1.chunks).toEqual([]);
     n1.core.snapshotStored(0, n1.state.receiving?.transferId ?? { boot: 0, sequence: 0 });
     n1.drain();
     expect(n1.state.log.floorIndex).toBe(20);
-    n1.hear('n3', chunk(3, meta(25, 2), 0));
+    n1.receive('n3', chunk(3, meta(25, 2), 0));
     expect(n1.chunks.map(({ snapshot }) => snapshot.index)).toEqual([25]);
   });
 
   test('is abandoned when normal replication commits up to the snapshot index', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1]) });
     const snapshot = meta(3, 1);
-    written(n1.hear('n2', chunk(1, snapshot, 0)));
+    writeNextChunk(n1.receive('n2', chunk(1, snapshot, 0)));
     const append = (prevLogIndex: Index, leaderCommit: Index) =>
-      n1.hear('n2', {
+      n1.receive('n2', {
         kind: 'AppendEntries',
         term: 1,
         prevLogIndex,
@@ -266,31 +266,31 @@ describe('an interrupted snapshot transfer', () => {
 
   test('starts again when the received snapshot fails verification', () => {
     const n1 = follower(1, 1);
-    for (const offset of [0, 10, 20]) written(n1.hear('n2', chunk(2, meta(20, 2), offset)));
+    for (const offset of [0, 10, 20]) writeNextChunk(n1.receive('n2', chunk(2, meta(20, 2), offset)));
     const { transferId } = n1.state.receiving ?? {};
     if (transferId === undefined) throw new Error('no snapshot is being received');
     n1.core.snapshotFailed(0, transferId);
-    n1.drain().said();
-    n1.hear('n2', question(2, meta(20, 2)));
-    expect(offsets(n1.said())).toEqual([0]);
+    n1.drain().takeSent();
+    n1.receive('n2', offsetQuery(2, meta(20, 2)));
+    expect(offsets(n1.takeSent())).toEqual([0]);
     n1.core.snapshotStored(0, transferId);
     expect(n1.drain().state.log.floorIndex).toBe(0);
-    n1.hear('n2', chunk(2, meta(20, 2), 0));
+    n1.receive('n2', chunk(2, meta(20, 2), 0));
     expect(n1.chunks[0]?.transferId).not.toEqual(transferId);
   });
 
   test('is not acknowledged to a new leader that has sent no chunk', () => {
     const n1 = follower(1, 1);
-    n1.hear('n2', chunk(2, meta(20, 2), 0));
-    n1.hear('n3', { kind: 'Heartbeat', term: 3, round: 1, leaderCommit: 0, freshness: null });
-    written(n1);
-    expect(offsets(n1.said())).toEqual([]);
+    n1.receive('n2', chunk(2, meta(20, 2), 0));
+    n1.receive('n3', { kind: 'Heartbeat', term: 3, round: 1, leaderCommit: 0, freshness: null });
+    writeNextChunk(n1);
+    expect(offsets(n1.takeSent())).toEqual([]);
   });
 });
 
 describe('an installed snapshot', () => {
   test('replaces a log that ends before the snapshot index', () => {
-    const n1 = receive(follower(1, 1, 1), 2, meta(20, 2, { configuration: grown }));
+    const n1 = receiveSnapshot(follower(1, 1, 1), 2, meta(20, 2, { configuration: grown }));
     expect(n1.state).toMatchObject({
       log: {
         floorIndex: 20,
@@ -324,13 +324,13 @@ describe('an installed snapshot', () => {
   });
 
   test('replaces the entire log if the log has a conflicting entry at the snapshot index', () => {
-    const n1 = receive(follower(1, 1, 2, 2, 2), 3, meta(4, 3));
+    const n1 = receiveSnapshot(follower(1, 1, 2, 2, 2), 3, meta(4, 3));
     expect(n1.state.log).toMatchObject({ floorIndex: 4, floorTerm: 3, lastIndex: 4 });
     expect(n1.events).toContainEqual({ kind: 'log-truncated', term: 3, from: 4 });
   });
 
   test("keeps the later entries if the log contains the snapshot's last entry", () => {
-    const n1 = receive(follower(1, 1, 2, 2, 2), 3, meta(4, 2));
+    const n1 = receiveSnapshot(follower(1, 1, 2, 2, 2), 3, meta(4, 2));
     expect(n1.state.log).toMatchObject({
       floorIndex: 4,
       floorTerm: 2,
@@ -343,20 +343,20 @@ describe('an installed snapshot', () => {
   });
 
   test('is acknowledged with an AppendEntriesResponse once the term is durable', () => {
-    const n1 = receive(follower(1, 1, 1), 2, meta(20, 2));
-    expect(n1.said().filter(({ kind }) => kind !== 'InstallSnapshotResponse')).toEqual([]);
+    const n1 = receiveSnapshot(follower(1, 1, 1), 2, meta(20, 2));
+    expect(n1.takeSent().filter(({ kind }) => kind !== 'InstallSnapshotResponse')).toEqual([]);
     const [term] = n1.writes;
     if (term === undefined) throw new Error('the term was not written');
     n1.persist(term);
     // The stored snapshot is enough for the acknowledgement, although the new floor is not on disk yet.
-    expect(n1.said()).toEqual([
+    expect(n1.takeSent()).toEqual([
       { kind: 'AppendEntriesResponse', accepted: true, term: 2, matchIndex: 20, verifiedIndex: 20 },
     ]);
   });
 
   test('keeps a pending write of the replaced entries from advancing the durable index', () => {
     const n1 = follower(1, 1);
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntries',
       term: 2,
       prevLogIndex: 2,
@@ -365,8 +365,8 @@ describe('an installed snapshot', () => {
       leaderCommit: 0,
     });
     const stale = n1.writes.at(-1);
-    receive(n1, 3, meta(4, 3));
-    n1.hear('n2', {
+    receiveSnapshot(n1, 3, meta(4, 3));
+    n1.receive('n2', {
       kind: 'AppendEntries',
       term: 3,
       prevLogIndex: 4,
@@ -387,13 +387,13 @@ describe('an installed snapshot', () => {
   test('makes the replica a voter even if its old log did not list it', () => {
     const n1 = new Single({ configuration: votersOf('n2', 'n3') });
     expect(n1.core.deadline).toBe(null);
-    receive(n1, 2, meta(20, 2));
+    receiveSnapshot(n1, 2, meta(20, 2));
     expect(n1.core.deadline).not.toBe(null);
   });
 
   test('that does not list the replica is not a removal, because leaders send snapshots only to members', () => {
     const n1 = follower(1, 1);
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntries',
       term: 2,
       prevLogIndex: 2,
@@ -402,13 +402,13 @@ describe('an installed snapshot', () => {
       leaderCommit: 2,
     });
     n1.core.applied(0, 2);
-    receive(n1, 2, meta(20, 2, { configuration: { ...votersOf('n2', 'n3'), id: '12.2' } }));
+    receiveSnapshot(n1, 2, meta(20, 2, { configuration: { ...votersOf('n2', 'n3'), id: '12.2' } }));
     expect(n1.state).toMatchObject({ removed: false, commitIndex: 20 });
   });
 
   test('ends a campaign that was started with the old log', () => {
     const n1 = follower(1, 1);
-    for (const offset of [0, 10, 20]) written(n1.hear('n2', chunk(2, meta(20, 2), offset)));
+    for (const offset of [0, 10, 20]) writeNextChunk(n1.receive('n2', chunk(2, meta(20, 2), offset)));
     n1.at((n1.core.deadline ?? 0) + 1);
     expect(n1.state.role).toBe('pre-candidate');
     n1.core.snapshotStored(n1.now, n1.state.receiving?.transferId ?? { boot: 0, sequence: 0 });
@@ -421,7 +421,7 @@ describe("a snapshot that the follower's log already covers", () => {
   /** Returns a follower with four committed entries, the last of which is not yet durable. */
   const ahead = (): Single => {
     const n1 = follower(1, 1, 1);
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntries',
       term: 1,
       prevLogIndex: 3,
@@ -429,16 +429,16 @@ describe("a snapshot that the follower's log already covers", () => {
       entries: logOf(voters, [1, 1, 1, 1]).slice(3),
       leaderCommit: 4,
     });
-    n1.said();
+    n1.takeSent();
     return n1;
   };
 
   test("is answered with the follower's matchIndex and starts no transfer", () => {
     const n1 = ahead();
-    n1.hear('n2', chunk(1, meta(3, 1), 0));
-    expect(n1.said()).toEqual([]);
+    n1.receive('n2', chunk(1, meta(3, 1), 0));
+    expect(n1.takeSent()).toEqual([]);
     n1.persistAll();
-    expect(n1.said()).toContainEqual({
+    expect(n1.takeSent()).toContainEqual({
       kind: 'AppendEntriesResponse',
       accepted: true,
       term: 1,
@@ -451,29 +451,29 @@ describe("a snapshot that the follower's log already covers", () => {
 
   test('from a new leader is acknowledged, so that this leader can continue with the log', () => {
     const n1 = ahead().persistAll();
-    n1.said();
-    n1.hear('n3', chunk(2, meta(4, 1), 10));
+    n1.takeSent();
+    n1.receive('n3', chunk(2, meta(4, 1), 10));
     n1.persistAll();
-    expect(n1.said()).toContainEqual({
+    expect(n1.takeSent()).toContainEqual({
       kind: 'AppendEntriesResponse',
       accepted: true,
       term: 2,
       matchIndex: 4,
       verifiedIndex: 4,
     });
-    n1.hear('n3', chunk(2, meta(5, 1), 0));
-    expect(handed(n1)).toEqual([0]);
+    n1.receive('n3', chunk(2, meta(5, 1), 0));
+    expect(submittedOffsets(n1)).toEqual([0]);
   });
 
   test('throws an InvariantViolation if it contradicts a committed entry', () => {
-    expect(() => ahead().hear('n2', chunk(2, meta(4, 2), 0))).toThrow(InvariantViolation);
-    expect(() => ahead().hear('n2', chunk(2, meta(4, 1), 0))).not.toThrow();
+    expect(() => ahead().receive('n2', chunk(2, meta(4, 2), 0))).toThrow(InvariantViolation);
+    expect(() => ahead().receive('n2', chunk(2, meta(4, 1), 0))).not.toThrow();
   });
 
   test('is kept but not installed if the log caught up while it was being stored', () => {
     const n1 = follower(1, 1, 1);
-    for (const offset of [0, 10, 20]) written(n1.hear('n2', chunk(1, meta(3, 1), offset)));
-    n1.hear('n2', {
+    for (const offset of [0, 10, 20]) writeNextChunk(n1.receive('n2', chunk(1, meta(3, 1), offset)));
+    n1.receive('n2', {
       kind: 'AppendEntries',
       term: 1,
       prevLogIndex: 3,
@@ -490,7 +490,7 @@ describe("a snapshot that the follower's log already covers", () => {
 
   test('restores nothing if the state machine applied beyond it before the storage was reopened', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1]), appliedIndex: 8 });
-    receive(n1, 2, meta(6, 2));
+    receiveSnapshot(n1, 2, meta(6, 2));
     expect(n1.state).toMatchObject({
       commitIndex: 8,
       appliedIndex: 8,
@@ -505,7 +505,7 @@ describe('snapshot installation and applying never overlap', () => {
   /** Returns a follower that is still applying entries 1 and 2 when a snapshot at index 20 is stored. */
   const applying = (): Single => {
     const n1 = follower(1, 1);
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntries',
       term: 2,
       prevLogIndex: 2,
@@ -514,7 +514,7 @@ describe('snapshot installation and applying never overlap', () => {
       leaderCommit: 2,
     });
     expect(n1.applies.map(({ from, to }) => [from, to])).toEqual([[1, 2]]);
-    return receive(n1, 2, meta(20, 2));
+    return receiveSnapshot(n1, 2, meta(20, 2));
   };
 
   test('a snapshot waits for the range that is being applied', () => {
@@ -532,7 +532,7 @@ describe('snapshot installation and applying never overlap', () => {
     n1.core.applied(0, 2);
     n1.drain();
     n1.applies.length = 0;
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntries',
       term: 2,
       prevLogIndex: 20,
@@ -561,7 +561,7 @@ describe('snapshot installation and applying never overlap', () => {
     const n1 = applying();
     n1.core.applied(0, 2);
     n1.drain();
-    receive(n1, 2, meta(30, 2));
+    receiveSnapshot(n1, 2, meta(30, 2));
     expect(n1.restores.map(({ snapshot }) => snapshot.index)).toEqual([20]);
     expect(n1.state.log.floorIndex).toBe(20);
     n1.core.restored(0, 20);
@@ -574,7 +574,7 @@ describe('snapshot installation and applying never overlap', () => {
 describe('a replica that becomes leader while it is receiving a snapshot', () => {
   test('abandons an unfinished transfer and installs nothing', () => {
     const n1 = new Single({ configuration: { ...voters, voters: ['n1', 'n2'].map(memberOf) } });
-    written(n1.hear('n2', chunk(1, meta(20, 1), 0)));
+    writeNextChunk(n1.receive('n2', chunk(1, meta(20, 1), 0)));
     n1.at(1000).lead();
     expect(n1.state).toMatchObject({ role: 'leader', receiving: null });
     expect(n1.abandoned.length).toBe(1);
@@ -583,7 +583,7 @@ describe('a replica that becomes leader while it is receiving a snapshot', () =>
   test('keeps a finished snapshot that matches its log, and throws for one that does not', () => {
     const leading = (snapshot: SnapshotMeta): Single => {
       const n1 = follower(1, 1, 1);
-      for (const offset of [0, 10, 20]) written(n1.hear('n2', chunk(1, snapshot, offset)));
+      for (const offset of [0, 10, 20]) writeNextChunk(n1.receive('n2', chunk(1, snapshot, offset)));
       return n1.at(1000).lead();
     };
     const stored = (n1: Single): Single => {

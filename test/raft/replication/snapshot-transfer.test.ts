@@ -32,12 +32,18 @@ function leader(options: Partial<RaftOptions> = {}, configuration = voters): Sin
  * Delivers a rejection in which `peer` reports that its log ends below the leader's floor (compaction point).
  */
 function refuse(n1: Single, peer: string): Single {
-  const no = { kind: 'AppendEntriesResponse', accepted: false, term: 2, hintIndex: 2, hintTerm: 1 } as const;
-  return n1.hear(peer, { ...no, rejectedIndex: 8 });
+  const rejection = {
+    kind: 'AppendEntriesResponse',
+    accepted: false,
+    term: 2,
+    hintIndex: 2,
+    hintTerm: 1,
+  } as const;
+  return n1.receive(peer, { ...rejection, rejectedIndex: 8 });
 }
 
-function wants(n1: Single, offset: number, peer = 'n3', of = snapshot): Single {
-  return n1.hear(peer, {
+function acknowledgeOffset(n1: Single, offset: number, peer = 'n3', of = snapshot): Single {
+  return n1.receive(peer, {
     kind: 'InstallSnapshotResponse',
     term: 2,
     snapshotIndex: of.index,
@@ -60,7 +66,7 @@ function load(n1: Single, count = Number.POSITIVE_INFINITY): Single {
 /** Sends a heartbeat round and delivers the response of `peer`. */
 function round(n1: Single, peer = 'n3', matchIndex = 0): Single {
   n1.at(n1.state.timers.heartbeat ?? n1.now);
-  return n1.hear(peer, {
+  return n1.receive(peer, {
     kind: 'HeartbeatResponse',
     term: 2,
     round: n1.state.lastRound,
@@ -84,25 +90,25 @@ describe("a peer whose log ends below the leader's floor (compaction point)", ()
   test('is asked for its snapshot offset, and sent no data before it responds', () => {
     const n1 = leader();
     expect(progressOf(n1)).toMatchObject({ mode: 'snapshot', nextIndex: 9 });
-    expect(chunks(n1.said())).toEqual([
+    expect(chunks(n1.takeSent())).toEqual([
       { kind: 'InstallSnapshot', term: 2, snapshot, offset: 45, data: new Uint8Array(0) },
     ]);
     expect(n1.snapshotLoads).toEqual([]);
     n1.at(n1.state.timers.heartbeat ?? 0);
     n1.at(n1.state.timers.heartbeat ?? 0);
-    expect(chunks(n1.said())).toEqual([]);
+    expect(chunks(n1.takeSent())).toEqual([]);
     expect(phases(n1)).toEqual([]);
   });
 
   test('receives the chunks in order, a few at a time', () => {
     const n1 = leader();
-    n1.said();
-    load(wants(n1, 0));
-    expect(offsets(n1.said())).toEqual([0, 10, 20]);
-    load(wants(n1, 10));
-    expect(offsets(n1.said())).toEqual([30]);
-    load(wants(n1, 40));
-    const last = chunks(n1.said());
+    n1.takeSent();
+    load(acknowledgeOffset(n1, 0));
+    expect(offsets(n1.takeSent())).toEqual([0, 10, 20]);
+    load(acknowledgeOffset(n1, 10));
+    expect(offsets(n1.takeSent())).toEqual([30]);
+    load(acknowledgeOffset(n1, 40));
+    const last = chunks(n1.takeSent());
     expect(last.map(({ offset, data }) => [offset, data.length])).toEqual([[40, 5]]);
     expect(n1.snapshotLoads).toEqual([]);
     expect(phases(n1)).toEqual(['n3 8 begun']);
@@ -110,18 +116,18 @@ describe("a peer whose log ends below the leader's floor (compaction point)", ()
 
   test('resumes at the offset where an earlier transfer stopped', () => {
     const n1 = leader();
-    n1.said();
-    load(wants(n1, 30));
-    expect(offsets(n1.said())).toEqual([30, 40]);
+    n1.takeSent();
+    load(acknowledgeOffset(n1, 30));
+    expect(offsets(n1.takeSent())).toEqual([30, 40]);
     expect(phases(n1)).toEqual(['n3 8 resumed']);
   });
 
   test('returns to log replication only once it acknowledges the snapshot index', () => {
     const n1 = leader();
-    load(wants(load(wants(n1, 0)), 45));
-    round(n1, 'n3', 7).said();
+    load(acknowledgeOffset(load(acknowledgeOffset(n1, 0)), 45));
+    round(n1, 'n3', 7).takeSent();
     expect(progressOf(n1)?.mode).toBe('snapshot');
-    n1.hear('n3', {
+    n1.receive('n3', {
       kind: 'AppendEntriesResponse',
       accepted: true,
       term: 2,
@@ -129,15 +135,15 @@ describe("a peer whose log ends below the leader's floor (compaction point)", ()
       verifiedIndex: 8,
     });
     expect(progressOf(n1)).toMatchObject({ mode: 'replicate', matchIndex: 8, transfer: null });
-    expect(n1.said()).toMatchObject([{ kind: 'AppendEntries', prevLogIndex: 8, prevLogTerm: 1 }]);
+    expect(n1.takeSent()).toMatchObject([{ kind: 'AppendEntries', prevLogIndex: 8, prevLogTerm: 1 }]);
     expect(phases(n1)).toEqual(['n3 8 begun', 'n3 8 completed']);
   });
 
   test('needs no snapshot if it later acknowledges the log up to the floor', () => {
     const n1 = leader();
     n1.core.snapshotTaken(n1.now, { ...snapshot, index: 8 }, 9);
-    wants(n1, 0);
-    n1.hear('n3', {
+    acknowledgeOffset(n1, 0);
+    n1.receive('n3', {
       kind: 'AppendEntriesResponse',
       accepted: true,
       term: 2,
@@ -149,8 +155,8 @@ describe("a peer whose log ends below the leader's floor (compaction point)", ()
 
   test('is probed again after it restarts', () => {
     const n1 = leader();
-    wants(n1, 20);
-    n1.hear('n3', { kind: 'VoteResponse', term: 2, granted: false }, 2);
+    acknowledgeOffset(n1, 20);
+    n1.receive('n3', { kind: 'VoteResponse', term: 2, granted: false }, 2);
     expect(progressOf(n1)).toMatchObject({ mode: 'probe', nextIndex: 10, boot: 2 });
   });
 
@@ -162,8 +168,8 @@ describe("a peer whose log ends below the leader's floor (compaction point)", ()
       hardState: { term: 1, votedFor: null },
     }).lead();
     refuse(n1, 'n3');
-    expect(chunks(n1.said()).map(({ offset, data }) => [offset, data.length])).toEqual([[0, 0]]);
-    wants(n1, 0);
+    expect(chunks(n1.takeSent()).map(({ offset, data }) => [offset, data.length])).toEqual([[0, 0]]);
+    acknowledgeOffset(n1, 0);
     expect(n1.snapshotLoads).toEqual([]);
     round(n1, 'n3', 8);
     expect(progressOf(n1)?.mode).toBe('replicate');
@@ -171,7 +177,7 @@ describe("a peer whose log ends below the leader's floor (compaction point)", ()
 
   test('is sent no more chunks once it is removed from the cluster', () => {
     const n1 = leader({}, { ...voters, learners: [memberOf('n4')] });
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntriesResponse',
       accepted: true,
       term: 2,
@@ -184,7 +190,7 @@ describe("a peer whose log ends below the leader's floor (compaction point)", ()
     expect(toN4()).toContain('InstallSnapshot');
     expect(n1.core.proposeMembership(n1.now, { remove: ['n4'] }, null).accepted).toBe(true);
     n1.drain();
-    wants(n1, 0, 'n4');
+    acknowledgeOffset(n1, 0, 'n4');
     round(n1, 'n4');
     expect(toN4()).not.toContain('InstallSnapshot');
     expect(n1.snapshotLoads).toEqual([]);
@@ -194,39 +200,39 @@ describe("a peer whose log ends below the leader's floor (compaction point)", ()
 describe('lost snapshot messages', () => {
   test('the offset query is repeated after the response to a later heartbeat round', () => {
     const n1 = leader();
-    n1.said();
+    n1.takeSent();
     round(n1);
-    expect(offsets(n1.said())).toEqual([45]);
+    expect(offsets(n1.takeSent())).toEqual([45]);
     // The response to the repeated query sets the acknowledged offset.
-    wants(n1, 0);
+    acknowledgeOffset(n1, 0);
     expect(progressOf(n1)?.transfer?.acknowledgedOffset).toBe(0);
   });
 
   test('chunks are resent from the acknowledged offset, one at a time until one arrives', () => {
     const n1 = leader();
-    load(wants(n1, 0));
-    load(wants(n1, 10)).said();
+    load(acknowledgeOffset(n1, 0));
+    load(acknowledgeOffset(n1, 10)).takeSent();
     // The leader first queries the offset. On a slow link the chunks may still be in flight, ahead of the
     // query.
-    expect(offsets(round(n1).said())).toEqual([45]);
-    load(wants(n1, 10));
-    expect(offsets(n1.said())).toEqual([10]);
+    expect(offsets(round(n1).takeSent())).toEqual([45]);
+    load(acknowledgeOffset(n1, 10));
+    expect(offsets(n1.takeSent())).toEqual([10]);
     // The leader does not flood a peer that is not responding, and never leaves a responding peer waiting.
     n1.at(n1.state.timers.heartbeat ?? 0);
     expect(n1.snapshotLoads).toEqual([]);
-    expect(offsets(round(n1).said())).toEqual([45]);
-    load(wants(n1, 10));
-    expect(offsets(n1.said())).toEqual([10]);
-    load(wants(n1, 20));
-    expect(offsets(n1.said())).toEqual([20, 30, 40]);
+    expect(offsets(round(n1).takeSent())).toEqual([45]);
+    load(acknowledgeOffset(n1, 10));
+    expect(offsets(n1.takeSent())).toEqual([10]);
+    load(acknowledgeOffset(n1, 20));
+    expect(offsets(n1.takeSent())).toEqual([20, 30, 40]);
   });
 
   test('a response to a heartbeat sent before a chunk does not mark the chunk as lost', () => {
     const n1 = leader();
     n1.at(n1.state.timers.heartbeat ?? 0);
     const early = n1.state.lastRound;
-    load(wants(n1, 0)).said();
-    n1.hear('n3', {
+    load(acknowledgeOffset(n1, 0)).takeSent();
+    n1.receive('n3', {
       kind: 'HeartbeatResponse',
       term: 2,
       round: early,
@@ -240,56 +246,56 @@ describe('lost snapshot messages', () => {
 
   test('the leader repeats the offset query every round while the peer has all chunks but has not installed them', () => {
     const n1 = leader();
-    load(wants(n1, 40));
-    wants(n1, 45).said();
+    load(acknowledgeOffset(n1, 40));
+    acknowledgeOffset(n1, 45).takeSent();
     for (let time = 0; time < 3; time += 1) {
       round(n1);
-      expect(offsets(n1.said())).toEqual([45]);
-      wants(n1, 45);
-      expect(n1.said()).toEqual([]);
+      expect(offsets(n1.takeSent())).toEqual([45]);
+      acknowledgeOffset(n1, 45);
+      expect(n1.takeSent()).toEqual([]);
     }
   });
 
   test('a snapshot that the peer could not use is resent from the beginning', () => {
     const n1 = leader();
-    wants(load(wants(n1, 0)), 45);
+    acknowledgeOffset(load(acknowledgeOffset(n1, 0)), 45);
     round(n1);
-    n1.said();
-    load(wants(n1, 0));
-    expect(offsets(n1.said())).toEqual([0]);
-    load(wants(n1, 10));
-    expect(offsets(n1.said())).toEqual([10, 20, 30]);
+    n1.takeSent();
+    load(acknowledgeOffset(n1, 0));
+    expect(offsets(n1.takeSent())).toEqual([0]);
+    load(acknowledgeOffset(n1, 10));
+    expect(offsets(n1.takeSent())).toEqual([10, 20, 30]);
     expect(phases(n1)).toEqual(['n3 8 begun', 'n3 8 restarted']);
   });
 
   test('stale acknowledgements do not rewind a transfer that has lost nothing', () => {
     const n1 = leader();
-    load(wants(n1, 0));
-    load(wants(n1, 20)).said();
-    wants(n1, 10);
-    wants(n1, 20);
+    load(acknowledgeOffset(n1, 0));
+    load(acknowledgeOffset(n1, 20)).takeSent();
+    acknowledgeOffset(n1, 10);
+    acknowledgeOffset(n1, 20);
     expect(progressOf(n1)?.transfer).toMatchObject({ acknowledgedOffset: 20, nextOffset: 45 });
     expect(n1.snapshotLoads).toEqual([]);
   });
 
   test('after a loss, a stale acknowledgement causes at most one extra chunk', () => {
     const n1 = leader();
-    load(wants(n1, 0));
-    wants(n1, 20);
-    load(round(n1)).said();
-    load(wants(n1, 10));
-    expect(offsets(n1.said())).toEqual([10]);
-    load(wants(n1, 30));
-    expect(offsets(n1.said())).toEqual([30, 40]);
+    load(acknowledgeOffset(n1, 0));
+    acknowledgeOffset(n1, 20);
+    load(round(n1)).takeSent();
+    load(acknowledgeOffset(n1, 10));
+    expect(offsets(n1.takeSent())).toEqual([10]);
+    load(acknowledgeOffset(n1, 30));
+    expect(offsets(n1.takeSent())).toEqual([30, 40]);
   });
 });
 
 describe('stale snapshot acknowledgements', () => {
   test.each<[string, (n1: Single) => unknown]>([
-    ['for a snapshot at another index', (n1) => wants(n1, 20, 'n3', { ...snapshot, index: 7 })],
-    ['for a snapshot of another term', (n1) => wants(n1, 20, 'n3', { ...snapshot, term: 2 })],
-    ['from a peer that is not being sent a snapshot', (n1) => wants(n1, 20, 'n2')],
-  ])('%s are ignored', (_what, act) => {
+    ['for a snapshot at another index', (n1) => acknowledgeOffset(n1, 20, 'n3', { ...snapshot, index: 7 })],
+    ['for a snapshot of another term', (n1) => acknowledgeOffset(n1, 20, 'n3', { ...snapshot, term: 2 })],
+    ['from a peer that is not being sent a snapshot', (n1) => acknowledgeOffset(n1, 20, 'n2')],
+  ])('%s are ignored', (_name, act) => {
     const n1 = leader();
     act(n1);
     expect(progressOf(n1)?.transfer?.acknowledgedOffset).toBe(null);
@@ -299,18 +305,18 @@ describe('stale snapshot acknowledgements', () => {
 
   test("with an offset beyond the snapshot's size are dropped as malformed", () => {
     const n1 = leader();
-    wants(n1, 46);
+    acknowledgeOffset(n1, 46);
     expect(n1.state.drops).toEqual({ malformed: 1 });
-    wants(n1, 45);
+    acknowledgeOffset(n1, 45);
     expect(n1.state.drops).toEqual({ malformed: 1 });
   });
 
   test('that arrive after log replication has resumed do not lower matchIndex', () => {
     const n1 = leader();
-    wants(load(wants(n1, 0)), 45);
+    acknowledgeOffset(load(acknowledgeOffset(n1, 0)), 45);
     round(n1, 'n3', 8);
-    wants(n1, 0);
-    n1.hear('n3', {
+    acknowledgeOffset(n1, 0);
+    n1.receive('n3', {
       kind: 'AppendEntriesResponse',
       accepted: true,
       term: 2,
@@ -323,10 +329,10 @@ describe('stale snapshot acknowledgements', () => {
 
   test('from a non-member, or to a follower, are dropped', () => {
     const n1 = leader();
-    wants(n1, 0, 'n9');
+    acknowledgeOffset(n1, 0, 'n9');
     expect(n1.state.drops).toEqual({ 'not-a-member': 1 });
     const follower = new Single();
-    follower.hear('n3', {
+    follower.receive('n3', {
       kind: 'InstallSnapshotResponse',
       term: 1,
       snapshotIndex: 8,
@@ -344,27 +350,27 @@ describe('snapshot rate limiting', () => {
   test('spaces the chunks according to snapshotBytesPerSecondMax, to the millisecond', () => {
     const n1 = leader(paced);
     const start = n1.now;
-    n1.said();
-    load(wants(n1, 0));
-    expect(offsets(n1.said())).toEqual([0]);
+    n1.takeSent();
+    load(acknowledgeOffset(n1, 0));
+    expect(offsets(n1.takeSent())).toEqual([0]);
     expect(n1.core.deadline).toBe(start + 5);
     n1.at(start + 4);
     expect(n1.snapshotLoads).toEqual([]);
     load(n1.at(start + 5));
-    expect(offsets(n1.said())).toEqual([10]);
+    expect(offsets(n1.takeSent())).toEqual([10]);
     load(n1.at(start + 10));
     // The window is full, so the leader waits for an acknowledgement and sets no timer.
     expect(n1.state.timers.snapshotTransfer).toBe(null);
     n1.at(start + 50);
-    load(wants(n1, 30));
-    expect(offsets(n1.said())).toEqual([20, 30]);
+    load(acknowledgeOffset(n1, 30));
+    expect(offsets(n1.takeSent())).toEqual([20, 30]);
   });
 
   test('alternates between peers', () => {
     const n1 = leader(paced);
     refuse(n1, 'n2');
-    wants(n1, 0, 'n2');
-    wants(n1, 0, 'n3');
+    acknowledgeOffset(n1, 0, 'n2');
+    acknowledgeOffset(n1, 0, 'n3');
     n1.sent.length = 0;
     for (let time = 0; time < 4; time += 1) load(n1.at(n1.state.timers.snapshotTransfer ?? n1.now));
     const turns = n1.sent.flatMap(({ to, message }) => (message.kind === 'InstallSnapshot' ? [to.id] : []));
@@ -373,18 +379,18 @@ describe('snapshot rate limiting', () => {
 
   test('stops when the leader steps down', () => {
     const n1 = leader(paced);
-    wants(n1, 0);
+    acknowledgeOffset(n1, 0);
     load(n1);
     expect(n1.state.timers.snapshotTransfer).not.toBe(null);
-    n1.said();
-    n1.hear('n2', { kind: 'Heartbeat', term: 3, round: 1, leaderCommit: 0, freshness: null });
+    n1.takeSent();
+    n1.receive('n2', { kind: 'Heartbeat', term: 3, round: 1, leaderCommit: 0, freshness: null });
     expect(n1.state).toMatchObject({
       role: 'follower',
       timers: { snapshotTransfer: null },
       pacing: { until: null },
     });
     n1.core.snapshotLoaded(n1.now, { boot: 1, sequence: 1 }, new Uint8Array(10));
-    expect(chunks(n1.drain().said())).toEqual([]);
+    expect(chunks(n1.drain().takeSent())).toEqual([]);
   });
 });
 
@@ -392,22 +398,22 @@ describe('a snapshot that the leader cannot read', () => {
   test.each<[string, Uint8Array | null]>([
     ['is missing', null],
     ['is shorter than expected', new Uint8Array(9)],
-  ])('because it %s is sent again after the next heartbeat response', (_what, data) => {
+  ])('because it %s is sent again after the next heartbeat response', (_name, data) => {
     const n1 = leader();
-    wants(n1, 0).said();
+    acknowledgeOffset(n1, 0).takeSent();
     n1.core.snapshotLoaded(n1.now, n1.snapshotLoads.shift()?.loadId ?? { boot: 0, sequence: 0 }, data);
     n1.drain();
-    expect(n1.said()).toEqual([]);
+    expect(n1.takeSent()).toEqual([]);
     round(n1);
-    expect(offsets(n1.said())).toEqual([45]);
-    load(wants(n1, 10));
-    expect(offsets(n1.said())).toEqual([10, 20, 30]);
+    expect(offsets(n1.takeSent())).toEqual([45]);
+    load(acknowledgeOffset(n1, 10));
+    expect(offsets(n1.takeSent())).toEqual([10, 20, 30]);
     expect(phases(n1)).toEqual(['n3 8 begun', 'n3 8 failed', 'n3 8 resumed']);
   });
 
   test('is replaced by the latest snapshot', () => {
     const n1 = leader();
-    n1.hear('n2', {
+    n1.receive('n2', {
       kind: 'AppendEntriesResponse',
       accepted: true,
       term: 2,
@@ -415,25 +421,25 @@ describe('a snapshot that the leader cannot read', () => {
       verifiedIndex: 9,
     });
     n1.core.applied(n1.now, 9);
-    wants(n1, 0);
+    acknowledgeOffset(n1, 0);
     n1.core.snapshotTaken(n1.now, { ...snapshot, index: 9, term: 2 }, 10);
-    n1.drain().said();
+    n1.drain().takeSent();
     n1.core.snapshotLoaded(n1.now, n1.snapshotLoads.shift()?.loadId ?? { boot: 0, sequence: 0 }, null);
     round(n1);
-    expect(chunks(n1.said()).map((chunk) => chunk.snapshot.index)).toEqual([9]);
-    wants(n1, 0, 'n3', { ...snapshot, index: 9, term: 2 });
+    expect(chunks(n1.takeSent()).map((chunk) => chunk.snapshot.index)).toEqual([9]);
+    acknowledgeOffset(n1, 0, 'n3', { ...snapshot, index: 9, term: 2 });
     expect(phases(n1)).toEqual(['n3 8 begun', 'n3 8 failed', 'n3 9 restarted']);
   });
 
   test('sends nothing when a stale read completes late', () => {
     const n1 = leader();
-    wants(n1, 0);
+    acknowledgeOffset(n1, 0);
     const [stale] = n1.snapshotLoads;
     load(n1);
-    round(n1).said();
+    round(n1).takeSent();
     if (stale === undefined) throw new Error('nothing was loaded');
     n1.core.snapshotLoaded(n1.now, stale.loadId, new Uint8Array(stale.length));
-    expect(n1.drain().said()).toEqual([]);
+    expect(n1.drain().takeSent()).toEqual([]);
   });
 });
 
@@ -454,7 +460,7 @@ describe('snapshot transfer in a cluster', () => {
     cluster.compact('n2');
     return cluster;
   }
-  const agrees = (cluster: Cluster): void => {
+  const expectCaughtUp = (cluster: Cluster): void => {
     expect(cluster.replica('n3').applied).toEqual(cluster.replica('n1').applied);
     expect(cluster.replica('n3').applied.length).toBeGreaterThan(11);
     cluster.checkWholeLogs();
@@ -467,13 +473,13 @@ describe('snapshot transfer in a cluster', () => {
     cluster.run(1000);
     cluster.propose('n1', 'after');
     cluster.run(200);
-    agrees(cluster);
+    expectCaughtUp(cluster);
     expect(cluster.core('n3').state.log).toMatchObject({ floorIndex: 12, lastIndex: 13 });
     expect(phases(cluster.replica('n1'))).toEqual(['n3 12 begun', 'n3 12 completed']);
   });
 
   test('the transfer completes whichever message is lost, duplicated or delayed', () => {
-    const isPart = ({ message }: { readonly message: Message }): boolean =>
+    const isTransferMessage = ({ message }: { readonly message: Message }): boolean =>
       message.kind === 'InstallSnapshot' || message.kind === 'InstallSnapshotResponse';
     for (const fate of ['lost', 'twice', 'late'] as const) {
       for (let victim = 0; victim < 40; victim += 1) {
@@ -482,7 +488,7 @@ describe('snapshot transfer in a cluster', () => {
         let count = 0;
         let late: Parameters<Cluster['deliver']>[0] | null = null;
         cluster.run(1000, (envelope) => {
-          if (!isPart(envelope)) return true;
+          if (!isTransferMessage(envelope)) return true;
           count += 1;
           if (count !== victim + 1) return true;
           if (fate === 'twice') cluster.network.push({ ...envelope });
@@ -491,7 +497,7 @@ describe('snapshot transfer in a cluster', () => {
         });
         if (late !== null) cluster.deliver(late);
         cluster.run(500);
-        agrees(cluster);
+        expectCaughtUp(cluster);
       }
     }
   });
@@ -511,7 +517,7 @@ describe('snapshot transfer in a cluster', () => {
       cluster.start('n3');
       expect(n3.disk.receiving).toBe(null);
       cluster.run(1500);
-      agrees(cluster);
+      expectCaughtUp(cluster);
     }
   });
 
@@ -564,7 +570,7 @@ describe('snapshot transfer in a cluster', () => {
     cluster.compact('n1');
     cluster.run(1000);
     expect(phases(cluster.replica('n1')).filter((phase) => phase.endsWith('completed')).length).toBe(2);
-    agrees(cluster);
+    expectCaughtUp(cluster);
   });
 
   test('entries that are compacted while they are being loaded are sent as a snapshot instead', () => {
@@ -584,7 +590,7 @@ describe('snapshot transfer in a cluster', () => {
     cluster.persist('n1');
     cluster.run(1000);
     expect(phases(n1)).toEqual(['n3 14 begun', 'n3 14 completed']);
-    agrees(cluster);
+    expectCaughtUp(cluster);
   });
 
   test('the peer catches up even if the leader keeps compacting under load', () => {
@@ -596,6 +602,6 @@ describe('snapshot transfer in a cluster', () => {
       if (turn % 5 === 0) cluster.compact('n1', cluster.replica('n1').applied.length, 1);
     }
     expect(phases(cluster.replica('n1'))).toEqual(['n3 42 begun', 'n3 42 completed']);
-    agrees(cluster);
+    expectCaughtUp(cluster);
   });
 });

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest';
 import type { Clock } from '../../../src/doors/clock.ts';
 import { nodeClock } from '../../../src/doors/node-clock.ts';
 import type { Entry } from '../../../src/raft/log/entry.ts';
-import { nodeStorageDoors } from '../../../src/storage/disk/storage-doors.ts';
+import { nodeStoragePlatform } from '../../../src/storage/disk/storage-doors.ts';
 import { StorageFailed, StorageRefused } from '../../../src/storage/errors.ts';
 import { fileStorage, type LogStorage, type StorageInstance } from '../../../src/storage/index.ts';
 import { MemoryDisk } from './memory-disk.ts';
@@ -11,7 +11,7 @@ const open = (disk: MemoryDisk, clock: Clock = nodeClock()): Promise<StorageInst
   fileStorage({
     directory: '/data',
     segmentBytes: 1000,
-    doors: { ...nodeStorageDoors(), disk, clock },
+    platform: { ...nodeStoragePlatform(), disk, clock },
   }).open({ id: 'n1' });
 
 const command = (index: number): Entry => ({
@@ -29,18 +29,18 @@ const append = (log: LogStorage, index: number): Promise<void> =>
   });
 
 /** Makes the disk fail with EMFILE after `allowed` more files have been opened. */
-function outOfFiles(disk: MemoryDisk, left: number): void {
+function limitOpenFiles(disk: MemoryDisk, allowed: number): void {
   const { open: openFile } = disk;
   let opened = 0;
   disk.open = async (path, options) => {
     opened += 1;
-    if (opened > left)
+    if (opened > allowed)
       throw Object.assign(new Error(`EMFILE: too many open files, ${path}`), { code: 'EMFILE' });
     return openFile.call(disk, path, options);
   };
 }
 
-async function written(entries: number): Promise<MemoryDisk> {
+async function diskWithEntries(entries: number): Promise<MemoryDisk> {
   const disk = new MemoryDisk();
   const instance = await open(disk);
   const log = await instance.openLog('a');
@@ -51,19 +51,19 @@ async function written(entries: number): Promise<MemoryDisk> {
 
 describe('a process that has run out of file descriptors', () => {
   it('gets an EMFILE error at whichever point opening the storage fails, and loses no data', async () => {
-    const disk = await written(10);
+    const disk = await diskWithEntries(10);
     const before = new MemoryDisk(disk);
     let refused = 0;
-    for (let left = 0; ; left += 1) {
-      const short = new MemoryDisk(before);
-      outOfFiles(short, left);
-      const opening = open(short).then(async (instance) => {
+    for (let allowed = 0; ; allowed += 1) {
+      const limited = new MemoryDisk(before);
+      limitOpenFiles(limited, allowed);
+      const opening = open(limited).then(async (instance) => {
         await (await instance.openLog('a')).read({ from: 10, to: 10, bytesMax: 1 });
         await instance.close();
       });
       const error = await opening.catch((found: unknown) => found);
-      const after = await open(new MemoryDisk(short));
-      expect((await after.openLog('a')).recovered, `${left} files`).toMatchObject({
+      const after = await open(new MemoryDisk(limited));
+      expect((await after.openLog('a')).recovered, `${allowed} files`).toMatchObject({
         lastIndex: 10,
         damage: null,
       });
@@ -77,10 +77,10 @@ describe('a process that has run out of file descriptors', () => {
   });
 
   it('keeps its acknowledged entries when it cannot create the next segment', async () => {
-    const disk = await written(1);
+    const disk = await diskWithEntries(1);
     const instance = await open(disk);
     const log = await instance.openLog('a');
-    outOfFiles(disk, 0);
+    limitOpenFiles(disk, 0);
     let acknowledged = 1;
     const failure = await (async () => {
       for (;;) {
@@ -91,14 +91,14 @@ describe('a process that has run out of file descriptors', () => {
     expect(failure).toBeInstanceOf(StorageFailed);
     expect((failure as Error).message).toMatch(/EMFILE/);
     await instance.close();
-    const again = await (await open(new MemoryDisk(disk))).openLog('a');
-    expect(again.recovered).toMatchObject({ lastIndex: acknowledged, damage: null });
+    const reopened = await (await open(new MemoryDisk(disk))).openLog('a');
+    expect(reopened.recovered).toMatchObject({ lastIndex: acknowledged, damage: null });
   });
 });
 
 describe('a machine whose clocks went backwards between two runs', () => {
   it('opens its storage normally, and still advances the durability watermark', async () => {
-    const disk = await written(3);
+    const disk = await diskWithEntries(3);
     const early: Clock = { ...nodeClock(), now: () => 0.5, wall: () => 0 };
     const instance = await open(disk, early);
     const log = await instance.openLog('a');
@@ -106,12 +106,14 @@ describe('a machine whose clocks went backwards between two runs', () => {
     expect(instance.identity.boot).toBe(2);
     await append(log, 4);
     await instance.close();
-    const marked = new MemoryDisk(disk);
-    for (const path of [...marked.files.keys()].filter((one) => one.endsWith('.blocks')).slice(-1)) {
-      marked.files.delete(path);
+    const withoutLastSegment = new MemoryDisk(disk);
+    for (const path of [...withoutLastSegment.files.keys()]
+      .filter((one) => one.endsWith('.blocks'))
+      .slice(-1)) {
+      withoutLastSegment.files.delete(path);
     }
     // The durability watermark from that run reveals that a block is missing.
-    const { damage } = (await (await open(marked)).openLog('a')).recovered;
+    const { damage } = (await (await open(withoutLastSegment)).openLog('a')).recovered;
     expect(damage?.end).toBeNull();
   });
 });

@@ -42,8 +42,8 @@ export function writeHistory(
   let term = 1;
   let log: number[] = [];
   const write = (firstIndex: number, entries: readonly number[], voidFrom = 0): void => {
-    const upon = voidFrom > 0 ? voidFrom - 1 : blocks.length;
-    const before = { number: upon, index: log.length, term: log.at(-1) ?? 0 };
+    const predecessorNumber = voidFrom > 0 ? voidFrom - 1 : blocks.length;
+    const before = { number: predecessorNumber, index: log.length, term: log.at(-1) ?? 0 };
     log = [...log.slice(0, firstIndex - 1), ...entries];
     blocks.push({
       intact: true,
@@ -53,7 +53,7 @@ export function writeHistory(
       runs: entries.map((t, i) => ({ term: t, firstIndex: firstIndex + i })),
       predecessor: before,
       hardStateTerm: term,
-      durableNumber: upon,
+      durableNumber: predecessorNumber,
       voidFrom,
       repairs: false,
     });
@@ -84,9 +84,9 @@ export function writeHistory(
   );
   const acknowledged = last.acknowledged ? blocks.length : first - 1;
   // A compaction point is written after the preceding commit, so it records only durable blocks.
-  const told =
+  const durableFloor =
     floor === null ? null : { ...floor, durableNumber: Math.min(floor.durableNumber, acknowledged) };
-  return { blocks: joined, logs, unvoided, acknowledged, term, floor: told };
+  return { blocks: joined, logs, unvoided, acknowledged, term, floor: durableFloor };
 }
 
 /**

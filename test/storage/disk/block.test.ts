@@ -19,10 +19,10 @@ const work = nodeWork();
 const seed = 12345;
 
 async function sealWith(content: BlockContent, codec: CodecName): Promise<SealedBlock> {
-  const { entries, ...place } = content;
-  const compress = new Compression(codec, work).of(place.group);
+  const { entries, ...position } = content;
+  const compress = new Compression(codec, work).of(position.group);
   if (compress === null) return sealPlain(content, seed);
-  return seal(place, await packCompressed(place.group, entries, compress), seed);
+  return seal(position, await packCompressed(position.group, entries, compress), seed);
 }
 
 /** Decodes a block as a reader would, or returns null if the block fails verification. */
@@ -41,9 +41,9 @@ function entriesOf(
   let term = firstTerm;
   return steps.map(({ step, payload }, i) => {
     term += step;
-    const place = { index: firstIndex + i, term };
-    if (payload === null) return { kind: 'noop', ...place };
-    return { kind: payload.length % 3 === 1 ? 'session' : 'command', ...place, payload };
+    const position = { index: firstIndex + i, term };
+    if (payload === null) return { kind: 'noop', ...position };
+    return { kind: payload.length % 3 === 1 ? 'session' : 'command', ...position, payload };
   });
 }
 
@@ -98,8 +98,11 @@ for (const codec of ['none', 'gzip', 'zstd'] as const) {
         fc.asyncProperty(content, async (given) => {
           const { bytes, header } = await sealWith(given, codec);
           const parsed = parseHeader(bytes, seed);
-          const { entries, ...named } = given;
-          expect(parsed).toMatchObject({ valid: true, header: { ...named, entryCount: entries.length } });
+          const { entries, ...headerFields } = given;
+          expect(parsed).toMatchObject({
+            valid: true,
+            header: { ...headerFields, entryCount: entries.length },
+          });
           expect(parsed.valid ? parsed.header : null).toEqual(header);
           expect(await unseal(bytes)).toEqual(entries);
         }),

@@ -43,7 +43,7 @@ describe.each(['files', 'level'] as const)(
       let index = 0;
       let round = 0;
       while (round < ROUNDS) {
-        await machine.live(
+        await machine.runProcess(
           async (storage, disk) => {
             const instance = await storage.open({ id: 'n1' });
             const snapshots = instance.snapshots('a');
@@ -80,16 +80,16 @@ describe.each(['files', 'level'] as const)(
           { power: false },
         );
       }
-      const most = (what: 'files' | 'bytes' | 'records' | 'blocks', of: typeof sizes): number =>
+      const maxOf = (what: 'files' | 'bytes' | 'records' | 'blocks', of: typeof sizes): number =>
         Math.max(...of.map((size) => size[what]));
       for (const what of ['files', 'records', 'blocks'] as const) {
-        expect(most(what, sizes.slice(-60)), what).toBeLessThanOrEqual(most(what, sizes.slice(0, 30)) + 1);
+        expect(maxOf(what, sizes.slice(-60)), what).toBeLessThanOrEqual(maxOf(what, sizes.slice(0, 30)) + 1);
       }
-      expect(most('blocks', sizes)).toBeLessThanOrEqual(KEPT + 1);
-      expect(most('records', sizes)).toBeLessThanOrEqual(KEPT + ENTRIES + 2);
+      expect(maxOf('blocks', sizes)).toBeLessThanOrEqual(KEPT + 1);
+      expect(maxOf('records', sizes)).toBeLessThanOrEqual(KEPT + ENTRIES + 2);
       // Segments are 4 KiB, and each snapshot reserves 64 KiB before its content.
-      expect(most('bytes', sizes.slice(-60))).toBeLessThan(most('bytes', sizes.slice(0, 30)) + 8 * 1024);
-      expect(most('bytes', sizes)).toBeLessThan(4 * 66_000 + 8 * 4096);
+      expect(maxOf('bytes', sizes.slice(-60))).toBeLessThan(maxOf('bytes', sizes.slice(0, 30)) + 8 * 1024);
+      expect(maxOf('bytes', sizes)).toBeLessThan(4 * 66_000 + 8 * 4096);
     });
   },
 );

@@ -4,7 +4,7 @@ import { CommitMemory } from '../../../src/storage/disk/commit-memory.ts';
 it('the commit arena gives blocks non-overlapping buffers even when they do not fit, and is reused by the next commit', () => {
   const memory = new CommitMemory();
   const commit = (lengths: number[]) => {
-    const blocks = lengths.map((length, at) => memory.take(length).fill(at + 1));
+    const blocks = lengths.map((length, at) => memory.allocate(length).fill(at + 1));
     expect(blocks).toEqual(lengths.map((length, at) => Buffer.alloc(length, at + 1)));
     memory.release();
     return blocks[0]?.buffer;

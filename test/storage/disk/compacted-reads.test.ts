@@ -17,7 +17,7 @@ describe.each(['files', 'level'] as const)(
           sync: { fromUs: 20, toUs: 100 },
         });
         const random = machine.simulation.random.stream('reads');
-        await machine.live(
+        await machine.runProcess(
           async (storage) => {
             const instance = await storage.open({ id: 'n1' });
             const log = await instance.openLog('a');

@@ -5,7 +5,7 @@ import type { Entry } from '../../../src/raft/log/entry.ts';
 import type { Configuration } from '../../../src/raft/membership/configuration.ts';
 import type { LogFloor, LogStorage, SnapshotMeta, SnapshotStorage } from '../../../src/storage/contract.ts';
 import type { Storage } from '../../../src/storage/index.ts';
-import { type BackendName, Machine, stoppedEverywhere } from './machine.ts';
+import { type BackendName, crashAtEveryEvent, Machine } from './machine.ts';
 
 const configuration: Configuration = { id: '1.1', voters: [], outgoing: [], learners: [], retired: [] };
 
@@ -18,10 +18,10 @@ const entry = (index: number, term: number): Entry => ({
 });
 const stateAt = (index: number): string => `the state after ${index}: ${'.'.repeat(300)}`;
 const chunksOf = (index: number): Uint8Array[] => {
-  const whole = Buffer.from(stateAt(index));
-  return [whole.subarray(0, 100), whole.subarray(100)];
+  const complete = Buffer.from(stateAt(index));
+  return [complete.subarray(0, 100), complete.subarray(100)];
 };
-const place = (index: number, term: number): LogFloor & { configuration: Configuration } => ({
+const floorAt = (index: number, term: number): LogFloor & { configuration: Configuration } => ({
   index,
   term,
   configuration,
@@ -52,7 +52,7 @@ const compactions: [string, Compaction][] = [
 ];
 
 /** The state that the storage has acknowledged as durable. */
-interface Told {
+interface Acknowledged {
   snapshotIndex: number;
   floorIndex: number;
   lastIndex: number;
@@ -79,8 +79,8 @@ async function prepare(storage: Storage, { lastIndex }: Compaction): Promise<voi
   const writer = new Writer(await instance.openLog('a'));
   await writer.write({ hardState: { term: 1, votedFor: null } });
   for (let index = 1; index <= lastIndex; index += 1) await writer.write({ entries: [entry(index, 1)] });
-  await instance.snapshots('a').write(place(3, 1), chunksOf(3));
-  await writer.write({ floor: place(2, 1) });
+  await instance.snapshots('a').write(floorAt(3, 1), chunksOf(3));
+  await writer.write({ floor: floorAt(2, 1) });
   await instance.close();
 }
 
@@ -90,7 +90,7 @@ async function prepare(storage: Storage, { lastIndex }: Compaction): Promise<voi
 async function compact(
   storage: Storage,
   { snapshot, floor, lastIndex }: Compaction,
-  told: Told,
+  acknowledged: Acknowledged,
 ): Promise<void> {
   const instance = await storage.open({ id: 'n1' });
   const snapshots = instance.snapshots('a');
@@ -98,9 +98,9 @@ async function compact(
   const writer = new Writer(await instance.openLog('a'));
   const term = 3;
   await writer.write({ hardState: { term, votedFor: null } });
-  told.term = term;
-  await snapshots.write(place(snapshot.index, snapshot.term), chunksOf(snapshot.index));
-  told.snapshotIndex = snapshot.index;
+  acknowledged.term = term;
+  await snapshots.write(floorAt(snapshot.index, snapshot.term), chunksOf(snapshot.index));
+  acknowledged.snapshotIndex = snapshot.index;
   const isReset = floor.term !== 1 || floor.index > lastIndex;
   const writes: Promise<void>[] = [];
   const write = (request: Parameters<Writer['write']>[0], acknowledge: () => void): void => {
@@ -110,16 +110,16 @@ async function compact(
   if (!isReset) {
     last += 1;
     const entries = [entry(last, term)];
-    write({ entries }, () => Object.assign(told, { lastIndex: lastIndex + 1 }));
+    write({ entries }, () => Object.assign(acknowledged, { lastIndex: lastIndex + 1 }));
   } else {
     last = floor.index;
   }
   const end = last;
-  write({ floor: place(floor.index, floor.term) }, () =>
-    Object.assign(told, { floorIndex: floor.index, lastIndex: end }),
+  write({ floor: floorAt(floor.index, floor.term) }, () =>
+    Object.assign(acknowledged, { floorIndex: floor.index, lastIndex: end }),
   );
   for (let index = last + 1; index <= last + 2; index += 1) {
-    write({ entries: [entry(index, term)] }, () => Object.assign(told, { lastIndex: index }));
+    write({ entries: [entry(index, term)] }, () => Object.assign(acknowledged, { lastIndex: index }));
   }
   await Promise.all(writes);
   await instance.close();
@@ -131,7 +131,7 @@ const termAt = (index: number, { floor, lastIndex }: Compaction): number =>
 async function check(
   { log, snapshots }: { readonly log: LogStorage; readonly snapshots: SnapshotStorage },
   compaction: Compaction,
-  told: Told,
+  acknowledged: Acknowledged,
 ): Promise<{ readonly latest: SnapshotMeta; readonly lastIndex: number }> {
   const latest = await snapshots.latest();
   if (latest === null) throw new Error('no snapshot is left');
@@ -142,20 +142,23 @@ async function check(
   const isNew = floor.index === compaction.floor.index && floor.term === compaction.floor.term;
   if (!isNew && floor.index !== 2)
     throw new Error(`unexpected compaction point ${floor.index} of term ${floor.term}`);
-  if (floor.index < told.floorIndex)
-    throw new Error(`compaction point ${told.floorIndex} was acknowledged, but ${floor.index} was found`);
-  if (latest.index < told.snapshotIndex)
-    throw new Error(`snapshot ${told.snapshotIndex} was acknowledged, but is missing`);
+  if (floor.index < acknowledged.floorIndex)
+    throw new Error(
+      `compaction point ${acknowledged.floorIndex} was acknowledged, but ${floor.index} was found`,
+    );
+  if (latest.index < acknowledged.snapshotIndex)
+    throw new Error(`snapshot ${acknowledged.snapshotIndex} was acknowledged, but is missing`);
   if (latest.index < floor.index)
     throw new Error(`the compaction point is ${floor.index}, but the snapshot is at ${latest.index}`);
-  if (hardState.term < told.term)
-    throw new Error(`found term ${hardState.term}, but ${told.term} was acknowledged`);
+  if (hardState.term < acknowledged.term)
+    throw new Error(`found term ${hardState.term}, but ${acknowledged.term} was acknowledged`);
   // A compaction point that replaces the log discards acknowledged entries, even if it was not acknowledged
   // itself.
   const isReset = isNew && (floor.term !== 1 || floor.index > compaction.lastIndex);
-  const least = isReset && told.floorIndex < floor.index ? floor.index : told.lastIndex;
-  if (lastIndex < least)
-    throw new Error(`entry ${least} was acknowledged, but the last index is ${lastIndex}`);
+  const minLastIndex =
+    isReset && acknowledged.floorIndex < floor.index ? floor.index : acknowledged.lastIndex;
+  if (lastIndex < minLastIndex)
+    throw new Error(`entry ${minLastIndex} was acknowledged, but the last index is ${lastIndex}`);
   const found =
     lastIndex === floor.index ? [] : await log.read({ from: floor.index + 1, to: lastIndex, bytesMax: 1e9 });
   const expected = Array.from({ length: lastIndex - floor.index }, (_, i) => {
@@ -170,18 +173,18 @@ async function check(
   return { latest, lastIndex };
 }
 
-async function open(storage: Storage, compaction: Compaction, told: Told): Promise<void> {
+async function open(storage: Storage, compaction: Compaction, acknowledged: Acknowledged): Promise<void> {
   const instance = await storage.open({ id: 'n1' });
   const log = await instance.openLog('a');
-  await check({ log, snapshots: instance.snapshots('a') }, compaction, told);
+  await check({ log, snapshots: instance.snapshots('a') }, compaction, acknowledged);
 }
 
 /** Continues as the Raft core does after opening: a log that conflicts with the snapshot is reset to it. */
-async function goOn(storage: Storage, compaction: Compaction, told: Told): Promise<void> {
+async function resume(storage: Storage, compaction: Compaction, acknowledged: Acknowledged): Promise<void> {
   const instance = await storage.open({ id: 'n1' });
   const log = await instance.openLog('a');
   const snapshots = instance.snapshots('a');
-  const { latest, lastIndex } = await check({ log, snapshots }, compaction, told);
+  const { latest, lastIndex } = await check({ log, snapshots }, compaction, acknowledged);
   const { index, term } = latest;
   const { floor, hardState } = log.recovered;
   const writer = new Writer(log);
@@ -195,33 +198,33 @@ async function goOn(storage: Storage, compaction: Compaction, told: Told): Promi
   if (index > floor.index) {
     if (known !== term) last = index;
     await writer.write({
-      floor: place(index, term),
+      floor: floorAt(index, term),
       hardState: { term: Math.max(hardState.term, term), votedFor: null },
     });
   }
   await writer.write({ hardState: { term: 4, votedFor: null }, entries: [entry(last + 1, 4)] });
   expect((await log.read({ from: last + 1, to: last + 1, bytesMax: 1 }))[0]).toEqual(entry(last + 1, 4));
   expect(await snapshots.latest()).toEqual(latest);
-  told.lastIndex = last + 1;
+  acknowledged.lastIndex = last + 1;
   // The storage is not closed: the acknowledged writes must be durable without that.
 }
 
-async function checkLast(storage: Storage, told: Told): Promise<void> {
+async function checkLast(storage: Storage, acknowledged: Acknowledged): Promise<void> {
   const instance = await storage.open({ id: 'n1' });
   const log = await instance.openLog('a');
-  expect(log.recovered.lastIndex).toBe(told.lastIndex);
-  expect((await log.read({ from: told.lastIndex, to: told.lastIndex, bytesMax: 1 }))[0]).toEqual(
-    entry(told.lastIndex, 4),
-  );
+  expect(log.recovered.lastIndex).toBe(acknowledged.lastIndex);
+  expect(
+    (await log.read({ from: acknowledged.lastIndex, to: acknowledged.lastIndex, bytesMax: 1 }))[0],
+  ).toEqual(entry(acknowledged.lastIndex, 4));
 }
 
 /** Records which snapshot and temporary files are on disk between a crash and the next open. */
-async function look(disk: Disk, seen: Set<string>): Promise<void> {
+async function recordFilesOnDisk(disk: Disk, seen: Set<string>): Promise<void> {
   const listed = async (folder: string): Promise<string[]> => disk.list(folder).catch(() => []);
   const snapshots = await listed('/data/snapshots-a');
   if (snapshots.some((name) => name.endsWith('.new'))) seen.add('a temporary snapshot file');
-  const whole = snapshots.filter((name) => name.endsWith('.snapshot'));
-  seen.add(`${whole.length} snapshots`);
+  const complete = snapshots.filter((name) => name.endsWith('.snapshot'));
+  seen.add(`${complete.length} snapshots`);
   if ((await listed('/data')).includes('floor-a~')) seen.add('a temporary floor file');
 }
 
@@ -232,21 +235,29 @@ describe.each(['files', 'level'] as const)(
       'leaves the snapshot, compaction point and entries each in the old or the new state: compaction point %s',
       async (_name, compaction) => {
         const seen = new Set<string>();
-        const stops = await stoppedEverywhere(async (events) => {
+        const stops = await crashAtEveryEvent(async (events) => {
           const machine = new Machine({ seed: 1000 + events, backend });
           const power = events % 3 > 0;
-          const told: Told = { snapshotIndex: 3, floorIndex: 2, lastIndex: compaction.lastIndex, term: 1 };
-          await machine.live((storage) => prepare(storage, compaction), { power });
-          const ended = await machine.live((storage) => compact(storage, compaction, told), {
+          const acknowledged: Acknowledged = {
+            snapshotIndex: 3,
+            floorIndex: 2,
+            lastIndex: compaction.lastIndex,
+            term: 1,
+          };
+          await machine.runProcess((storage) => prepare(storage, compaction), { power });
+          const ended = await machine.runProcess((storage) => compact(storage, compaction, acknowledged), {
             events,
             power,
           });
-          await machine.live((_storage, disk) => look(disk, seen), { power: false });
+          await machine.runProcess((_storage, disk) => recordFilesOnDisk(disk, seen), { power: false });
           // The next open may crash too.
           const secondStop = machine.simulation.random.stream('second stop').integer(0, 80);
-          await machine.live((storage) => open(storage, compaction, told), { events: secondStop, power });
-          await machine.live((storage) => goOn(storage, compaction, told), { power: true });
-          await machine.live((storage) => checkLast(storage, told), { power: true });
+          await machine.runProcess((storage) => open(storage, compaction, acknowledged), {
+            events: secondStop,
+            power,
+          });
+          await machine.runProcess((storage) => resume(storage, compaction, acknowledged), { power: true });
+          await machine.runProcess((storage) => checkLast(storage, acknowledged), { power: true });
           return ended;
         });
         expect(stops).toBeGreaterThan(80);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../../src/raft/log/entry.ts';
-import { nodeStorageDoors } from '../../../src/storage/disk/storage-doors.ts';
+import { nodeStoragePlatform } from '../../../src/storage/disk/storage-doors.ts';
 import { fileStorage, type LogStorage, type Storage } from '../../../src/storage/index.ts';
 import { MemoryDisk } from './memory-disk.ts';
 
@@ -12,7 +12,7 @@ const storageOn = (disk: MemoryDisk): Storage =>
   fileStorage({
     directory: '/data',
     segmentBytes: SEGMENT_BYTES,
-    doors: { ...nodeStorageDoors(), disk },
+    platform: { ...nodeStoragePlatform(), disk },
   });
 
 const command = (index: number): Entry => ({
@@ -49,9 +49,9 @@ describe('compaction', () => {
   it('does not delay writes, however long the disk takes to delete files', async () => {
     const disk = new MemoryDisk();
     const removed: string[] = [];
-    let go = (): void => {};
+    let openGate = (): void => {};
     const gate = new Promise<void>((resolve) => {
-      go = resolve;
+      openGate = resolve;
     });
     const { remove } = disk;
     disk.remove = async (path) => {
@@ -66,7 +66,7 @@ describe('compaction', () => {
     expect(removed).toEqual([]);
     expect(await log.read({ from: 110, to: 110, bytesMax: 1 })).toEqual([command(110)]);
     const closing = instance.close();
-    go();
+    openGate();
     await closing;
     // All obsolete segments and their indexes are deleted before the storage is closed.
     expect(removed.filter((path) => path.endsWith('.blocks')).length).toBeGreaterThan(4);

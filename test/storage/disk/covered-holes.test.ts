@@ -17,7 +17,7 @@ const command = (index: number): Entry => ({
  * A log of ten entries, one per block, with a snapshot at `snapshotIndex` that the log was not yet compacted
  * to.
  */
-class Place {
+class Fixture {
   readonly machine: Machine;
 
   constructor(backend: BackendName) {
@@ -42,7 +42,7 @@ class Place {
   }
 
   async open(body: (log: LogStorage, instance: StorageInstance) => Promise<void>): Promise<void> {
-    await this.machine.live(
+    await this.machine.runProcess(
       async (storage) => {
         const instance = await storage.open({ id: 'n1' });
         await body(await instance.openLog('a'), instance);
@@ -58,10 +58,10 @@ const indexesOf = async (log: LogStorage, from: number, to: number): Promise<num
 
 describe.each(['files', 'level'] as const)('a log of the %s backend with a hole', (backend) => {
   it('opens undamaged and starts after the snapshot, every time, if the snapshot covers the hole', async () => {
-    const place = await new Place(backend).written(6);
-    place.machine.strike(textOf(3), 'flipped');
+    const fixture = await new Fixture(backend).written(6);
+    fixture.machine.damageBlock(textOf(3), 'flipped');
     for (let opening = 0; opening < 2; opening += 1) {
-      await place.open(async (log, instance) => {
+      await fixture.open(async (log, instance) => {
         expect(log.recovered).toMatchObject({
           damage: null,
           floor: { index: 6, term: 1 },
@@ -77,7 +77,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend with a hole'
         expect((await instance.snapshots('a').latest())?.index).toBe(6);
       });
     }
-    await place.open(async (log, instance) => {
+    await fixture.open(async (log, instance) => {
       await log.write({ writeId: { boot: 4, sequence: 1 }, entries: [command(11)] });
       await instance.snapshots('a').write({ index: 8, term: 1, configuration }, [Buffer.from('later')]);
       await log.write({
@@ -86,7 +86,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend with a hole'
         floor: { index: 8, term: 1, configuration },
       });
     });
-    await place.open(async (log) => {
+    await fixture.open(async (log) => {
       expect(log.recovered).toMatchObject({ damage: null, floor: { index: 8 }, lastIndex: 11 });
       expect(log.recovered.covered).toBeUndefined();
       expect(await indexesOf(log, 9, 11)).toEqual([9, 10, 11]);
@@ -97,19 +97,19 @@ describe.each(['files', 'level'] as const)('a log of the %s backend with a hole'
     { what: 'includes the last entry of the snapshot', snapshotIndex: 3, from: 3, to: 3 },
     { what: 'lies after the snapshot', snapshotIndex: 2, from: 3, to: 3 },
   ])('reports damage if the hole $what', async ({ snapshotIndex, from, to }) => {
-    const place = await new Place(backend).written(snapshotIndex);
-    place.machine.strike(textOf(3), 'flipped');
-    await place.open(async (log) => {
+    const fixture = await new Fixture(backend).written(snapshotIndex);
+    fixture.machine.damageBlock(textOf(3), 'flipped');
+    await fixture.open(async (log) => {
       expect(log.recovered).toMatchObject({ floor: { index: 0 }, lastIndex: 2 });
       expect(log.recovered.damage?.holes).toMatchObject([{ from, to }]);
     });
   });
 
   it('reports only the later of two holes as damage if a snapshot covers the first', async () => {
-    const place = await new Place(backend).written(6);
-    place.machine.strike(textOf(3), 'flipped');
-    place.machine.strike(textOf(8), 'flipped');
-    await place.open(async (log) => {
+    const fixture = await new Fixture(backend).written(6);
+    fixture.machine.damageBlock(textOf(3), 'flipped');
+    fixture.machine.damageBlock(textOf(8), 'flipped');
+    await fixture.open(async (log) => {
       expect(log.recovered).toMatchObject({ floor: { index: 6 }, lastIndex: 7 });
       expect(log.recovered.damage?.holes).toMatchObject([{ from: 8, to: 8 }]);
       expect(log.recovered.covered?.holes).toEqual([{ from: 3, to: 3 }]);
@@ -118,9 +118,9 @@ describe.each(['files', 'level'] as const)('a log of the %s backend with a hole'
   });
 
   it('is undamaged after a snapshot from another leader, ending before the hole, replaces the log', async () => {
-    const place = await new Place(backend).written(1);
-    place.machine.strike(textOf(5), 'flipped');
-    await place.open(async (log, instance) => {
+    const fixture = await new Fixture(backend).written(1);
+    fixture.machine.damageBlock(textOf(5), 'flipped');
+    await fixture.open(async (log, instance) => {
       const floor = { index: 3, term: 2, configuration };
       await instance.snapshots('a').write(floor, [Buffer.from('of another leader')]);
       const missing = { term: 1, index: 10 };
@@ -136,7 +136,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend with a hole'
         log.write({ writeId: { boot: 2, sequence: 3 }, hardState: { term: 2, votedFor: null }, entries: [] }),
       ]);
     });
-    await place.open(async (log) => {
+    await fixture.open(async (log) => {
       expect(log.recovered).toMatchObject({
         hardState: { term: 2 },
         floor: { index: 3, term: 2 },
@@ -148,14 +148,14 @@ describe.each(['files', 'level'] as const)('a log of the %s backend with a hole'
   });
 
   it('still reports a hole at its end after being compacted up to just before it', async () => {
-    const place = await new Place(backend).written(1);
+    const fixture = await new Fixture(backend).written(1);
     // Opening writes an open record after the last entry, which records that entry's index and term.
-    await place.open(async () => {});
-    place.machine.strike(textOf(9), 'flipped');
-    place.machine.strike(textOf(10), 'flipped');
+    await fixture.open(async () => {});
+    fixture.machine.damageBlock(textOf(9), 'flipped');
+    fixture.machine.damageBlock(textOf(10), 'flipped');
     const missing = { term: 1, index: 10 };
     const floor = { index: 8, term: 1, configuration };
-    await place.open(async (log, instance) => {
+    await fixture.open(async (log, instance) => {
       await instance.snapshots('a').write(floor, [Buffer.from('state')]);
       await log.write({
         writeId: { boot: 3, sequence: 1 },
@@ -165,13 +165,13 @@ describe.each(['files', 'level'] as const)('a log of the %s backend with a hole'
       await log.write({ writeId: { boot: 3, sequence: 2 }, entries: [], floor });
     });
     for (let opening = 0; opening < 2; opening += 1) {
-      await place.open(async (log) => {
+      await fixture.open(async (log) => {
         expect(log.recovered).toMatchObject({ floor: { index: 8 }, lastIndex: 8, hardState: { missing } });
         expect(log.recovered.damage?.holes).toMatchObject([{ from: 9, to: 10 }]);
         expect(log.recovered.damage?.end).toEqual({ index: 10, term: 1 });
       });
     }
-    await place.open(async (log) => {
+    await fixture.open(async (log) => {
       expect((await log.repair([command(9), command(10)]))?.damage).toBeNull();
       expect(await indexesOf(log, 9, 10)).toEqual([9, 10]);
     });
@@ -179,13 +179,13 @@ describe.each(['files', 'level'] as const)('a log of the %s backend with a hole'
 });
 
 it('a hole covered by a snapshot is also reported when the log is reopened within an open storage', async () => {
-  const { machine } = await new Place('files').written(6);
-  await machine.live(
+  const { machine } = await new Fixture('files').written(6);
+  await machine.runProcess(
     async (storage) => {
       const instance = await storage.open({ id: 'n1', isShared: true });
       const snapshot = await instance.snapshots('a').latest();
       const before = await instance.openLog('a', { snapshot });
-      machine.strikeLive(textOf(3));
+      machine.flipBitInFile(textOf(3));
       await expect(indexesOf(before, 3, 3)).rejects.toThrow(StorageFailed);
       await instance.closeLog?.('a');
 

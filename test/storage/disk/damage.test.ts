@@ -1,15 +1,15 @@
 import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../../src/raft/log/entry.ts';
-import { nodeStorageDoors } from '../../../src/storage/disk/storage-doors.ts';
+import { nodeStoragePlatform } from '../../../src/storage/disk/storage-doors.ts';
 import { StorageFailed, StorageRefused } from '../../../src/storage/errors.ts';
 import { fileStorage, type Storage, type StorageInstance } from '../../../src/storage/index.ts';
 import { MemoryDisk } from './memory-disk.ts';
-import { type Change, Truth } from './truth.ts';
+import { type Change, ExpectedLog } from './truth.ts';
 
 const storageOn = (disk: MemoryDisk, directory = '/data'): Storage =>
   fileStorage({
     directory,
-    doors: { ...nodeStorageDoors(), disk },
+    platform: { ...nodeStoragePlatform(), disk },
   });
 
 const groups = ['orders', 'users'];
@@ -32,12 +32,12 @@ const command = (index: number, term: number): Entry => ({
  * Performs writes that use every part of the on-disk format, and calls `acknowledged` as each becomes
  * durable.
  */
-async function work(instance: StorageInstance, acknowledged: () => void): Promise<Truth[]> {
-  const truths = groups.map((group) => new Truth(group));
-  for (const truth of truths) {
-    const log = await instance.openLog(truth.group);
+async function writeSample(instance: StorageInstance, acknowledged: () => void): Promise<ExpectedLog[]> {
+  const models = groups.map((group) => new ExpectedLog(group));
+  for (const model of models) {
+    const log = await instance.openLog(model.group);
     const write = async (change: Change): Promise<void> => {
-      await truth.write(log, change);
+      await model.write(log, change);
       acknowledged();
     };
     await write({ hardState: { term: 1, votedFor: null }, entries: [command(1, 1), command(2, 1)] });
@@ -50,35 +50,35 @@ async function work(instance: StorageInstance, acknowledged: () => void): Promis
     await write({ entries: [command(4, 2), command(5, 2)] });
     await write({ entries: [], floor: { index: 2, term: 1, configuration } });
   }
-  return truths;
+  return models;
 }
 
-async function written(): Promise<{ disk: MemoryDisk; truths: Truth[] }> {
+async function written(): Promise<{ disk: MemoryDisk; models: ExpectedLog[] }> {
   const disk = new MemoryDisk();
   const instance = await storageOn(disk).open({ id: 'n1' });
-  const truths = await work(instance, () => {});
+  const models = await writeSample(instance, () => {});
   await instance.close();
-  return { disk, truths };
+  return { disk, models };
 }
 
 /**
  * Opens the storage and returns each log's outcome, or the refusal reason. Fails the test if a log reports
  * wrong data.
  */
-async function outcomesOf(disk: MemoryDisk, truths: readonly Truth[], what: string): Promise<string[]> {
+async function outcomesOf(disk: MemoryDisk, models: readonly ExpectedLog[], what: string): Promise<string[]> {
   try {
     const instance = await storageOn(disk).open({ id: 'n1' });
     try {
       const outcomes: string[] = [];
-      for (const truth of truths)
-        outcomes.push(await truth.outcomeOf(await instance.openLog(truth.group), what));
+      for (const model of models)
+        outcomes.push(await model.outcomeOf(await instance.openLog(model.group), what));
       return outcomes;
     } finally {
       await instance.close();
     }
   } catch (error) {
     if (!(error instanceof StorageRefused)) throw error;
-    return truths.map(() => error.reason);
+    return models.map(() => error.reason);
   }
 }
 
@@ -87,14 +87,14 @@ const bytesOf = (disk: MemoryDisk): string[] =>
 
 describe('a stopped storage with one corruption', () => {
   it('opens with the exact data, reports what is missing, or is refused, whichever byte is flipped', async () => {
-    const { disk, truths } = await written();
+    const { disk, models } = await written();
     const tally = new Map<string, number>();
     for (const [path, bytes] of disk.files) {
       for (let at = 0; at < bytes.length; at += 1) {
         const copy = new MemoryDisk(disk);
         copy.files.get(path)?.writeUInt8(bytes.readUInt8(at) ^ (1 << (at % 8)), at);
         const kind = path.includes('shard') ? 'blocks' : (path.split('/')[2] ?? path);
-        for (const outcome of await outcomesOf(copy, truths, `${path} byte ${at}`)) {
+        for (const outcome of await outcomesOf(copy, models, `${path} byte ${at}`)) {
           tally.set(`${kind} ${outcome}`, (tally.get(`${kind} ${outcome}`) ?? 0) + 1);
         }
       }
@@ -116,19 +116,19 @@ describe('a stopped storage with one corruption', () => {
   });
 
   it('is fully restored by repairing the holes that a flipped byte in a block leaves', async () => {
-    const { disk, truths } = await written();
+    const { disk, models } = await written();
     let repaired = 0;
     for (const [path, bytes] of disk.files) {
       if (!path.includes('shard')) continue;
       for (let at = 0; at < bytes.length; at += 7) {
         const copy = new MemoryDisk(disk);
         copy.files.get(path)?.writeUInt8(bytes.readUInt8(at) ^ (1 << (at % 8)), at);
-        const outcomes = await outcomesOf(copy, truths, `byte ${at}`);
+        const outcomes = await outcomesOf(copy, models, `byte ${at}`);
         if (!outcomes.includes('holes') || outcomes.includes('tail-lost')) continue;
         const instance = await storageOn(copy).open({ id: 'n1' });
-        for (const truth of truths) await truth.repair(await instance.openLog(truth.group), 1);
+        for (const model of models) await model.repair(await instance.openLog(model.group), 1);
         await instance.close();
-        expect(await outcomesOf(copy, truths, `byte ${at}, repaired`)).toEqual(truths.map(() => 'exact'));
+        expect(await outcomesOf(copy, models, `byte ${at}, repaired`)).toEqual(models.map(() => 'exact'));
         repaired += 1;
       }
     }
@@ -136,7 +136,7 @@ describe('a stopped storage with one corruption', () => {
   });
 
   it('opens with the exact data, reports a lost tail, or is refused when one file is emptied, zeroed or deleted', async () => {
-    const { disk, truths } = await written();
+    const { disk, models } = await written();
     for (const [path, bytes] of disk.files) {
       for (const [what, now] of [
         ['emptied', Buffer.alloc(0)],
@@ -146,9 +146,9 @@ describe('a stopped storage with one corruption', () => {
         const copy = new MemoryDisk(disk);
         if (now === null) copy.files.delete(path);
         else copy.files.set(path, now);
-        const outcomes = await outcomesOf(copy, truths, `${path} ${what}`);
-        const isSpare = path.includes('hard-state') || path.includes('/mark');
-        const expected = isSpare ? 'exact' : path.includes('shard') ? 'tail-lost' : 'damaged';
+        const outcomes = await outcomesOf(copy, models, `${path} ${what}`);
+        const isRedundant = path.includes('hard-state') || path.includes('/mark');
+        const expected = isRedundant ? 'exact' : path.includes('shard') ? 'tail-lost' : 'damaged';
         expect(outcomes, `${path} ${what}`).toEqual([expected, expected]);
       }
     }
@@ -216,7 +216,7 @@ describe('a foreign or locked storage directory', () => {
     const [mine, theirs] = [await written(), await written()];
     for (const [path, bytes] of theirs.disk.files)
       if (path.includes('shard')) mine.disk.files.set(path, bytes);
-    expect(await outcomesOf(mine.disk, mine.truths, 'mixed')).toEqual(['tail-lost', 'tail-lost']);
+    expect(await outcomesOf(mine.disk, mine.models, 'mixed')).toEqual(['tail-lost', 'tail-lost']);
   });
 
   it('is refused while another instance holds it', async () => {
@@ -235,7 +235,7 @@ describe('a disk that fails once', () => {
       const healthy = new MemoryDisk();
       const expected = await (async () => {
         const instance = await storageOn(healthy).open({ id: 'n1' });
-        await work(instance, () => {});
+        await writeSample(instance, () => {});
         await instance.close();
         return healthy.changes;
       })();
@@ -247,7 +247,7 @@ describe('a disk that fails once', () => {
         try {
           const instance = await storageOn(disk).open({ id: 'n1' });
           try {
-            await work(instance, () => {
+            await writeSample(instance, () => {
               acknowledged += 1;
             });
           } catch (error) {

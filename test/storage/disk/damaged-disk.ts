@@ -18,7 +18,7 @@ export class DamagedDisk {
   readonly #floor: FoundFloor | null;
   #term: number;
   #end: LogEnd;
-  #marked: number;
+  #watermark: number;
 
   /** Appends the open record, as the first write to a real log does. */
   constructor(
@@ -33,7 +33,7 @@ export class DamagedDisk {
     this.#blocks = [...found.blocks];
     this.#floor = found.floor;
     this.#term = found.term;
-    this.#marked = found.markedNumber;
+    this.#watermark = found.markedNumber;
     this.#end = verdict.end;
     const { cutFrom, end, voidFrom, nextNumber } = verdict;
     this.#append(nextNumber, { firstIndex: cutFrom, terms: [], voidFrom, durableNumber: voidFrom - 1 });
@@ -43,18 +43,18 @@ export class DamagedDisk {
     }
   }
 
-  judge(): Verdict {
+  classify(): Verdict {
     return recover({
       blocks: this.#blocks,
       stray: 'none',
       hardState: { kind: 'found', hardState: { term: this.#term, votedFor: null } },
-      markedNumber: this.#marked,
+      markedNumber: this.#watermark,
       floor: this.#floor,
     });
   }
 
   holes(): Extract<Verdict, { kind: 'holes' }>['holes'] {
-    const verdict = this.judge();
+    const verdict = this.classify();
     return verdict.kind === 'holes' ? verdict.holes : [];
   }
 
@@ -75,10 +75,10 @@ export class DamagedDisk {
       const term = log[(last?.to ?? 0) - 1];
       if (last === undefined || term === undefined) throw new Error('a hole lies beyond the end of the log');
       this.#append(this.#end.number + 1, { firstIndex: last.to, terms: [term], repairs: true });
-      const left = this.holes();
-      if (missing(left) >= missing(holes))
+      const remaining = this.holes();
+      if (missing(remaining) >= missing(holes))
         throw new Error(`the repair did not shrink the holes ${JSON.stringify(holes)}`);
-      holes = left;
+      holes = remaining;
     }
   }
 
@@ -102,7 +102,7 @@ export class DamagedDisk {
       voidFrom,
       repairs,
     });
-    this.#marked = number;
+    this.#watermark = number;
     this.#end = { ...this.#end, number };
   }
 }

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest';
 import type { Entry } from '../../../src/raft/log/entry.ts';
 import type { Configuration } from '../../../src/raft/membership/configuration.ts';
-import { nodeStorageDoors } from '../../../src/storage/disk/storage-doors.ts';
+import { nodeStoragePlatform } from '../../../src/storage/disk/storage-doors.ts';
 import { fileStorage, type LogStorage, type Storage } from '../../../src/storage/index.ts';
-import { Machine, stoppedEverywhere } from './machine.ts';
+import { crashAtEveryEvent, Machine } from './machine.ts';
 import { MemoryDisk } from './memory-disk.ts';
 
 const SEGMENT_BYTES = 16 * 1024;
@@ -13,7 +13,7 @@ const storageOn = (disk: MemoryDisk): Storage =>
   fileStorage({
     directory: '/data',
     segmentBytes: SEGMENT_BYTES,
-    doors: { ...nodeStorageDoors(), disk },
+    platform: { ...nodeStoragePlatform(), disk },
   });
 
 const command = (index: number, length: number): Entry => ({
@@ -75,25 +75,25 @@ describe('rarely written logs that share a shard with a busy log', () => {
   it('pin few segment files, and keep all their entries', async () => {
     const disk = new MemoryDisk();
     const rare = ['r1', 'r2', 'r3', 'r4', 'r5'];
-    const most: number[] = [];
-    for (let life = 1; life <= 3; life += 1) {
+    const fileCounts: number[] = [];
+    for (let run = 1; run <= 3; run += 1) {
       const instance = await storageOn(disk).open({ id: 'n1', isShared: true });
       const busy = new Writer(await instance.openLog('busy'));
       const writers = await Promise.all(rare.map(async (group) => new Writer(await instance.openLog(group))));
       for (const { log, last } of writers) {
-        expect(last).toBe(10 * (life - 1));
+        expect(last).toBe(10 * (run - 1));
         if (last > 0)
           expect(await read(log)).toEqual(Array.from({ length: last }, (_, i) => command(i + 1, 10)));
       }
       for (let round = 1; round <= 10; round += 1) {
         for (const writer of writers) await writer.append(10);
         await busy.fill();
-        most.push(filesOn(disk));
+        fileCounts.push(filesOn(disk));
       }
       await instance.close();
     }
     // Without reclamation, each of the thirty rounds would have pinned a segment file.
-    expect(Math.max(...most)).toBeLessThan(13);
+    expect(Math.max(...fileCounts)).toBeLessThan(13);
   });
 
   it('can be read and reopened while their entries are being moved to newer files', async () => {
@@ -126,9 +126,9 @@ describe('rarely written logs that share a shard with a busy log', () => {
     const disk = new MemoryDisk();
     let instance = await storageOn(disk).open({ id: 'n1' });
     const busy = new Writer(await instance.openLog('busy'));
-    const floored = new Writer(await instance.openLog('floored'));
-    for (let index = 1; index <= 5; index += 1) await floored.append(10);
-    await floored.log.write({
+    const compacted = new Writer(await instance.openLog('floored'));
+    for (let index = 1; index <= 5; index += 1) await compacted.append(10);
+    await compacted.log.write({
       writeId: { boot: 1, sequence: 99 },
       entries: [],
       floor: { index: 3, term: 1, configuration },
@@ -155,9 +155,9 @@ describe('rarely written logs that share a shard with a busy log', () => {
     expect(filesOn(disk)).toBeLessThan(3);
 
     instance = await storageOn(disk).open({ id: 'n1' });
-    const again = await instance.openLog('floored');
-    expect(again.recovered).toMatchObject({ floor: { index: 3, term: 1 }, lastIndex: 5 });
-    expect(await read(again)).toEqual([command(4, 10), command(5, 10)]);
+    const reopened = await instance.openLog('floored');
+    expect(reopened.recovered).toMatchObject({ floor: { index: 3, term: 1 }, lastIndex: 5 });
+    expect(await read(reopened)).toEqual([command(4, 10), command(5, 10)]);
     const { recovered, ...found } = await instance.openLog('cut').then(async (log) => ({
       recovered: log.recovered,
       entries: await read(log),
@@ -187,16 +187,16 @@ it('file reclamation rewrites no blocks when a shard has only one log', async ()
 describe('a crash while old segment files are being reclaimed', () => {
   it('loses no acknowledged entry', async () => {
     const seen = new Set<number>();
-    const stops = await stoppedEverywhere(async (fifth) => {
+    const stops = await crashAtEveryEvent(async (fifth) => {
       const events = 5 * fifth;
       const machine = new Machine({ seed: 2000 + events, backend: 'files' });
       const power = events % 3 > 0;
-      const told = new Map([
+      const acknowledged = new Map([
         ['r1', 4],
         ['r2', 4],
       ]);
       // The busy log fills several files, and the other two write one entry each in between.
-      await machine.live(
+      await machine.runProcess(
         async (storage) => {
           const instance = await storage.open({ id: 'n1' });
           const busy = new Writer(await instance.openLog('busy'));
@@ -212,7 +212,7 @@ describe('a crash while old segment files are being reclaimed', () => {
         },
         { power },
       );
-      const ended = await machine.live(
+      const ended = await machine.runProcess(
         async (storage) => {
           const instance = await storage.open({ id: 'n1' });
           const writers = ['r1', 'r2'].map(
@@ -225,7 +225,7 @@ describe('a crash while old segment files are being reclaimed', () => {
             if (one === undefined) continue;
             const [group, writer] = one;
             await writer.append(10);
-            told.set(group, writer.last);
+            acknowledged.set(group, writer.last);
           }
           // After these rounds of small writes, the other logs' entries have been moved.
           await busy.append(10);
@@ -234,10 +234,10 @@ describe('a crash while old segment files are being reclaimed', () => {
         { events, power },
       );
       for (const secondStop of [events % 50, Number.POSITIVE_INFINITY]) {
-        await machine.live(
+        await machine.runProcess(
           async (storage, disk) => {
             const instance = await storage.open({ id: 'n1' });
-            for (const [group, last] of told) {
+            for (const [group, last] of acknowledged) {
               const log = await instance.openLog(group);
               const { damage, lastIndex } = log.recovered;
               if (damage !== null) throw new Error(damage.report);

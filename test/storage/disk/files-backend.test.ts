@@ -24,34 +24,34 @@ describe('the files backend', () => {
     // The zeros represent a write that extended the file but whose data never reached the disk.
     disk.files.set(path, Buffer.concat([bytesOf(disk, '000000000001.blocks'), Buffer.alloc(40 * MIB)]));
     const { open: openFile } = disk;
-    const asked: number[] = [];
+    const readLengths: number[] = [];
     disk.open = async (...args) => {
       const file = await openFile.apply(disk, args);
       const read = (offset: number, length: number): Promise<Uint8Array> => {
-        asked.push(length);
+        readLengths.push(length);
         return file.read(offset, length);
       };
       return { ...file, read };
     };
     const { scan } = await open(disk);
     expect([found(scan), scan.stray.all]).toEqual([['a1'], 'none']);
-    expect(Math.max(...asked)).toBeLessThanOrEqual(16 * MIB);
+    expect(Math.max(...readLengths)).toBeLessThanOrEqual(16 * MIB);
   });
 
   it('deletes a segment once no group needs it, and keeps the others readable', async () => {
     const disk = new MemoryDisk();
     const { backend } = await open(disk, 600);
-    const places = [];
+    const locations = [];
     for (let number = 1; number <= 6; number += 1) {
       const first = block('a', number, text(400));
-      places.push(await backend.append([first, block('b', number, text(20), first.bytes.length)]));
+      locations.push(await backend.append([first, block('b', number, text(20), first.bytes.length)]));
     }
     expect(await segmentsOf(disk)).toHaveLength(6);
     await backend.dropBelow('a', 4);
     expect(await segmentsOf(disk)).toHaveLength(6);
     await backend.dropBelow('b', 3);
     expect(await segmentsOf(disk)).toEqual([3, 4, 5, 6].map((n) => `00000000000${n}.blocks`));
-    const kept = places[2]?.[0];
+    const kept = locations[2]?.[0];
     if (kept === undefined) throw new Error('the append returned no location');
     expect((await backend.read(kept)).equals(block('a', 3, text(400)).bytes)).toBe(true);
     await backend.dropBelow('a', 100);
@@ -60,14 +60,14 @@ describe('the files backend', () => {
   });
 
   it('ignores a tail torn at any length, and appends to a new segment instead of after it', async () => {
-    const whole = block('a', 1, text(100));
+    const intact = block('a', 1, text(100));
     const last = block('a', 2, text(100));
     for (let length = 0; length < last.bytes.length; length += 1) {
       const disk = new MemoryDisk();
       const first = await open(disk);
-      await first.backend.append([whole]);
+      await first.backend.append([intact]);
       const path = '/s/000000000001.blocks';
-      disk.files.set(path, Buffer.concat([whole.bytes, last.bytes.subarray(0, length)]));
+      disk.files.set(path, Buffer.concat([intact.bytes, last.bytes.subarray(0, length)]));
       const second = await open(disk);
       expect(
         found(second.scan).filter((name) => !name.endsWith('torn')),
@@ -116,8 +116,8 @@ describe('the files backend', () => {
     const torn = block('a', 1, text(5000)).bytes.subarray(0, 700);
     await backend.append([block('z', 1, text(10))]);
     const path = '/s/000000000001.blocks';
-    const behind = Array.from({ length: 40 }, (_, i) => block('b', i + 1, text(100)).bytes);
-    disk.files.set(path, Buffer.concat([bytesOf(disk, '000000000001.blocks'), torn, ...behind]));
+    const following = Array.from({ length: 40 }, (_, i) => block('b', i + 1, text(100)).bytes);
+    disk.files.set(path, Buffer.concat([bytesOf(disk, '000000000001.blocks'), torn, ...following]));
     const names = found((await open(disk)).scan);
     expect(names.filter((name) => name.startsWith('b'))).toHaveLength(40);
   });
@@ -157,9 +157,9 @@ describe('preallocated zeros in a segment', () => {
     const { backend } = await open(disk);
     await backend.append([small(1)]);
     const left = bytesOf(disk, name);
-    const onlooker = new FilesBackend(disk, '/s', seed, 1e6);
-    await onlooker.scan({ isThorough: true });
-    await onlooker.close();
+    const inspector = new FilesBackend(disk, '/s', seed, 1e6);
+    await inspector.scan({ isFullScan: true });
+    await inspector.close();
     expect(bytesOf(disk, name)).toEqual(left);
     const { backend: next, scan } = await open(disk);
     expect([found(scan), scan.stray.all]).toEqual([['a1'], 'none']);
@@ -190,9 +190,9 @@ describe('a segment that is deleted during a read', () => {
   it('is closed only after the read finishes, without delaying the deletion', async () => {
     const disk = new MemoryDisk();
     const { open } = disk;
-    let go = (): void => {};
+    let openGate = (): void => {};
     const gate = new Promise<void>((resolve) => {
-      go = resolve;
+      openGate = resolve;
     });
     const closed: string[] = [];
     disk.open = async (path, options) => {
@@ -213,7 +213,7 @@ describe('a segment that is deleted during a read', () => {
     };
     await disk.makeDirectory('/s');
     const backend = new FilesBackend(disk, '/s', seed, 100);
-    await backend.scan({ isThorough: false });
+    await backend.scan({ isFullScan: false });
     const [first] = await backend.append([block('a', 1, text(400))]);
     await backend.append([block('a', 2, text(400))]);
     if (first === undefined) throw new Error('the append returned no location');
@@ -222,7 +222,7 @@ describe('a segment that is deleted during a read', () => {
     expect(await segmentsOf(disk)).toEqual(['000000000002.blocks']);
     expect(closed).toEqual([]);
     await expect(backend.read(first)).rejects.toThrow(/segment 000000000001.blocks has been deleted/);
-    go();
+    openGate();
     expect((await reading).equals(block('a', 1, text(400)).bytes)).toBe(true);
     await backend.close();
     expect(closed.sort()).toEqual(['/s/000000000001.blocks', '/s/000000000002.blocks']);

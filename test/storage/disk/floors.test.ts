@@ -26,7 +26,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend', (backend: 
       const models = [new LogModel('a'), new LogModel('b')];
       for (let round = 0; round < ROUNDS; round += 1) {
         await machine
-          .live(
+          .runProcess(
             async (storage) => {
               const instance = await storage.open({ id: 'n1' });
               const logs = [];

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { StorageIdentity, StorageInstance } from '../../../src/storage/contract.ts';
 import type { Storage } from '../../../src/storage/index.ts';
-import { type BackendName, Machine, stoppedEverywhere } from './machine.ts';
+import { type BackendName, crashAtEveryEvent, Machine } from './machine.ts';
 
 const configuration = { id: '1.1', voters: [], outgoing: [], learners: [], retired: [] };
 const groups = ['a', 'b'];
@@ -28,7 +28,7 @@ async function fill(storage: Storage): Promise<StorageIdentity> {
   return instance.identity;
 }
 
-async function isWhole(instance: StorageInstance): Promise<boolean> {
+async function isIntact(instance: StorageInstance): Promise<boolean> {
   for (const group of groups) {
     const { recovered } = await instance.openLog(group);
     const { hardState, floor, lastIndex } = recovered;
@@ -55,22 +55,22 @@ describe.each(['files', 'level'] as const)(
   (backend: BackendName) => {
     it('leaves either the old storage intact or a new, empty one', async () => {
       const seen = new Map<string, number>();
-      await stoppedEverywhere(async (events) => {
+      await crashAtEveryEvent(async (events) => {
         const machine = new Machine({ seed: 1000 + events, backend });
         const power = events % 3 > 0;
         let old: StorageIdentity | undefined;
-        await machine.live(
+        await machine.runProcess(
           async (storage) => {
             old = await fill(storage);
           },
           { power },
         );
         const forget = old?.incarnation ?? '';
-        let told: StorageIdentity | undefined;
-        const ended = await machine.live(
+        let reported: StorageIdentity | undefined;
+        const ended = await machine.runProcess(
           async (storage) => {
             const { identity } = await storage.open({ id: 'n1', forget });
-            told = identity;
+            reported = identity;
           },
           { events, power },
         );
@@ -78,20 +78,21 @@ describe.each(['files', 'level'] as const)(
         const secondStop = machine.simulation.random.stream('second stop').integer(0, 120);
         const remember = async (storage: Storage): Promise<void> => {
           const { identity } = await storage.open({ id: 'n1' });
-          if (identity.incarnation !== forget) told ??= identity;
+          if (identity.incarnation !== forget) reported ??= identity;
         };
-        await machine.live(remember, { events: secondStop, power });
-        await machine.live(
+        await machine.runProcess(remember, { events: secondStop, power });
+        await machine.runProcess(
           async (storage) => {
             const instance = await storage.open({ id: 'n1' });
             const { incarnation, boot } = instance.identity;
             const isOld = incarnation === forget;
-            if (isOld && told !== undefined)
+            if (isOld && reported !== undefined)
               throw new Error('the old incarnation came back after the new one was reported');
-            if (told !== undefined && told.incarnation !== incarnation)
+            if (reported !== undefined && reported.incarnation !== incarnation)
               throw new Error('a third incarnation appeared');
-            if (told !== undefined && told.boot >= boot) throw new Error(`boot number ${boot} was reused`);
-            const isRight = isOld ? await isWhole(instance) : await isEmpty(instance);
+            if (reported !== undefined && reported.boot >= boot)
+              throw new Error(`boot number ${boot} was reused`);
+            const isRight = isOld ? await isIntact(instance) : await isEmpty(instance);
             if (!isRight)
               throw new Error(`${isOld ? 'the old' : 'the new'} storage has a mix of old and wiped data`);
             seen.set(isOld ? 'old' : 'new', (seen.get(isOld ? 'old' : 'new') ?? 0) + 1);
@@ -99,7 +100,7 @@ describe.each(['files', 'level'] as const)(
           { power: true },
         );
         // Passing `forget` again must end with a wiped storage, however many attempts came before.
-        await machine.live(
+        await machine.runProcess(
           async (storage) => {
             const instance = await storage.open({ id: 'n1', forget });
             if (instance.identity.incarnation === forget || !(await isEmpty(instance)))

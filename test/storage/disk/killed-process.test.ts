@@ -20,7 +20,7 @@ beforeEach(async () => {
 });
 afterEach(async () => {
   for (const child of children.splice(0)) child.kill('SIGKILL');
-  for (const place of [directory, `${directory}.copy`]) await rm(place, { recursive: true, force: true });
+  for (const path of [directory, `${directory}.copy`]) await rm(path, { recursive: true, force: true });
 });
 
 const start = (backend: string, codec: string): ChildProcess => {
@@ -72,9 +72,9 @@ describe.each([
   it(`keeps every acknowledged entry after each of ${KILLS} kills with SIGKILL`, async () => {
     const acknowledged = new Map<number, string>();
     for (let kill = 1; kill <= KILLS; kill += 1) {
-      const told = await killAfter(start(backend, codec), 100 + 37 * kill);
-      expect(told.size).toBeGreaterThanOrEqual(100 + 37 * kill);
-      for (const [index, payload] of told) acknowledged.set(index, payload);
+      const newlyAcknowledged = await killAfter(start(backend, codec), 100 + 37 * kill);
+      expect(newlyAcknowledged.size).toBeGreaterThanOrEqual(100 + 37 * kill);
+      for (const [index, payload] of newlyAcknowledged) acknowledged.set(index, payload);
       const instance = await fileStorage({ directory, backend, codec }).open({ id: 'n1' });
       expect(instance.identity.boot).toBe(2 * kill);
       const log = await instance.openLog('orders');

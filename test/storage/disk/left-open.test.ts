@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { Disk, DiskFile } from '../../../src/doors/disk.ts';
-import { nodeStorageDoors } from '../../../src/storage/disk/storage-doors.ts';
+import { nodeStoragePlatform } from '../../../src/storage/disk/storage-doors.ts';
 import { fileStorage } from '../../../src/storage/index.ts';
 import { MemoryDisk } from './memory-disk.ts';
 
@@ -8,7 +8,7 @@ import { MemoryDisk } from './memory-disk.ts';
  * A disk that tracks its open files. It fails `count` reads starting with read number `from`, and every close
  * from then on.
  */
-class TroubledDisk extends MemoryDisk {
+class FailingDisk extends MemoryDisk {
   readonly opened = new Set<string>();
   reads = 0;
   failing = { from: Number.POSITIVE_INFINITY, count: 0 };
@@ -38,8 +38,8 @@ class TroubledDisk extends MemoryDisk {
   }
 }
 
-async function written(): Promise<TroubledDisk> {
-  const disk = new TroubledDisk();
+async function written(): Promise<FailingDisk> {
+  const disk = new FailingDisk();
   const storage = storageOn(disk);
   for (let boot = 1; boot <= 2; boot += 1) {
     const instance = await storage.open({ id: 'n1' });
@@ -53,7 +53,7 @@ async function written(): Promise<TroubledDisk> {
 }
 
 const storageOn = (disk: Disk) =>
-  fileStorage({ directory: '/d', segmentBytes: 512, doors: { ...nodeStorageDoors(), disk } });
+  fileStorage({ directory: '/d', segmentBytes: 512, platform: { ...nodeStoragePlatform(), disk } });
 
 describe.each([1, 5])('a storage that hits %i consecutive read errors while opening', (count) => {
   it('leaves no file open and no lock held, whichever reads fail', async () => {

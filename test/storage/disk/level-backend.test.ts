@@ -10,16 +10,16 @@ const MIB = 1024 * 1024;
  * A fake database that logs its `clear` and `compactRange` calls, abbreviating keys as group letter and block
  * number.
  */
-function recorded(asked: string[]): Database {
+function recorded(calls: string[]): Database {
   const names = (key: Uint8Array): string =>
     `${String.fromCharCode(key[0] ?? 0)}${Buffer.from(key).readUInt32BE(6)}`;
   return {
     batch: async () => {},
     clear: async ({ gte, lt }: { gte: Uint8Array; lt: Uint8Array }) => {
-      asked.push(`clear ${names(gte)}..${names(lt)}`);
+      calls.push(`clear ${names(gte)}..${names(lt)}`);
     },
     compactRange: async (start: Uint8Array, end: Uint8Array) => {
-      asked.push(`compact ${names(start)}..${names(end)}`);
+      calls.push(`compact ${names(start)}..${names(end)}`);
     },
   } as unknown as Database;
 }
@@ -40,25 +40,25 @@ it.each([
       });
     };
     const database = { open, iterator: () => [] } as unknown as Database;
-    const doors = { disk: new MemoryDisk(), openDatabase: () => database };
-    expect(await new LevelBackend(doors, '/d/shard-0', seed).scan()).toMatchObject({ unreadable });
+    const platform = { disk: new MemoryDisk(), openDatabase: () => database };
+    expect(await new LevelBackend(platform, '/d/shard-0', seed).scan()).toMatchObject({ unreadable });
   },
 );
 
 it('the level backend compacts the deleted ranges of all groups once enough has been written', async () => {
-  const asked: string[] = [];
+  const calls: string[] = [];
   const backend = new LevelBackend(
-    { disk: new MemoryDisk(), openDatabase: () => recorded(asked) },
+    { disk: new MemoryDisk(), openDatabase: () => recorded(calls) },
     '/s',
     seed,
   );
   const large = Buffer.alloc(12 * MIB, 1);
   await backend.append([block('a', 1, large), block('b', 1, large)]);
   await backend.dropBelow('a', 2);
-  expect(asked).toEqual(['clear a0..a2']);
+  expect(calls).toEqual(['clear a0..a2']);
   await backend.append([block('b', 2, large)]);
   await backend.dropBelow('b', 3);
-  expect(asked.slice(1)).toEqual(['clear b0..b3', 'compact a0..a2', 'compact b0..b3']);
+  expect(calls.slice(1)).toEqual(['clear b0..b3', 'compact a0..a2', 'compact b0..b3']);
   await backend.dropBelow('b', 4);
-  expect(asked.slice(4)).toEqual(['clear b0..b4']);
+  expect(calls.slice(4)).toEqual(['clear b0..b4']);
 });

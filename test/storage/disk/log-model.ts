@@ -48,8 +48,8 @@ export class LogModel {
         }
       : before.hardState;
     const end = before.floor.index + before.entries.length;
-    const cuts = before.entries.length > 0 && random.chance(150);
-    const cutFrom = cuts ? random.integer(before.floor.index + 1, end + 1) : end + 1;
+    const truncates = before.entries.length > 0 && random.chance(150);
+    const cutFrom = truncates ? random.integer(before.floor.index + 1, end + 1) : end + 1;
     const kept = before.entries.slice(0, cutFrom - 1 - before.floor.index);
     const count = random.chance(150) ? 0 : random.integer(1, 4);
     const added = Array.from({ length: count }, (_, i) => this.#entry(cutFrom + i, hardState.term, random));
@@ -70,7 +70,7 @@ export class LogModel {
         writeId,
         entries: added,
         ...(changesTerm ? { hardState } : {}),
-        ...(cuts ? { cutFrom } : {}),
+        ...(truncates ? { cutFrom } : {}),
         ...(movesFloor ? { floor } : {}),
       },
       acknowledge: () => {
@@ -176,22 +176,23 @@ function nextFloor(
 ): LogFloor {
   const configuration = { id: '1.1', voters: [], outgoing: [], learners: [], retired: [] };
   const entry = entries[random.chance(300) ? entries.length - 1 : random.integer(0, entries.length + 1)];
-  const way = random.integer(0, 10);
-  if (way === 0) return { index: floor.index, term: floor.term, configuration: floor.configuration };
-  if (way === 1 || entry === undefined) {
+  const variant = random.integer(0, 10);
+  if (variant === 0) return { index: floor.index, term: floor.term, configuration: floor.configuration };
+  if (variant === 1 || entry === undefined) {
     const end = floor.index + entries.length;
     return { index: end + random.integer(1, 20), term: ownTerm, configuration };
   }
   // Terms never decrease, so a conflicting compaction point must have a higher term.
-  if (way === 2) return { index: entry.index, term: random.integer(entry.term, ownTerm + 1), configuration };
+  if (variant === 2)
+    return { index: entry.index, term: random.integer(entry.term, ownTerm + 1), configuration };
   return { index: entry.index, term: entry.term, configuration };
 }
 
 function describe({ hardState, floor, entries }: State): string {
-  const told = entries.map((e) =>
+  const summaries = entries.map((e) =>
     e.kind === 'command'
       ? `${e.term}:${Buffer.from(e.payload.subarray(0, 5)).toString('latin1')}`
       : `${e.term}`,
   );
-  return `term ${hardState.term}, floor ${floor.index}, [${told.join(' ')}]`;
+  return `term ${hardState.term}, floor ${floor.index}, [${summaries.join(' ')}]`;
 }

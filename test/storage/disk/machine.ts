@@ -12,7 +12,7 @@ import { fileStorage, type Storage, type StorageDoors } from '../../../src/stora
 export type BackendName = 'files' | 'level';
 
 /** The ways in which a test can damage a stored block. */
-export type Strike = 'flipped' | 'zeroed' | 'removed';
+export type BlockDamage = 'flipped' | 'zeroed' | 'removed';
 
 /** A simulated machine with one storage, for tests that crash it at each step. */
 export class Machine {
@@ -22,7 +22,7 @@ export class Machine {
   readonly #databases: SimulatedDatabases;
   readonly #clock: SimulatedClock;
   readonly #backend: BackendName;
-  #lives = 0;
+  #processCount = 0;
 
   constructor({ seed, backend }: { readonly seed: number; readonly backend: BackendName }) {
     this.simulation = new Simulation({ seed });
@@ -53,9 +53,9 @@ export class Machine {
    *
    * @throws Error unless exactly one file or record contains the text.
    */
-  strike(text: string, how: Strike): void {
-    const struck = { count: 0 };
-    const inFile = (bytes: Uint8Array): Uint8Array => strikeWithin(Buffer.from(bytes), text, how, struck);
+  damageBlock(text: string, how: BlockDamage): void {
+    const hits = { count: 0 };
+    const inFile = (bytes: Uint8Array): Uint8Array => damageBlockIn(Buffer.from(bytes), text, how, hits);
     const { folders, files } = this.#disk.copy();
     this.#disk.replace({
       folders,
@@ -63,22 +63,21 @@ export class Machine {
     });
     this.#databases.replace(
       this.#databases.copy().map(([directory, entries]) => {
-        const left = entries.map(({ key, value }) => ({ key, value: inFile(value) }));
-        return [directory, left.filter(({ value }) => value.length > 0)] as const;
+        const damaged = entries.map(({ key, value }) => ({ key, value: inFile(value) }));
+        return [directory, damaged.filter(({ value }) => value.length > 0)] as const;
       }),
     );
-    if (struck.count !== 1)
-      throw new Error(`expected one block with the text ${text}, found ${struck.count}`);
+    if (hits.count !== 1) throw new Error(`expected one block with the text ${text}, found ${hits.count}`);
   }
 
   /** Deletes the matching files. Call it while no process is running. */
-  lose(isLost: (path: string) => boolean): void {
+  deleteFiles(isLost: (path: string) => boolean): void {
     const { folders, files } = this.#disk.copy();
     this.#disk.replace({ folders, files: files.filter(([path]) => !isLost(path)) });
   }
 
   /** Flips a bit of `text` in each file that contains it, even while a process has the file open. */
-  strikeLive(text: string): void {
+  flipBitInFile(text: string): void {
     for (const [path, bytes] of this.#disk.copy().files) {
       const at = Buffer.from(bytes).indexOf(text);
       if (at !== -1) this.#disk.damage(path, at, 1);
@@ -92,24 +91,24 @@ export class Machine {
    * @returns whether the process finished by itself.
    * @throws any error that `body` threw.
    */
-  async live(
-    body: (storage: Storage, disk: Disk, doors: StorageDoors) => Promise<void>,
+  async runProcess(
+    body: (storage: Storage, disk: Disk, platform: StorageDoors) => Promise<void>,
     { events = Number.POSITIVE_INFINITY, power }: { readonly events?: number; readonly power: boolean },
   ): Promise<boolean> {
-    this.#lives += 1;
-    const process = new SimulatedProcess(this.simulation, `life ${this.#lives}`);
-    const random = this.simulation.random.stream(`life ${this.#lives}`);
+    this.#processCount += 1;
+    const process = new SimulatedProcess(this.simulation, `life ${this.#processCount}`);
+    const random = this.simulation.random.stream(`life ${this.#processCount}`);
     const disk = this.#disk.door(process);
-    const doors: StorageDoors = {
+    const platform: StorageDoors = {
       clock: this.#clock.door(process),
       random: random.stream('storage'),
       disk,
       work: simulatedWork(process, random.stream('work')),
       openDatabase: this.#databases.door(process),
     };
-    const storage = fileStorage({ directory: '/data', backend: this.#backend, segmentBytes: 4096, doors });
+    const storage = fileStorage({ directory: '/data', backend: this.#backend, segmentBytes: 4096, platform });
     const end: { ended: boolean; error?: unknown } = { ended: false };
-    body(storage, disk, doors).then(
+    body(storage, disk, platform).then(
       () => {
         end.ended = true;
       },
@@ -135,10 +134,10 @@ export class Machine {
  * interrupted. The scenario must limit the step under test to `events`, and return whether that step
  * finished.
  */
-export async function stoppedEverywhere(story: (events: number) => Promise<boolean>): Promise<number> {
+export async function crashAtEveryEvent(scenario: (events: number) => Promise<boolean>): Promise<number> {
   for (let events = 0; ; events += 1) {
     try {
-      if (await story(events)) return events;
+      if (await scenario(events)) return events;
     } catch (error) {
       throw new Error(`crashed after ${events} events: ${error instanceof Error ? error.message : error}`, {
         cause: error,
@@ -148,10 +147,10 @@ export async function stoppedEverywhere(story: (events: number) => Promise<boole
 }
 
 /** Damages the block that contains `text`. A block is taken to extend from one block magic to the next. */
-function strikeWithin(bytes: Buffer, text: string, how: Strike, struck: { count: number }): Buffer {
+function damageBlockIn(bytes: Buffer, text: string, how: BlockDamage, hits: { count: number }): Buffer {
   const at = bytes.indexOf(text);
   if (at === -1) return bytes;
-  struck.count += 1;
+  hits.count += 1;
   const from = bytes.lastIndexOf(blockMagic, at);
   const next = bytes.indexOf(blockMagic, at);
   const to = next === -1 ? bytes.length : next;

@@ -9,13 +9,13 @@ import { type BackendName, Machine } from './machine.ts';
 const ENTRIES = 6;
 const configuration = { id: '1.1', voters: [], outgoing: [], learners: [], retired: [] };
 
-function storageWith(doors: StorageDoors, backend: BackendName, codec: 'none' | 'zstd'): Storage {
-  return fileStorage({ directory: '/data', backend, codec, segmentBytes: 4096, doors });
+function storageWith(platform: StorageDoors, backend: BackendName, codec: 'none' | 'zstd'): Storage {
+  return fileStorage({ directory: '/data', backend, codec, segmentBytes: 4096, platform });
 }
 
-const withoutZstd = (doors: StorageDoors): StorageDoors => {
-  const work: Work = { gzip: doors.work.gzip, zstd: null };
-  return { ...doors, work };
+const withoutZstd = (platform: StorageDoors): StorageDoors => {
+  const work: Work = { gzip: platform.work.gzip, zstd: null };
+  return { ...platform, work };
 };
 
 async function fill(storage: Storage, from: number): Promise<void> {
@@ -33,11 +33,13 @@ async function fill(storage: Storage, from: number): Promise<void> {
 describe.each(['files', 'level'] as const)('a log of the %s backend compressed with zstd', (backend) => {
   it('is refused without changes on a platform without zstd, with a message naming the required Node versions', async () => {
     const machine = new Machine({ seed: 1, backend });
-    await machine.live((_, __, doors) => fill(storageWith(doors, backend, 'zstd'), 1), { power: false });
+    await machine.runProcess((_, __, platform) => fill(storageWith(platform, backend, 'zstd'), 1), {
+      power: false,
+    });
     for (let time = 0; time < 2; time += 1) {
-      await machine.live(
-        async (_, __, doors) => {
-          const opening = storageWith(withoutZstd(doors), backend, 'none').open({ id: 'n1' });
+      await machine.runProcess(
+        async (_, __, platform) => {
+          const opening = storageWith(withoutZstd(platform), backend, 'none').open({ id: 'n1' });
           const error = await opening.catch((refusal: unknown) => refusal);
           expect(error).toBeInstanceOf(StorageRefused);
           expect(error).toMatchObject({
@@ -50,9 +52,9 @@ describe.each(['files', 'level'] as const)('a log of the %s backend compressed w
         { power: true },
       );
     }
-    await machine.live(
-      async (_, __, doors) => {
-        const instance = await storageWith(doors, backend, 'none').open({ id: 'n1' });
+    await machine.runProcess(
+      async (_, __, platform) => {
+        const instance = await storageWith(platform, backend, 'none').open({ id: 'n1' });
         expect(instance.identity.boot).toBe(2);
         const log = await instance.openLog('a');
         expect(await log.read({ from: 1, to: ENTRIES, bytesMax: 1e9 })).toHaveLength(ENTRIES);
@@ -64,17 +66,17 @@ describe.each(['files', 'level'] as const)('a log of the %s backend compressed w
 
   it('opens on a platform without zstd once all compressed blocks have been compacted away', async () => {
     const machine = new Machine({ seed: 1, backend });
-    await machine.live(
-      async (_, __, doors) => {
-        await fill(storageWith(doors, backend, 'zstd'), 1);
-        await fill(storageWith(doors, backend, 'none'), ENTRIES + 1);
-        const instance = await storageWith(doors, backend, 'none').open({ id: 'n1' });
+    await machine.runProcess(
+      async (_, __, platform) => {
+        await fill(storageWith(platform, backend, 'zstd'), 1);
+        await fill(storageWith(platform, backend, 'none'), ENTRIES + 1);
+        const instance = await storageWith(platform, backend, 'none').open({ id: 'n1' });
         const log = await instance.openLog('a');
         await instance.snapshots('a').write({ index: ENTRIES, term: 1, configuration }, []);
         const floor = { index: ENTRIES, term: 1, configuration };
         await log.write({ writeId: { boot: 3, sequence: 1 }, entries: [], floor });
         await instance.close();
-        const later = await storageWith(withoutZstd(doors), backend, 'none').open({ id: 'n1' });
+        const later = await storageWith(withoutZstd(platform), backend, 'none').open({ id: 'n1' });
         const kept = await later.openLog('a');
         const range = { from: ENTRIES + 1, to: 2 * ENTRIES, bytesMax: 1e9 };
         expect(await kept.read(range)).toHaveLength(ENTRIES);
@@ -118,14 +120,14 @@ describe('a log with 200,000 zstd blocks', () => {
 describe('the zstd codec option', () => {
   it('is refused on a platform without zstd, with a message naming the required Node versions', async () => {
     const machine = new Machine({ seed: 1, backend: 'files' });
-    await machine.live(
-      async (_, __, doors) => {
-        const make = () => storageWith(withoutZstd(doors), 'files', 'zstd');
+    await machine.runProcess(
+      async (_, __, platform) => {
+        const make = () => storageWith(withoutZstd(platform), 'files', 'zstd');
         expect(make).toThrow(StorageRefused);
         expect(make).toThrow(
           'codec: "zstd" needs Node 22.15, 23.8, or 24 and later; this Node does not have it',
         );
-        expect(() => storageWith(doors, 'files', 'zstd')).not.toThrow();
+        expect(() => storageWith(platform, 'files', 'zstd')).not.toThrow();
       },
       { power: false },
     );

@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { nodeStorageDoors } from '../../../src/storage/disk/storage-doors.ts';
+import { nodeStoragePlatform } from '../../../src/storage/disk/storage-doors.ts';
 import { StorageRefused } from '../../../src/storage/errors.ts';
 import { fileStorage, type LogStorage, type Storage } from '../../../src/storage/index.ts';
 import { MemoryDisk } from './memory-disk.ts';
-import { type Change, Truth } from './truth.ts';
+import { type Change, ExpectedLog } from './truth.ts';
 
-const doors = nodeStorageDoors();
+const platform = nodeStoragePlatform();
 const storageOn = (disk: MemoryDisk): Storage =>
-  fileStorage({ directory: '/data', doors: { ...doors, disk } });
+  fileStorage({ directory: '/data', platform: { ...platform, disk } });
 
 const configuration = { id: '1.1', voters: [], outgoing: [], learners: [], retired: [] };
 const shards = (disk: MemoryDisk): string[] =>
@@ -17,9 +17,14 @@ const shards = (disk: MemoryDisk): string[] =>
  * Writes one term's worth of data: a vote, entries, a truncation, and a compaction point if `hasFloor` is
  * set.
  */
-async function live(log: LogStorage, truth: Truth, term: number, hasFloor: boolean): Promise<void> {
+async function writeTerm(
+  log: LogStorage,
+  model: ExpectedLog,
+  term: number,
+  hasFloor: boolean,
+): Promise<void> {
   const end = log.recovered.lastIndex;
-  const write = (change: Change): Promise<void> => truth.write(log, change);
+  const write = (change: Change): Promise<void> => model.write(log, change);
   const commands = (from: number, count: number) =>
     Array.from({ length: count }, (_, i) => {
       const payload = Buffer.from(`entry ${from + i} of term ${term}`);
@@ -36,22 +41,25 @@ async function live(log: LogStorage, truth: Truth, term: number, hasFloor: boole
  * Returns a copy of the disk after each of `count` process runs. With `segments`, each run ends in a torn
  * write so that the next starts a new segment, and nothing is compacted.
  */
-async function lives(count: number, segments = false): Promise<{ stages: MemoryDisk[]; truth: Truth }> {
+async function runProcesses(
+  count: number,
+  segments = false,
+): Promise<{ stages: MemoryDisk[]; model: ExpectedLog }> {
   const disk = new MemoryDisk();
-  const truth = new Truth('orders');
+  const model = new ExpectedLog('orders');
   const stages: MemoryDisk[] = [];
   for (let term = 1; term <= count; term += 1) {
     const instance = await storageOn(disk).open({ id: 'n1' });
-    await live(await instance.openLog('orders'), truth, term, term > 1 && !segments);
+    await writeTerm(await instance.openLog('orders'), model, term, term > 1 && !segments);
     await instance.close();
-    if (segments) begin(disk);
+    if (segments) appendTornBlock(disk);
     stages.push(new MemoryDisk(disk));
   }
-  return { stages, truth };
+  return { stages, model };
 }
 
 /** Appends the first bytes of a block, as a process that is killed during an append leaves them. */
-function begin(disk: MemoryDisk): void {
+function appendTornBlock(disk: MemoryDisk): void {
   const last = shards(disk).sort().at(-1) ?? '';
   const bytes = disk.files.get(last) ?? Buffer.alloc(0);
   disk.files.set(last, Buffer.concat([bytes, bytes.subarray(0, 30)]));
@@ -61,11 +69,11 @@ function begin(disk: MemoryDisk): void {
  * Opens the storage and returns the log's outcome, or the refusal reason. Fails the test if the log reports
  * wrong data.
  */
-async function outcomeOf(disk: MemoryDisk, truth: Truth, what: string): Promise<string> {
+async function outcomeOf(disk: MemoryDisk, model: ExpectedLog, what: string): Promise<string> {
   try {
     const instance = await storageOn(disk).open({ id: 'n1' });
     try {
-      return await truth.outcomeOf(await instance.openLog('orders'), what);
+      return await model.outcomeOf(await instance.openLog('orders'), what);
     } finally {
       await instance.close();
     }
@@ -102,13 +110,13 @@ function mixed(disk: MemoryDisk, other: MemoryDisk, part: RegExp): MemoryDisk {
 
 describe('a directory in which one part was rolled back to an older version', () => {
   it('opens with the exact data, reports what is missing, or is refused, but never returns wrong data', async () => {
-    const { stages, truth } = await lives(3);
+    const { stages, model } = await runProcesses(3);
     const now = last({ stages });
     const outcomes: Record<string, string[]> = {};
     for (const [name, part] of Object.entries(parts)) {
       outcomes[name] = [];
       for (const earlier of stages.slice(0, -1)) {
-        outcomes[name].push(await outcomeOf(mixed(now, earlier, part), truth, name));
+        outcomes[name].push(await outcomeOf(mixed(now, earlier, part), model, name));
       }
     }
     expect(outcomes).toEqual({
@@ -125,22 +133,22 @@ describe('a directory in which one part was rolled back to an older version', ()
   });
 
   it('reports a lost tail even if the blocks and the durability watermark were rolled back together', async () => {
-    const { stages, truth } = await lives(3);
+    const { stages, model } = await runProcesses(3);
     const [earlier, , now] = stages;
     if (earlier === undefined || now === undefined) throw new Error('there is no disk stage');
     const both = mixed(mixed(now, earlier, parts.blocks), earlier, parts.mark);
-    expect(await outcomeOf(both, truth, 'both')).toBe('tail-lost');
+    expect(await outcomeOf(both, model, 'both')).toBe('tail-lost');
   });
 });
 
 describe('a directory with data copied from another storage', () => {
   it('never accepts the foreign part, even if the other storage has the same replica id and content', async () => {
-    const { stages, truth } = await lives(2);
+    const { stages, model } = await runProcesses(2);
     const mine = last({ stages });
-    const theirs = last(await lives(2));
+    const theirs = last(await runProcesses(2));
     const outcomes: Record<string, string> = {};
     for (const [name, part] of Object.entries(parts)) {
-      outcomes[name] = await outcomeOf(mixed(mine, theirs, part), truth, name);
+      outcomes[name] = await outcomeOf(mixed(mine, theirs, part), model, name);
     }
     expect(outcomes).toEqual({
       identity: 'damaged',
@@ -154,7 +162,7 @@ describe('a directory with data copied from another storage', () => {
   });
 
   it('has the same identity and boot number as the original if everything was copied', async () => {
-    const mine = last(await lives(2));
+    const mine = last(await runProcesses(2));
     const copy = new MemoryDisk(mine);
     const [a, b] = [await storageOn(mine).open({ id: 'n1' }), await storageOn(copy).open({ id: 'n1' })];
     // A storage cannot detect this. The other members must notice the repeated member identity and boot
@@ -167,7 +175,7 @@ describe('a directory with data copied from another storage', () => {
 
 describe('a log of several segments', () => {
   it('opens with the exact data or reports what is missing, whichever byte of the oldest or newest segment is flipped', async () => {
-    const { stages, truth } = await lives(3, true);
+    const { stages, model } = await runProcesses(3, true);
     const disk = last({ stages });
     const segments = shards(disk).sort();
     expect(segments.length).toBeGreaterThanOrEqual(2);
@@ -176,11 +184,11 @@ describe('a log of several segments', () => {
       ['older', segments[0] ?? ''],
       ['newest', segments.at(-1) ?? ''],
     ] as const) {
-      for (let place = 0; place < (disk.files.get(path)?.length ?? 0); place += 1) {
+      for (let offset = 0; offset < (disk.files.get(path)?.length ?? 0); offset += 1) {
         const copy = new MemoryDisk(disk);
         const bytes = copy.files.get(path) ?? Buffer.alloc(0);
-        bytes.writeUInt8(bytes.readUInt8(place) ^ (1 << (place % 8)), place);
-        const outcome = await outcomeOf(copy, truth, `${age} byte ${place}`);
+        bytes.writeUInt8(bytes.readUInt8(offset) ^ (1 << (offset % 8)), offset);
+        const outcome = await outcomeOf(copy, model, `${age} byte ${offset}`);
         tally[`${age} ${outcome}`] = (tally[`${age} ${outcome}`] ?? 0) + 1;
       }
     }
@@ -197,14 +205,14 @@ describe('a log of several segments', () => {
   });
 
   it('reports holes or a lost tail when any one of its segments is deleted', async () => {
-    const { stages, truth } = await lives(3, true);
+    const { stages, model } = await runProcesses(3, true);
     const disk = last({ stages });
     const outcomes: string[] = [];
     const paths = shards(disk).sort();
     for (const path of paths) {
       const copy = new MemoryDisk(disk);
       copy.files.delete(path);
-      outcomes.push(await outcomeOf(copy, truth, path));
+      outcomes.push(await outcomeOf(copy, model, path));
     }
     expect(outcomes).toEqual(paths.map((_, i) => (i === paths.length - 1 ? 'tail-lost' : 'holes')));
   });

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { nearPlaces } from '../../../src/storage/disk/backends/near-places.ts';
+import { nearbyExtents } from '../../../src/storage/disk/backends/near-places.ts';
 
 const KIB = 1024;
 const [one, other] = [{}, {}];
@@ -13,6 +13,6 @@ test.each([
   ['not a block in another segment', [at(0, 10), at(10, 10), at(20, 10, other)], 2],
   ['not a block at a lower offset', [at(20, 10), at(0, 10)], 1],
   ['at most 1 MiB in total', [at(9, 512 * KIB), at(9 + 512 * KIB, 512 * KIB), at(9 + 1024 * KIB, 1)], 2],
-])('one read combines nearby blocks: %s', (_, places, count) => {
-  expect(nearPlaces(places)).toEqual(places.slice(0, count));
+])('one read combines nearby blocks: %s', (_, extents, count) => {
+  expect(nearbyExtents(extents)).toEqual(extents.slice(0, count));
 });

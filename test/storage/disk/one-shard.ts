@@ -32,11 +32,11 @@ export const text = (length: number): Buffer =>
 export async function open(
   disk: MemoryDisk,
   segmentBytes = 1e6,
-  isThorough = false,
+  isFullScan = false,
 ): Promise<{ backend: FilesBackend; scan: Scan }> {
   await disk.makeDirectory('/s');
   const backend = new FilesBackend(disk, '/s', seed, segmentBytes);
-  const scan = await backend.scan({ isThorough });
+  const scan = await backend.scan({ isFullScan });
   await backend.settle();
   return { backend, scan };
 }

@@ -7,7 +7,7 @@ import type { Entry } from '../../../src/raft/log/entry.ts';
 import type { LogStorage, StorageInstance, WriteRequest } from '../../../src/storage/contract.ts';
 import { SegmentBytes } from '../../../src/storage/disk/backends/segment-bytes.ts';
 import { scanSegment } from '../../../src/storage/disk/backends/segment-scan.ts';
-import { nodeStorageDoors } from '../../../src/storage/disk/storage-doors.ts';
+import { nodeStoragePlatform } from '../../../src/storage/disk/storage-doors.ts';
 import { StorageFailed } from '../../../src/storage/errors.ts';
 import { fileStorage } from '../../../src/storage/index.ts';
 import { MemoryDisk } from './memory-disk.ts';
@@ -17,9 +17,9 @@ const SEGMENT = '/data/shard-0/000000000001.blocks';
 const FULL = 300 * 1024;
 
 /** A disk whose segment syncs block, while `holds` is set, until the test releases or fails each one. */
-class HeldDisk extends MemoryDisk {
+class GatedDisk extends MemoryDisk {
   holds = false;
-  readonly #held: { go: () => void; fail: (error: Error) => void }[] = [];
+  readonly #held: { release: () => void; fail: (error: Error) => void }[] = [];
 
   override async open(path: string, options: Parameters<MemoryDisk['open']>[1] = {}): Promise<DiskFile> {
     const file = await super.open(path, options);
@@ -27,7 +27,7 @@ class HeldDisk extends MemoryDisk {
     return {
       ...file,
       sync: async () => {
-        if (this.holds) await new Promise<void>((go, fail) => this.#held.push({ go, fail }));
+        if (this.holds) await new Promise<void>((release, fail) => this.#held.push({ release, fail }));
         await file.sync();
       },
     };
@@ -37,8 +37,8 @@ class HeldDisk extends MemoryDisk {
     return this.#held.length;
   }
 
-  go(): void {
-    this.#held.shift()?.go();
+  release(): void {
+    this.#held.shift()?.release();
   }
 
   fail(): void {
@@ -51,7 +51,7 @@ class HeldDisk extends MemoryDisk {
 }
 
 /** Real gzip that records the length of each input. */
-class HeardGzip implements Compressor {
+class RecordingGzip implements Compressor {
   readonly #gzip = nodeWork().gzip;
   readonly lengths: number[] = [];
   failsAt = Number.POSITIVE_INFINITY;
@@ -67,33 +67,33 @@ class HeardGzip implements Compressor {
   }
 }
 
-class Story {
-  readonly disk = new HeldDisk();
-  readonly gzip = new HeardGzip();
+class Fixture {
+  readonly disk = new GatedDisk();
+  readonly gzip = new RecordingGzip();
   readonly outcomes: string[] = [];
   #instance: StorageInstance | null = null;
   #log: LogStorage | null = null;
   #sequence = 0;
 
-  static async begin(): Promise<Story> {
-    const story = new Story();
-    await story.open();
-    await story.log.write({
+  static async begin(): Promise<Fixture> {
+    const fixture = new Fixture();
+    await fixture.open();
+    await fixture.log.write({
       writeId: { boot: 1, sequence: 1 },
       hardState: { term: 1, votedFor: null },
       entries: [],
     });
     // The first append creates the segment file.
-    await story.write('first', { entries: commands(1, 1) });
-    story.outcomes.length = 0;
-    story.gzip.lengths.length = 0;
-    story.disk.holds = true;
-    return story;
+    await fixture.write('first', { entries: commands(1, 1) });
+    fixture.outcomes.length = 0;
+    fixture.gzip.lengths.length = 0;
+    fixture.disk.holds = true;
+    return fixture;
   }
 
   async open(): Promise<LogStorage> {
-    const doors = { ...nodeStorageDoors(), disk: this.disk, work: { gzip: this.gzip, zstd: null } };
-    this.#instance = await fileStorage({ directory: '/data', codec: 'gzip', doors }).open({ id: 'n1' });
+    const platform = { ...nodeStoragePlatform(), disk: this.disk, work: { gzip: this.gzip, zstd: null } };
+    this.#instance = await fileStorage({ directory: '/data', codec: 'gzip', platform }).open({ id: 'n1' });
     this.#log = await this.#instance.openLog('a');
     return this.#log;
   }
@@ -148,149 +148,155 @@ function commands(from: number, count: number, bytes = 100, term = 1): Entry[] {
 
 describe('a full write batch', () => {
   it('is compressed while the previous commit syncs, but written only afterwards', async () => {
-    const story = await Story.begin();
-    const writes = [story.write('small', { entries: commands(2, 1) })];
-    await story.held();
-    const size = story.disk.sizeOf(SEGMENT);
-    writes.push(story.write('full', { entries: commands(3, 1, FULL) }));
-    expect(story.gzip.lengths).toEqual([FULL + 5]);
+    const fixture = await Fixture.begin();
+    const writes = [fixture.write('small', { entries: commands(2, 1) })];
+    await fixture.held();
+    const size = fixture.disk.sizeOf(SEGMENT);
+    writes.push(fixture.write('full', { entries: commands(3, 1, FULL) }));
+    expect(fixture.gzip.lengths).toEqual([FULL + 5]);
     // Allow enough time for the batch to be compressed, and for a premature write to show.
     for (let turn = 0; turn < 50; turn += 1) await new Promise(setImmediate);
-    expect(story.disk.sizeOf(SEGMENT)).toBe(size);
-    expect(story.outcomes).toEqual([]);
-    story.disk.go();
-    await story.held();
-    story.disk.go();
+    expect(fixture.disk.sizeOf(SEGMENT)).toBe(size);
+    expect(fixture.outcomes).toEqual([]);
+    fixture.disk.release();
+    await fixture.held();
+    fixture.disk.release();
     await Promise.all(writes);
-    expect(story.outcomes).toEqual(['small durable', 'full durable']);
+    expect(fixture.outcomes).toEqual(['small durable', 'full durable']);
     // The block was compressed before the previous one was durable, but its header was written afterwards.
-    expect((await story.headers()).slice(-2)).toEqual([
+    expect((await fixture.headers()).slice(-2)).toEqual([
       { number: 2, durableNumber: 1, codec: 'none', entryCount: 1 },
       { number: 3, durableNumber: 2, codec: 'gzip', entryCount: 1 },
     ]);
-    await story.end();
+    await fixture.end();
   });
 
   it('is compressed at most two batches ahead of the current commit', async () => {
-    const story = await Story.begin();
-    const writes = [story.write('small', { entries: commands(2, 1) })];
-    await story.held();
+    const fixture = await Fixture.begin();
+    const writes = [fixture.write('small', { entries: commands(2, 1) })];
+    await fixture.held();
     for (let i = 0; i < 4; i += 1) {
-      writes.push(story.write(`full ${i}`, { entries: commands(3 + i, 1, FULL) }));
+      writes.push(fixture.write(`full ${i}`, { entries: commands(3 + i, 1, FULL) }));
     }
-    expect(story.gzip.lengths).toHaveLength(2);
-    expect(story.instance.stats().pendingWrites).toBe(5);
-    story.disk.go();
-    await story.held();
-    expect(story.gzip.lengths).toHaveLength(3);
-    story.disk.holds = false;
-    story.disk.go();
+    expect(fixture.gzip.lengths).toHaveLength(2);
+    expect(fixture.instance.stats().pendingWrites).toBe(5);
+    fixture.disk.release();
+    await fixture.held();
+    expect(fixture.gzip.lengths).toHaveLength(3);
+    fixture.disk.holds = false;
+    fixture.disk.release();
     await Promise.all(writes);
-    expect(story.gzip.lengths).toHaveLength(4);
-    expect(story.outcomes).toEqual(
+    expect(fixture.gzip.lengths).toHaveLength(4);
+    expect(fixture.outcomes).toEqual(
       ['small', 'full 0', 'full 1', 'full 2', 'full 3'].map((n) => `${n} durable`),
     );
-    await story.end();
+    await fixture.end();
   });
 
   it('is rejected and never written if the previous commit fails', async () => {
-    const story = await Story.begin();
-    const writes = [story.write('small', { entries: commands(2, 1) })];
-    await story.held();
-    const size = story.disk.sizeOf(SEGMENT);
+    const fixture = await Fixture.begin();
+    const writes = [fixture.write('small', { entries: commands(2, 1) })];
+    await fixture.held();
+    const size = fixture.disk.sizeOf(SEGMENT);
     writes.push(
-      story.write('full', { entries: commands(3, 1, FULL) }),
-      story.write('cut', { cutFrom: 3, entries: commands(3, 2) }),
-      story.write('last', { entries: commands(5, 1) }),
+      fixture.write('full', { entries: commands(3, 1, FULL) }),
+      fixture.write('cut', { cutFrom: 3, entries: commands(3, 2) }),
+      fixture.write('last', { entries: commands(5, 1) }),
     );
-    story.disk.fail();
+    fixture.disk.fail();
     await Promise.all(writes);
-    expect([...story.outcomes].sort()).toEqual(['cut failed', 'full failed', 'last failed', 'small failed']);
-    expect(story.instance.stats().pendingWrites).toBe(0);
-    await story.end();
-    expect(story.disk.sizeOf(SEGMENT)).toBe(size);
-    const log = await story.open();
+    expect([...fixture.outcomes].sort()).toEqual([
+      'cut failed',
+      'full failed',
+      'last failed',
+      'small failed',
+    ]);
+    expect(fixture.instance.stats().pendingWrites).toBe(0);
+    await fixture.end();
+    expect(fixture.disk.sizeOf(SEGMENT)).toBe(size);
+    const log = await fixture.open();
     expect(log.recovered.lastIndex).toBe(2);
-    await story.end();
+    await fixture.end();
   });
 
   it('fails the storage if it cannot be compressed, while the previous commit still succeeds', async () => {
-    const story = await Story.begin();
-    story.gzip.failsAt = 1;
-    const writes = [story.write('small', { entries: commands(2, 1) })];
-    await story.held();
+    const fixture = await Fixture.begin();
+    fixture.gzip.failsAt = 1;
+    const writes = [fixture.write('small', { entries: commands(2, 1) })];
+    await fixture.held();
     writes.push(
-      story.write('full', { entries: commands(3, 1, FULL) }),
-      story.write('last', { entries: commands(4, 1) }),
+      fixture.write('full', { entries: commands(3, 1, FULL) }),
+      fixture.write('last', { entries: commands(4, 1) }),
     );
-    story.disk.go();
+    fixture.disk.release();
     await Promise.all(writes);
-    expect([...story.outcomes].sort()).toEqual(['full failed', 'last failed', 'small durable']);
-    await expect(story.log.write({ writeId: { boot: 1, sequence: 9 }, entries: [] })).rejects.toThrow(
+    expect([...fixture.outcomes].sort()).toEqual(['full failed', 'last failed', 'small durable']);
+    await expect(fixture.log.write({ writeId: { boot: 1, sequence: 9 }, entries: [] })).rejects.toThrow(
       /no memory/,
     );
-    await story.end();
+    await fixture.end();
   });
 });
 
 describe('a write batch that is not full', () => {
   it('collects all writes that arrive while the previous commit syncs', async () => {
-    const story = await Story.begin();
-    const writes = [story.write('first', { entries: commands(2, 1) })];
-    await story.held();
-    for (let i = 0; i < 20; i += 1) writes.push(story.write('more', { entries: commands(3 + i, 1) }));
-    expect(story.gzip.lengths).toEqual([]);
-    story.disk.holds = false;
-    story.disk.go();
+    const fixture = await Fixture.begin();
+    const writes = [fixture.write('first', { entries: commands(2, 1) })];
+    await fixture.held();
+    for (let i = 0; i < 20; i += 1) writes.push(fixture.write('more', { entries: commands(3 + i, 1) }));
+    expect(fixture.gzip.lengths).toEqual([]);
+    fixture.disk.holds = false;
+    fixture.disk.release();
     await Promise.all(writes);
-    expect(story.gzip.lengths).toEqual([20 * 105]);
-    expect((await story.headers()).at(-1)).toMatchObject({ number: 3, entryCount: 20, codec: 'gzip' });
-    await story.end();
+    expect(fixture.gzip.lengths).toEqual([20 * 105]);
+    expect((await fixture.headers()).at(-1)).toMatchObject({ number: 3, entryCount: 20, codec: 'gzip' });
+    await fixture.end();
   });
 });
 
 describe('a hard state, a truncation and a compaction point queued among precompressed batches', () => {
   it('reach the disk in submission order', async () => {
-    const story = await Story.begin();
-    const hardStateFile = (): string => story.disk.files.get('/data/hard-state-1')?.toString('latin1') ?? '';
+    const fixture = await Fixture.begin();
+    const hardStateFile = (): string =>
+      fixture.disk.files.get('/data/hard-state-1')?.toString('latin1') ?? '';
     const before = hardStateFile();
     const hardState = { term: 2, votedFor: null };
     const configuration = { id: '1.1', voters: [], outgoing: [], learners: [], retired: [] };
-    const writes = [story.write('entries', { entries: commands(2, 5, 2000) })];
-    await story.held();
+    const writes = [fixture.write('entries', { entries: commands(2, 5, 2000) })];
+    await fixture.held();
     writes.push(
-      story.write('hard state', { hardState, cutFrom: 4, entries: commands(4, 1, FULL, 2) }),
-      story.write('cut', { cutFrom: 3, entries: commands(3, 2, 2000, 2) }),
-      story.write('floor', { entries: [], floor: { index: 3, term: 2, configuration } }),
-      story.write('entry', { entries: commands(5, 1, 2000, 2) }),
+      fixture.write('hard state', { hardState, cutFrom: 4, entries: commands(4, 1, FULL, 2) }),
+      fixture.write('cut', { cutFrom: 3, entries: commands(3, 2, 2000, 2) }),
+      fixture.write('floor', { entries: [], floor: { index: 3, term: 2, configuration } }),
+      fixture.write('entry', { entries: commands(5, 1, 2000, 2) }),
     );
     for (let turn = 0; turn < 50; turn += 1) await new Promise(setImmediate);
     // Neither the hard state nor the compaction point may reach the disk before the earlier writes.
     expect(hardStateFile()).toBe(before);
-    expect(story.disk.files.has('/data/floor-a')).toBe(false);
-    story.disk.go();
-    await story.held();
+    expect(fixture.disk.files.has('/data/floor-a')).toBe(false);
+    fixture.disk.release();
+    await fixture.held();
     expect(hardStateFile()).not.toBe(before);
-    expect(story.disk.files.has('/data/floor-a')).toBe(false);
-    story.disk.holds = false;
-    story.disk.go();
+    expect(fixture.disk.files.has('/data/floor-a')).toBe(false);
+    fixture.disk.holds = false;
+    fixture.disk.release();
     await Promise.all(writes);
-    expect(story.outcomes).toEqual(
+    expect(fixture.outcomes).toEqual(
       ['entries', 'hard state', 'cut', 'floor', 'entry'].map((name) => `${name} durable`),
     );
-    expect((await story.headers()).slice(-4)).toMatchObject([
+    expect((await fixture.headers()).slice(-4)).toMatchObject([
       { number: 2, durableNumber: 1, entryCount: 5 },
       { number: 3, durableNumber: 2, entryCount: 1 },
       { number: 4, durableNumber: 3, entryCount: 2 },
       { number: 5, durableNumber: 4, entryCount: 1 },
     ]);
-    await story.end();
-    const log = await story.open();
+    await fixture.end();
+    const log = await fixture.open();
     expect(log.recovered).toMatchObject({ hardState, lastIndex: 5, floor: { index: 3, term: 2 } });
     expect(await log.read({ from: 4, to: 5, bytesMax: 1e9 })).toEqual([
       ...commands(4, 1, 2000, 2),
       ...commands(5, 1, 2000, 2),
     ]);
-    await story.end();
+    await fixture.end();
   });
 });

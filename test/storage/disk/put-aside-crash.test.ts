@@ -4,10 +4,10 @@ import type { Disk } from '../../../src/doors/disk.ts';
 import type { StorageIdentity, StorageInstance } from '../../../src/storage/contract.ts';
 import { StorageRefused } from '../../../src/storage/errors.ts';
 import { fileStorage, type Storage, type StorageDoors } from '../../../src/storage/index.ts';
-import { type BackendName, Machine, stoppedEverywhere } from './machine.ts';
+import { type BackendName, crashAtEveryEvent, Machine } from './machine.ts';
 
 const configuration = { id: '1.1', voters: [], outgoing: [], learners: [], retired: [] };
-const PUT_ASIDE = ['floor-a', 'identity', 'mark', 'shard-0', 'snapshots-a'];
+const QUARANTINED = ['floor-a', 'identity', 'mark', 'shard-0', 'snapshots-a'];
 
 /**
  * Fills a storage with a vote, entries, a compaction point, a snapshot and a cluster id, then deletes both
@@ -44,27 +44,27 @@ describe.each(['files', 'level'] as const)(
   (backend: BackendName) => {
     it('leaves either the old storage, still refused, or a new empty one with all old data in quarantine', async () => {
       const seen = new Map<string, number>();
-      await stoppedEverywhere(async (events) => {
+      await crashAtEveryEvent(async (events) => {
         const machine = new Machine({ seed: 2000 + events, backend });
         const power = events % 3 > 0;
         let old: StorageIdentity | undefined;
-        await machine.live(
+        await machine.runProcess(
           async (storage, disk) => {
             old = await fillAndLose(storage, disk);
           },
           { power: true },
         );
-        let told: StorageIdentity | undefined;
+        let reported: StorageIdentity | undefined;
         const remember = async (storage: Storage, putAside: boolean): Promise<void> => {
           const { identity } = await storage.open({ id: 'n1', ...(putAside ? { putAside } : {}) });
-          if (told !== undefined && told.incarnation !== identity.incarnation)
+          if (reported !== undefined && reported.incarnation !== identity.incarnation)
             throw new Error('a third incarnation appeared');
-          told = identity;
+          reported = identity;
         };
-        const ended = await machine.live((storage) => remember(storage, true), { events, power });
+        const ended = await machine.runProcess((storage) => remember(storage, true), { events, power });
         // Open without `putAside`: the quarantine is either completed, or the storage is refused as before.
         let refused = false;
-        await machine.live(
+        await machine.runProcess(
           async (storage) => {
             await remember(storage, false).catch((error: unknown) => {
               if (!(error instanceof StorageRefused) || error.lostPromises === null) throw error;
@@ -73,21 +73,21 @@ describe.each(['files', 'level'] as const)(
           },
           { power },
         );
-        if (refused && told !== undefined)
+        if (refused && reported !== undefined)
           throw new Error('the old incarnation came back after the new one was reported');
         seen.set(refused ? 'old' : 'new', (seen.get(refused ? 'old' : 'new') ?? 0) + 1);
-        await machine.live(
+        await machine.runProcess(
           async (storage, disk) => {
             const instance = await storage.open({ id: 'n1', putAside: true });
-            const { incarnation, clusterId, putAside: aside } = instance.identity;
+            const { incarnation, clusterId, putAside: quarantine } = instance.identity;
             if (incarnation === old?.incarnation) throw new Error('the old incarnation was opened');
-            if (told !== undefined && told.incarnation !== incarnation)
+            if (reported !== undefined && reported.incarnation !== incarnation)
               throw new Error('a third incarnation appeared');
             if (clusterId !== old?.clusterId) throw new Error(`the cluster id changed to ${clusterId}`);
             if (!(await isEmpty(instance))) throw new Error('the new storage is not empty');
-            const folder = aside?.directory ?? '';
+            const folder = quarantine?.directory ?? '';
             const kept = await disk.list(folder);
-            if (JSON.stringify(kept) !== JSON.stringify(PUT_ASIDE))
+            if (JSON.stringify(kept) !== JSON.stringify(QUARANTINED))
               throw new Error(`the quarantine folder contains ${kept.join()}`);
             const blocks =
               backend === 'level'
@@ -128,10 +128,10 @@ describe('a crash while an unopenable LevelDB is being quarantined', () => {
   it('still reports a lost tail for every log, even one for which no other evidence of the loss exists', async () => {
     const groups = ['a', 'b'];
     const seen = new Map<string, number>();
-    await stoppedEverywhere(async (events) => {
+    await crashAtEveryEvent(async (events) => {
       const machine = new Machine({ seed: 3000 + events, backend: 'level' });
       const power = events % 3 > 0;
-      await machine.live(
+      await machine.runProcess(
         async (storage, disk) => {
           await fillTwo(storage);
           await disk.remove('/data/mark');
@@ -139,17 +139,17 @@ describe('a crash while an unopenable LevelDB is being quarantined', () => {
         },
         { power: true },
       );
-      const open = (doors: StorageDoors): Promise<StorageInstance> =>
+      const open = (platform: StorageDoors): Promise<StorageInstance> =>
         fileStorage({
           directory: '/data',
           backend: 'level',
-          doors: { ...doors, openDatabase: broken(doors) },
+          platform: { ...platform, openDatabase: broken(platform) },
         }).open({
           id: 'n1',
         });
-      const ended = await machine.live(
-        async (_storage, _disk, doors) => {
-          const instance = await open(doors);
+      const ended = await machine.runProcess(
+        async (_storage, _disk, platform) => {
+          const instance = await open(platform);
           const [log] = [await instance.openLog('a'), await instance.openLog('b')];
           const hardState = { term: 6, votedFor: null, missing: { term: 5, index: null } };
           await log.write({
@@ -160,16 +160,16 @@ describe('a crash while an unopenable LevelDB is being quarantined', () => {
         },
         { events, power },
       );
-      await machine.live(
-        async (_storage, _disk, doors) => {
-          const instance = await open(doors);
+      await machine.runProcess(
+        async (_storage, _disk, platform) => {
+          const instance = await open(platform);
           for (const group of groups) {
             const { recovered } = await instance.openLog(group);
             const { damage, hardState } = recovered;
-            const says =
+            const outcome =
               damage?.end === null ? 'damage' : hardState.missing !== undefined ? 'remembered' : 'nothing';
-            if (says === 'nothing') throw new Error(`${group} is reported as undamaged`);
-            seen.set(`${group} ${says}`, (seen.get(`${group} ${says}`) ?? 0) + 1);
+            if (outcome === 'nothing') throw new Error(`${group} is reported as undamaged`);
+            seen.set(`${group} ${outcome}`, (seen.get(`${group} ${outcome}`) ?? 0) + 1);
           }
         },
         { power },

@@ -20,7 +20,7 @@ describe.each(['files', 'level'] as const)(
         write: { fromUs: 1, toUs: 2 },
         sync: { fromUs: 1, toUs: 2 },
       });
-      await machine.live(
+      await machine.runProcess(
         async (storage) => {
           const instance = await storage.open({ id: 'n1' });
           const logs = [await instance.openLog('a'), await instance.openLog('b')] as const;

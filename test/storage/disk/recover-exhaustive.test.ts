@@ -47,7 +47,7 @@ function mixtures(count: number): Fate[][] {
   );
 }
 
-function strike(history: BlockHistory, fate: readonly Fate[]): FoundBlock[] {
+function applyFates(history: BlockHistory, fate: readonly Fate[]): FoundBlock[] {
   return history.blocks.flatMap((block, i): FoundBlock[] => {
     if (fate[i] === 'kept') return [block];
     if (fate[i] === 'lost') return [];
@@ -55,9 +55,9 @@ function strike(history: BlockHistory, fate: readonly Fate[]): FoundBlock[] {
   });
 }
 
-function judge(history: BlockHistory, fate: readonly Fate[], markedNumber: number): Verdict {
+function classify(history: BlockHistory, fate: readonly Fate[], markedNumber: number): Verdict {
   return recover({
-    blocks: strike(history, fate),
+    blocks: applyFates(history, fate),
     stray: 'none',
     hardState: { kind: 'found', hardState: { term: history.term, votedFor: null } },
     markedNumber,
@@ -66,10 +66,10 @@ function judge(history: BlockHistory, fate: readonly Fate[], markedNumber: numbe
 }
 
 /** A deliberately naive oracle. Returns what is wrong with the verdict, or null if it is right. */
-function objection(
+function checkVerdict(
   history: BlockHistory,
   fate: readonly Fate[],
-  marked: number,
+  watermark: number,
   verdict: Verdict,
 ): string | null {
   const first = history.floor?.lowestNumber ?? 1;
@@ -102,17 +102,17 @@ function objection(
   ) {
     return `the next number ${verdict.nextNumber} was seen before`;
   }
-  if (verdict.kind === 'holes') return objectionToHoles(history, fate, verdict, log);
+  if (verdict.kind === 'holes') return checkHoles(history, fate, verdict, log);
   if (verdict.kind === 'tail-lost') return null;
   if (floorIndex + found.length < log.length) return `recovery found the log ${found}, not all of ${log}`;
   if (kept >= history.acknowledged || history.acknowledged < first) return null;
 
   // Acknowledged blocks are missing but the verdict is clean. That is only right if the disk has no evidence
   // of them.
-  const told = history.blocks
+  const durableNumbers = history.blocks
     .filter((b, i) => fate[i] === 'kept' && b.number >= first)
     .map((b) => (b.voidFrom > 0 ? b.number - 1 : b.durableNumber));
-  const evidence = Math.max(marked, first - 1, history.floor?.durableNumber ?? 0, ...told);
+  const evidence = Math.max(watermark, first - 1, history.floor?.durableNumber ?? 0, ...durableNumbers);
   if (kept < evidence)
     return `recovery kept up to block ${kept}, although block ${evidence} is recorded as durable`;
   const flipped = history.blocks.some(
@@ -124,7 +124,7 @@ function objection(
 }
 
 /** @param log - The expected log after the last block that is kept. */
-function objectionToHoles(
+function checkHoles(
   history: BlockHistory,
   fate: readonly Fate[],
   verdict: Extract<Verdict, { kind: 'holes' }>,
@@ -179,15 +179,15 @@ function isProven(
  * Checks that a damaged log behaves correctly when it is reopened, repaired or overwritten. Returns the
  * problem, or null.
  */
-function objectionToSequel(
+function checkLaterWrites(
   history: BlockHistory,
   fate: readonly Fate[],
-  marked: number,
+  watermark: number,
   verdict: Exclude<OpenVerdict, { kind: 'clean' }>,
 ): string | null {
   const { floor, term, unvoided } = history;
   const floorIndex = floor?.index ?? 0;
-  const records = { blocks: strike(history, fate), markedNumber: marked, floor, term };
+  const records = { blocks: applyFates(history, fate), markedNumber: watermark, floor, term };
   const kept = verdict.voidFrom - 1;
   const isVoid = history.blocks.some(
     (b, i) => fate[i] === 'kept' && b.voidFrom > 0 && b.voidFrom <= kept && kept < b.number,
@@ -196,23 +196,23 @@ function objectionToSequel(
   const held = log.slice(0, verdict.lastIndex);
 
   const opened = new DamagedDisk(records, verdict);
-  const again = opened.judge();
+  const reopened = opened.classify();
   if (verdict.kind === 'holes') {
     if (JSON.stringify(opened.holes()) !== JSON.stringify(verdict.holes)) {
       return `after reopening, the holes are ${JSON.stringify(opened.holes())}`;
     }
     opened.repairAll(log);
-    const whole = opened.judge();
-    if (whole.kind !== 'clean') return `after repair, the verdict is ${JSON.stringify(whole)}`;
-    const terms = termsOf(whole, floorIndex);
+    const repaired = opened.classify();
+    if (repaired.kind !== 'clean') return `after repair, the verdict is ${JSON.stringify(repaired)}`;
+    const terms = termsOf(repaired, floorIndex);
     if (terms.join() !== log.slice(floorIndex).join()) return `after repair, the log is ${terms}, not ${log}`;
-  } else if (again.kind !== 'clean' || again.end.index !== Math.max(floorIndex, verdict.lastIndex)) {
-    return `after reopening, the verdict is ${JSON.stringify(again)}`;
+  } else if (reopened.kind !== 'clean' || reopened.end.index !== Math.max(floorIndex, verdict.lastIndex)) {
+    return `after reopening, the verdict is ${JSON.stringify(reopened)}`;
   }
 
-  const over = new DamagedDisk(records, verdict);
-  over.write(verdict.lastIndex + 1, [term + 1, term + 1]);
-  const written = over.judge();
+  const overwritten = new DamagedDisk(records, verdict);
+  overwritten.write(verdict.lastIndex + 1, [term + 1, term + 1]);
+  const written = overwritten.classify();
   if (written.kind !== 'clean') return `after overwriting, the verdict is ${JSON.stringify(written)}`;
   const expected = [...held.slice(floorIndex), term + 1, term + 1];
   const terms = termsOf(written, floorIndex);
@@ -236,7 +236,7 @@ describe(`recovery of every disk state that up to ${WRITES_MAX} writes with trun
   it.each(Array.from({ length: WRITES_MAX + 1 }, (_, count) => count))(
     'is correct after %i writes, whichever blocks are lost, torn or corrupt',
     (writes) => {
-      let judged = 0;
+      let checked = 0;
       const verdicts = new Map<string, number>();
       // Include `deep` steps only for short histories, to keep the number of states manageable.
       for (const steps of sequences(writes, writes > 4 ? ['reopen'] : ['reopen', 'deep'])) {
@@ -246,21 +246,21 @@ describe(`recovery of every disk state that up to ${WRITES_MAX} writes with trun
           )) {
             for (const acknowledged of [true, false]) {
               const history = writeHistory(steps, { lastCommit, acknowledged, compactAfter });
-              const marks = new Set([0, history.acknowledged, Math.max(0, history.acknowledged - 1)]);
+              const watermarks = new Set([0, history.acknowledged, Math.max(0, history.acknowledged - 1)]);
               for (const fate of fates(history.blocks.length)) {
-                for (const marked of marks) {
-                  const verdict = judge(history, fate, marked);
-                  const isTried = isDamaged(verdict) && judged % (writes > 3 ? 41 : 1) === 0;
-                  const wrong =
-                    objection(history, fate, marked, verdict) ??
-                    (isTried ? objectionToSequel(history, fate, marked, verdict) : null);
-                  if (wrong !== null) {
+                for (const watermark of watermarks) {
+                  const verdict = classify(history, fate, watermark);
+                  const isTried = isDamaged(verdict) && checked % (writes > 3 ? 41 : 1) === 0;
+                  const problem =
+                    checkVerdict(history, fate, watermark, verdict) ??
+                    (isTried ? checkLaterWrites(history, fate, watermark, verdict) : null);
+                  if (problem !== null) {
                     expect.fail(
-                      `${wrong}; steps ${steps}, last commit of ${lastCommit} ${acknowledged ? '' : 'not '}acknowledged, ` +
-                        `floor ${JSON.stringify(history.floor)}, fates ${fate}, mark ${marked}: ${JSON.stringify(verdict)}`,
+                      `${problem}; steps ${steps}, last commit of ${lastCommit} ${acknowledged ? '' : 'not '}acknowledged, ` +
+                        `floor ${JSON.stringify(history.floor)}, fates ${fate}, mark ${watermark}: ${JSON.stringify(verdict)}`,
                     );
                   }
-                  judged += 1;
+                  checked += 1;
                   verdicts.set(verdict.kind, (verdicts.get(verdict.kind) ?? 0) + 1);
                 }
               }
@@ -269,9 +269,9 @@ describe(`recovery of every disk state that up to ${WRITES_MAX} writes with trun
         }
       }
       console.log(
-        `${writes} writes: ${judged} disk states checked: ${JSON.stringify(Object.fromEntries(verdicts))}`,
+        `${writes} writes: ${checked} disk states checked: ${JSON.stringify(Object.fromEntries(verdicts))}`,
       );
-      expect(judged).toBeGreaterThan(0);
+      expect(checked).toBeGreaterThan(0);
       if (writes >= 3) expect([...verdicts.keys()].sort()).toEqual(['clean', 'holes', 'tail-lost']);
     },
     // Checking millions of disk states is slow on a busy machine.

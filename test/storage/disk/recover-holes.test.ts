@@ -182,7 +182,7 @@ const history: fc.Arbitrary<{ writes: Write[]; fates: boolean[] }> = fc
       maxLength: 12,
     }),
     fates: fc.array(
-      fc.integer({ min: 0, max: 3 }).map((draw) => draw > 0),
+      fc.integer({ min: 0, max: 3 }).map((sample) => sample > 0),
       { minLength: 12, maxLength: 12 },
     ),
   })
@@ -192,21 +192,21 @@ const history: fc.Arbitrary<{ writes: Write[]; fates: boolean[] }> = fc
       const parent = logs[of % logs.length] ?? [];
       logs.push([...parent.slice(0, keeps), ...Array.from({ length: appends + 1 }, () => i + 1)]);
     }
-    let own: number[] = [];
+    let followerLog: number[] = [];
     const writes: Write[] = [];
     for (const { leader, upTo } of moves) {
-      const theirs = logs[leader % logs.length] ?? [];
-      const agreed = agreement(own, theirs);
-      const news = theirs.slice(agreed, agreed + upTo);
-      if (news.length === 0) continue;
-      writes.push([agreed + 1, ...news]);
-      own = [...own.slice(0, agreed), ...news];
+      const leaderLog = logs[leader % logs.length] ?? [];
+      const agreed = lastMatchingIndex(followerLog, leaderLog);
+      const appended = leaderLog.slice(agreed, agreed + upTo);
+      if (appended.length === 0) continue;
+      writes.push([agreed + 1, ...appended]);
+      followerLog = [...followerLog.slice(0, agreed), ...appended];
     }
     return { writes, fates };
   });
 
 /** Returns the last index at which both logs have the same term. By Log Matching they agree up to there. */
-function agreement(a: readonly number[], b: readonly number[]): number {
+function lastMatchingIndex(a: readonly number[], b: readonly number[]): number {
   let index = Math.min(a.length, b.length);
   while (index > 0 && a[index - 1] !== b[index - 1]) index -= 1;
   return index;
@@ -237,10 +237,11 @@ describe('a log written under many leaders, with random blocks lost', () => {
         );
         expect(disk.holes()).toEqual(verdict.holes);
         disk.repairAll(log);
-        const whole = disk.judge();
-        if (whole.kind !== 'clean') throw new Error(`after repair, the verdict is ${JSON.stringify(whole)}`);
-        expect(whole.lastIndex).toBe(log.length);
-        expect(terms(whole)).toEqual(log);
+        const repaired = disk.classify();
+        if (repaired.kind !== 'clean')
+          throw new Error(`after repair, the verdict is ${JSON.stringify(repaired)}`);
+        expect(repaired.lastIndex).toBe(log.length);
+        expect(terms(repaired)).toEqual(log);
       }),
       { numRuns: 20_000 },
     );

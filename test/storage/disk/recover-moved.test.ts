@@ -55,9 +55,9 @@ class History {
   readonly logs: (readonly number[])[] = [[]];
   #term = 1;
   #next = 1;
-  #upon = 0;
+  #predecessorNumber = 0;
 
-  take(step: Step): void {
+  apply(step: Step): void {
     const end = this.log.length;
     const floorIndex = this.floor?.index ?? 0;
     if (step.kind === 'append') this.#write(end + 1, this.#terms(step.count));
@@ -65,17 +65,19 @@ class History {
       this.#term += 1;
       this.#write(Math.max(floorIndex + 1, end + 1 - step.depth), this.#terms(step.count));
     } else if (step.kind === 'void') {
-      const [before, upon] = [this.log, this.#upon];
+      const [before, predecessorNumber] = [this.log, this.#predecessorNumber];
       this.#write(end + 1, this.#terms(step.count));
-      const given = this.#next - 1;
-      [this.log, this.#upon] = [before, upon];
+      const voided = this.#next - 1;
+      [this.log, this.#predecessorNumber] = [before, predecessorNumber];
       this.#term += 1;
-      this.#write(end + 1, [], { voidFrom: given });
+      this.#write(end + 1, [], { voidFrom: voided });
     } else if (step.kind === 'floor') {
       const index = Math.max(floorIndex, end - step.keep);
       const term = this.log[index - 1]?.term ?? 0;
       const lowestNumber =
-        index < end ? Math.min(this.#upon, ...this.log.slice(index).map(({ by }) => by)) : this.#next;
+        index < end
+          ? Math.min(this.#predecessorNumber, ...this.log.slice(index).map(({ by }) => by))
+          : this.#next;
       this.floor = { index, term, lowestNumber, durableNumber: this.#next - 1 };
     } else this.#move(step);
   }
@@ -97,12 +99,12 @@ class History {
       this.#write(first, terms, { repairs: true });
       index += terms.length - 1;
     }
-    if (this.#upon <= upTo) this.#write(this.log.length + 1, [], { voidFrom: this.#next });
+    if (this.#predecessorNumber <= upTo) this.#write(this.log.length + 1, [], { voidFrom: this.#next });
     this.blocks = this.blocks.filter(({ number }) => number > upTo || ((removed >> (number % 24)) & 1) === 0);
   }
 
   /** @param below - Set to recover as if the snapshot for the compaction point were lost. */
-  judge(blocks: readonly FoundBlock[] = this.blocks, below: { index: 0; term: 0 } | null = null): Verdict {
+  classify(blocks: readonly FoundBlock[] = this.blocks, below: { index: 0; term: 0 } | null = null): Verdict {
     return recover({
       below,
       blocks,
@@ -130,7 +132,11 @@ class History {
       firstIndex,
       entryCount: terms.length,
       runs: runs.filter(({ term }, i) => runs[i - 1]?.term !== term),
-      predecessor: { number: this.#upon, index: this.log.length, term: this.log.at(-1)?.term ?? 0 },
+      predecessor: {
+        number: this.#predecessorNumber,
+        index: this.log.length,
+        term: this.log.at(-1)?.term ?? 0,
+      },
       hardStateTerm: this.#term,
       durableNumber: voidFrom > 0 ? voidFrom - 1 : number - 1,
       voidFrom,
@@ -140,7 +146,7 @@ class History {
     const rest = repairs ? this.log.slice(firstIndex - 1 + terms.length) : [];
     this.log = [...this.log.slice(0, firstIndex - 1), ...entries, ...rest];
     this.logs.push(this.log.map(({ term }) => term));
-    this.#upon = number;
+    this.#predecessorNumber = number;
     this.#next += 1;
   }
 }
@@ -156,7 +162,7 @@ function termsIn(verdict: Verdict, floorIndex: number): number[] | null {
 
 function historyOf(steps: readonly Step[]): History {
   const history = new History();
-  for (const one of steps) history.take(one);
+  for (const one of steps) history.apply(one);
   return history;
 }
 
@@ -168,7 +174,7 @@ describe('a log whose entries were moved out of old blocks', () => {
       fc.property(histories, (steps) => {
         const history = historyOf(steps);
         const floorIndex = history.floor?.index ?? 0;
-        const verdict = history.judge();
+        const verdict = history.classify();
         expect(verdict.kind).toBe('clean');
         expect(termsIn(verdict, floorIndex)).toEqual(history.log.slice(floorIndex).map(({ term }) => term));
       }),
@@ -177,14 +183,14 @@ describe('a log whose entries were moved out of old blocks', () => {
   });
 
   it('has no holes above the compaction point when its snapshot is lost', () => {
-    let judged = 0;
+    let checked = 0;
     fc.assert(
       fc.property(histories, (steps) => {
         const history = historyOf(steps);
         const { floor, log } = history;
         if (floor === null || floor.index === 0) return;
-        judged += 1;
-        const verdict = history.judge(history.blocks, { index: 0, term: 0 });
+        checked += 1;
+        const verdict = history.classify(history.blocks, { index: 0, term: 0 });
         if (verdict.kind === 'clean') return;
         if (verdict.kind !== 'holes') throw new Error(`classified as ${verdict.kind}`);
         expect(verdict.holes.at(-1)?.to).toBeLessThanOrEqual(floor.index);
@@ -192,7 +198,7 @@ describe('a log whose entries were moved out of old blocks', () => {
       }),
       { numRuns: runs(1000) },
     );
-    expect(judged).toBeGreaterThan(100);
+    expect(checked).toBeGreaterThan(100);
   });
 
   it('recovers only correct entries when one more block is lost', () => {
@@ -207,7 +213,7 @@ describe('a log whose entries were moved out of old blocks', () => {
           return isGone ? [] : [{ intact: false, number: block.number, torn: false }];
         });
         const floorIndex = history.floor?.index ?? 0;
-        const verdict = history.judge(found);
+        const verdict = history.classify(found);
         const terms = termsIn(verdict, floorIndex) ?? [];
         const expected = history.log.slice(floorIndex);
         kinds.add(verdict.kind);

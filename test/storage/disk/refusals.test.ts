@@ -10,7 +10,7 @@ import { nodeDisk } from '../../../src/doors/node-disk.ts';
 import type { Entry } from '../../../src/raft/log/entry.ts';
 import type { RecoveredLog } from '../../../src/storage/contract.ts';
 import { readIdentity, writeIdentity } from '../../../src/storage/disk/identity-file.ts';
-import { nodeStorageDoors, type StorageDoors } from '../../../src/storage/disk/storage-doors.ts';
+import { nodeStoragePlatform, type StoragePlatform } from '../../../src/storage/disk/storage-doors.ts';
 import { StorageRefused } from '../../../src/storage/errors.ts';
 import { type FileStorageOptions, fileStorage } from '../../../src/storage/index.ts';
 
@@ -37,8 +37,8 @@ async function fill(options: Omit<FileStorageOptions, 'directory'> = {}): Promis
   await instance.close();
 }
 
-async function recoveredFrom(place: string): Promise<RecoveredLog> {
-  const instance = await fileStorage({ directory: place, backend: 'level' }).open({ id: 'n1' });
+async function recoveredFrom(path: string): Promise<RecoveredLog> {
+  const instance = await fileStorage({ directory: path, backend: 'level' }).open({ id: 'n1' });
   const { recovered } = await instance.openLog('orders');
   await instance.close();
   return recovered;
@@ -202,8 +202,8 @@ describe('the level backend', () => {
       });
       return database;
     };
-    const doors = { ...nodeStorageDoors(), openDatabase };
-    const instance = await fileStorage({ directory, backend: 'level', doors }).open({ id: 'n1' });
+    const platform = { ...nodeStoragePlatform(), openDatabase };
+    const instance = await fileStorage({ directory, backend: 'level', platform }).open({ id: 'n1' });
     const { damage } = (await instance.openLog('orders')).recovered;
     expect(damage).toMatchObject({
       end: null,
@@ -249,7 +249,7 @@ describe('a segment that cannot be read', () => {
     });
 
   /** Returns a platform on which the first `times` reads of the named file fail with EIO. */
-  const failing = (name: string, times: number): StorageDoors => {
+  const failing = (name: string, times: number): StoragePlatform => {
     const disk = nodeDisk();
     let left = times;
     const open: Disk['open'] = async (path, options) => {
@@ -262,7 +262,7 @@ describe('a segment that cannot be read', () => {
       };
       return { ...boundTo(file), read };
     };
-    return { ...nodeStorageDoors(), disk: { ...disk, open } };
+    return { ...nodeStoragePlatform(), disk: { ...disk, open } };
   };
 
   const blocksIn = async (folder: string): Promise<string[]> =>
@@ -285,8 +285,8 @@ describe('a segment that cannot be read', () => {
 
   it('is retried before it counts as damaged', async () => {
     const [, second = ''] = await fillSegments();
-    const doors = failing(second, 3);
-    const instance = await fileStorage({ directory, doors }).open({ id: 'n1' });
+    const platform = failing(second, 3);
+    const instance = await fileStorage({ directory, platform }).open({ id: 'n1' });
     expect((await instance.openLog('orders')).recovered).toMatchObject({ lastIndex: 9, damage: null });
     await instance.close();
   });
@@ -294,8 +294,8 @@ describe('a segment that cannot be read', () => {
   it('leaves a hole in the middle of the log, and is quarantined when the hole is repaired', async () => {
     const segments = await fillSegments();
     const second = segments[1] ?? '';
-    const doors = failing(second, Number.POSITIVE_INFINITY);
-    const instance = await fileStorage({ directory, doors }).open({ id: 'n1' });
+    const platform = failing(second, Number.POSITIVE_INFINITY);
+    const instance = await fileStorage({ directory, platform }).open({ id: 'n1' });
     const log = await instance.openLog('orders');
     const { damage } = log.recovered;
     const [hole] = damage?.holes ?? [];
@@ -307,36 +307,36 @@ describe('a segment that cannot be read', () => {
     expect(await log.repair(entries(from, to))).toMatchObject({ lastIndex: 9, damage: null });
     await instance.close();
     expect(await readdir(join(directory, 'damaged-1', 'shard-0'))).toEqual([second]);
-    const again = await fileStorage({ directory }).open({ id: 'n1' });
-    const whole = await again.openLog('orders');
-    expect(whole.recovered).toMatchObject({ lastIndex: 9, damage: null });
-    expect(await whole.read({ from: 1, to: 9, bytesMax: 1e6 })).toEqual(entries(1, 9));
-    await again.close();
+    const reopened = await fileStorage({ directory }).open({ id: 'n1' });
+    const repaired = await reopened.openLog('orders');
+    expect(repaired.recovered).toMatchObject({ lastIndex: 9, damage: null });
+    expect(await repaired.read({ from: 1, to: 9, bytesMax: 1e6 })).toEqual(entries(1, 9));
+    await reopened.close();
   });
 
   it('but has an index fails the first read of its entries, and is a hole at the next open', async () => {
     await fillSegments();
     await (await fileStorage({ directory }).open({ id: 'n1' })).close();
     const [, second = ''] = await blocksIn('shard-0');
-    const doors = failing(second, Number.POSITIVE_INFINITY);
-    const instance = await fileStorage({ directory, doors }).open({ id: 'n1' });
+    const platform = failing(second, Number.POSITIVE_INFINITY);
+    const instance = await fileStorage({ directory, platform }).open({ id: 'n1' });
     const log = await instance.openLog('orders');
     expect(log.recovered).toMatchObject({ lastIndex: 9, damage: null });
     await expect(log.read({ from: 1, to: 9, bytesMax: 1e6 })).rejects.toThrow(/cannot be read: EIO/);
     await instance.close();
-    const again = await fileStorage({ directory, doors }).open({ id: 'n1' });
-    const { damage } = (await again.openLog('orders')).recovered;
+    const reopened = await fileStorage({ directory, platform }).open({ id: 'n1' });
+    const { damage } = (await reopened.openLog('orders')).recovered;
     expect(damage?.end).toEqual({ index: 9, term: 1 });
     expect(damage?.holes).toHaveLength(1);
-    await again.close();
+    await reopened.close();
   });
 
   it('at the end of the log is a lost tail even without a durability watermark, and is never appended to', async () => {
     const last = (await fillSegments()).at(-1) ?? '';
     await rm(join(directory, 'mark'));
     const before = await readFile(join(directory, 'shard-0', last));
-    const doors = failing(last, Number.POSITIVE_INFINITY);
-    const instance = await fileStorage({ directory, doors }).open({ id: 'n1' });
+    const platform = failing(last, Number.POSITIVE_INFINITY);
+    const instance = await fileStorage({ directory, platform }).open({ id: 'n1' });
     const log = await instance.openLog('orders');
     const { lastIndex, damage } = log.recovered;
     expect(lastIndex).toBeLessThan(9);
@@ -348,10 +348,10 @@ describe('a segment that cannot be read', () => {
     expect(await readFile(join(directory, 'damaged-1', 'shard-0', last))).toEqual(before);
     // If the segment were still in place and readable again, its block numbers would collide with the new
     // ones.
-    const again = await fileStorage({ directory }).open({ id: 'n1' });
-    const { recovered } = await again.openLog('orders');
+    const reopened = await fileStorage({ directory }).open({ id: 'n1' });
+    const { recovered } = await reopened.openLog('orders');
     expect(recovered).toMatchObject({ lastIndex: lastIndex + 1, hardState, damage: null });
-    await again.close();
+    await reopened.close();
   });
 });
 

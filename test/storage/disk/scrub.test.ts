@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { nodeStorageDoors } from '../../../src/storage/disk/storage-doors.ts';
+import { nodeStoragePlatform } from '../../../src/storage/disk/storage-doors.ts';
 import { fileStorage, type LogStorage, type StorageInstance } from '../../../src/storage/index.ts';
 import { ManualClock } from '../../node/manual-clock.ts';
 import { MemoryDisk } from './memory-disk.ts';
@@ -17,7 +17,7 @@ async function settled(): Promise<void> {
 }
 
 /** Advances the clock in steps of one second, letting the work of each step finish. */
-async function pass(clock: ManualClock, ms: number): Promise<void> {
+async function advance(clock: ManualClock, ms: number): Promise<void> {
   for (let left = ms; left > 0; left -= 1000) {
     clock.advance(Math.min(1000, left));
     await settled();
@@ -53,7 +53,7 @@ async function opened(options = {}): Promise<Opened> {
     segmentBytes: 4096,
     scrubIntervalMs: INTERVAL_MS,
     scrubBytesPerSecond: BYTES_PER_SECOND,
-    doors: { ...nodeStorageDoors(), disk, clock },
+    platform: { ...nodeStoragePlatform(), disk, clock },
     ...options,
   });
   const instance = await storage.open({ id: 'n1' });
@@ -75,17 +75,17 @@ function flip(disk: MemoryDisk, path: string, at: number): void {
 describe('a scrub', () => {
   it('reads the whole log after each interval, within its rate limit', async () => {
     const { clock, instance, read, disk } = await opened();
-    await pass(clock, INTERVAL_MS - 1);
+    await advance(clock, INTERVAL_MS - 1);
     expect(read()).toBe(0);
-    await pass(clock, 5_000);
+    await advance(clock, 5_000);
     const early = read();
     expect(early).toBeGreaterThan(2_000);
     expect(early).toBeLessThan(3 * 5 * BYTES_PER_SECOND);
     const segments = [...disk.files].filter(([path]) => path.endsWith('.blocks'));
     const all = segments.reduce((sum, [, bytes]) => sum + bytes.length, 0);
-    await pass(clock, 30_000);
+    await advance(clock, 30_000);
     expect(read()).toBe(all);
-    await pass(clock, INTERVAL_MS + 30_000);
+    await advance(clock, INTERVAL_MS + 30_000);
     expect(read()).toBe(2 * all);
     await instance.close();
   });
@@ -98,7 +98,7 @@ describe('a scrub', () => {
     async (_where, at) => {
       const { disk, clock, instance, log } = await opened();
       flip(disk, '/data/shard-0/000000000002.blocks', at);
-      await pass(clock, INTERVAL_MS + 30_000);
+      await advance(clock, INTERVAL_MS + 30_000);
       expect((await instance.failed)?.message).toMatch(
         /shard 0, group a: block \d+, entries \d+ to \d+, cannot be read/,
       );
@@ -107,12 +107,12 @@ describe('a scrub', () => {
         /cannot be read/,
       );
       await instance.close();
-      const again = await fileStorage({
+      const reopened = await fileStorage({
         directory: '/data',
-        doors: { ...nodeStorageDoors(), disk },
+        platform: { ...nodeStoragePlatform(), disk },
       }).open({ id: 'n1' });
-      expect((await again.openLog('a')).recovered.damage?.holes).toHaveLength(1);
-      await again.close();
+      expect((await reopened.openLog('a')).recovered.damage?.holes).toHaveLength(1);
+      await reopened.close();
     },
   );
 
@@ -127,7 +127,7 @@ describe('a scrub', () => {
     await log.write({ writeId: { boot: 1, sequence: 99 }, entries: [], floor });
     const last = [...disk.files.keys()].filter((path) => path.endsWith('.blocks')).at(-1) ?? '';
     flip(disk, last, (disk.files.get(last)?.length ?? 0) - 1);
-    await pass(clock, INTERVAL_MS + 5_000);
+    await advance(clock, INTERVAL_MS + 5_000);
     expect((await Promise.race([instance.failed, settled()]))?.message).toContain(
       `entries ${ENTRIES + 1} to ${ENTRIES + 3}, cannot be read`,
     );
@@ -136,29 +136,29 @@ describe('a scrub', () => {
 
   it('does not fail when compaction deletes blocks during a pass', async () => {
     const { clock, instance, log, disk } = await opened();
-    await pass(clock, INTERVAL_MS + 2_000);
+    await advance(clock, INTERVAL_MS + 2_000);
     const configuration = { id: '1.1', voters: [], outgoing: [], learners: [], retired: [] };
     const floor = { index: ENTRIES - 1, term: 1, configuration };
     await log.write({ writeId: { boot: 1, sequence: 98 }, entries: [], floor });
     await settled();
     expect([...disk.files.keys()]).not.toContain('/data/shard-0/000000000001.blocks');
-    await pass(clock, INTERVAL_MS * 2);
+    await advance(clock, INTERVAL_MS * 2);
     expect(await log.read({ from: ENTRIES, to: ENTRIES, bytesMax: 1 })).toHaveLength(1);
     await instance.close();
   });
 
   it('stops immediately when the storage is closed', async () => {
     const { clock, instance, read } = await opened();
-    await pass(clock, INTERVAL_MS + 2_000);
+    await advance(clock, INTERVAL_MS + 2_000);
     const before = read();
     await instance.close();
-    await pass(clock, INTERVAL_MS * 5);
+    await advance(clock, INTERVAL_MS * 5);
     expect(read()).toBe(before);
   });
 
   it('never runs when `scrubIntervalMs` is 0', async () => {
     const { clock, instance, read } = await opened({ scrubIntervalMs: 0 });
-    await pass(clock, INTERVAL_MS * 3);
+    await advance(clock, INTERVAL_MS * 3);
     expect(read()).toBe(0);
     await instance.close();
   });

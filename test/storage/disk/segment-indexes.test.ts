@@ -11,7 +11,7 @@ const INDEX_HEAD_BYTES = 20;
 const all = ['a1', 'a2', 'a3', 'a4', 'a5', 'a6'];
 
 /** Writes six blocks into three segments, of which the last has no index. */
-async function three(): Promise<MemoryDisk> {
+async function threeSegments(): Promise<MemoryDisk> {
   const disk = new MemoryDisk();
   const { backend } = await open(disk, SEGMENT_BYTES);
   for (let number = 1; number <= 6; number += 1) await backend.append([block('a', number, text(400))]);
@@ -19,12 +19,12 @@ async function three(): Promise<MemoryDisk> {
   return disk;
 }
 
-async function reopened(disk: MemoryDisk, isThorough = false) {
-  const { backend, scan } = await open(disk, SEGMENT_BYTES, isThorough);
+async function reopened(disk: MemoryDisk, isFullScan = false) {
+  const { backend, scan } = await open(disk, SEGMENT_BYTES, isFullScan);
   return { backend, scan, names: found(scan) };
 }
 
-const placeOf = (blocks: readonly ScannedBlock[], number: number): BlockLocation => {
+const locationOf = (blocks: readonly ScannedBlock[], number: number): BlockLocation => {
   const scanned = blocks.find((one) => one.intact && one.header.number === number);
   if (scanned?.intact !== true) throw new Error(`block ${number} was not found`);
   return scanned.location;
@@ -55,7 +55,7 @@ function flip(disk: MemoryDisk, name: string, at: number): void {
 
 describe('the index of a segment', () => {
   it('exists for every segment but the last, and lets the scan skip reading them', async () => {
-    const disk = await three();
+    const disk = await threeSegments();
     expect(await disk.list('/s')).toEqual([
       '000000000001.blocks',
       '000000000001.index',
@@ -70,7 +70,7 @@ describe('the index of a segment', () => {
   });
 
   it('is rebuilt identically if it is missing', async () => {
-    const disk = await three();
+    const disk = await threeSegments();
     const before = Buffer.from(bytesOf(disk, '000000000001.index'));
     disk.files.delete('/s/000000000001.index');
     const { backend, names } = await reopened(disk);
@@ -86,12 +86,12 @@ describe('the index of a segment', () => {
       await backend.append([block('a', number, text(400))]);
       await backend.close();
     }
-    expect(disk.files).toEqual((await three()).files);
+    expect(disk.files).toEqual((await threeSegments()).files);
   });
 
   it('is ignored and rebuilt if it is truncated anywhere or has any bit flipped', async () => {
-    const whole = await three();
-    const index = bytesOf(whole, '000000000001.index');
+    const intact = await threeSegments();
+    const index = bytesOf(intact, '000000000001.index');
     const damaged = [
       ...Array.from({ length: index.length }, (_, length) => index.subarray(0, length)),
       ...Array.from({ length: index.length }, (_, at) => {
@@ -101,7 +101,7 @@ describe('the index of a segment', () => {
       }),
     ];
     for (const bytes of damaged) {
-      const disk = new MemoryDisk(whole);
+      const disk = new MemoryDisk(intact);
       disk.files.set('/s/000000000001.index', Buffer.from(bytes));
       const { backend, names } = await reopened(disk);
       await backend.close();
@@ -111,11 +111,11 @@ describe('the index of a segment', () => {
   });
 
   it('is ignored if it belongs to another storage, or if the segment has grown since', async () => {
-    const disk = await three();
+    const disk = await threeSegments();
     const longer = Buffer.concat([bytesOf(disk, '000000000001.blocks'), block('a', 7, text(9)).bytes]);
     disk.files.set('/s/000000000001.blocks', longer);
     expect((await reopened(disk)).names).toEqual(['a1', 'a2', 'a7', 'a3', 'a4', 'a5', 'a6']);
-    const other = await three();
+    const other = await threeSegments();
     const [index, size] = [
       bytesOf(other, '000000000001.index'),
       bytesOf(other, '000000000001.blocks').length,
@@ -127,7 +127,7 @@ describe('the index of a segment', () => {
   });
 
   it('is deleted with its segment, or at the next open if the segment is lost', async () => {
-    const disk = await three();
+    const disk = await threeSegments();
     const { backend } = await reopened(disk);
     await backend.dropBelow('a', 3);
     await backend.close();
@@ -142,7 +142,7 @@ describe('the index of a segment', () => {
   });
 
   it("prevents reuse of a lost segment's number, and appends to its own segment", async () => {
-    const disk = await three();
+    const disk = await threeSegments();
     disk.files.delete('/s/000000000003.blocks');
     disk.files.delete('/s/000000000002.blocks');
     const { backend } = await reopened(disk);
@@ -156,7 +156,7 @@ describe('the index of a segment', () => {
 describe('damage in an indexed segment', () => {
   it('is missed by a normal scan, but a full scan identifies the damaged block', async () => {
     for (const at of [2, 60, 300]) {
-      const disk = await three();
+      const disk = await threeSegments();
       flip(disk, '000000000001.blocks', at);
       expect((await reopened(disk)).names, `byte ${at}`).toEqual(all);
       const { scan, names } = await reopened(disk, true);
@@ -166,10 +166,10 @@ describe('damage in an indexed segment', () => {
   });
 
   it('is detected by a normal scan, which identifies the lost blocks, if the segment was truncated', async () => {
-    const whole = await three();
-    const bytes = bytesOf(whole, '000000000001.blocks');
+    const intact = await threeSegments();
+    const bytes = bytesOf(intact, '000000000001.blocks');
     for (const length of [0, 1, bytes.length >> 1, bytes.length - 1]) {
-      const disk = new MemoryDisk(whole);
+      const disk = new MemoryDisk(intact);
       disk.files.set('/s/000000000001.blocks', Buffer.from(bytes.subarray(0, length)));
       const first = length < bytes.length >> 1 ? 'a1 changed' : 'a1';
       for (let opening = 1; opening <= 2; opening += 1) {
@@ -182,7 +182,7 @@ describe('damage in an indexed segment', () => {
   });
 
   it('is reported block by block from the index if the whole segment is unreadable', async () => {
-    const disk = await three();
+    const disk = await threeSegments();
     await disk.rename('/s/000000000001.index', '/s/000000000001.doubted');
     const { open: openFile } = disk;
     disk.open = async (path, options) => {
@@ -199,10 +199,10 @@ describe('damage in an indexed segment', () => {
   });
 
   it('is detected by every later scan once a read has flagged it', async () => {
-    const disk = await three();
+    const disk = await threeSegments();
     flip(disk, '000000000001.blocks', 300);
     const { backend, scan } = await reopened(disk);
-    await backend.doubt(placeOf(scan.blocks, 1));
+    await backend.flagDamaged(locationOf(scan.blocks, 1));
     await backend.close();
     for (let opening = 1; opening <= 2; opening += 1) {
       const next = await reopened(disk);
@@ -214,18 +214,18 @@ describe('damage in an indexed segment', () => {
   it('is still detected if it was flagged before the segment was complete and indexed', async () => {
     const disk = new MemoryDisk();
     const { backend } = await open(disk, SEGMENT_BYTES);
-    const [place] = await backend.append([block('a', 1, text(400))]);
+    const [location] = await backend.append([block('a', 1, text(400))]);
     await backend.append([block('a', 2, text(400))]);
     flip(disk, '000000000001.blocks', 300);
-    if (place === undefined) throw new Error('the append returned no location');
-    await backend.doubt(place);
+    if (location === undefined) throw new Error('the append returned no location');
+    await backend.flagDamaged(location);
     await backend.append([block('a', 3, text(400))]);
     await backend.close();
     expect((await reopened(disk)).names).toEqual(['a2', 'a1 changed', 'a3']);
   });
 
   it('does not prevent opening, even if the unreadable segment holds the last commit', async () => {
-    const disk = await three();
+    const disk = await threeSegments();
     disk.files.set('/s/000000000003.blocks', Buffer.alloc(0));
     const { open: openFile } = disk;
     disk.open = async (path, options) => {
@@ -235,29 +235,29 @@ describe('damage in an indexed segment', () => {
     };
     const { backend, scan, names } = await reopened(disk);
     expect(names).toEqual(['a1', 'a2', 'a3', 'a4']);
-    await backend.doubt(placeOf(scan.blocks, 4));
+    await backend.flagDamaged(locationOf(scan.blocks, 4));
     await backend.close();
-    const again = await reopened(disk);
-    expect(again.names).toEqual(['a1', 'a2', 'a3 changed', 'a4 changed']);
-    expect(again.scan.unreadable).toMatch(/^000000000002.blocks cannot be read/);
+    const afterFlagging = await reopened(disk);
+    expect(afterFlagging.names).toEqual(['a1', 'a2', 'a3 changed', 'a4 changed']);
+    expect(afterFlagging.scan.unreadable).toMatch(/^000000000002.blocks cannot be read/);
   });
 
   it('is no longer suspected once a scan finds the flagged segment intact', async () => {
-    const disk = await three();
+    const disk = await threeSegments();
     const { backend, scan } = await reopened(disk);
-    await backend.doubt(placeOf(scan.blocks, 1));
+    await backend.flagDamaged(locationOf(scan.blocks, 1));
     await backend.close();
-    const doubted = await disk.list('/s');
-    expect(doubted).toContain('000000000001.doubted');
+    const filesWhileSuspect = await disk.list('/s');
+    expect(filesWhileSuspect).toContain('000000000001.doubted');
     // A scan alone must not change any file.
-    const looking = new FilesBackend(disk, '/s', seed, SEGMENT_BYTES);
-    await looking.scan({ isThorough: false });
-    await looking.close();
-    expect(await disk.list('/s')).toEqual(doubted);
+    const inspector = new FilesBackend(disk, '/s', seed, SEGMENT_BYTES);
+    await inspector.scan({ isFullScan: false });
+    await inspector.close();
+    expect(await disk.list('/s')).toEqual(filesWhileSuspect);
     const next = await reopened(disk);
     await next.backend.close();
     expect(next.names).toEqual(all);
-    expect(await disk.list('/s')).toEqual(await (await three()).list('/s'));
+    expect(await disk.list('/s')).toEqual(await (await threeSegments()).list('/s'));
   });
 
   it('is detected by a normal scan if it affects a configuration entry, which opening must read', async () => {

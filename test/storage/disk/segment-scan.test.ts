@@ -20,17 +20,17 @@ function sized(number: number, length: number): Buffer {
 describe('scanning a segment through a small window', () => {
   it('gives the same result as scanning it in one piece, under random damage', async () => {
     const random = seeded(7);
-    const among = (count: number): number => random.integer(0, count);
+    const randomBelow = (count: number): number => random.integer(0, count);
     for (let round = 0; round < 40; round += 1) {
-      const lengths = Array.from({ length: 30 }, () => 200 + among(200 * KIB));
+      const lengths = Array.from({ length: 30 }, () => 200 + randomBelow(200 * KIB));
       const bytes = Buffer.concat(lengths.map((length, at) => sized(at + 1, length)));
-      for (let damage = among(4); damage > 0; damage -= 1) {
-        const at = among(bytes.length);
-        const [byte, length] = [among(256), among(3) === 0 ? among(400 * KIB) : 1];
-        bytes.fill(among(2) * byte, at, at + length);
+      for (let damage = randomBelow(4); damage > 0; damage -= 1) {
+        const at = randomBelow(bytes.length);
+        const [byte, length] = [randomBelow(256), randomBelow(3) === 0 ? randomBelow(400 * KIB) : 1];
+        bytes.fill(randomBelow(2) * byte, at, at + length);
       }
-      const left = bytes.subarray(0, bytes.length - among(2) * among(300 * KIB));
-      expect(await scan(left, 0)).toEqual(await scan(left, Number.MAX_SAFE_INTEGER));
+      const truncated = bytes.subarray(0, bytes.length - randomBelow(2) * randomBelow(300 * KIB));
+      expect(await scan(truncated, 0)).toEqual(await scan(truncated, Number.MAX_SAFE_INTEGER));
     }
   });
 
@@ -48,15 +48,15 @@ describe('preallocated zeros at the end of a segment', () => {
   const first = sized(1, 700);
   const last = sized(2, 900);
   const ahead = Buffer.alloc(3000);
-  const whole = Buffer.concat([first, last, ahead]);
+  const complete = Buffer.concat([first, last, ahead]);
   const verdictOn = async (bytes: Buffer): Promise<string[]> => {
     const { blocks, strays } = await scan(bytes, 0);
-    const unwhole = blocks.flatMap((one) => (one.intact ? [] : one.torn ? 'torn' : 'damaged'));
-    return [...unwhole, ...strays.map(({ stray }) => stray)];
+    const broken = blocks.flatMap((one) => (one.intact ? [] : one.torn ? 'torn' : 'damaged'));
+    return [...broken, ...strays.map(({ stray }) => stray)];
   };
 
   it('are ignored by the scan, so the segment ends cleanly at its last block', async () => {
-    expect(await scan(whole, 0)).toMatchObject({
+    expect(await scan(complete, 0)).toMatchObject({
       strays: [],
       endsClean: true,
       end: first.length + last.length,
@@ -66,7 +66,7 @@ describe('preallocated zeros at the end of a segment', () => {
 
   it('do not change how damage in the last block is classified', async () => {
     for (let at = first.length; at < first.length + last.length; at += 1) {
-      const bytes = Buffer.from(whole);
+      const bytes = Buffer.from(complete);
       bytes.writeUInt8(bytes.readUInt8(at) ^ 0x40, at);
       const alone = bytes.subarray(0, first.length + last.length);
       expect(await verdictOn(bytes), `byte ${at}`).toEqual(await verdictOn(alone));
@@ -76,10 +76,10 @@ describe('preallocated zeros at the end of a segment', () => {
   it('make an interrupted write look torn, whichever of its sectors were written', async () => {
     const [from, to] = [Math.floor(first.length / SECTOR), Math.ceil((first.length + last.length) / SECTOR)];
     for (let kept = 0; kept < 2 ** (to - from) - 1; kept += 1) {
-      const bytes = Buffer.concat([first, Buffer.alloc(whole.length - first.length)]);
+      const bytes = Buffer.concat([first, Buffer.alloc(complete.length - first.length)]);
       for (let sector = from; sector < to; sector += 1) {
         if ((kept >> (sector - from)) & 1)
-          whole.copy(bytes, sector * SECTOR, sector * SECTOR, (sector + 1) * SECTOR);
+          complete.copy(bytes, sector * SECTOR, sector * SECTOR, (sector + 1) * SECTOR);
       }
       const { blocks } = await scan(bytes, 0);
       expect(blocks[0], `sectors ${kept.toString(2)}`).toMatchObject({ intact: true, offset: 0 });

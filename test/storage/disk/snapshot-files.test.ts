@@ -24,8 +24,8 @@ const snapshotsOn = (disk: Disk, directory = '/data/snapshots-a'): SnapshotFiles
 const at = (index: number) => ({ index, term: 1, configuration });
 const stateAt = (index: number): string => `the state as of ${index}: ${'.'.repeat(100)}`;
 const chunksAt = (index: number): Uint8Array[] => {
-  const whole = Buffer.from(stateAt(index));
-  return [whole.subarray(0, 10), whole.subarray(10)];
+  const state = Buffer.from(stateAt(index));
+  return [state.subarray(0, 10), state.subarray(10)];
 };
 
 /** Returns the index of the latest snapshot, or 0 if there is none, after checking its content. */
@@ -57,16 +57,16 @@ describe('a snapshot on disk', () => {
     const disk = await written();
     const length = disk.files.get(pathOf(disk, 2))?.length ?? 0;
     const contentAt = length - stateAt(2).length;
-    const places = Array.from({ length }, (_, place) => place).filter(
-      (place) => place < 400 || place >= contentAt || place % 4096 === 0,
+    const offsets = Array.from({ length }, (_, offset) => offset).filter(
+      (offset) => offset < 400 || offset >= contentAt || offset % 4096 === 0,
     );
     const found: Record<number, number> = { 1: 0, 2: 0 };
-    for (const place of places) {
+    for (const offset of offsets) {
       const copy = new MemoryDisk(disk);
       const bytes = copy.files.get(pathOf(disk, 2)) ?? Buffer.alloc(0);
-      bytes.writeUInt8(bytes.readUInt8(place) ^ (1 << (place % 8)), place);
+      bytes.writeUInt8(bytes.readUInt8(offset) ^ (1 << (offset % 8)), offset);
       const latest = await latestOn(snapshotsOn(copy));
-      if (place < 12 || place >= contentAt) expect(latest, `byte ${place}`).toBe(1);
+      if (offset < 12 || offset >= contentAt) expect(latest, `byte ${offset}`).toBe(1);
       found[latest] = (found[latest] ?? 0) + 1;
     }
     // Flips in the record and the content reject snapshot 2. Flips in the padding between them are harmless.
@@ -139,8 +139,8 @@ describe('a snapshot on disk', () => {
     // Snapshot 1 was retained as the oldest at or above the compaction point.
     expect(await latestOn(snapshots)).toBe(1);
     // A new snapshot with the same index replaces the damaged one.
-    const again = await snapshots.write(at(3), [content]);
-    expect((await snapshots.read(again, { offset: 140_000, length: 5 })).length).toBe(5);
+    const rewritten = await snapshots.write(at(3), [content]);
+    expect((await snapshots.read(rewritten, { offset: 140_000, length: 5 })).length).toBe(5);
   });
 
   it('fails reads with StorageFailed if it shrinks, and with SnapshotMismatch if it disappears', async () => {
@@ -184,12 +184,12 @@ describe('a snapshot on disk', () => {
     const meta = await snapshots.write(at(1), chunksAt(1));
     await snapshots.write(at(3), chunksAt(3));
     const remove = disk.remove.bind(disk);
-    let goOn = (): void => {};
+    let resume = (): void => {};
     const begun = new Promise<void>((resolve) => {
       disk.remove = async (path) => {
         resolve();
         await new Promise<void>((open) => {
-          goOn = open;
+          resume = open;
         });
         await remove(path);
       };
@@ -201,7 +201,7 @@ describe('a snapshot on disk', () => {
     const refused = expect(holding).rejects.toThrow(SnapshotMismatch);
     // Give `hold` enough time to find the file, which still exists.
     for (let turn = 0; turn < 100; turn += 1) await Promise.resolve();
-    goOn();
+    resume();
     await dropping;
     await refused;
   });
@@ -283,14 +283,14 @@ describe('a crash while snapshots are being written', () => {
       const disk = new SimulatedDisk(device);
       let told = 0;
       let next = 1;
-      for (let life = 0; life < 4; life += 1) {
-        const process = new SimulatedProcess(simulation, `life ${life}`);
-        const door = disk.door(process);
+      for (let processNumber = 0; processNumber < 4; processNumber += 1) {
+        const process = new SimulatedProcess(simulation, `life ${processNumber}`);
+        const processDisk = disk.door(process);
         let error: unknown;
-        const live = async (): Promise<void> => {
-          await door.makeDirectory('/data');
-          await door.syncDirectory('/');
-          const snapshots = snapshotsOn(door);
+        const runProcess = async (): Promise<void> => {
+          await processDisk.makeDirectory('/data');
+          await processDisk.syncDirectory('/');
+          const snapshots = snapshotsOn(processDisk);
           const latest = await latestOn(snapshots);
           if (latest < told)
             throw new Error(`run ${run}: found snapshot ${latest}, but ${told} was acknowledged`);
@@ -305,7 +305,7 @@ describe('a crash while snapshots are being written', () => {
             if (random.chance(500)) await snapshots.dropBelow(index);
           }
         };
-        live().catch((thrown: unknown) => {
+        runProcess().catch((thrown: unknown) => {
           error = thrown;
         });
         const stopAtUs = simulation.nowUs + random.integer(0, 15_000);

@@ -15,9 +15,9 @@ class CountingDisk {
   writes = 0;
   syncs = 0;
   unsynced = 0;
-  mostUnsynced = 0;
+  maxUnsynced = 0;
 
-  door(): Disk {
+  asDisk(): Disk {
     const names = this.#names;
     return {
       open: async (path, options) => this.#file(path, await names.open(path, options)),
@@ -40,7 +40,7 @@ class CountingDisk {
     const write = async (offset: number, data: Uint8Array): Promise<void> => {
       this.writes += 1;
       this.unsynced += data.length;
-      this.mostUnsynced = Math.max(this.mostUnsynced, this.unsynced);
+      this.maxUnsynced = Math.max(this.maxUnsynced, this.unsynced);
       this.#sizes.set(path, Math.max(size(), offset + data.length));
       if (offset < HEAD_BYTES) await head.write(offset, data);
       else if (!Buffer.alloc(data.length).equals(data)) throw new Error('the content must be all zeros');
@@ -69,33 +69,33 @@ class CountingDisk {
 describe('a snapshot of many chunks', () => {
   it('is written, verified and read in bounded pieces, with periodic syncs', async () => {
     const disk = new CountingDisk();
-    const door = disk.door();
+    const asDisk = disk.asDisk();
     const directory = '/data/snapshots-a';
-    const open = (): SnapshotFiles => new SnapshotFiles(door, { directory, seed: 7, failure: () => null });
+    const open = (): SnapshotFiles => new SnapshotFiles(asDisk, { directory, seed: 7, failure: () => null });
     const chunk = Buffer.alloc(256 * 1024);
     const chunks = (96 * MIB) / chunk.length;
-    let asked = 0;
-    let mostHeld = 0;
+    let chunksPulled = 0;
+    let maxBuffered = 0;
     function* content(): Generator<Uint8Array> {
-      for (; asked < chunks; asked += 1) {
-        mostHeld = Math.max(mostHeld, asked - disk.writes + 1);
+      for (; chunksPulled < chunks; chunksPulled += 1) {
+        maxBuffered = Math.max(maxBuffered, chunksPulled - disk.writes + 1);
         yield chunk;
       }
     }
     const meta = await open().write({ index: 5, term: 1, configuration }, content());
-    expect([asked, meta.size]).toEqual([chunks, 96 * MIB]);
+    expect([chunksPulled, meta.size]).toEqual([chunks, 96 * MIB]);
     // Only the chunk just pulled is in memory; all earlier ones have been written.
-    expect(mostHeld).toBe(1);
+    expect(maxBuffered).toBe(1);
     expect(disk.longestRead).toBeLessThanOrEqual(MIB);
     // One sync of gigabytes would delay the log's syncs.
-    expect(disk.mostUnsynced).toBeLessThanOrEqual(33 * MIB);
+    expect(disk.maxUnsynced).toBeLessThanOrEqual(33 * MIB);
     expect(disk.syncs).toBe(4);
 
-    const again = open();
-    expect(await again.latest()).toEqual(meta);
+    const reopened = open();
+    expect(await reopened.latest()).toEqual(meta);
     expect(disk.longestRead).toBeLessThanOrEqual(MIB);
-    expect(await again.read(meta, { offset: meta.size - 10, length: MIB })).toHaveLength(10);
-    expect(await again.read(meta, { offset: MIB, length: MIB })).toHaveLength(MIB);
+    expect(await reopened.read(meta, { offset: meta.size - 10, length: MIB })).toHaveLength(10);
+    expect(await reopened.read(meta, { offset: MIB, length: MIB })).toHaveLength(MIB);
     expect(disk.longestRead).toBeLessThanOrEqual(MIB);
   });
 });

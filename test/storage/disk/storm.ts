@@ -55,7 +55,7 @@ export async function storm(options: StormOptions): Promise<Map<string, number>>
       codec: options.codec,
       shards: options.shards,
       segmentBytes: sizes.segmentBytes,
-      doors: {
+      platform: {
         clock: clock.door(process),
         random: random.stream(`storage ${round}`),
         disk: { ...disk.door(process), zerosAheadBytes: sizes.zerosAheadBytes },
@@ -75,7 +75,7 @@ export async function storm(options: StormOptions): Promise<Map<string, number>>
         throw error;
       }
     };
-    const life = new Life(random.stream(`life ${round}`), clock.door(process), models, count);
+    const processRun = new ProcessRun(random.stream(`life ${round}`), clock.door(process), models, count);
     if (random.chance(400)) {
       const kind = random.chance(500) ? 'sync' : 'write';
       const [fault, atUs] = [kind, random.integer(0, 30_000)] as const;
@@ -83,7 +83,7 @@ export async function storm(options: StormOptions): Promise<Map<string, number>>
     }
     const end: { error?: unknown } = {};
     let ended = false;
-    life.run(open).then(
+    processRun.run(open).then(
       () => {
         ended = true;
       },
@@ -108,7 +108,7 @@ export async function storm(options: StormOptions): Promise<Map<string, number>>
  * One simulated process. It opens the storage, checks the logs and writes to them, up to three times, which
  * includes reopening after a disk error.
  */
-class Life {
+class ProcessRun {
   readonly #random: SimulatedRandom;
   readonly #clock: Clock;
   readonly #models: readonly LogModel[];

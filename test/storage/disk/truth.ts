@@ -6,7 +6,7 @@ import type { LogFloor, LogHole, LogStorage, WriteRequest } from '../../../src/s
 export type Change = Partial<Omit<WriteRequest, 'writeId'>>;
 
 /** A reference model of one log, which keeps the full list of entries after each write. */
-export class Truth {
+export class ExpectedLog {
   readonly group: string;
   /** The entries after each write, including those below the compaction point. */
   readonly #states: (readonly Entry[])[] = [[]];
@@ -60,12 +60,12 @@ export class Truth {
 
   /** Fills every hole backwards, `pieceLength` entries at a time, until nothing is missing. */
   async repair(log: LogStorage, pieceLength: number): Promise<void> {
-    let left: { readonly damage: LogStorage['recovered']['damage'] } = log.recovered;
-    while (left.damage !== null) {
-      const piece = this.pieceOf(left.damage.holes, pieceLength);
+    let remaining: { readonly damage: LogStorage['recovered']['damage'] } = log.recovered;
+    while (remaining.damage !== null) {
+      const piece = this.pieceOf(remaining.damage.holes, pieceLength);
       const now = await log.repair(piece);
       if (now === null) throw new Error('the hole is gone');
-      left = now;
+      remaining = now;
     }
   }
 

@@ -1,7 +1,12 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { chooseSurvivor } from '../../../src/storage/offline/choose-survivor.ts';
-import { agreementOf, compareLogs, type HeldLog, termHeldAt } from '../../../src/storage/offline/held-log.ts';
+import {
+  compareLogs,
+  type HeldLog,
+  lastMatchingIndex,
+  termAtIndex,
+} from '../../../src/storage/offline/held-log.ts';
 import { type OldReplica, playOldCluster, stepOf } from './old-cluster.ts';
 
 /**
@@ -78,7 +83,7 @@ describe('chooseSurvivor', () => {
 /** A naive version of `lastMatchingIndex` that compares entry by entry, without term runs. */
 function naiveAgreement(log: HeldLog, other: HeldLog): number {
   for (let index = Math.min(log.lastIndex, other.lastIndex); index > 0; index -= 1) {
-    const [a, b] = [termHeldAt(log, index), termHeldAt(other, index)];
+    const [a, b] = [termAtIndex(log, index), termAtIndex(other, index)];
     if (index <= log.snapshot.index) return log.snapshot.index;
     if (a !== null && a === b) return index;
   }
@@ -94,8 +99,13 @@ describe('chooseSurvivor on simulated cluster histories', () => {
     })
     .map(({ size, steps, survivors }) => {
       const cluster = playOldCluster(size, steps);
-      const left = [...new Set(survivors.map((one) => one % size))];
-      return { size, cluster, left, logs: left.map((one) => logOf(cluster.replicas[one])) };
+      const survivorIds = [...new Set(survivors.map((one) => one % size))];
+      return {
+        size,
+        cluster,
+        left: survivorIds,
+        logs: survivorIds.map((one) => logOf(cluster.replicas[one])),
+      };
     });
   const logOf = (replica: OldReplica | undefined): HeldLog =>
     held(replica?.log ?? [], replica?.snapshotIndex, replica?.floorIndex);
@@ -126,28 +136,28 @@ describe('chooseSurvivor on simulated cluster histories', () => {
   });
 
   it('keeps everything that a snapshot proves committed, and reports the committed entries of survivors that it drops', () => {
-    const seen = { partings: 0, quorums: 0, lostCommitted: 0 };
+    const seen = { divergences: 0, quorums: 0, lostCommitted: 0 };
     fc.assert(
-      fc.property(histories, ({ size, cluster, left, logs }) => {
+      fc.property(histories, ({ size, cluster, left: survivorIds, logs }) => {
         const { chosen, leftOut } = chooseSurvivor(logs);
         const best = logs[chosen] ?? held([]);
-        const full = cluster.replicas[left[chosen] ?? 0]?.log ?? [];
+        const full = cluster.replicas[survivorIds[chosen] ?? 0]?.log ?? [];
         for (const [position, log] of logs.entries()) {
-          expect(agreementOf(best, log)).toBe(naiveAgreement(best, log));
+          expect(lastMatchingIndex(best, log)).toBe(naiveAgreement(best, log));
           const { index, term } = log.snapshot;
           if (index > 0) expect(full[index - 1]).toBe(term);
           // Every committed entry of this survivor is either kept or reported as left out.
           const from = leftOut.find(({ by }) => by === position)?.from ?? Number.POSITIVE_INFINITY;
-          const own = cluster.replicas[left[position] ?? 0]?.log ?? [];
-          for (const [committed, ofTerm] of cluster.committed) {
-            if (own[committed - 1] !== ofTerm || committed >= from) continue;
-            expect(full[committed - 1]).toBe(ofTerm);
+          const survivorLog = cluster.replicas[survivorIds[position] ?? 0]?.log ?? [];
+          for (const [committed, committedTerm] of cluster.committed) {
+            if (survivorLog[committed - 1] !== committedTerm || committed >= from) continue;
+            expect(full[committed - 1]).toBe(committedTerm);
           }
         }
-        if (leftOut.length > 0) seen.partings += 1;
+        if (leftOut.length > 0) seen.divergences += 1;
         const lost = [...cluster.committed].filter(([index, term]) => full[index - 1] !== term);
         if (lost.length > 0) seen.lostCommitted += 1;
-        if (2 * left.length <= size) return;
+        if (2 * survivorIds.length <= size) return;
         // The survivors are a majority, so the chosen log would win an election and must hold every committed
         // entry.
         seen.quorums += 1;
@@ -156,7 +166,7 @@ describe('chooseSurvivor on simulated cluster histories', () => {
       { seed: 4, numRuns: 3_000 },
     );
     // Make sure that the random histories covered each of these situations.
-    expect(seen.partings).toBeGreaterThan(50);
+    expect(seen.divergences).toBeGreaterThan(50);
     expect(seen.quorums).toBeGreaterThan(500);
     expect(seen.lostCommitted).toBeGreaterThan(50);
   });

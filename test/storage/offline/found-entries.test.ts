@@ -4,7 +4,7 @@ import { fileStorage, type LogStorage } from '../../../src/storage/index.ts';
 import { entriesIn } from '../../../src/storage/offline/found-entries.ts';
 import { withStoppedDirectory } from '../../../src/storage/offline/stopped-directory.ts';
 import { MemoryDisk } from '../disk/memory-disk.ts';
-import { doorsOn } from './replicas.ts';
+import { platformOn } from './replicas.ts';
 
 const directory = '/data/n1';
 const textOf = (index: number): string => `entry ${index} of the log.`;
@@ -44,7 +44,7 @@ async function repaired(pieces: readonly (readonly [from: number, to: number])[]
 }
 
 async function withLog(disk: MemoryDisk, body: (log: LogStorage) => Promise<void>): Promise<void> {
-  const instance = await fileStorage({ directory, doors: doorsOn(disk) }).open({ id: 'n1' });
+  const instance = await fileStorage({ directory, platform: platformOn(disk) }).open({ id: 'n1' });
   await body(await instance.openLog('orders'));
   await instance.close();
 }
@@ -68,21 +68,21 @@ async function found(
   disk: MemoryDisk,
   from: number,
   to: number,
-): Promise<{ verdict: string; told: string[] }> {
-  const options = { doors: doorsOn(disk), scratch: '/scratch' };
+): Promise<{ verdict: string; ranges: string[] }> {
+  const options = { platform: platformOn(disk), scratch: '/scratch' };
   return withStoppedDirectory(directory, options, async (stopped) => {
     if (stopped.identity === null) throw new Error(stopped.damage);
-    const told: { from: number; to: number; what: string }[] = [];
+    const ranges: { from: number; to: number; what: string }[] = [];
     for await (const one of entriesIn(stopped, 'orders', { from, to })) {
       const range = one.kind === 'missing' ? one.range : { from: one.entry.index, to: one.entry.index };
       const what = one.kind === 'missing' ? `: ${one.why}` : ` in ${one.block}`;
       if (one.kind === 'entry') expect(one.entry).toEqual(commands(range.from, range.to)[0]);
-      const last = told.at(-1);
+      const last = ranges.at(-1);
       if (last?.what === what && last.to === range.from - 1) last.to = range.to;
-      else told.push({ ...range, what });
+      else ranges.push({ ...range, what });
     }
-    const { verdict } = await stopped.judge('orders');
-    return { verdict: verdict.kind, told: told.map((one) => `${one.from}-${one.to}${one.what}`) };
+    const { verdict } = await stopped.classify('orders');
+    return { verdict: verdict.kind, ranges: ranges.map((one) => `${one.from}-${one.to}${one.what}`) };
   });
 }
 
@@ -91,11 +91,11 @@ describe('listing the entries of a repaired log offline', () => {
     const disk = await repaired([[11, 20]]);
     expect(await found(disk, 1, 35)).toEqual({
       verdict: 'clean',
-      told: ['1-10 in 1', '11-20 in 5', '21-30 in 3', '31-35: the log ends at 30'],
+      ranges: ['1-10 in 1', '11-20 in 5', '21-30 in 3', '31-35: the log ends at 30'],
     });
-    expect((await found(disk, 5, 12)).told).toEqual(['5-10 in 1', '11-12 in 5']);
-    expect((await found(disk, 15, 25)).told).toEqual(['15-20 in 5', '21-25 in 3']);
-    expect((await found(disk, 22, 23)).told).toEqual(['22-23 in 3']);
+    expect((await found(disk, 5, 12)).ranges).toEqual(['5-10 in 1', '11-12 in 5']);
+    expect((await found(disk, 15, 25)).ranges).toEqual(['15-20 in 5', '21-25 in 3']);
+    expect((await found(disk, 22, 23)).ranges).toEqual(['22-23 in 3']);
   });
 
   it('yields all of them after a repair in several pieces, last piece first', async () => {
@@ -103,8 +103,8 @@ describe('listing the entries of a repaired log offline', () => {
       [18, 20],
       [11, 17],
     ]);
-    const told = ['1-10 in 1', '11-17 in 6', '18-20 in 5', '21-30 in 3'];
-    expect(await found(disk, 1, 30)).toEqual({ verdict: 'clean', told });
+    const ranges = ['1-10 in 1', '11-17 in 6', '18-20 in 5', '21-30 in 3'];
+    expect(await found(disk, 1, 30)).toEqual({ verdict: 'clean', told: ranges });
   });
 
   it('yields those in intact blocks if the log is damaged again', async () => {
@@ -112,7 +112,7 @@ describe('listing the entries of a repaired log offline', () => {
     damage(disk, textOf(5));
     expect(await found(disk, 1, 30)).toEqual({
       verdict: 'holes',
-      told: ['1-10: no intact block contains them', '11-20 in 5', '21-30 in 3'],
+      ranges: ['1-10: no intact block contains them', '11-20 in 5', '21-30 in 3'],
     });
   });
 });

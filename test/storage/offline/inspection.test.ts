@@ -8,7 +8,7 @@ import type { Disk } from '../../../src/doors/disk.ts';
 import { nodeDisk } from '../../../src/doors/node-disk.ts';
 import { parseHeader, writeHeader } from '../../../src/storage/disk/block-header.ts';
 import { readIdentity } from '../../../src/storage/disk/identity-file.ts';
-import { nodeStorageDoors } from '../../../src/storage/disk/storage-doors.ts';
+import { nodeStoragePlatform } from '../../../src/storage/disk/storage-doors.ts';
 import { inspectDirectory } from '../../../src/storage/offline/inspection.ts';
 import { readOnlyDisk } from '../../../src/storage/offline/read-only-disk.ts';
 import type { Progress, ReadingOptions } from '../../../src/storage/offline/stopped-directory.ts';
@@ -26,24 +26,24 @@ afterEach(async () => {
 });
 
 const inspect = (options: Partial<ReadingOptions> = {}) =>
-  inspectDirectory(directory, { doors: nodeStorageDoors(), scratch, decode: true, ...options });
+  inspectDirectory(directory, { platform: nodeStoragePlatform(), scratch, decode: true, ...options });
 
 describe('inspecting a stopped directory', () => {
   it.each(['files', 'level'] as const)(
     'reports progress, and leaves no temporary copy (%s)',
     async (backend) => {
       await writeReplicaContent(directory, { backend });
-      const told: Progress[] = [];
-      const { findings, groups } = await inspect({ onProgress: (progress) => told.push(progress) });
+      const reports: Progress[] = [];
+      const { findings, groups } = await inspect({ onProgress: (progress) => reports.push(progress) });
       expect(findings).toEqual([]);
       expect(groups.map(({ verdict }) => verdict)).toEqual(['clean', 'clean', 'clean']);
-      expect(told).toContainEqual({ doing: 'reading shards', done: 1, all: 2 });
-      expect(told).toContainEqual({
+      expect(reports).toContainEqual({ doing: 'reading shards', done: 1, all: 2 });
+      expect(reports).toContainEqual({
         doing: 'decoding blocks of group orders',
         done: 0,
         all: groups[0]?.blocks.count,
       });
-      expect(told.every(({ done, all }) => done < all)).toBe(true);
+      expect(reports.every(({ done, all }) => done < all)).toBe(true);
       expect(existsSync(scratch)).toBe(false);
     },
   );
@@ -57,11 +57,11 @@ describe('inspecting a stopped directory', () => {
         'checking snapshots of group orders',
         'decoding blocks of group users',
       ]) {
-        const end = new AbortController();
+        const controller = new AbortController();
         const onProgress = (progress: Progress): void => {
-          if (progress.doing === doing) end.abort(new Error('enough'));
+          if (progress.doing === doing) controller.abort(new Error('enough'));
         };
-        await expect(inspect({ signal: end.signal, onProgress })).rejects.toThrow('enough');
+        await expect(inspect({ signal: controller.signal, onProgress })).rejects.toThrow('enough');
         expect(existsSync(scratch)).toBe(false);
       }
       // The directory's lock has been released.
@@ -72,7 +72,7 @@ describe('inspecting a stopped directory', () => {
   it('is refused with advice if there is no space for the copy of a LevelDB', async () => {
     await writeReplicaContent(directory, { backend: 'level' });
     const disk = fullAt(nodeDisk(), scratch);
-    await expect(inspect({ doors: { ...nodeStorageDoors(), disk } })).rejects.toMatchObject({
+    await expect(inspect({ platform: { ...nodeStoragePlatform(), disk } })).rejects.toMatchObject({
       name: 'InspectionRefused',
       reason: 'no-room',
       message: expect.stringMatching(
@@ -90,9 +90,9 @@ describe('inspecting a stopped directory', () => {
     const bytes = await readFile(path);
     const parsed = parseHeader(bytes, seed);
     if (!parsed.valid) throw new Error(parsed.reason);
-    const end = parsed.length + parsed.header.bodyLength;
-    bytes.fill(7, parsed.length, end);
-    const bodyChecksum = crc32(bytes.subarray(parsed.length, end));
+    const controller = parsed.length + parsed.header.bodyLength;
+    bytes.fill(7, parsed.length, controller);
+    const bodyChecksum = crc32(bytes.subarray(parsed.length, controller));
     writeHeader(bytes, { ...parsed.header, bodyChecksum }, seed);
     await writeFile(path, bytes);
     const { findings, groups } = await inspect();
@@ -109,7 +109,8 @@ describe('inspecting a stopped directory', () => {
       },
     ]);
     expect(
-      (await inspectDirectory(directory, { doors: nodeStorageDoors(), scratch, decode: false })).findings,
+      (await inspectDirectory(directory, { platform: nodeStoragePlatform(), scratch, decode: false }))
+        .findings,
     ).toEqual([]);
   });
 });
@@ -132,9 +133,9 @@ describe('a read-only disk', () => {
       await expect(change()).rejects.toThrow('cannot be modified: the disk is read-only');
     await file.sync();
     await file.close();
-    const made = await disk.open(join(folder, 'g'), { create: true });
-    expect([await made.size(), await made.read(0, 5)]).toEqual([0, new Uint8Array(0)]);
-    await made.close();
+    const created = await disk.open(join(folder, 'g'), { create: true });
+    expect([await created.size(), await created.read(0, 5)]).toEqual([0, new Uint8Array(0)]);
+    await created.close();
     await expect(disk.open(join(folder, 'g'))).rejects.toMatchObject({ code: 'ENOENT' });
     expect(await readdir(folder)).toEqual(['f']);
     expect(await readFile(join(folder, 'f'), 'utf8')).toBe('kept');

@@ -28,10 +28,13 @@ export type Step =
   | { readonly kind: 'replicate'; readonly to: readonly number[]; readonly entries: number }
   | { readonly kind: 'snapshot'; readonly who: number; readonly keep: number };
 
-const some = fc.uniqueArray(fc.nat(4), { maxLength: 5 });
+const replicaSubset = fc.uniqueArray(fc.nat(4), { maxLength: 5 });
 
 export const stepOf: fc.Arbitrary<Step> = fc.oneof(
-  { weight: 3, arbitrary: fc.record({ kind: fc.constant('elect' as const), who: fc.nat(4), heard: some }) },
+  {
+    weight: 3,
+    arbitrary: fc.record({ kind: fc.constant('elect' as const), who: fc.nat(4), heard: replicaSubset }),
+  },
   {
     weight: 3,
     arbitrary: fc.record({ kind: fc.constant('append' as const), count: fc.integer({ min: 1, max: 3 }) }),
@@ -40,7 +43,7 @@ export const stepOf: fc.Arbitrary<Step> = fc.oneof(
     weight: 6,
     arbitrary: fc.record({
       kind: fc.constant('replicate' as const),
-      to: some,
+      to: replicaSubset,
       entries: fc.integer({ min: 1, max: 4 }),
     }),
   },

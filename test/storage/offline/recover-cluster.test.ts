@@ -12,15 +12,15 @@ import {
   recoverCluster,
 } from '../../../src/storage/index.ts';
 import { inspectDirectory } from '../../../src/storage/offline/inspection.ts';
-import { Machine, stoppedEverywhere } from '../disk/machine.ts';
+import { crashAtEveryEvent, Machine } from '../disk/machine.ts';
 import { MemoryDisk } from '../disk/memory-disk.ts';
 import {
   CLUSTER,
   command,
   configurationEntry,
-  doorsOn,
   logOf,
   openReplica,
+  platformOn,
   type ReplicaContent,
   writeReplica,
 } from './replicas.ts';
@@ -31,7 +31,7 @@ const members = ['m1', 'm2'].map((id) => ({ id, address: `${id}:7001` }));
 async function diskWith(replicas: Readonly<Record<string, ReplicaContent>>): Promise<MemoryDisk> {
   const disk = new MemoryDisk();
   for (const [name, content] of Object.entries(replicas))
-    await writeReplica(doorsOn(disk), `/old/${name}`, content);
+    await writeReplica(platformOn(disk), `/old/${name}`, content);
   return disk;
 }
 
@@ -39,7 +39,7 @@ type Options = Partial<Omit<RecoverOptions, 'survivors'>>;
 
 function recover(disk: MemoryDisk, names: readonly string[], options: Options = {}): Promise<Recovery> {
   const survivors = names.map((name) => `/old/${name}`);
-  return recoverCluster({ survivors, out: '/new', members, doors: doorsOn(disk), ...options });
+  return recoverCluster({ survivors, out: '/new', members, platform: platformOn(disk), ...options });
 }
 
 /** Runs a recovery to get its report, then runs it again with the confirmation phrase. */
@@ -61,14 +61,14 @@ const oldFilesOf = (disk: MemoryDisk): Map<string, Buffer> =>
 const leftOn = async (disk: MemoryDisk): Promise<string[]> =>
   (await disk.list('/')).filter((name) => name !== 'old');
 
-const three: Readonly<Record<string, ReplicaContent>> = {
+const twoOfThree: Readonly<Record<string, ReplicaContent>> = {
   n1: { id: 'n1', entries: logOf([1, 1, 2]), term: 5 },
   n2: { id: 'n2', entries: logOf([1, 1, 2, 2, 3]), term: 3 },
 };
 
 describe('recovering a cluster from survivors', () => {
   it('changes nothing until confirmed, and reports what each survivor holds and which is chosen', async () => {
-    const disk = await diskWith(three);
+    const disk = await diskWith(twoOfThree);
     const before = oldFilesOf(disk);
     const { account, cluster } = await recover(disk, ['n1', 'n2']);
     expect(cluster).toBeNull();
@@ -94,7 +94,7 @@ describe('recovering a cluster from survivors', () => {
   });
 
   it('is not confirmed by the phrase of a report for other survivors or members', async () => {
-    const disk = await diskWith(three);
+    const disk = await diskWith(twoOfThree);
     const { phrase } = (await recover(disk, ['n1', 'n2'])).account;
     const others: [readonly string[], Options][] = [
       [['n2'], {}],
@@ -127,7 +127,7 @@ describe('recovering a cluster from survivors', () => {
     expect(clusterId).not.toBe(CLUSTER);
     expect(configuration).toMatchObject({ id: '1.1', outgoing: [], learners: [], retired: [] });
     for (const { id, incarnation } of cluster.members) {
-      const found = await openReplica(doorsOn(disk), `/new/${id}`, { id });
+      const found = await openReplica(platformOn(disk), `/new/${id}`, { id });
       expect(found.identity).toEqual({ id, incarnation, boot: 2, clusterId });
       expect(found.entries).toEqual([
         { kind: 'configuration', index: 1, term: 1, clusterId, configuration },
@@ -154,7 +154,7 @@ describe('recovering a cluster from survivors', () => {
     const { account, cluster } = await confirmed(disk, ['n1']);
     expect(account.last).toEqual({ index: 6, term: 3 });
     expect(cluster?.configuration.id).toBe('3.2');
-    const { recovered, ...found } = await openReplica(doorsOn(disk), '/new/m2', { id: 'm2' });
+    const { recovered, ...found } = await openReplica(platformOn(disk), '/new/m2', { id: 'm2' });
     expect(found.content).toBe('the state at 3');
     expect(found.snapshot?.configuration).toEqual(cluster?.configuration);
     expect(recovered.floor).toEqual({ index: 3, term: 2, configuration: cluster?.configuration });
@@ -171,14 +171,14 @@ describe('recovering a cluster from survivors', () => {
     const { account, cluster } = await confirmed(disk, ['n1']);
     expect(account.last).toEqual({ index, term });
     expect(cluster?.last).toEqual({ index, term });
-    const found = await openReplica(doorsOn(disk), '/new/m1', { id: 'm1' });
+    const found = await openReplica(platformOn(disk), '/new/m1', { id: 'm1' });
     expect(found).toMatchObject({ entries: [], content: 'the state' });
     expect(found.recovered).toMatchObject({ lastIndex: index, hardState: { term: term + 1 } });
   });
 
   it('reports the diverging entries that are left out, and the damage of a corrupt survivor', async () => {
     const disk = await diskWith({
-      ...three,
+      ...twoOfThree,
       n3: { id: 'n3', entries: logOf([1, 1, 2, 2, 2, 2]) },
       n4: { id: 'n4', entries: logOf([1, 1, 2, 2, 3, 3]) },
     });
@@ -197,7 +197,7 @@ describe('recovering a cluster from survivors', () => {
 
   it('detects corruption inside an indexed segment, and chooses another survivor', async () => {
     const rotten = { id: 'n3', entries: logOf([1, 1, 2, 2, 3, 3, 3, 3]), segmentBytes: 512 };
-    const disk = await diskWith({ ...three, n3: rotten });
+    const disk = await diskWith({ ...twoOfThree, n3: rotten });
     expect(disk.files.has('/old/n3/shard-0/000000000002.index')).toBe(true);
     const bytes = disk.files.get('/old/n3/shard-0/000000000002.blocks');
     bytes?.writeUInt8(bytes.readUInt8(bytes.length - 1) ^ 1, bytes.length - 1);
@@ -211,7 +211,7 @@ describe('recovering a cluster from survivors', () => {
   });
 
   it('treats a survivor with an unreadable file as damaged', async () => {
-    const disk = await diskWith({ ...three, n3: { id: 'n3', entries: logOf([1, 1, 2, 2, 3, 3]) } });
+    const disk = await diskWith({ ...twoOfThree, n3: { id: 'n3', entries: logOf([1, 1, 2, 2, 3, 3]) } });
     const { open } = disk;
     disk.open = async (path, options) => {
       const file = await open.call(disk, path, options);
@@ -229,7 +229,7 @@ describe('recovering a cluster from survivors', () => {
   });
 
   it('skips a directory whose quarantine is unfinished, and says what to do', async () => {
-    const disk = await diskWith({ ...three, n3: { id: 'n3', entries: logOf([1, 1, 2, 2, 3, 3]) } });
+    const disk = await diskWith({ ...twoOfThree, n3: { id: 'n3', entries: logOf([1, 1, 2, 2, 3, 3]) } });
     const found = await readIdentity(disk, '/old/n3');
     if (found.kind !== 'found') throw new Error('no identity');
     const putAside = { folder: 'damaged-1', why: 'both files were lost', isMoved: false };
@@ -241,7 +241,7 @@ describe('recovering a cluster from survivors', () => {
     );
     expect(account.chosen.directory).toBe('/old/n2');
     expect(cluster?.last).toEqual({ index: 5, term: 3 });
-    const options = { doors: doorsOn(disk), scratch: '/scratch', decode: true };
+    const options = { platform: platformOn(disk), scratch: '/scratch', decode: true };
     expect((await inspectDirectory('/old/n3', options)).findings).toEqual([
       {
         kind: 'note',
@@ -251,16 +251,19 @@ describe('recovering a cluster from survivors', () => {
   });
 
   it('can use the log of a quarantined directory, although its term and vote are lost', async () => {
-    const disk = await diskWith({ ...three, n2: { id: 'n2', entries: logOf([1, 1, 2, 2, 3]), term: 8 } });
-    const doors = doorsOn(disk);
+    const disk = await diskWith({
+      ...twoOfThree,
+      n2: { id: 'n2', entries: logOf([1, 1, 2, 2, 3]), term: 8 },
+    });
+    const platform = platformOn(disk);
     for (const name of ['hard-state-1', 'hard-state-2']) await disk.remove(`/old/n2/${name}`);
-    const instance = await fileStorage({ directory: '/old/n2', doors }).open({ id: 'n2', putAside: true });
+    const instance = await fileStorage({ directory: '/old/n2', platform }).open({ id: 'n2', putAside: true });
     await instance.close();
     const before = oldFilesOf(disk);
     const { account, cluster } = await confirmed(disk, ['n1', 'n2/damaged-1']);
     expect(oldFilesOf(disk)).toEqual(before);
-    const [whole, lost] = account.survivors;
-    expect(whole?.damage).toBeNull();
+    const [intact, lost] = account.survivors;
+    expect(intact?.damage).toBeNull();
     expect(lost?.damage).toMatch(/^\/old\/n2\/damaged-1: shard 0, group default: term and vote are lost/);
     expect(lost?.held).toMatchObject({ hardState: { term: 8, votedFor: null }, log: { lastIndex: 5 } });
     expect(account).toMatchObject({
@@ -268,17 +271,17 @@ describe('recovering a cluster from survivors', () => {
       last: { index: 5, term: 3 },
     });
     expect(cluster?.last).toEqual({ index: 5, term: 3 });
-    const { recovered, entries } = await openReplica(doors, '/new/m1', { id: 'm1' });
+    const { recovered, entries } = await openReplica(platform, '/new/m1', { id: 'm1' });
     expect(recovered.hardState.term).toBeGreaterThan(8);
     expect(entries).toHaveLength(5);
   });
 
   it('reports whether the survivors still form a quorum', async () => {
     const disk = new MemoryDisk();
-    const doors = doorsOn(disk);
+    const platform = platformOn(disk);
     const incarnations: Record<string, string> = {};
     for (const id of ['n1', 'n2']) {
-      const { incarnation } = await fileStorage({ directory: `/old/${id}`, doors })
+      const { incarnation } = await fileStorage({ directory: `/old/${id}`, platform })
         .open({ id })
         .then(async (instance) => {
           await instance.close();
@@ -291,8 +294,9 @@ describe('recovering a cluster from survivors', () => {
     const voters = entry.configuration.voters.map((voter) => {
       return { ...voter, incarnation: incarnations[voter.id] ?? voter.incarnation };
     });
-    const founded = { ...entry, configuration: { ...entry.configuration, voters } };
-    for (const id of ['n1', 'n2']) await writeReplica(doors, `/old/${id}`, { id, entries: [founded] });
+    const bootstrapEntry = { ...entry, configuration: { ...entry.configuration, voters } };
+    for (const id of ['n1', 'n2'])
+      await writeReplica(platform, `/old/${id}`, { id, entries: [bootstrapEntry] });
     const both = (await recover(disk, ['n1', 'n2'])).account;
     expect(both).toMatchObject({ isQuorum: true, voters: { all: 3, surviving: 2 } });
     const one = (await recover(disk, ['n1'])).account;
@@ -306,18 +310,18 @@ describe('recovering a cluster from survivors', () => {
   it('preserves the backend and shard count, and leaves real survivor directories unchanged', async () => {
     const folder = await mkdtemp(join(tmpdir(), 'kontiki-recover-'));
     onTestFinished(() => rm(folder, { recursive: true, force: true }));
-    const doors = doorsOn(nodeDisk());
+    const platform = platformOn(nodeDisk());
     const old = join(folder, 'old');
     const settings = { backend: 'level', shards: 3, group: 'orders' } as const;
-    await writeReplica(doors, old, { id: 'n1', entries: logOf([1, 1, 2]), ...settings });
-    const options = { survivors: [old], out: join(folder, 'new'), members, doors };
+    await writeReplica(platform, old, { id: 'n1', entries: logOf([1, 1, 2]), ...settings });
+    const options = { survivors: [old], out: join(folder, 'new'), members, platform };
     const { account } = await recoverCluster(options);
     const { cluster } = await recoverCluster({ ...options, confirm: account.phrase });
     expect(cluster).toMatchObject({ group: 'orders', last: { index: 3, term: 2 } });
-    const found = await openReplica(doors, join(options.out, 'm2'), { id: 'm2', ...settings });
+    const found = await openReplica(platform, join(options.out, 'm2'), { id: 'm2', ...settings });
     expect(found.entries.slice(1)).toEqual([command(2, 1), command(3, 2)]);
     // The survivor had been opened only once before, when it was written.
-    expect((await openReplica(doors, old, { id: 'n1', ...settings })).identity.boot).toBe(2);
+    expect((await openReplica(platform, old, { id: 'n1', ...settings })).identity.boot).toBe(2);
   });
 });
 
@@ -367,7 +371,9 @@ describe('a recovery is refused, and creates nothing,', () => {
 
   it('if a directory holds several groups and none is chosen', async () => {
     const disk = await diskWith({ n1: { id: 'n1', entries: logOf([1]) } });
-    const instance = await fileStorage({ directory: '/old/n1', doors: doorsOn(disk) }).open({ id: 'n1' });
+    const instance = await fileStorage({ directory: '/old/n1', platform: platformOn(disk) }).open({
+      id: 'n1',
+    });
     const log = await instance.openLog('orders');
     const writeId = { boot: 2, sequence: 1 };
     await log.write({ writeId, hardState: { term: 1, votedFor: null }, entries: [] });
@@ -378,8 +384,10 @@ describe('a recovery is refused, and creates nothing,', () => {
   });
 
   it('if a survivor is running, listed twice, or a copy of another', async () => {
-    const disk = await diskWith(three);
-    const running = await fileStorage({ directory: '/old/n2', doors: doorsOn(disk) }).open({ id: 'n2' });
+    const disk = await diskWith(twoOfThree);
+    const running = await fileStorage({ directory: '/old/n2', platform: platformOn(disk) }).open({
+      id: 'n2',
+    });
     const refused = recover(disk, ['n1', 'n2']);
     await expect(refused).rejects.toMatchObject({ reason: 'in-use' });
     await expect(refused).rejects.toThrow('/old/n2 is in use');
@@ -392,11 +400,13 @@ describe('a recovery is refused, and creates nothing,', () => {
     const copied = recover(disk, ['n2', 'copy']);
     await expect(copied).rejects.toThrow('/old/n2 and /old/copy are copies of the same replica, n2');
     // All locks were released, so a replica can start again.
-    await (await fileStorage({ directory: '/old/n1', doors: doorsOn(disk) }).open({ id: 'n1' })).close();
+    await (
+      await fileStorage({ directory: '/old/n1', platform: platformOn(disk) }).open({ id: 'n1' })
+    ).close();
   });
 
   it("if a survivor does not exist or is not a replica's directory", async () => {
-    const disk = await diskWith(three);
+    const disk = await diskWith(twoOfThree);
     await disk.makeDirectory('/old/other');
     disk.files.set('/old/file', Buffer.from('x'));
     for (const name of ['none', 'other']) {
@@ -432,7 +442,7 @@ describe('a recovery is refused, and creates nothing,', () => {
   it.each(['/old/n1/new', '/old/n1/log/../new/', '/old/./n1//segments/new', '/old/n1'])(
     'if the output folder lies inside a survivor: %s',
     async (out) => {
-      const disk = await diskWith(three);
+      const disk = await diskWith(twoOfThree);
       const before = oldFilesOf(disk);
       const refused = recover(disk, ['n2', 'n1'], { out });
       await expect(refused).rejects.toMatchObject({ reason: 'wrong-options' });
@@ -442,7 +452,7 @@ describe('a recovery is refused, and creates nothing,', () => {
   );
 
   it('if the member list is invalid or the output folder is not empty', async () => {
-    const disk = await diskWith(three);
+    const disk = await diskWith(twoOfThree);
     const twice = [...members, { id: 'm1', address: 'm3:7001' }];
     await expect(recover(disk, ['n1'], { members: twice })).rejects.toThrow('m1 is listed twice');
     await expect(recover(disk, ['n1'], { out: '/old/n2' })).rejects.toMatchObject({
@@ -454,7 +464,7 @@ describe('a recovery is refused, and creates nothing,', () => {
 
 describe('an interrupted recovery', () => {
   it('leaves only the unchanged survivors when any one disk operation fails', async () => {
-    const healthy = await diskWith(three);
+    const healthy = await diskWith(twoOfThree);
     const { phrase: confirm } = (await recover(healthy, ['n1', 'n2'])).account;
     const from = healthy.changes;
     const before = new MemoryDisk(healthy);
@@ -477,45 +487,47 @@ describe('an interrupted recovery', () => {
         expect(await disk.list('/new')).toEqual(['m1', 'm2']);
       }
       // No lock is left, so the survivor can be opened again.
-      await (await fileStorage({ directory: '/old/n1', doors: doorsOn(disk) }).open({ id: 'n1' })).close();
+      await (
+        await fileStorage({ directory: '/old/n1', platform: platformOn(disk) }).open({ id: 'n1' })
+      ).close();
     }
     expect(failed).toBeGreaterThan(100);
   });
 
   it('leaves the survivors unchanged, and all member directories or none, after a crash', async () => {
     const seen = new Map<string, number>();
-    await stoppedEverywhere(async (events) => {
+    await crashAtEveryEvent(async (events) => {
       const machine = new Machine({ seed: 1000 + events, backend: 'files' });
       const power = events % 3 > 0;
       let confirm = '';
-      const options = (doors: RecoverOptions['doors'] & object): RecoverOptions => {
-        return { survivors: ['/old/n1'], out: '/new', members, doors };
+      const options = (platform: RecoverOptions['platform'] & object): RecoverOptions => {
+        return { survivors: ['/old/n1'], out: '/new', members, platform };
       };
-      await machine.live(
-        async (_storage, disk, doors) => {
-          await writeReplica(doors, '/old/n1', { id: 'n1', entries: logOf([1, 1, 2]) });
+      await machine.runProcess(
+        async (_storage, disk, platform) => {
+          await writeReplica(platform, '/old/n1', { id: 'n1', entries: logOf([1, 1, 2]) });
           await disk.syncDirectory('/');
-          confirm = (await recoverCluster(options(doors))).account.phrase;
+          confirm = (await recoverCluster(options(platform))).account.phrase;
         },
         { power },
       );
-      const ended = await machine.live(
-        async (_storage, _disk, doors) => {
-          await recoverCluster({ ...options(doors), confirm });
+      const ended = await machine.runProcess(
+        async (_storage, _disk, platform) => {
+          await recoverCluster({ ...options(platform), confirm });
         },
         { events, power },
       );
-      await machine.live(
-        async (_storage, disk, doors) => {
+      await machine.runProcess(
+        async (_storage, disk, platform) => {
           const left = (await disk.list('/')).filter((name) => name !== 'old');
           seen.set(left.join(), (seen.get(left.join()) ?? 0) + 1);
           if (ended && !left.includes('new'))
             throw new Error('the recovery succeeded, but its output is missing');
           for (const { id } of left.includes('new') ? members : []) {
-            const { entries } = await openReplica(doors, `/new/${id}`, { id });
+            const { entries } = await openReplica(platform, `/new/${id}`, { id });
             if (entries.length !== 3) throw new Error(`${id} holds ${entries.length} entries`);
           }
-          const survivor = await openReplica(doors, '/old/n1', { id: 'n1' });
+          const survivor = await openReplica(platform, '/old/n1', { id: 'n1' });
           if (survivor.entries.length !== 3) throw new Error('the survivor lost entries');
           if (survivor.identity.boot !== 2)
             throw new Error(`the survivor was opened: boot ${survivor.identity.boot}`);
@@ -529,16 +541,20 @@ describe('an interrupted recovery', () => {
   });
 
   it('leaves no output and no lock when its signal is aborted', async () => {
-    const disk = await diskWith(three);
+    const disk = await diskWith(twoOfThree);
     const { phrase: confirm } = (await recover(disk, ['n1', 'n2'])).account;
-    const end = new AbortController();
+    const controller = new AbortController();
     const write = disk.makeDirectory.bind(disk);
     disk.makeDirectory = async (directory) => {
-      if (directory.includes('result/m2')) end.abort(new Error('enough'));
+      if (directory.includes('result/m2')) controller.abort(new Error('enough'));
       return write(directory);
     };
-    await expect(recover(disk, ['n1', 'n2'], { confirm, signal: end.signal })).rejects.toThrow('enough');
+    await expect(recover(disk, ['n1', 'n2'], { confirm, signal: controller.signal })).rejects.toThrow(
+      'enough',
+    );
     expect(await leftOn(disk)).toEqual([]);
-    await (await fileStorage({ directory: '/old/n2', doors: doorsOn(disk) }).open({ id: 'n2' })).close();
+    await (
+      await fileStorage({ directory: '/old/n2', platform: platformOn(disk) }).open({ id: 'n2' })
+    ).close();
   });
 });

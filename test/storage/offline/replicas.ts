@@ -12,7 +12,7 @@ import {
   encodeBackupTrailer,
 } from '../../../src/storage/backup-format.ts';
 import { SEGMENT_BYTES } from '../../../src/storage/disk/file-storage.ts';
-import type { StorageDoors } from '../../../src/storage/disk/storage-doors.ts';
+import type { StoragePlatform } from '../../../src/storage/disk/storage-doors.ts';
 import {
   fileStorage,
   type RecoveredLog,
@@ -22,7 +22,7 @@ import {
 
 export const CLUSTER = '00000000000000aa';
 
-export const doorsOn = (disk: Disk): StorageDoors => ({
+export const platformOn = (disk: Disk): StoragePlatform => ({
   disk,
   clock: nodeClock(),
   random: nodeRandom(),
@@ -89,13 +89,13 @@ export interface ReplicaContent {
 
 /** Writes a directory like the one that a stopped replica of the old cluster leaves. */
 export async function writeReplica(
-  doors: StorageDoors,
+  platform: StoragePlatform,
   directory: string,
   content: ReplicaContent,
 ): Promise<StorageIdentity> {
   const { id, entries, clusterId = CLUSTER, group = 'default', snapshot } = content;
   const { backend = 'files', shards = 1, segmentBytes = SEGMENT_BYTES } = content;
-  const instance = await fileStorage({ directory, backend, shards, segmentBytes, doors }).open({ id });
+  const instance = await fileStorage({ directory, backend, shards, segmentBytes, platform }).open({ id });
   if (clusterId !== null) await instance.adoptCluster(clusterId);
   const log = await instance.openLog(group);
   let sequence = 0;
@@ -108,8 +108,8 @@ export async function writeReplica(
   await write({ hardState: { term, votedFor }, entries: [] });
   for (const entry of entries) await write({ entries: [entry] });
   if (snapshot !== undefined) {
-    const { index, term: ofTerm } = snapshot;
-    const at = { index, term: ofTerm, configuration: oldConfiguration('1.1') };
+    const { index, term: snapshotTerm } = snapshot;
+    const at = { index, term: snapshotTerm, configuration: oldConfiguration('1.1') };
     await instance.snapshots(group).write(at, [Buffer.from(snapshot.content)]);
     if (snapshot.floor) await write({ entries: [], floor: at });
   }
@@ -127,7 +127,7 @@ export interface FoundReplica {
 }
 
 export async function openReplica(
-  doors: StorageDoors,
+  platform: StoragePlatform,
   directory: string,
   as: {
     readonly id: string;
@@ -137,7 +137,7 @@ export async function openReplica(
   },
 ): Promise<FoundReplica> {
   const { id, backend = 'files', shards = 1, group = 'default' } = as;
-  const instance = await fileStorage({ directory, backend, shards, doors }).open({ id });
+  const instance = await fileStorage({ directory, backend, shards, platform }).open({ id });
   try {
     const log = await instance.openLog(group);
     const { recovered } = log;

@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { crc32 } from '../../../src/doors/checksum.ts';
 import { RecoveryRefused } from '../../../src/storage/errors.ts';
 import { type RestoreOptions, restoreBackup } from '../../../src/storage/index.ts';
-import { Machine, stoppedEverywhere } from '../disk/machine.ts';
+import { crashAtEveryEvent, Machine } from '../disk/machine.ts';
 import { MemoryDisk } from '../disk/memory-disk.ts';
-import { backupOf, CLUSTER, doorsOn, openReplica } from './replicas.ts';
+import { backupOf, CLUSTER, openReplica, platformOn } from './replicas.ts';
 
 const members = ['m1', 'm2', 'm3'].map((id) => ({ id, address: `${id}:7001` }));
 const STATE = `the state${'.'.repeat(200)}`;
@@ -17,7 +17,13 @@ async function diskWith(backup: Buffer): Promise<MemoryDisk> {
 }
 
 const restore = (disk: MemoryDisk, options: Partial<RestoreOptions> = {}) =>
-  restoreBackup({ backup: '/data/backup', out: '/data/new', members, doors: doorsOn(disk), ...options });
+  restoreBackup({
+    backup: '/data/backup',
+    out: '/data/new',
+    members,
+    platform: platformOn(disk),
+    ...options,
+  });
 
 /** Lists the names in `/data` other than the backup file. */
 const leftOn = async (disk: MemoryDisk): Promise<string[]> =>
@@ -39,7 +45,7 @@ describe('a cluster restored from a backup', () => {
     expect(configuration.voters.map(({ id, address }) => ({ id, address }))).toEqual(members);
     expect(new Set(configuration.voters.map(({ incarnation }) => incarnation)).size).toBe(3);
     for (const { id, incarnation } of configuration.voters) {
-      const found = await openReplica(doorsOn(disk), `/data/new/${id}`, { id });
+      const found = await openReplica(platformOn(disk), `/data/new/${id}`, { id });
       expect(found.identity).toEqual({ id, incarnation, boot: 2, clusterId: cluster.clusterId });
       expect(found.content).toBe(STATE);
       expect(found.snapshot).toMatchObject({ index: 42, term: 7, configuration });
@@ -60,7 +66,7 @@ describe('a cluster restored from a backup', () => {
     const cluster = await restore(disk, { shards: 3 });
     expect(cluster.group).toBe('orders');
     const as = { id: 'm2', shards: 3, group: 'orders' };
-    expect((await openReplica(doorsOn(disk), '/data/new/m2', as)).content).toBe('');
+    expect((await openReplica(platformOn(disk), '/data/new/m2', as)).content).toBe('');
   });
 
   it('gets a different cluster id and different incarnations each time', async () => {
@@ -214,7 +220,7 @@ describe('an interrupted restore', () => {
         );
         if (ended === 'made') {
           // The restore succeeded, because only the cleanup of temporary files failed.
-          expect((await openReplica(doorsOn(disk), '/data/new/m3', { id: 'm3' })).content).toBe(STATE);
+          expect((await openReplica(platformOn(disk), '/data/new/m3', { id: 'm3' })).content).toBe(STATE);
           expect(await disk.list('/data/new')).toEqual(['m1', 'm2', 'm3']);
           continue;
         }
@@ -233,19 +239,19 @@ describe('an interrupted restore', () => {
     let ended = 0;
     for (let change = 1; change < healthy.changes; change += 5) {
       const disk = await diskWith(backupOf(STATE));
-      const end = new AbortController();
+      const controller = new AbortController();
       const open = disk.open.bind(disk);
       disk.open = async (path, options) => {
-        if (disk.changes >= change) end.abort(new Error('enough'));
+        if (disk.changes >= change) controller.abort(new Error('enough'));
         return open(path, options);
       };
-      const restoring = restore(disk, { signal: end.signal }).then(
+      const restoring = restore(disk, { signal: controller.signal }).then(
         () => 'made',
         (error: unknown) => (error as Error).message,
       );
-      expect(await restoring).toBe(end.signal.aborted ? 'enough' : 'made');
-      expect(await leftOn(disk)).toEqual(end.signal.aborted ? [] : ['new']);
-      if (end.signal.aborted) ended += 1;
+      expect(await restoring).toBe(controller.signal.aborted ? 'enough' : 'made');
+      expect(await leftOn(disk)).toEqual(controller.signal.aborted ? [] : ['new']);
+      if (controller.signal.aborted) ended += 1;
     }
     expect(ended).toBeGreaterThan(15);
   });
@@ -253,10 +259,10 @@ describe('an interrupted restore', () => {
   it('leaves either all member directories or only a `.partial` folder after a crash', async () => {
     const seen = new Map<string, number>();
     const two = members.slice(0, 2);
-    const stops = await stoppedEverywhere(async (events) => {
+    const stops = await crashAtEveryEvent(async (events) => {
       const machine = new Machine({ seed: 1000 + events, backend: 'files' });
       const power = events % 3 > 0;
-      await machine.live(
+      await machine.runProcess(
         async (_storage, disk) => {
           await disk.makeDirectory('/data');
           const file = await disk.open('/data/backup', { create: true });
@@ -266,14 +272,14 @@ describe('an interrupted restore', () => {
         },
         { power },
       );
-      const ended = await machine.live(
-        async (_storage, _disk, doors) => {
-          await restoreBackup({ backup: '/data/backup', out: '/data/new', members: two, doors });
+      const ended = await machine.runProcess(
+        async (_storage, _disk, platform) => {
+          await restoreBackup({ backup: '/data/backup', out: '/data/new', members: two, platform });
         },
         { events, power },
       );
-      await machine.live(
-        async (_storage, disk, doors) => {
+      await machine.runProcess(
+        async (_storage, disk, platform) => {
           const left = (await disk.list('/data')).filter((name) => name !== 'backup');
           seen.set(left.join(), (seen.get(left.join()) ?? 0) + 1);
           if (!left.includes('new')) {
@@ -282,7 +288,7 @@ describe('an interrupted restore', () => {
           }
           const clusters = new Set<string | null>();
           for (const { id } of two) {
-            const found = await openReplica(doors, `/data/new/${id}`, { id });
+            const found = await openReplica(platform, `/data/new/${id}`, { id });
             if (found.content !== STATE) throw new Error(`${id} holds ${found.content}`);
             const { floor, hardState } = found.recovered;
             if (floor.index !== 42 || hardState.term !== 8) throw new Error(`${id} begins at ${floor.index}`);

@@ -26,14 +26,14 @@ export interface ScanOptions {
    * If true, the scan reads every byte. Otherwise a backend may trust the indexes that it wrote earlier, and
    * damage to a block is only detected when that block is read.
    */
-  readonly isThorough: boolean;
+  readonly isFullScan: boolean;
 }
 
 /**
  * A file that cannot be deleted yet because some group still needs blocks in it. Its blocks can only be
  * deleted together.
  */
-export interface HeldFile {
+export interface PinnedFile {
   readonly bytes: number;
   /** For each group that may still need the file, the group's highest block number in it. */
   readonly highest: ReadonlyMap<GroupId, number>;
@@ -57,7 +57,7 @@ export interface Backend {
    * Appends the blocks, and resolves with their locations, in the same order, once they are durable.
    * `whileSyncing` is called after the disk I/O has started, so work done in it overlaps with the wait.
    */
-  append(blocks: readonly SealedBlock[], meanwhile?: () => void): Promise<BlockLocation[]>;
+  append(blocks: readonly SealedBlock[], whileSyncing?: () => void): Promise<BlockLocation[]>;
   /** Reads the current bytes of one block, without verifying them. */
   read(location: BlockLocation): Promise<Buffer>;
   /**
@@ -69,17 +69,17 @@ export interface Backend {
    * Records that a block was found damaged, so that the next scan reads the actual data instead of trusting
    * an index.
    */
-  doubt(location: BlockLocation): Promise<void>;
+  flagDamaged(location: BlockLocation): Promise<void>;
   /** Deletes the group's blocks with numbers below `number`, immediately or later. */
   dropBelow(group: GroupId, number: number): Promise<void>;
   /** Returns the files that some of their groups no longer need but that others keep alive, oldest first. */
-  heldFiles(): readonly HeldFile[];
+  pinnedFiles(): readonly PinnedFile[];
   /**
    * Quarantines the data that the scan could not read by moving it to `folder`, which must not exist yet. If
    * there is such data, this must be called before any append. The move is durable once the source and target
    * directories are synced. This method syncs all of them except the parent of `folder`.
    */
-  putAside(folder: string): Promise<void>;
+  quarantine(folder: string): Promise<void>;
   close(): Promise<void>;
   /**
    * Deletes every block, damaged or not. Call it instead of `scan`. The deletion is durable when it resolves.

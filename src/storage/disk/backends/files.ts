@@ -1,17 +1,17 @@
 import { bufferOf } from '../../../doors/buffer-of.ts';
 import type { Disk, DiskFile } from '../../../doors/disk.ts';
-import { isForWantOfSpace } from '../../../doors/free-space.ts';
+import { isOutOfSpaceError } from '../../../doors/free-space.ts';
 import type { GroupId } from '../../../raft/identity.ts';
 import { bodyIsIntact, type SealedBlock } from '../block.ts';
 import { StrayBytes } from '../stray-bytes.ts';
-import type { Backend, BlockLocation, HeldFile, Scan, ScannedBlock, ScanOptions } from './backend.ts';
-import { HeaderRow } from './header-row.ts';
-import { nearPlaces } from './near-places.ts';
+import type { Backend, BlockLocation, PinnedFile, Scan, ScannedBlock, ScanOptions } from './backend.ts';
+import { HeaderBuffer } from './header-row.ts';
+import { nearbyExtents } from './near-places.ts';
 import { SegmentBytes } from './segment-bytes.ts';
 import { asIndexed, asLost, checkIndexed, type IndexedBlock } from './segment-index.ts';
 import { numberIn, SEGMENT_NAME, SegmentIndexes } from './segment-indexes.ts';
 import { type SegmentScan, scanSegment } from './segment-scan.ts';
-import { persistently } from './unreadable.ts';
+import { retryOnIoError } from './unreadable.ts';
 
 interface Segment {
   readonly name: string;
@@ -28,7 +28,7 @@ interface Segment {
    * The headers of all blocks, collected for the segment's future index. null if the index already exists or
    * the segment contains damaged bytes.
    */
-  headers: HeaderRow | null;
+  headers: HeaderBuffer | null;
   /**
    * True if the scan found an index for the segment. It was then fully synced, and is never written again.
    */
@@ -75,7 +75,7 @@ export class FilesBackend implements Backend {
   /** The names of the segment files that could not be read. They are never written to. */
   readonly #unreadable: string[] = [];
   /** The names of the segments whose index was flagged as suspect, but which the scan found intact. */
-  readonly #wholeAgain: string[] = [];
+  readonly #reverified: string[] = [];
   readonly #lowest = new Map<GroupId, number>();
   /** The pending `close` calls of deleted segment files. */
   readonly #closing = new Set<Promise<void>>();
@@ -102,28 +102,28 @@ export class FilesBackend implements Backend {
     const names = await this.#disk.list(this.#directory);
     const blocks: ScannedBlock[] = [];
     const stray = new StrayBytes();
-    const why: string[] = [];
+    const reasons: string[] = [];
     for (const name of names.filter((one) => SEGMENT_NAME.test(one))) {
-      const read = await persistently(() => this.#openSegment(name, options));
+      const read = await retryOnIoError(() => this.#openSegment(name, options));
       if ('error' in read) {
         this.#unreadable.push(name);
-        why.push(`${name} cannot be read, so its blocks are missing: ${read.error.message}`);
+        reasons.push(`${name} cannot be read, so its blocks are missing: ${read.error.message}`);
         const index = await this.#indexes.find(name, 0);
-        if (index === null) stray.pass('damaged');
+        if (index === null) stray.addStray('damaged');
         else blocks.push(...index.blocks.map(({ header }) => asLost(header)));
         this.#needsSegment = true;
         continue;
       }
       const { segment, found } = read.value;
       this.#segments.push(segment);
-      this.#take(segment, found, blocks);
-      passThrough(found, stray);
+      this.#recordScan(segment, found, blocks);
+      recordStrays(found, stray);
       // An indexed segment once had a successor, even if that is now lost, so it must never be appended to.
       this.#needsSegment = !found.endsClean || segment.headers === null;
     }
     // Index files count too, so that the number of a lost segment is not reused.
     this.#lastName = names.reduce((last, name) => Math.max(last, numberIn(name)), 0);
-    return { blocks, stray, unreadable: why.length === 0 ? null : why.join('; ') };
+    return { blocks, stray, unreadable: reasons.length === 0 ? null : reasons.join('; ') };
   }
 
   /**
@@ -140,35 +140,35 @@ export class FilesBackend implements Backend {
     }
     await this.#disk.syncDirectory(this.#directory);
     this.#indexes.removeOrphans();
-    for (const name of this.#wholeAgain) this.#indexes.trustAgain(name);
-    for (const segment of this.#segments.slice(0, -1)) await this.#index(segment);
+    for (const name of this.#reverified) this.#indexes.clearSuspect(name);
+    for (const segment of this.#segments.slice(0, -1)) await this.#finishSegment(segment);
   }
 
   /** Moves the unreadable segment files to `folder`. Readable segments stay in place. */
-  async putAside(folder: string): Promise<void> {
+  async quarantine(folder: string): Promise<void> {
     await this.#disk.makeDirectory(folder);
     for (const name of this.#unreadable) await this.#disk.rename(this.#path(name), `${folder}/${name}`);
     await this.#disk.syncDirectory(folder);
     await this.#disk.syncDirectory(this.#directory);
   }
 
-  async append(blocks: readonly SealedBlock[], meanwhile?: () => void): Promise<BlockLocation[]> {
-    const segment = this.#growing() ?? (await this.#beginSegment());
-    const bytes = joined(blocks);
+  async append(blocks: readonly SealedBlock[], whileSyncing?: () => void): Promise<BlockLocation[]> {
+    const segment = this.#activeSegment() ?? (await this.#beginSegment());
+    const bytes = concatBlocks(blocks);
     // The file length left by an earlier process may not be durable, so its preallocated zeros are not
     // reused.
-    if (segment.hasOldZeros) await cutZeros(segment);
+    if (segment.hasOldZeros) await truncateZeros(segment);
     await this.#write(segment, bytes);
     const syncing = segment.file.sync();
     // The blocks can be recorded before the sync completes, because nothing is appended after a failed sync.
-    const locations = noteAppended(segment, blocks);
-    meanwhile?.();
+    const locations = recordAppended(segment, blocks);
+    whileSyncing?.();
     await syncing;
     return locations;
   }
 
   async read(location: BlockLocation): Promise<Buffer> {
-    const { segment, offset, length } = location.backendLocation as Place;
+    const { segment, offset, length } = location.backendLocation as BlockExtent;
     if (segment.isDropped) throw new Error(`segment ${segment.name} has been deleted`);
     const reading = segment.file.read(offset, length);
     segment.reads.add(reading);
@@ -184,21 +184,21 @@ export class FilesBackend implements Backend {
    * other groups' blocks between them.
    */
   async readTogether(locations: readonly BlockLocation[]): Promise<Buffer[]> {
-    const near = nearPlaces(locations.map(({ backendLocation }) => backendLocation as Place));
+    const near = nearbyExtents(locations.map(({ backendLocation }) => backendLocation as BlockExtent));
     const [first, last] = [near[0], near.at(-1)];
     if (first === undefined || last === undefined || first === last) return [];
     const { segment, offset: from } = first;
-    const span: Place = { segment, offset: from, length: last.offset + last.length - from };
+    const span: BlockExtent = { segment, offset: from, length: last.offset + last.length - from };
     const bytes = await this.read({ backendLocation: span });
     return near.map(({ offset, length }) => bytes.subarray(offset - from, offset - from + length));
   }
 
-  async doubt(location: BlockLocation): Promise<void> {
-    const { segment } = location.backendLocation as Place;
+  async flagDamaged(location: BlockLocation): Promise<void> {
+    const { segment } = location.backendLocation as BlockExtent;
     // The last segment has no index to flag yet. Dropping its headers stops an in-flight append from creating
     // one.
     segment.headers = null;
-    if (!segment.isDropped) await this.#indexes.doubt(segment.name);
+    if (!segment.isDropped) await this.#indexes.flagSuspect(segment.name);
   }
 
   async dropBelow(group: GroupId, number: number): Promise<void> {
@@ -220,11 +220,11 @@ export class FilesBackend implements Backend {
   }
 
   /** Skips the last two segments, because an active group may be about to release the second to last. */
-  heldFiles(): HeldFile[] {
-    return this.#segments.slice(0, -2).flatMap((segment): HeldFile[] => {
+  pinnedFiles(): PinnedFile[] {
+    return this.#segments.slice(0, -2).flatMap((segment): PinnedFile[] => {
       const highest = new Map([...segment.highest].filter(([of]) => this.#mayNeed(of, segment)));
-      const isHeldBySome = highest.size < segment.highest.size && !segment.hasStrayDamage;
-      return isHeldBySome ? [{ bytes: segment.size, highest }] : [];
+      const isPinned = highest.size < segment.highest.size && !segment.hasStrayDamage;
+      return isPinned ? [{ bytes: segment.size, highest }] : [];
     });
   }
 
@@ -247,28 +247,28 @@ export class FilesBackend implements Backend {
   }
 
   /** Lists a segment's blocks from its index if that can be trusted, and otherwise by reading the segment. */
-  async #read(segment: Segment, { isThorough }: ScanOptions): Promise<SegmentScan> {
+  async #scanOrUseIndex(segment: Segment, { isFullScan }: ScanOptions): Promise<SegmentScan> {
     const { name, file, size } = segment;
     const index = await this.#indexes.find(name, size);
     if (index === null) {
-      const headers = new HeaderRow();
+      const headers = new HeaderBuffer();
       const found = await scanSegment(await SegmentBytes.open(file, size), this.#seed, (header, block) =>
         headers.add(header, block),
       );
       segment.hasOldZeros = found.end < size;
       segment.zeroedTo = size;
       segment.size = found.end;
-      const isWhole = found.strays.length === 0 && found.blocks.every(({ intact }) => intact);
+      const isIntact = found.strays.length === 0 && found.blocks.every(({ intact }) => intact);
       // A segment that contains damaged bytes gets no index, so it is read in full on every open.
-      segment.headers = isWhole ? headers : null;
+      segment.headers = isIntact ? headers : null;
       return found;
     }
     segment.isIndexed = true;
-    const { blocks, isDoubted } = index;
-    if (!isThorough && !isDoubted && (await this.#holdsConfigurations(segment, blocks)))
+    const { blocks, isSuspect } = index;
+    if (!isFullScan && !isSuspect && (await this.#configurationsAreIntact(segment, blocks)))
       return asIndexed(blocks);
     const found = await checkIndexed(blocks, await SegmentBytes.open(file, size), this.#seed);
-    if (isDoubted && found.blocks.every(({ intact }) => intact)) this.#wholeAgain.push(name);
+    if (isSuspect && found.blocks.every(({ intact }) => intact)) this.#reverified.push(name);
     return found;
   }
 
@@ -276,7 +276,7 @@ export class FilesBackend implements Backend {
    * Verifies the blocks that contain configuration entries. Opening a log reads them, before any repair is
    * possible.
    */
-  async #holdsConfigurations({ file }: Segment, blocks: readonly IndexedBlock[]): Promise<boolean> {
+  async #configurationsAreIntact({ file }: Segment, blocks: readonly IndexedBlock[]): Promise<boolean> {
     for (const { header, offset, length } of blocks) {
       if (!header.hasConfiguration) continue;
       if (!bodyIsIntact(header, bufferOf(await file.read(offset, length)))) return false;
@@ -305,7 +305,7 @@ export class FilesBackend implements Backend {
       await file.write(size, this.#zeros.subarray(0, zeroedTo - size));
     } catch (error) {
       // The disk may have space for the commit even though it has none for the zeros.
-      if (!isForWantOfSpace(error)) throw error;
+      if (!isOutOfSpaceError(error)) throw error;
       await file.write(size, bytes);
     } finally {
       this.#zeros.fill(0, 0, bytes.length);
@@ -320,10 +320,10 @@ export class FilesBackend implements Backend {
    * Truncates a segment's zeros and writes its index. Call it only once the segment is durable and has a
    * successor.
    */
-  async #index(segment: Segment): Promise<void> {
-    await cutZeros(segment);
+  async #finishSegment(segment: Segment): Promise<void> {
+    await truncateZeros(segment);
     const { name, headers, size } = segment;
-    if (headers !== null) this.#indexes.keep(name, headers.bytes, size);
+    if (headers !== null) this.#indexes.write(name, headers.bytes, size);
     segment.headers = null;
   }
 
@@ -344,14 +344,14 @@ export class FilesBackend implements Backend {
     const file = await this.#disk.open(this.#path(name));
     try {
       const segment = makeSegment(name, file, await file.size());
-      return { segment, found: await this.#read(segment, options) };
+      return { segment, found: await this.#scanOrUseIndex(segment, options) };
     } catch (error) {
       await file.close().catch(() => {});
       throw error;
     }
   }
 
-  #take(segment: Segment, found: SegmentScan, blocks: ScannedBlock[]): void {
+  #recordScan(segment: Segment, found: SegmentScan, blocks: ScannedBlock[]): void {
     segment.hasStrayDamage = found.strays.some(({ stray }) => stray === 'damaged');
     for (const block of found.blocks) {
       const { group, number } = block.intact ? block.header : block;
@@ -361,15 +361,15 @@ export class FilesBackend implements Backend {
         continue;
       }
       const { header, offset, length } = block;
-      const place: Place = { segment, offset, length };
-      blocks.push({ intact: true, header, location: { backendLocation: place } });
+      const extent: BlockExtent = { segment, offset, length };
+      blocks.push({ intact: true, header, location: { backendLocation: extent } });
       const from = Math.max(0, offset - header.commitOffset);
       this.#lastCommit = segment.isIndexed ? null : { segment, from, to: offset + length };
     }
   }
 
   /** Returns the last segment if it can still be appended to, and null otherwise. */
-  #growing(): Segment | null {
+  #activeSegment(): Segment | null {
     const last = this.#segments.at(-1);
     if (last === undefined || this.#needsSegment || last.size >= this.#segmentBytes) return null;
     return last;
@@ -382,8 +382,8 @@ export class FilesBackend implements Backend {
     const file = await this.#disk.open(this.#path(name), { create: true, exclusive: true });
     await this.#disk.syncDirectory(this.#directory);
     const segment = makeSegment(name, file, 0);
-    segment.headers = new HeaderRow();
-    if (last !== undefined) await this.#index(last);
+    segment.headers = new HeaderBuffer();
+    if (last !== undefined) await this.#finishSegment(last);
     this.#segments.push(segment);
     this.#needsSegment = false;
     return segment;
@@ -407,24 +407,24 @@ function makeSegment(name: string, file: DiskFile, size: number): Segment {
   return { name, file, size, highest, reads, ...known };
 }
 
-function joined(blocks: readonly SealedBlock[]): Buffer {
+function concatBlocks(blocks: readonly SealedBlock[]): Buffer {
   const first = blocks[0];
   return blocks.length === 1 && first !== undefined
     ? first.bytes
     : Buffer.concat(blocks.map(({ bytes }) => bytes));
 }
 
-function noteAppended(segment: Segment, blocks: readonly SealedBlock[]): BlockLocation[] {
+function recordAppended(segment: Segment, blocks: readonly SealedBlock[]): BlockLocation[] {
   return blocks.map(({ header, bytes }) => {
-    const place: Place = { segment, offset: segment.size, length: bytes.length };
+    const extent: BlockExtent = { segment, offset: segment.size, length: bytes.length };
     segment.size += bytes.length;
     segment.highest.set(header.group, header.number);
     segment.headers?.add(header, bytes);
-    return { backendLocation: place };
+    return { backendLocation: extent };
   });
 }
 
-async function cutZeros(segment: Segment): Promise<void> {
+async function truncateZeros(segment: Segment): Promise<void> {
   const { file, size, zeroedTo } = segment;
   if (zeroedTo > size) await file.truncate(size);
   segment.zeroedTo = 0;
@@ -434,24 +434,24 @@ async function cutZeros(segment: Segment): Promise<void> {
 async function closeSegment(segment: Segment): Promise<void> {
   // Zeros from an earlier process are kept, so that a read-only open changes nothing. A failure to truncate
   // is harmless.
-  if (segment.zeroedTo > segment.size && !segment.hasOldZeros) await cutZeros(segment).catch(() => {});
+  if (segment.zeroedTo > segment.size && !segment.hasOldZeros) await truncateZeros(segment).catch(() => {});
   await segment.file.close();
 }
 
 /** Feeds a segment's intact blocks and stray bytes to `stray`, in file order. */
-function passThrough({ blocks, strays }: SegmentScan, stray: StrayBytes): void {
-  const whole = blocks.filter((block) => block.intact);
+function recordStrays({ blocks, strays }: SegmentScan, stray: StrayBytes): void {
+  const intactBlocks = blocks.filter((block) => block.intact);
   let next = 0;
   for (const { offset, stray: kind } of strays) {
-    for (; (whole[next]?.offset ?? Number.POSITIVE_INFINITY) < offset; next += 1) {
-      stray.passWhole(whole[next]?.header.group ?? '');
+    for (; (intactBlocks[next]?.offset ?? Number.POSITIVE_INFINITY) < offset; next += 1) {
+      stray.addIntactBlock(intactBlocks[next]?.header.group ?? '');
     }
-    stray.pass(kind);
+    stray.addStray(kind);
   }
-  for (const { header } of whole.slice(next)) stray.passWhole(header.group);
+  for (const { header } of intactBlocks.slice(next)) stray.addIntactBlock(header.group);
 }
 
-interface Place {
+interface BlockExtent {
   readonly segment: Segment;
   readonly offset: number;
   readonly length: number;

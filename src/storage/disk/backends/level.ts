@@ -6,11 +6,11 @@ import type { GroupId } from '../../../raft/identity.ts';
 import { bodyIsIntact, type SealedBlock } from '../block.ts';
 import { type BlockHeader, parseHeader } from '../block-header.ts';
 import { parentOf } from '../parent-of.ts';
-import { noDatabase } from '../scan-shard.ts';
-import type { StorageDoors } from '../storage-doors.ts';
+import { describeUnreadableDatabase } from '../scan-shard.ts';
+import type { StoragePlatform } from '../storage-doors.ts';
 import { StrayBytes } from '../stray-bytes.ts';
 import type { Backend, BlockLocation, Scan, ScannedBlock } from './backend.ts';
-import { persistently, unreadableShard } from './unreadable.ts';
+import { retryOnIoError, unreadableShard } from './unreadable.ts';
 
 /**
  * The options for a synced batch. They are frozen because abstract-level copies an unfrozen object for each
@@ -20,7 +20,7 @@ const synced: Readonly<AbstractBatchOptions<Uint8Array, Uint8Array> & { sync: bo
   sync: true,
 });
 const NUMBER_BYTES = 8;
-const ERASE_AT_ONCE = 1000;
+const ERASE_BATCH_SIZE = 1000;
 /**
  * A manual LevelDB compaction is requested each time this many bytes have been written. Under steady writes
  * LevelDB reclaims deleted data late, but compacting more often would rewrite live data for little gain.
@@ -45,24 +45,24 @@ export class LevelBackend implements Backend {
   readonly #lowest = new Map<GroupId, number>();
   #bytesSinceCompaction = 0;
 
-  constructor(doors: Pick<StorageDoors, 'disk' | 'openDatabase'>, directory: string, seed: number) {
+  constructor(platform: Pick<StoragePlatform, 'disk' | 'openDatabase'>, directory: string, seed: number) {
     this.#directory = directory;
-    this.#disk = doors.disk;
-    this.#openDatabase = doors.openDatabase;
+    this.#disk = platform.disk;
+    this.#openDatabase = platform.openDatabase;
     this.#database = this.#openDatabase(directory);
     this.#seed = seed;
   }
 
   async scan(): Promise<Scan> {
-    const opened = await persistently(() => this.#database.open());
+    const opened = await retryOnIoError(() => this.#database.open());
     if ('error' in opened) {
       const name = this.#directory.slice(parentOf(this.#directory).length + 1);
-      return unreadableShard(noDatabase(name, opened.error.message));
+      return unreadableShard(describeUnreadableDatabase(name, opened.error.message));
     }
     const blocks: ScannedBlock[] = [];
     for await (const [key, value] of this.#database.iterator()) {
-      const named = parseKey(key);
-      if (named !== null) blocks.push(this.#judge(named, bufferOf(value)));
+      const blockKey = parseKey(key);
+      if (blockKey !== null) blocks.push(this.#checkBlock(blockKey, bufferOf(value)));
     }
     return { blocks, stray: new StrayBytes(), unreadable: null };
   }
@@ -70,22 +70,22 @@ export class LevelBackend implements Backend {
   /** Does nothing: LevelDB replays its log when it opens, and rewrites the recovered data itself. */
   async settle(): Promise<void> {}
 
-  async append(blocks: readonly SealedBlock[], meanwhile?: () => void): Promise<BlockLocation[]> {
+  async append(blocks: readonly SealedBlock[], whileSyncing?: () => void): Promise<BlockLocation[]> {
     const locations: BlockLocation[] = [];
     const operations = blocks.map(({ header, bytes }) => {
       const key = makeKey(header.group, header.number);
-      locations.push({ backendLocation: header satisfies Named });
+      locations.push({ backendLocation: header satisfies BlockKey });
       this.#bytesSinceCompaction += bytes.length;
       return { type: 'put', key, value: bytes } as const;
     });
     const writing = this.#database.batch(operations, synced);
-    meanwhile?.();
+    whileSyncing?.();
     await writing;
     return locations;
   }
 
   async read(location: BlockLocation): Promise<Buffer> {
-    const { group, number } = location.backendLocation as Named;
+    const { group, number } = location.backendLocation as BlockKey;
     const value = await this.#database.get(makeKey(group, number));
     if (value === undefined) throw new Error('the block is missing from the database');
     return bufferOf(value);
@@ -93,14 +93,14 @@ export class LevelBackend implements Backend {
 
   async readTogether(locations: readonly BlockLocation[]): Promise<Buffer[]> {
     const keys = locations.map(({ backendLocation }) => {
-      const { group, number } = backendLocation as Named;
+      const { group, number } = backendLocation as BlockKey;
       return makeKey(group, number);
     });
-    return (await this.#database.getMany(keys)).map((value) => bufferOf(value ?? nothing));
+    return (await this.#database.getMany(keys)).map((value) => bufferOf(value ?? noBytes));
   }
 
   /** Does nothing, because every scan of this backend reads all blocks. */
-  async doubt(): Promise<void> {}
+  async flagDamaged(): Promise<void> {}
 
   async dropBelow(group: GroupId, number: number): Promise<void> {
     await this.#database.clear({ gte: makeKey(group, 0), lt: makeKey(group, number) });
@@ -113,7 +113,7 @@ export class LevelBackend implements Backend {
   }
 
   /** Always empty, because this backend deletes blocks individually. */
-  heldFiles(): readonly [] {
+  pinnedFiles(): readonly [] {
     return [];
   }
 
@@ -121,7 +121,7 @@ export class LevelBackend implements Backend {
    * Moves the whole database to `folder` and creates an empty one. LevelDB's own repair is not used, because
    * it resurrects deleted records.
    */
-  async putAside(folder: string): Promise<void> {
+  async quarantine(folder: string): Promise<void> {
     await this.#database.close();
     await this.#disk.rename(this.#directory, folder);
     await this.#disk.makeDirectory(this.#directory);
@@ -138,13 +138,13 @@ export class LevelBackend implements Backend {
     await this.#database.open();
     let keys: Uint8Array[];
     do {
-      keys = await this.#database.keys({ limit: ERASE_AT_ONCE }).all();
+      keys = await this.#database.keys({ limit: ERASE_BATCH_SIZE }).all();
       if (keys.length > 0) await this.#database.batch(keys.map(deletion), synced);
-    } while (keys.length === ERASE_AT_ONCE);
+    } while (keys.length === ERASE_BATCH_SIZE);
     await this.#database.close();
   }
 
-  #judge({ group, number }: Named, value: Buffer): ScannedBlock {
+  #checkBlock({ group, number }: BlockKey, value: Buffer): ScannedBlock {
     const parsed = parseHeader(value, this.#seed);
     const intact =
       parsed.valid &&
@@ -156,7 +156,7 @@ export class LevelBackend implements Backend {
     return {
       intact: true,
       header: parsed.header,
-      location: { backendLocation: parsed.header satisfies Named },
+      location: { backendLocation: parsed.header satisfies BlockKey },
     };
   }
 }
@@ -165,9 +165,9 @@ export class LevelBackend implements Backend {
  * The fields encoded in a database key. A block's header doubles as its location, because keeping a key per
  * block would double the memory use.
  */
-type Named = Pick<BlockHeader, 'group' | 'number'>;
+type BlockKey = Pick<BlockHeader, 'group' | 'number'>;
 
-const nothing = new Uint8Array(0);
+const noBytes = new Uint8Array(0);
 const deletion = (key: Uint8Array) => ({ type: 'del', key }) as const;
 
 /**
@@ -180,7 +180,7 @@ function makeKey(group: GroupId, number: number): Uint8Array {
   return key;
 }
 
-function parseKey(bytes: Uint8Array): Named | null {
+function parseKey(bytes: Uint8Array): BlockKey | null {
   const key = bufferOf(bytes);
   const end = key.length - NUMBER_BYTES - 1;
   if (end < 1 || key[end] !== 0) return null;

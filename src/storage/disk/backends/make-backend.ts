@@ -9,11 +9,11 @@ import { LevelBackend } from './level.ts';
  * @param seed - The initial value of the storage's block checksums.
  */
 export function makeBackend(
-  settings: Pick<FileStorageSettings, 'backend' | 'segmentBytes' | 'doors'>,
+  settings: Pick<FileStorageSettings, 'backend' | 'segmentBytes' | 'platform'>,
   folder: string,
   seed: number,
 ): Backend {
-  const { backend, doors, segmentBytes } = settings;
-  if (backend === 'level') return new LevelBackend(doors, folder, seed);
-  return new FilesBackend(doors.disk, folder, seed, segmentBytes);
+  const { backend, platform, segmentBytes } = settings;
+  if (backend === 'level') return new LevelBackend(platform, folder, seed);
+  return new FilesBackend(platform.disk, folder, seed, segmentBytes);
 }

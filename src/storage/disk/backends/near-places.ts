@@ -1,5 +1,5 @@
 /** The byte range of a block within a segment file. */
-export interface FilePlace {
+export interface FileExtent {
   readonly segment: object;
   readonly offset: number;
   readonly length: number;
@@ -11,21 +11,21 @@ const SPAN_BYTES_MAX = 1024 * 1024;
  * The largest gap between two blocks that a combined read spans. Reading more unneeded bytes takes longer
  * than a second read.
  */
-const BETWEEN_BYTES_MAX = 64 * 1024;
+const GAP_BYTES_MAX = 64 * 1024;
 
 /**
  * Returns the leading extents that lie close enough together in one segment to be fetched with a single read.
  */
-export function nearPlaces<Place extends FilePlace>(places: readonly Place[]): Place[] {
-  const [first] = places;
+export function nearbyExtents<Extent extends FileExtent>(extents: readonly Extent[]): Extent[] {
+  const [first] = extents;
   if (first === undefined) return [];
   let end = first.offset;
-  const isFar = ({ segment, offset, length }: Place): boolean => {
-    const between = offset - end;
+  const isFar = ({ segment, offset, length }: Extent): boolean => {
+    const gap = offset - end;
     end = offset + length;
-    if (segment !== first.segment || between < 0 || between > BETWEEN_BYTES_MAX) return true;
+    if (segment !== first.segment || gap < 0 || gap > GAP_BYTES_MAX) return true;
     return end - first.offset > SPAN_BYTES_MAX;
   };
-  const far = places.findIndex(isFar);
-  return far === -1 ? [...places] : places.slice(0, far);
+  const far = extents.findIndex(isFar);
+  return far === -1 ? [...extents] : extents.slice(0, far);
 }

@@ -35,7 +35,7 @@ export class SegmentBytes {
    * Returns a byte range from the window, or null if the window does not cover it. The result is shorter than
    * `length` only at the end of the file.
    */
-  held(offset: number, length: number): Buffer | null {
+  cached(offset: number, length: number): Buffer | null {
     const end = Math.min(offset + length, this.size);
     if (offset < this.#from || end > this.#from + this.#window.length) return null;
     return this.#window.subarray(offset - this.#from, end - this.#from);

@@ -1,6 +1,6 @@
 import { crc32 } from '../../../doors/checksum.ts';
-import { readWholeLE } from '../../../doors/whole-number.ts';
-import { isWhole } from '../block.ts';
+import { readIntegerLE } from '../../../doors/whole-number.ts';
+import { isIntactBlock } from '../block.ts';
 import { type BlockHeader, parseHeader } from '../block-header.ts';
 import type { SegmentBytes } from './segment-bytes.ts';
 import type { SegmentBlock, SegmentScan } from './segment-scan.ts';
@@ -25,7 +25,7 @@ export interface IndexedBlock {
 export interface DecodedIndex {
   readonly blocks: readonly IndexedBlock[];
   /** True if the segment is now shorter than it was when it was indexed. */
-  readonly isCutShort: boolean;
+  readonly isTruncated: boolean;
 }
 
 /** @param headers - The encoded headers of all blocks of the segment, concatenated in order. */
@@ -48,7 +48,7 @@ export function decodeIndex(bytes: Buffer, segmentSize: number, seed: number): D
   if (bytes.length < HEAD_BYTES || bytes.readUInt32LE(0) !== MAGIC || bytes.readUInt32LE(4) !== VERSION) {
     return null;
   }
-  const indexedSize = readWholeLE(bytes, SIZE_AT);
+  const indexedSize = readIntegerLE(bytes, SIZE_AT);
   if (indexedSize < segmentSize) return null;
   if (crc32(bytes.subarray(SIZE_AT), seed) !== bytes.readUInt32LE(CHECKSUM_AT)) return null;
   const blocks: IndexedBlock[] = [];
@@ -61,7 +61,7 @@ export function decodeIndex(bytes: Buffer, segmentSize: number, seed: number): D
     at += parsed.length;
     offset += length;
   }
-  return offset === indexedSize ? { blocks, isCutShort: segmentSize < indexedSize } : null;
+  return offset === indexedSize ? { blocks, isTruncated: segmentSize < indexedSize } : null;
 }
 
 /** Builds a scan result from the index alone, without reading the segment. */
@@ -81,8 +81,8 @@ export async function checkIndexed(
   const checked: SegmentBlock[] = [];
   for (const block of blocks) {
     const { header, offset, length } = block;
-    const found = bytes.held(offset, length) ?? (await bytes.load(offset, length));
-    checked.push(isWhole(block, found, seed) ? { intact: true, ...block } : asLost(header));
+    const found = bytes.cached(offset, length) ?? (await bytes.load(offset, length));
+    checked.push(isIntactBlock(block, found, seed) ? { intact: true, ...block } : asLost(header));
   }
   return { blocks: checked, strays: [], endsClean: true };
 }

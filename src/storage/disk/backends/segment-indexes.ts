@@ -14,7 +14,7 @@ export interface FoundIndex {
    * True if a block was found damaged after indexing, or the segment has shrunk. The index then still lists
    * the blocks, but each must be verified.
    */
-  readonly isDoubted: boolean;
+  readonly isSuspect: boolean;
 }
 
 /**
@@ -46,17 +46,17 @@ export class SegmentIndexes {
    * is unknown.
    */
   async find(segment: string, segmentSize: number): Promise<FoundIndex | null> {
-    for (const isDoubted of [true, false]) {
-      const bytes = await readWholeFile(this.#disk, this.#path(segment, isDoubted)).catch(() => null);
+    for (const isSuspect of [true, false]) {
+      const bytes = await readWholeFile(this.#disk, this.#path(segment, isSuspect)).catch(() => null);
       const found = bytes === null ? null : decodeIndex(bytes, segmentSize, this.#seed);
-      if (found !== null) return { blocks: found.blocks, isDoubted: isDoubted || found.isCutShort };
+      if (found !== null) return { blocks: found.blocks, isSuspect: isSuspect || found.isTruncated };
     }
     return null;
   }
 
   /** Writes a segment's index in the background, after the operations already queued. */
-  keep(segment: string, headers: Buffer, segmentSize: number): void {
-    this.#behind(async () => {
+  write(segment: string, headers: Buffer, segmentSize: number): void {
+    this.#enqueue(async () => {
       const file = await this.#disk.open(this.#path(segment, false), { create: true });
       try {
         await file.truncate(0);
@@ -71,18 +71,18 @@ export class SegmentIndexes {
    * Flags a segment's index as suspect because a block is corrupt, so that the next open reads the whole
    * segment.
    */
-  doubt(segment: string): Promise<void> {
-    return this.#behind(() => this.#rename(segment, { toDoubted: true }));
+  flagSuspect(segment: string): Promise<void> {
+    return this.#enqueue(() => this.#rename(segment, { toSuspect: true }));
   }
 
   /** Clears the suspect flag after the whole segment was read again and found intact. */
-  trustAgain(segment: string): void {
-    this.#behind(() => this.#rename(segment, { toDoubted: false }));
+  clearSuspect(segment: string): void {
+    this.#enqueue(() => this.#rename(segment, { toSuspect: false }));
   }
 
   /** Deletes the index files whose segments no longer exist. */
   removeOrphans(): void {
-    this.#behind(async () => {
+    this.#enqueue(async () => {
       const names = await this.#disk.list(this.#directory);
       const segments = new Set(names.filter((name) => SEGMENT_NAME.test(name)).map(numberIn));
       for (const name of names) {
@@ -93,8 +93,8 @@ export class SegmentIndexes {
   }
 
   remove(segment: string): void {
-    for (const isDoubted of [true, false]) {
-      this.#behind(() => this.#disk.remove(this.#path(segment, isDoubted)));
+    for (const isSuspect of [true, false]) {
+      this.#enqueue(() => this.#disk.remove(this.#path(segment, isSuspect)));
     }
   }
 
@@ -107,18 +107,18 @@ export class SegmentIndexes {
    * Queues a file operation and ignores its failure. The log loses nothing: at worst the next open reads a
    * segment in full.
    */
-  #behind(task: () => Promise<void>): Promise<void> {
+  #enqueue(task: () => Promise<void>): Promise<void> {
     this.#work = this.#work.then(task).catch(() => {});
     return this.#work;
   }
 
-  async #rename(segment: string, { toDoubted }: { readonly toDoubted: boolean }): Promise<void> {
-    await this.#disk.rename(this.#path(segment, !toDoubted), this.#path(segment, toDoubted));
+  async #rename(segment: string, { toSuspect }: { readonly toSuspect: boolean }): Promise<void> {
+    await this.#disk.rename(this.#path(segment, !toSuspect), this.#path(segment, toSuspect));
     await this.#disk.syncDirectory(this.#directory);
   }
 
-  #path(segment: string, isDoubted: boolean): string {
-    return `${this.#directory}/${numberOf(segment)}.${isDoubted ? 'doubted' : 'index'}`;
+  #path(segment: string, isSuspect: boolean): string {
+    return `${this.#directory}/${numberOf(segment)}.${isSuspect ? 'doubted' : 'index'}`;
   }
 }
 

@@ -40,7 +40,7 @@ interface Gap {
   readonly to: number;
   readonly isLast: boolean;
   /** The block whose header starts the gap, or null if no valid header is there. */
-  readonly named: { readonly header: BlockHeader; readonly end: number } | null;
+  readonly identified: { readonly header: BlockHeader; readonly end: number } | null;
 }
 
 /**
@@ -59,7 +59,7 @@ interface Gap {
 export async function scanSegment(
   bytes: SegmentBytes,
   seed: number,
-  onWhole: (header: BlockHeader, block: Buffer) => void = () => {},
+  onIntact: (header: BlockHeader, block: Buffer) => void = () => {},
 ): Promise<ReadSegment> {
   const blocks: SegmentBlock[] = [];
   const gaps: Gap[] = [];
@@ -67,15 +67,15 @@ export async function scanSegment(
   let at = 0;
   while (at < bytes.size) {
     const parsed = parseHeader(
-      bytes.held(at, HEADER_BYTES_MAX) ?? (await bytes.load(at, HEADER_BYTES_MAX)),
+      bytes.cached(at, HEADER_BYTES_MAX) ?? (await bytes.load(at, HEADER_BYTES_MAX)),
       seed,
     );
     const end = parsed.valid ? at + parsed.length + parsed.header.bodyLength : at;
     if (parsed.valid && end <= bytes.size) {
-      const block = bytes.held(at, end - at) ?? (await bytes.load(at, end - at));
+      const block = bytes.cached(at, end - at) ?? (await bytes.load(at, end - at));
       if (bodyIsIntact(parsed.header, block)) {
         blocks.push({ intact: true, header: parsed.header, offset: at, length: end - at });
-        onWhole(parsed.header, block);
+        onIntact(parsed.header, block);
         lastCommit = at - parsed.header.commitOffset;
         at = end;
         continue;
@@ -85,16 +85,16 @@ export async function scanSegment(
     const isLast = next === bytes.size;
     const to = isLast ? await endOfWritten(bytes, at) : next;
     if (to === at) break;
-    gaps.push({ from: at, to, isLast, named: parsed.valid ? { header: parsed.header, end } : null });
+    gaps.push({ from: at, to, isLast, identified: parsed.valid ? { header: parsed.header, end } : null });
     at = next;
   }
   const strays: { offset: number; stray: Stray }[] = [];
   for (const gap of gaps) {
     const torn = gap.from >= lastCommit && (await looksTorn(bytes, gap));
-    if (gap.named !== null) {
-      const { group, number } = gap.named.header;
+    if (gap.identified !== null) {
+      const { group, number } = gap.identified.header;
       blocks.push({ intact: false, group, number, torn });
-    } else if (!continuesNamed(gap, gaps)) {
+    } else if (!isInsideIdentifiedBlock(gap, gaps)) {
       strays.push({ offset: gap.from, stray: torn ? 'torn' : 'damaged' });
     }
   }
@@ -104,7 +104,7 @@ export async function scanSegment(
 /** Returns the offset of the next block magic at or after `from`, or the file size if there is none. */
 async function nextMagic(bytes: SegmentBytes, from: number): Promise<number> {
   for (let at = from; at < bytes.size; ) {
-    const piece = bytes.held(at, SEARCH_BYTES) ?? (await bytes.load(at, SEARCH_BYTES));
+    const piece = bytes.cached(at, SEARCH_BYTES) ?? (await bytes.load(at, SEARCH_BYTES));
     const found = piece.indexOf(blockMagic);
     if (found !== -1) return at + found;
     // Overlap the pieces, because the magic may straddle their boundary.
@@ -117,7 +117,7 @@ async function nextMagic(bytes: SegmentBytes, from: number): Promise<number> {
 async function endOfWritten(bytes: SegmentBytes, from: number): Promise<number> {
   let end = from;
   for (let at = from; at < bytes.size; ) {
-    const piece = bytes.held(at, SEARCH_BYTES) ?? (await bytes.load(at, SEARCH_BYTES));
+    const piece = bytes.cached(at, SEARCH_BYTES) ?? (await bytes.load(at, SEARCH_BYTES));
     const last = piece.findLastIndex((byte) => byte !== 0);
     if (last !== -1) end = at + last + 1;
     at += piece.length;
@@ -129,16 +129,18 @@ async function endOfWritten(bytes: SegmentBytes, from: number): Promise<number> 
  * Whether a gap starts inside a damaged block with a readable header. That happens when a command's bytes
  * contain the block magic.
  */
-function continuesNamed(gap: Gap, gaps: readonly Gap[]): boolean {
-  return gaps.some(({ from, named }) => named !== null && from < gap.from && gap.from < named.end);
+function isInsideIdentifiedBlock(gap: Gap, gaps: readonly Gap[]): boolean {
+  return gaps.some(
+    ({ from, identified }) => identified !== null && from < gap.from && gap.from < identified.end,
+  );
 }
 
-async function looksTorn(bytes: SegmentBytes, { from, to, isLast, named }: Gap): Promise<boolean> {
-  const end = named === null ? to : named.end;
+async function looksTorn(bytes: SegmentBytes, { from, to, isLast, identified }: Gap): Promise<boolean> {
+  const end = identified === null ? to : identified.end;
   if (end > bytes.size || (await hasUnwrittenSector(bytes, from, end))) return true;
-  if (named !== null || !isLast) return false;
-  return headerIsCutShort(
-    bytes.held(from, headerLengthMin) ?? (await bytes.load(from, headerLengthMin)),
+  if (identified !== null || !isLast) return false;
+  return headerIsTruncated(
+    bytes.cached(from, headerLengthMin) ?? (await bytes.load(from, headerLengthMin)),
     to - from,
   );
 }
@@ -148,7 +150,7 @@ async function hasUnwrittenSector(bytes: SegmentBytes, from: number, to: number)
   for (let sector = from - (from % SECTOR_BYTES); sector < to; sector += SECTOR_BYTES) {
     const start = Math.max(sector, from);
     const length = Math.min(sector + SECTOR_BYTES, to) - start;
-    const part = bytes.held(start, length) ?? (await bytes.load(start, length));
+    const part = bytes.cached(start, length) ?? (await bytes.load(start, length));
     if (part.every((byte) => byte === 0)) return true;
   }
   return false;
@@ -158,7 +160,7 @@ async function hasUnwrittenSector(bytes: SegmentBytes, from: number, to: number)
  * Whether the last `length` bytes of a segment start like a header but are too few to hold it. `rest` holds
  * the first of those bytes.
  */
-function headerIsCutShort(rest: Buffer, length: number): boolean {
+function headerIsTruncated(rest: Buffer, length: number): boolean {
   const start = rest.subarray(0, blockMagic.length);
   if (!start.equals(blockMagic.slice(0, start.length))) return false;
   return length < headerLengthMin || rest.readUInt32LE(HEADER_LENGTH_AT) > length;

@@ -10,12 +10,12 @@ const ATTEMPTS = 5;
  * @returns the value, or the error if every attempt failed with EIO.
  * @throws any other error immediately.
  */
-export async function persistently<T>(read: () => Promise<T>): Promise<{ value: T } | { error: Error }> {
+export async function retryOnIoError<T>(read: () => Promise<T>): Promise<{ value: T } | { error: Error }> {
   for (let attempt = 1; ; attempt += 1) {
     try {
       return { value: await read() };
     } catch (error) {
-      const found = [error, (error as Error).cause].find(isOfTheMedium);
+      const found = [error, (error as Error).cause].find(isIoError);
       if (found === undefined) throw error;
       if (attempt === ATTEMPTS) return { error: found };
     }
@@ -26,7 +26,7 @@ export async function persistently<T>(read: () => Promise<T>): Promise<{ value: 
  * Whether an error is EIO. The caller checks `cause` too, because abstract-level wraps the error of a failed
  * open.
  */
-function isOfTheMedium(error: unknown): error is Error {
+function isIoError(error: unknown): error is Error {
   return error instanceof Error && 'code' in error && error.code === 'EIO';
 }
 
@@ -36,7 +36,7 @@ function isOfTheMedium(error: unknown): error is Error {
  */
 export function unreadableShard(why: string): Scan {
   const stray = new StrayBytes();
-  stray.pass('damaged');
+  stray.addStray('damaged');
   return { blocks: [], stray, unreadable: why };
 }
 
@@ -49,7 +49,7 @@ export function unreadableShard(why: string): Scan {
  *   recreated early, because its absence is evidence of the damage.
  * @param replace - Quarantines the unreadable data and returns the backend to write to.
  */
-export function puttingAsideFirst(found: Backend | null, replace: () => Promise<Backend>): Backend {
+export function quarantineBeforeWrite(found: Backend | null, replace: () => Promise<Backend>): Backend {
   let replacing: Promise<Backend> | null = null;
   let current = found;
   const replaced = (): Promise<Backend> => {
@@ -66,10 +66,10 @@ export function puttingAsideFirst(found: Backend | null, replace: () => Promise<
     append: async (blocks, meanwhile) => (await replaced()).append(blocks, meanwhile),
     read: async (location) => (current ?? (await replaced())).read(location),
     readTogether: async (locations) => (current ?? (await replaced())).readTogether(locations),
-    doubt: async (location) => current?.doubt(location),
+    flagDamaged: async (location) => current?.flagDamaged(location),
     dropBelow: async (group, number) => (await replaced()).dropBelow(group, number),
-    heldFiles: () => current?.heldFiles() ?? [],
-    putAside: async () => {
+    pinnedFiles: () => current?.pinnedFiles() ?? [],
+    quarantine: async () => {
       await replaced();
     },
     close: async () => current?.close(),

@@ -4,7 +4,7 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writ
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import type { RunResult } from '../../../../lab/report/run-result.ts';
-import { beganAt } from '../../../../lab/world/processes/process-age.ts';
+import { startTimeOf } from '../../../../lab/world/processes/process-age.ts';
 import { temporaryFolder } from '../../cli/test-machine.ts';
 
 const PROGRAM = join(import.meta.dirname, '../../../../dist/lab/cli/kontiki.js');
@@ -19,10 +19,10 @@ timeline:
   - {at: 6s, membership: {add: n4}}
 `;
 
-function started(folder: string, ...words: string[]) {
+function startRunner(folder: string, ...args: string[]) {
   const file = join(folder, 'real.yaml');
   writeFileSync(file, SCENARIO);
-  const runner = spawn(process.execPath, [PROGRAM, 'run', file, '--world', 'processes', ...words], {
+  const runner = spawn(process.execPath, [PROGRAM, 'run', file, '--world', 'processes', ...args], {
     env: { ...process.env, TMPDIR: folder },
     stdio: 'ignore',
   });
@@ -30,12 +30,12 @@ function started(folder: string, ...words: string[]) {
 }
 
 /** Lists the run directories that remain in `folder`. */
-const left = (folder: string) => readdirSync(folder).filter((name) => name.startsWith('kontiki-run-'));
+const runFolders = (folder: string) => readdirSync(folder).filter((name) => name.startsWith('kontiki-run-'));
 
 it('a cluster of real processes survives a partition, a power loss and the addition of a member', async () => {
   const folder = temporaryFolder();
   const json = join(folder, 'results.json');
-  const runner = started(folder, '--json', json);
+  const runner = startRunner(folder, '--json', json);
   const [code] = await once(runner, 'exit');
   const { results } = JSON.parse(readFileSync(json, 'utf8')) as { results: RunResult[] };
   const [result] = results;
@@ -48,7 +48,7 @@ it('a cluster of real processes survives a partition, a power loss and the addit
   expect(result.operations.acknowledged).toBeGreaterThan(100);
   // With other tests running, the host may be too busy to meet the scenario's time limits.
   if (result.violation !== null) expect(result.violation).toMatchObject({ undecided: true });
-  expect([code, left(folder)]).toEqual(result.violation === null ? [0, []] : [4, [expect.any(String)]]);
+  expect([code, runFolders(folder)]).toEqual(result.violation === null ? [0, []] : [4, [expect.any(String)]]);
 });
 
 it('the log size limit is also checked for replicas that run another build', async () => {
@@ -64,15 +64,15 @@ it('the log size limit is also checked for replicas that run another build', asy
     writeFileSync(file, 'duration: 5s\nworkload: {mix: {write: 1}}\nexpect: {log-at-most: 20}\n');
     const json = join(folder, 'results.json');
     const others = ['n1', 'n2', 'n3'].flatMap((id) => ['--replica', `${id}=${build}`]);
-    const words = [PROGRAM, 'run', file, '--world', 'processes', '--json', json, ...others];
-    const runner = spawn(process.execPath, words, {
+    const args = [PROGRAM, 'run', file, '--world', 'processes', '--json', json, ...others];
+    const runner = spawn(process.execPath, args, {
       env: { ...process.env, TMPDIR: folder },
       stdio: 'ignore',
     });
     expect((await once(runner, 'exit'))[0]).toBe(1);
     const { results } = JSON.parse(readFileSync(json, 'utf8')) as { results: RunResult[] };
     const [{ violation, checkers, notExpressed } = {}] = results as Partial<RunResult>[];
-    expect(violation?.sentence).toMatch(/^the log of n\d has \d+ entries/);
+    expect(violation?.message).toMatch(/^the log of n\d has \d+ entries/);
     expect(checkers?.filter(({ passed }) => !passed).map(({ name }) => name)).toEqual(['log-bounded']);
     expect(checkers?.map(({ name }) => name)).not.toContain('core-invariants');
     expect(notExpressed?.join()).toContain('n1, n2, n3');
@@ -83,10 +83,10 @@ it('the log size limit is also checked for replicas that run another build', asy
 
 it("the replica processes and the run's directory are removed after the runner is killed", async () => {
   const folder = temporaryFolder();
-  const runner = started(folder);
+  const runner = startRunner(folder);
   // Every line of a replica's log contains its pid.
   const pids = () =>
-    left(folder).flatMap((run) =>
+    runFolders(folder).flatMap((run) =>
       ['n1', 'n2', 'n3'].flatMap((id) => {
         const pid = /"pid":(\d+),/.exec(readFileSync(join(folder, run, id, 'log'), 'utf8'))?.[1];
         return pid === undefined ? [] : [Number(pid)];
@@ -94,9 +94,9 @@ it("the replica processes and the run's directory are removed after the runner i
     );
   await expect.poll(pids, { timeout: 30_000 }).toHaveLength(3);
   const replicas = pids();
-  const alive = () => replicas.filter((pid) => beganAt(pid) !== null);
+  const alive = () => replicas.filter((pid) => startTimeOf(pid) !== null);
   expect(alive()).toEqual(replicas);
   runner.kill('SIGKILL');
   await expect.poll(alive, { timeout: 30_000 }).toEqual([]);
-  await expect.poll(() => left(folder), { timeout: 30_000 }).toEqual([]);
+  await expect.poll(() => runFolders(folder), { timeout: 30_000 }).toEqual([]);
 });

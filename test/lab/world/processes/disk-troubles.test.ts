@@ -1,6 +1,6 @@
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import { DiskTroubles } from '../../../../lab/world/processes/disk-troubles.ts';
+import { DiskFaults } from '../../../../lab/world/processes/disk-troubles.ts';
 import { SimulatedRandom } from '../../../../lab/world/simulated/random.ts';
 import { nodeDisk } from '../../../../src/doors/node-disk.ts';
 import { temporaryFolder } from '../../cli/test-machine.ts';
@@ -9,7 +9,7 @@ async function machine() {
   const directory = temporaryFolder();
   const random = SimulatedRandom.fromSeed(1);
   const latency = { fromMs: 0, toMs: 0 };
-  const faults = new DiskTroubles({ disk: nodeDisk(), directory, random, latency });
+  const faults = new DiskFaults({ disk: nodeDisk(), directory, random, latency });
   const door = faults.door();
   const file = await door.open(join(directory, 'log'), { create: true });
   return { directory, faults, door, file };
@@ -17,26 +17,26 @@ async function machine() {
 
 it('a failing disk fails the requested number of operations, and reports each failure', async () => {
   const { faults, file } = await machine();
-  let struck = 0;
+  let failures = 0;
   faults.failNext('sync', 2, () => {
-    struck += 1;
+    failures += 1;
   });
   await file.append(new Uint8Array(3));
   for (const _ of [1, 2]) await expect(file.sync()).rejects.toMatchObject({ code: 'EIO' });
   await file.sync();
-  expect([struck, await file.size()]).toEqual([2, 3]);
+  expect([failures, await file.size()]).toEqual([2, 3]);
 });
 
 it('a hung disk completes no write until the hang ends', async () => {
   const { faults, file } = await machine();
-  const goOn = faults.hang();
-  let isAnswered = false;
+  const resume = faults.hang();
+  let isDone = false;
   const written = file.append(new Uint8Array(3)).then(() => {
-    isAnswered = true;
+    isDone = true;
   });
   await new Promise((resolve) => setTimeout(resolve, 20));
-  expect(isAnswered).toBe(false);
-  goOn();
+  expect(isDone).toBe(false);
+  resume();
   await written;
   expect(await file.size()).toBe(3);
 });
@@ -44,13 +44,13 @@ it('a hung disk completes no write until the hang ends', async () => {
 it('a full disk accepts writes up to its capacity, and reports its free space', async () => {
   const { directory, faults, door, file } = await machine();
   await file.append(new Uint8Array(10));
-  let struck = 0;
+  let failures = 0;
   const end = faults.fill(15, () => {
-    struck += 1;
+    failures += 1;
   });
   expect(await door.space(directory)).toEqual({ totalBytes: 15, freeBytes: 5 });
   await expect(file.append(new Uint8Array(6))).rejects.toMatchObject({ code: 'ENOSPC' });
-  expect(struck).toBe(1);
+  expect(failures).toBe(1);
   await file.append(new Uint8Array(5));
   await file.write(0, new Uint8Array(15));
   end();

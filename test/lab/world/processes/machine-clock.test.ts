@@ -15,23 +15,23 @@ function machine() {
 it("a machine's clock runs at an overridden rate, and at the true rate once the override ends", () => {
   const { setter, clock, pass } = machine();
   pass(1_000);
-  const end = setter.bend(0.5);
+  const end = setter.overrideRate(0.5);
   pass(1_000);
-  expect([clock.now(), setter.isTrue]).toEqual([1_500, false]);
+  expect([clock.now(), setter.runsAtTrueRate]).toEqual([1_500, false]);
   end();
   pass(1_000);
-  expect([clock.now(), setter.isTrue]).toEqual([2_500, true]);
+  expect([clock.now(), setter.runsAtTrueRate]).toEqual([2_500, true]);
 });
 
 it('a jump in either direction moves the monotonic clock and the wall clock together', () => {
   const { setter, clock, pass } = machine();
-  const apart = clock.wall() - clock.now();
+  const wallOffset = clock.wall() - clock.now();
   setter.jump(5_000);
   pass(1_000);
   expect(clock.now()).toBe(6_000);
   setter.jump(-2_000);
   pass(1_000);
-  expect([clock.now(), clock.wall() - clock.now()]).toEqual([5_000, apart]);
+  expect([clock.now(), clock.wall() - clock.now()]).toEqual([5_000, wallOffset]);
 });
 
 it('a suspend stops the monotonic clock, and the first read afterwards shows the true wall time', () => {

@@ -2,17 +2,17 @@ import type { Socket } from 'node:net';
 import { expect, it } from 'vitest';
 import { ProxiedLinks } from '../../../../lab/world/processes/proxied-links.ts';
 import { SimulatedRandom } from '../../../../lab/world/simulated/random.ts';
-import { Caller, served, upstream } from '../../toxiproxy/bench.ts';
+import { startToxiproxy, TestClient, upstream } from '../../toxiproxy/bench.ts';
 
 /** Connects n1 through its proxy to an echo server that acts as n2. */
 async function connected() {
-  const { toxiproxy, ask } = await served();
+  const { toxiproxy, ask } = await startToxiproxy();
   const failures: unknown[] = [];
   const links = new ProxiedLinks({
     // The trailing slash is what a user would copy from a browser.
     url: `${toxiproxy.url}/`,
     prefix: '',
-    made: () => {},
+    beforeCreate: () => {},
     network: { latency: { fromMs: 0, toMs: 0 }, lossPerMille: 0, duplicatePerMille: 0 },
     random: SimulatedRandom.fromSeed(1),
     schedule: () => {},
@@ -24,21 +24,21 @@ async function connected() {
     socket.on('data', (data) => socket.write(data));
   });
   await links.serve('n2', address, ['n1', 'n2']);
-  const caller = new Caller(links.routesOf('n1')[address] ?? '');
+  const caller = new TestClient(links.routesOf('n1')[address] ?? '');
   await caller.exchange('x');
   return { links, caller, die: () => sockets[0]?.destroy(), ask, toxiproxy, failures };
 }
 
 it("a peer does not see a connection close while the machine's disconnects are hidden, as after a power loss", async () => {
   const { links, caller, die } = await connected();
-  await links.silence('n2', true);
+  await links.hideDisconnects('n2', true);
   die();
   for (let count = 0; count < 10; count += 1) {
     caller.socket.write('x');
     await new Promise((resolve) => setTimeout(resolve, 10));
   }
   expect(caller.socket.destroyed).toBe(false);
-  await links.silence('n2', false);
+  await links.hideDisconnects('n2', false);
   expect(caller.text).toBe('x');
   await caller.ended;
 });

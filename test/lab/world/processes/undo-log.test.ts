@@ -14,9 +14,9 @@ function machine() {
   return {
     at: (name: string) => join(directory, name),
     /** Returns the disk as a newly started process sees it. */
-    disk: () => new UndoLog(undo).around(nodeDisk()),
-    cutPower: () => loseUnsynced(directory, undo),
-    holds: () =>
+    disk: () => new UndoLog(undo).wrap(nodeDisk()),
+    losePower: () => loseUnsynced(directory, undo),
+    contents: () =>
       Object.fromEntries(
         readdirSync(directory).map((name) => [name, readFileSync(join(directory, name), 'utf8')]),
       ),
@@ -25,7 +25,7 @@ function machine() {
 }
 
 it('a power loss keeps synced writes and undoes all later ones', async () => {
-  const { at, disk, cutPower, holds, sync } = machine();
+  const { at, disk, losePower, contents, sync } = machine();
   const door = disk();
   const log = await door.open(at('log'), { create: true });
   await sync(door);
@@ -33,13 +33,13 @@ it('a power loss keeps synced writes and undoes all later ones', async () => {
   await log.sync();
   await log.append(text('two '));
   await log.write(0, text('ONE'));
-  expect(holds()).toEqual({ log: 'ONE two ' });
-  cutPower();
-  expect(holds()).toEqual({ log: 'one ' });
+  expect(contents()).toEqual({ log: 'ONE two ' });
+  losePower();
+  expect(contents()).toEqual({ log: 'one ' });
 });
 
 it('a power loss removes a new file whose directory was not synced, even if its contents were', async () => {
-  const { at, disk, cutPower, holds, sync } = machine();
+  const { at, disk, losePower, contents, sync } = machine();
   const door = disk();
   for (const name of ['kept', 'lost']) {
     const file = await door.open(at(name), { create: true });
@@ -48,12 +48,12 @@ it('a power loss removes a new file whose directory was not synced, even if its 
     await file.close();
     if (name === 'kept') await sync(door);
   }
-  cutPower();
-  expect(holds()).toEqual({ kept: 'kept' });
+  losePower();
+  expect(contents()).toEqual({ kept: 'kept' });
 });
 
 it('a power loss restores a file that was replaced or removed without a directory sync', async () => {
-  const { at, disk, cutPower, holds } = machine();
+  const { at, disk, losePower, contents } = machine();
   writeFileSync(at('state'), 'old');
   writeFileSync(at('gone'), 'still here');
   const door = disk();
@@ -62,23 +62,23 @@ it('a power loss restores a file that was replaced or removed without a director
   await next.sync();
   await door.rename(at('next'), at('state'));
   await door.remove(at('gone'));
-  expect(holds()).toEqual({ state: 'new' });
-  cutPower();
-  expect(holds()).toEqual({ state: 'old', gone: 'still here' });
+  expect(contents()).toEqual({ state: 'new' });
+  losePower();
+  expect(contents()).toEqual({ state: 'old', unusedLogs: 'still here' });
 });
 
 it("a power loss also undoes an earlier process's unsynced writes, and the undo log then starts again", async () => {
-  const { at, disk, cutPower, holds } = machine();
+  const { at, disk, losePower, contents } = machine();
   writeFileSync(at('log'), '');
   await (await disk().open(at('log'))).append(text('before the crash '));
   const file = await disk().open(at('log'));
   await file.append(text('after it '));
-  cutPower();
-  expect(holds()).toEqual({ log: '' });
+  losePower();
+  expect(contents()).toEqual({ log: '' });
   const again = await disk().open(at('log'));
   await again.append(text('synced '));
   await again.sync();
   await again.truncate(2);
-  cutPower();
-  expect(holds()).toEqual({ log: 'synced ' });
+  losePower();
+  expect(contents()).toEqual({ log: 'synced ' });
 });

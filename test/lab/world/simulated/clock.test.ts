@@ -223,11 +223,11 @@ it('a simulated monotonic clock stops while its machine is suspended, and the wa
   timer('soon', 10);
   timer('later', 30);
   await simulation.run({ atUs: 5_000 });
-  const [wakeUp, goOn] = [machine.suspend(), program.holdStill()];
+  const [wakeUp, resume] = [machine.suspend(), program.holdPaused()];
   await simulation.run({ atUs: 1_005_000 });
   expect(clock.now()).toBe(1005);
   wakeUp();
-  goOn();
+  resume();
   expect([clock.now(), clock.wall()]).toEqual([1005, EPOCH_MS + 1005]);
   await simulation.run();
   expect(fired).toEqual([

@@ -22,12 +22,12 @@ it('a replica with a hung disk still closes, reports that it abandoned its stora
   const [follower = ''] = cluster.replicas.filter((id) => id !== cluster.leader());
   cluster.hangDisk(follower);
   await checked.runUntil(checked.nowMs + 1_000, () => false);
-  const told: unknown[] = [];
-  cluster.machine(follower).node?.on('stopped', (event) => told.push(event));
+  const stoppedEvents: unknown[] = [];
+  cluster.machine(follower).node?.on('stopped', (event) => stoppedEvents.push(event));
   cluster.close(follower);
   await checked.runUntil(checked.nowMs + 11_000, () => !cluster.machine(follower).running);
   expect(checked.violation).toBeNull();
-  expect(told).toEqual([{ error: null, leftBehind: ['storage'] }]);
+  expect(stoppedEvents).toEqual([{ error: null, leftBehind: ['storage'] }]);
   expect(cluster.machine(follower).running).toBe(false);
 });
 
@@ -57,13 +57,13 @@ async function closedBy(event: keyof RaftNodeEvents): Promise<CheckedCluster & {
   cluster.machine(cluster.leader() ?? 'n1').node?.stepDown();
   await pass(2_000);
   const hung = cluster.replicas.filter((id) => id !== cluster.leader());
-  const answerAgain = hung.map((id) => cluster.hangDisk(id));
+  const heals = hung.map((id) => cluster.hangDisk(id));
   await pass(3_000);
-  for (const answer of answerAgain) answer();
+  for (const heal of heals) heal();
   await pass(1_000);
-  const hasRoom = cluster.fillDisk('n2', 1_000);
+  const freeDisk = cluster.fillDisk('n2', 1_000);
   await pass(2_000);
-  hasRoom();
+  freeDisk();
   for (const operation of ['write', 'read'] as const) cluster.failDisk('n3', operation, 5);
   await pass(4_000);
   await checked.runUntil(

@@ -182,7 +182,7 @@ describe('opening a simulated database', () => {
 
   it('fails for a second handle, in the same process or another, until the first is closed', async () => {
     const machine = new Machine();
-    const other = machine.neighbour();
+    const other = machine.startSecondProcess();
     await machine.play(async () => {
       const db = machine.openDatabase('/db');
       await db.open();

@@ -7,33 +7,33 @@ import { codeOf, Machine } from './fixture-machine.ts';
  * Exercises a machine's disk, database and off-thread work under faults, kills, pauses and power losses, and
  * returns the run digest. The result must not depend on `awaits`.
  */
-async function course(seed: number, awaits: number): Promise<string> {
+async function runMachine(seed: number, awaits: number): Promise<string> {
   const machine = new Machine(seed);
   const { simulation } = machine;
   // The script has its own random stream, so that only the simulated platform is under test.
   const random = SimulatedRandom.fromSeed(seed).stream('course');
-  const dawdle = async (): Promise<void> => {
+  const extraAwaits = async (): Promise<void> => {
     for (let i = 0; i < awaits; i++) await undefined;
   };
   for (let boot = 0; boot < 6; boot++) {
     const { program, disk } = machine;
     const work = simulatedWork(program, simulation.random.stream(`work ${boot}`));
     const db = machine.openDatabase('/db');
-    const life = async (name: string): Promise<void> => {
+    const writer = async (name: string): Promise<void> => {
       const file = await disk.open(`/${name}`, { create: true });
       for (let i = 0; ; i++) {
-        await dawdle();
+        await extraAwaits();
         const data = await work.gzip.compress(random.bytes(random.integer(1, 50)));
         simulation.record(`${name} ${i} ${await codeOf(file.append(data))}`);
         if (random.chance(300)) await codeOf(file.sync());
-        await dawdle();
+        await extraAwaits();
         await codeOf(db.batch([{ type: 'put', key: random.bytes(1), value: data }]));
         if (random.chance(100)) machine.device.failNext('write', 1);
         if (random.chance(100)) await codeOf(disk.syncDirectory('/'));
       }
     };
-    void life('a');
-    void life('b');
+    void writer('a');
+    void writer('b');
     await simulation.run({ atUs: simulation.nowUs + 5_000 });
     program.pause();
     await simulation.run({ atUs: simulation.nowUs + 5_000 });
@@ -50,10 +50,10 @@ describe('a complete simulated machine', () => {
   it('produces the same digest for the same seed, however many awaits its programs go through', async () => {
     const digests = new Set<string>();
     for (const seed of [1, 2, 3]) {
-      const digest = await course(seed, 0);
-      expect(await course(seed, 0)).toBe(digest);
-      expect(await course(seed, 1)).toBe(digest);
-      expect(await course(seed, 17)).toBe(digest);
+      const digest = await runMachine(seed, 0);
+      expect(await runMachine(seed, 0)).toBe(digest);
+      expect(await runMachine(seed, 1)).toBe(digest);
+      expect(await runMachine(seed, 17)).toBe(digest);
       digests.add(digest);
     }
     expect(digests.size).toBe(3);

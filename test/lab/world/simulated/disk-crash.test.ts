@@ -252,11 +252,11 @@ describe('a simulated directory after a power loss', () => {
       await machine.disk.rename('/d/aside', '/d/f');
     };
     expect(await namesLeft(replace)).toEqual(['aside=new,f=old', 'f=new']);
-    const replaceForGood = async (machine: Machine): Promise<void> => {
+    const replaceDurably = async (machine: Machine): Promise<void> => {
       await replace(machine);
       await machine.disk.syncDirectory('/d');
     };
-    expect(await namesLeft(replaceForGood)).toEqual(['f=new']);
+    expect(await namesLeft(replaceDurably)).toEqual(['f=new']);
   });
 
   it('contains a renamed subdirectory intact under its old or new name, and under the new one once synced', async () => {
@@ -301,11 +301,11 @@ describe('a simulated directory after a power loss', () => {
       await machine.disk.remove('/d/f');
     };
     expect(await namesLeft(remove)).toEqual(['', 'f=1']);
-    const removeForGood = async (machine: Machine): Promise<void> => {
+    const removeDurably = async (machine: Machine): Promise<void> => {
       await remove(machine);
       await machine.disk.syncDirectory('/d');
     };
-    expect(await namesLeft(removeForGood)).toEqual(['']);
+    expect(await namesLeft(removeDurably)).toEqual(['']);
   });
 
   it('may keep a later change and lose an earlier one', async () => {

@@ -184,7 +184,7 @@ describe('the simulated disk without faults', () => {
 describe('simulated directory locks', () => {
   it('have one holder at a time, within a process and across processes', async () => {
     const machine = new Machine();
-    const other = machine.neighbour();
+    const other = machine.startSecondProcess();
     await machine.play(async (disk) => {
       await disk.makeDirectory('/d');
       const lock = await disk.lock('/d');
@@ -279,10 +279,10 @@ describe('simulated disk faults', () => {
   it('can be cancelled, and must be for at least one operation', async () => {
     const machine = new Machine();
     const file = await machine.play((disk) => disk.open('/f', { create: true }));
-    const takeBack = machine.device.failNext('write', 5);
+    const cancel = machine.device.failNext('write', 5);
     expect(await machine.play(() => codeOf(file.append(bytes('a'))))).toBe('EIO');
-    takeBack();
-    takeBack();
+    cancel();
+    cancel();
     expect(await machine.play(() => codeOf(file.append(bytes('a'))))).toBe('resolved');
     for (const times of [0, -1, 0.5])
       expect(() => machine.device.failNext('write', times)).toThrow(/1 or more/);

@@ -46,7 +46,11 @@ export class Machine {
   }
 
   /** Starts a second process while the first keeps running. */
-  neighbour(): { program: SimulatedProcess; disk: Disk; openDatabase: (directory: string) => Database } {
+  startSecondProcess(): {
+    program: SimulatedProcess;
+    disk: Disk;
+    openDatabase: (directory: string) => Database;
+  } {
     return this.#start();
   }
 

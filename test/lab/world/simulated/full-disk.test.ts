@@ -68,9 +68,9 @@ describe('a full disk', () => {
       machine.device.fill(0);
       expect(await codeOf(file.append(bytes('abc')))).toBe('ENOSPC');
       await other.truncate(3);
-      expect(machine.device.room).toBe(2);
+      expect(machine.device.freeBytes).toBe(2);
       await disk.remove('/g');
-      expect(machine.device.room).toBe(5);
+      expect(machine.device.freeBytes).toBe(5);
       expect(await codeOf(file.append(bytes('abcde')))).toBe('resolved');
       expect(await codeOf(file.append(bytes('f')))).toBe('ENOSPC');
     });
@@ -78,14 +78,14 @@ describe('a full disk', () => {
 
   it('uses the smaller capacity of two faults, and has unlimited space without any', () => {
     const { device } = new Machine();
-    expect(device.room).toBe(Number.POSITIVE_INFINITY);
+    expect(device.freeBytes).toBe(Number.POSITIVE_INFINITY);
     const [few, fewer] = [device.fill(9), device.fill(3)];
-    expect(device.room).toBe(3);
+    expect(device.freeBytes).toBe(3);
     fewer();
-    expect(device.room).toBe(9);
+    expect(device.freeBytes).toBe(9);
     few();
     few();
-    expect(device.room).toBe(Number.POSITIVE_INFINITY);
+    expect(device.freeBytes).toBe(Number.POSITIVE_INFINITY);
   });
 
   it('never exceeds its capacity, even through an interrupted write', async () => {

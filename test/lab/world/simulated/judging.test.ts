@@ -9,12 +9,14 @@ describe('a run that tests nothing is undecided instead of passing:', () => {
   it.each([
     ['no operation was served while the faults lasted', 'crash: [n1, n2]', 'for: 9s'],
     ['no operation was served, and the faults lasted until the end', 'crash: [n1, n2]', ''],
-  ])('%s', async (_what, fault, lasts) => {
-    const { verdict, violation } = await run(`timeline: [{ at: 0s, ${lasts && `${lasts}, `}${fault} }]`);
+  ])('%s', async (_what, fault, duration) => {
+    const { verdict, violation } = await run(
+      `timeline: [{ at: 0s, ${duration && `${duration}, `}${fault} }]`,
+    );
     expect(verdict).toBe('undecided');
     expect(violation).toMatchObject({
       undecided: true,
-      sentence: expect.stringContaining('nothing was acknowledged'),
+      message: expect.stringContaining('nothing was acknowledged'),
     });
   });
 
@@ -22,32 +24,32 @@ describe('a run that tests nothing is undecided instead of passing:', () => {
     'a fault targeted a replica that was down the entire time (%s)',
     async (fault) => {
       const down = '{ at: 1s, for: 6s, crash: n2 }';
-      const struck = await run(`timeline:\n  - ${down}\n  - { at: 2s, for: 2s, ${fault} }`);
-      expect(struck.violation).toMatchObject({
+      const missed = await run(`timeline:\n  - ${down}\n  - { at: 2s, for: 2s, ${fault} }`);
+      expect(missed.violation).toMatchObject({
         undecided: true,
-        sentence:
+        message:
           'the run shows nothing: the fault on line 4 had no effect: no process ran on n2 while it lasted',
       });
       // Here the replica restarts while the fault is still active, so the fault has an effect.
-      const met = await run(`timeline:\n  - ${down}\n  - { at: 2s, for: 7s, ${fault} }`);
-      expect(met.violation).toBeNull();
+      const effective = await run(`timeline:\n  - ${down}\n  - { at: 2s, for: 7s, ${fault} }`);
+      expect(effective.violation).toBeNull();
     },
   );
 });
 
 it('the violation for a missing leader points out disks that are too slow for any election', async () => {
   const { violation } = await run('disk: { latency: 250ms }');
-  expect(violation?.sentence).toBe(
+  expect(violation?.message).toBe(
     'no leader was elected (the disks take 1000 ms to persist the votes of an election, but the election timeout is 500 to 1000 ms) within 30000 ms',
   );
 });
 
 it("comments and blank lines in a scenario do not change the run's digest", async () => {
   const plain = await run('timeline:\n  - { at: 1s, for: 2s, partition: leader }');
-  const told = await run(
+  const commented = await run(
     '\n# What it is about.\ntimeline:\n\n  # Why.\n  - { at: 1s, for: 2s, partition: leader }',
   );
-  expect(told.digest).toBe(plain.digest);
+  expect(commented.digest).toBe(plain.digest);
 });
 
 it("a violation's trace ends at the time the violation occurred, not when it was detected", async () => {

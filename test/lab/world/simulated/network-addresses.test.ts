@@ -101,14 +101,14 @@ describe('a machine on a simulated network', () => {
     const { network, start, send } = world();
     const a = await start('a', 'a');
     await start('b', 'b');
-    const double = await start('b', 'double of b');
+    const duplicate = await start('b', 'double of b');
     network.cut([
       { from: 'a', to: 'b' },
       { from: 'b', to: 'a' },
     ]);
     expect(await send(a, 'b', 'b')).toEqual([]);
     expect(await send(a, 'b', 'double of b')).toEqual(['double of b']);
-    expect(await send(double, 'a', 'a')).toEqual(['a']);
+    expect(await send(duplicate, 'a', 'a')).toEqual(['a']);
   });
 });
 

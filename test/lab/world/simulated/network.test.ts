@@ -9,7 +9,7 @@ import type { Transport } from '../../../../src/transport/contract.ts';
 const IDS = ['n1', 'n2', 'n3'];
 const QUALITY: LinkQuality = { latency: { fromUs: 100, toUs: 200 }, lossPerMille: 0, duplicatePerMille: 0 };
 
-interface Station {
+interface Peer {
   readonly id: string;
   readonly program: SimulatedProcess;
   readonly transport: Transport;
@@ -35,7 +35,7 @@ class Cluster {
     });
   }
 
-  async start(id: string, boot = 1): Promise<Station> {
+  async start(id: string, boot = 1): Promise<Peer> {
     const program = new SimulatedProcess(this.simulation, `${id}#${boot}`);
     const transport = simulatedTransport(this.network, program, id);
     await transport.open({
@@ -186,11 +186,11 @@ describe('a simulated network', () => {
     };
     const link = { from: 'n1', to: 'n2' };
     const slow = cluster.network.override([link], { latency: { fromUs: 500, toUs: 500 } });
-    const deaf = cluster.network.override([link], { lossPerMille: 1000 });
+    const lossy = cluster.network.override([link], { lossPerMille: 1000 });
     const slower = cluster.network.override([link], { latency: { fromUs: 900, toUs: 900 } });
     expect(await tookUs('n2')).toBeNull();
     expect(await tookUs('n3')).toBe(100);
-    deaf();
+    lossy();
     expect(await tookUs('n2')).toBe(900);
     slow();
     expect(await tookUs('n2')).toBe(900);
@@ -294,9 +294,9 @@ describe('a simulated network', () => {
   it('produces the same digest for the same seed, and a different one for another seed', async () => {
     const digest = async (seed: number): Promise<string> => {
       const cluster = new Cluster({ lossPerMille: 100, duplicatePerMille: 100 }, seed);
-      const stations = await Promise.all(IDS.map((id) => cluster.start(id)));
+      const peers = await Promise.all(IDS.map((id) => cluster.start(id)));
       for (let round = 1; round <= 50; round++) {
-        for (const { id, transport } of stations) {
+        for (const { id, transport } of peers) {
           for (const to of IDS) if (to !== id) transport.send(heartbeat(id, to, round));
         }
       }
@@ -320,7 +320,7 @@ describe('a simulated network', () => {
 it('a low-bandwidth link queues large frames, while urgent frames bypass the queue', async () => {
   const cluster = new Cluster({ latency: { fromUs: 0, toUs: 0 }, bytesPerSecond: 1_000_000 });
   const arrived: [number, number][] = [];
-  const endpoint = { machine: 'n2', identity: null, listening: true, looksFor: () => false };
+  const endpoint = { machine: 'n2', identity: null, listening: true, isDialing: () => false };
   cluster.network.listen('n2', {
     ...endpoint,
     arrive: (frame) => arrived.push([frame.length, cluster.simulation.nowUs]),

@@ -2,14 +2,14 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { checkRange, SimulatedRandom } from '../../../../lab/world/simulated/random.ts';
 
-const draws = (random: SimulatedRandom, count = 20): number[] =>
+const samples = (random: SimulatedRandom, count = 20): number[] =>
   Array.from({ length: count }, () => random.integer(0, 1_000_000));
 
 describe('seeded randomness', () => {
   it('produces the same values for the same seed and stream, on every platform', () => {
     const random = SimulatedRandom.fromSeed(7).stream('network');
-    expect(draws(random, 5)).toEqual(draws(SimulatedRandom.fromSeed(7).stream('network'), 5));
-    expect(draws(SimulatedRandom.fromSeed(7), 3)).toEqual(GOLDEN);
+    expect(samples(random, 5)).toEqual(samples(SimulatedRandom.fromSeed(7).stream('network'), 5));
+    expect(samples(SimulatedRandom.fromSeed(7), 3)).toEqual(GOLDEN);
   });
 
   it('produces different values for a different seed, stream name or stream path', () => {
@@ -22,16 +22,16 @@ describe('seeded randomness', () => {
       seven.stream('b'),
       seven.stream('a').stream('b'),
     ];
-    const seen = new Set(streams.map((stream) => draws(stream).join()));
+    const seen = new Set(streams.map((stream) => samples(stream).join()));
     expect(seen.size).toBe(streams.length);
   });
 
   it('gives each stream values that do not depend on the use of its parent or siblings', () => {
     const quiet = SimulatedRandom.fromSeed(1).stream('disk');
     const busy = SimulatedRandom.fromSeed(1);
-    draws(busy);
-    draws(busy.stream('network'));
-    expect(draws(busy.stream('disk'))).toEqual(draws(quiet));
+    samples(busy);
+    samples(busy.stream('network'));
+    expect(samples(busy.stream('disk'))).toEqual(samples(quiet));
   });
 
   it('keeps integers within their range, and includes both ends of a duration range', () => {
@@ -43,26 +43,26 @@ describe('seeded randomness', () => {
         (seed, from, width) => {
           const random = SimulatedRandom.fromSeed(seed);
           for (let i = 0; i < 10; i++) {
-            const drawn = random.integer(from, from + width);
-            expect(Number.isSafeInteger(drawn)).toBe(true);
-            expect(drawn).toBeGreaterThanOrEqual(from);
-            expect(drawn).toBeLessThan(from + width);
+            const value = random.integer(from, from + width);
+            expect(Number.isSafeInteger(value)).toBe(true);
+            expect(value).toBeGreaterThanOrEqual(from);
+            expect(value).toBeLessThan(from + width);
           }
         },
       ),
     );
-    const ends = new Set(draws6());
+    const ends = new Set(sampleDurations());
     expect([...ends].sort()).toEqual([5, 6]);
   });
 
   it('chance() is never true at 0 per mille, always at 1000, and about half the time at 500', () => {
     const random = SimulatedRandom.fromSeed(3);
-    const yes = (perMille: number): number =>
+    const trueCount = (perMille: number): number =>
       Array.from({ length: 1000 }, () => random.chance(perMille)).filter(Boolean).length;
-    expect(yes(0)).toBe(0);
-    expect(yes(1000)).toBe(1000);
-    expect(yes(500)).toBeGreaterThan(400);
-    expect(yes(500)).toBeLessThan(600);
+    expect(trueCount(0)).toBe(0);
+    expect(trueCount(1000)).toBe(1000);
+    expect(trueCount(500)).toBeGreaterThan(400);
+    expect(trueCount(500)).toBeLessThan(600);
   });
 
   it('returns the requested number of bytes, covering all byte values', () => {
@@ -91,7 +91,7 @@ describe('seeded randomness', () => {
   });
 });
 
-function draws6(): number[] {
+function sampleDurations(): number[] {
   const random = SimulatedRandom.fromSeed(2);
   return Array.from({ length: 60 }, () => random.duration({ fromUs: 5, toUs: 6 }));
 }

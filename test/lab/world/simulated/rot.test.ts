@@ -111,7 +111,7 @@ describe('bit rot in a simulated database', () => {
       await db.batch([{ type: 'put', key: bytes('z'), value: bytes('9') }], SYNC);
     });
   };
-  const shown = (machine: Machine): string =>
+  const contents = (machine: Machine): string =>
     (machine.databases.inspect('/db') ?? [])
       .map((entry) => `${text(entry.key)}${text(entry.value)}`)
       .join(' ');
@@ -120,21 +120,21 @@ describe('bit rot in a simulated database', () => {
     await machine.play(async () => {
       await machine.openDatabase('/db').open();
     });
-    return shown(machine);
+    return contents(machine);
   };
 
   it('produces every kind of damage that was observed in the real LevelDB', async () => {
-    const whole = 'a1 b2 d1 e1 f1 z9';
+    const intact = 'a1 b2 d1 e1 f1 z9';
     const seen = { vanished: 0, olderReturned: 0, deletedReturned: 0, differs: 0, empty: 0 };
     for (let seed = 0; seed < 150; seed++) {
       const machine = new Machine(seed);
       await fill(machine);
       expect(machine.databases.rot(1, randomOf(seed))).toBe(1);
-      const running = shown(machine);
+      const running = contents(machine);
       const after = await reopened(machine);
       // The last batch is never lost on its own, only when the database opens empty.
       if (after !== '') expect(after).toMatch(/z./);
-      const isFlipped = running !== whole;
+      const isFlipped = running !== intact;
       if (isFlipped) {
         expect(after).toBe(running);
         seen.differs += 1;
@@ -161,7 +161,7 @@ describe('bit rot in a simulated database', () => {
     const machine = new Machine();
     await fill(machine);
     expect(machine.databases.rot('all', randomOf(1))).toBe(1);
-    expect(shown(machine)).toBe('a1 b2 d1 e1 f1 z9');
+    expect(contents(machine)).toBe('a1 b2 d1 e1 f1 z9');
     await expect(reopened(machine)).rejects.toMatchObject({ cause: { code: 'LEVEL_CORRUPTION' } });
     await machine.play(async () => {
       await machine.disk.makeDirectory('/db');

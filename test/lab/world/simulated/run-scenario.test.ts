@@ -26,10 +26,10 @@ const BRIEF_OVERLOAD_MS = 5_000;
 describe('every shipped scenario', () => {
   it.each(shipped.map((one) => [one.name, one] as const))(
     '%s passes, and gives identical results for the same seed',
-    async (_name, whole) => {
-      const briefMs = whole.workload.overload === null ? BRIEF_MS : BRIEF_OVERLOAD_MS;
-      const timeline = whole.timeline.filter(({ atMs }) => atMs < briefMs);
-      const one = { ...whole, timeline, durationMs: Math.min(whole.durationMs, briefMs) };
+    async (_name, full) => {
+      const briefMs = full.workload.overload === null ? BRIEF_MS : BRIEF_OVERLOAD_MS;
+      const timeline = full.timeline.filter(({ atMs }) => atMs < briefMs);
+      const one = { ...full, timeline, durationMs: Math.min(full.durationMs, briefMs) };
       const first = await runScenario(one, { seed: 7 });
       expect(first.violation).toBeNull();
       expect(first.injections).toHaveLength(one.timeline.length);
@@ -53,15 +53,15 @@ describe('every shipped scenario', () => {
     const one = shipped.find(({ name }) => name === 'lease-beyond-drift');
     if (one === undefined) throw new Error('lease-beyond-drift is not shipped');
     const { shown, injections } = await runScenario(one, { seed: 3 });
-    const struck = injections.find(({ what }) => what.startsWith('clock: '))?.on[0];
+    const affected = injections.find(({ what }) => what.startsWith('clock: '))?.on[0];
     expect(shown).toMatch(/cannot be put in one order/);
     expect(shown).toContain(
-      `made the clocks of ${struck} drift by 80%, but the replicas were configured for at most 10%`,
+      `made the clocks of ${affected} drift by 80%, but the replicas were configured for at most 10%`,
     );
     // If the scenario does not expect a stale read, it is a violation with the same message.
     const unwanted = { ...one, expect: { ...one.expect, staleRead: false } };
     const { violation } = await runScenario(unwanted, { seed: 3 });
-    expect(violation).toMatchObject({ checker: 'linearizability', sentence: shown });
+    expect(violation).toMatchObject({ checker: 'linearizability', message: shown });
     // If the configured bound covers the drift, no read is stale, and the unmet expectation is reported.
     const within = { ...one, cluster: { ...one.cluster, clockDriftPerMille: 900 } };
     expect((await runScenario(within, { seed: 3 })).violation?.checker).toBe('stale-read');
@@ -74,15 +74,15 @@ describe('every shipped scenario', () => {
     const brief = { ...one, timeline, durationMs: BRIEF_MS };
     const found = async (of: typeof one) => (await runScenario(of, { seed: 7 })).violation;
     expect(await found(brief)).toBeNull();
-    const careless = { ...brief, cluster: { ...one.cluster, reserveBytes: 0 } };
-    expect((await found(careless))?.sentence).toMatch(
+    const withoutReserve = { ...brief, cluster: { ...one.cluster, reserveBytes: 0 } };
+    expect((await found(withoutReserve))?.message).toMatch(
       /^the disk of n[123] was filled, and nobody stepped aside$/,
     );
     const atOnce = brief.timeline.map((step) => ({
       ...step,
       fault: { kind: 'disk', on: { kind: 'followers', count: 1 }, how: 'fills', bytesLeft: 0 } as const,
     }));
-    expect((await found({ ...brief, timeline: atOnce }))?.sentence).toMatch(/^a write of n[123] failed/);
+    expect((await found({ ...brief, timeline: atOnce }))?.message).toMatch(/^a write of n[123] failed/);
   });
 
   it('has a different digest with a different seed', async () => {
@@ -195,7 +195,7 @@ describe('a scenario run', () => {
     const { violation, trace } = await runScenario(tight, { seed: 1 });
     expect(violation?.checker).toBe('unavailable-at-most');
     expect(trace.length).toBeGreaterThan(20);
-    expect(violation?.sentence).toMatch(/clients waited \d+.* ms with nothing acknowledged.*at most 20 ms/);
+    expect(violation?.message).toMatch(/clients waited \d+.* ms with nothing acknowledged.*at most 20 ms/);
   });
 
   it('reports that the majority did not elect a new leader in time, with a trace of the last steps', async () => {
@@ -206,7 +206,7 @@ describe('a scenario run', () => {
     expect(violation?.checker).toBe('new-leader-within');
     const injectedAt = injections[0]?.atMs ?? 0;
     expect(injectedAt).toBeGreaterThan(3000);
-    expect(violation?.sentence).toBe(
+    expect(violation?.message).toBe(
       `n1, leader of term 2, was taken away at ${injectedAt} ms, and within 5 ms none of n2, n3 led a later term`,
     );
     expect(violation?.atMs).toBe(injectedAt + 5);
@@ -230,7 +230,7 @@ describe('a scenario run', () => {
     );
     const { violation } = await runScenario(stuck, { seed: 1 });
     expect(violation?.checker).toBe('membership-within');
-    expect(violation?.sentence).toMatch(
+    expect(violation?.message).toMatch(
       /^the membership change \(add n4\) requested at \d+.* did not complete within 3000 ms: /,
     );
   });
@@ -239,7 +239,7 @@ describe('a scenario run', () => {
     const text = (bound: string): string =>
       `cluster: {snapshots: {entries: 50, keep-entries: 10}}\nexpect: {${bound}}`;
     const check = async (bound: string): Promise<string | undefined> =>
-      (await runScenario(scenario(text(bound)), { seed: 1 })).violation?.sentence;
+      (await runScenario(scenario(text(bound)), { seed: 1 })).violation?.message;
     expect(await check('log-at-most: 59')).toMatch(
       /^the log of n\d has 60 entries, .*; at most 59 were allowed$/,
     );
@@ -263,7 +263,7 @@ describe('a scenario run', () => {
     );
     const { violation } = await runScenario(quiet, { seed: 1 });
     expect(violation?.checker).toBe('recovery-within');
-    expect(violation?.sentence).toMatch(/^no operation called after the last fault/);
+    expect(violation?.message).toMatch(/^no operation called after the last fault/);
   });
 
   it('rejects when its signal is aborted', async () => {

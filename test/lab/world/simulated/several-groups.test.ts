@@ -16,7 +16,7 @@ async function play(text: string, seed = 1) {
     (hooks) => new CheckedCluster({ scenario, seed, ...hooks }),
   );
   await run.play();
-  return { run, stage: run.stage, groups: run.stage.furtherGroups, killed };
+  return { run, stage: run.stage, groups: run.stage.otherGroups, killed };
 }
 
 const restarts = `
@@ -32,10 +32,12 @@ describe('a scenario with several groups', () => {
   it('runs clients in every group, at a low rate in some, and serves them all after the faults', async () => {
     const { run, groups } = await play(restarts);
     expect(run.outcome.violation).toBeNull();
-    const asked = groups.map(({ clients }) => clients.history.counts().acknowledged);
-    expect(asked.map((count) => count > 200)).toEqual([false, true, false]);
-    expect(Math.min(...asked)).toBeGreaterThan(2);
-    expect(run.outcome.operations.acknowledged).toBeGreaterThan(asked.reduce((sum, count) => sum + count));
+    const acknowledged = groups.map(({ clients }) => clients.history.counts().acknowledged);
+    expect(acknowledged.map((count) => count > 200)).toEqual([false, true, false]);
+    expect(Math.min(...acknowledged)).toBeGreaterThan(2);
+    expect(run.outcome.operations.acknowledged).toBeGreaterThan(
+      acknowledged.reduce((sum, count) => sum + count),
+    );
   });
 
   it('spreads the leaders across machines, and lets idle groups quiesce', async () => {
@@ -56,7 +58,7 @@ describe('a scenario with several groups', () => {
       2,
     );
     expect(run.outcome.violation).toBeNull();
-    expect(stage.cluster.machine('n2').troubles.thrown).toBe(5);
+    expect(stage.cluster.machine('n2').stateMachineFaults.thrown).toBe(5);
     // The process restarts only when the first group's state machine is the one that threw.
     expect(killed.length).toBeLessThan(5);
   });

@@ -110,7 +110,7 @@ describe('virtual time', () => {
 
 describe('the digest and the trace', () => {
   /** Runs a program whose behaviour depends on the seed. The result must not depend on `awaits`. */
-  async function course(seed: number, awaits: number): Promise<{ digest: string; trace: string[] }> {
+  async function runProgram(seed: number, awaits: number): Promise<{ digest: string; trace: string[] }> {
     const simulation = new Simulation({ seed, traceLines: 10 });
     const random = simulation.random.stream('course');
     const actor = async (name: string): Promise<void> => {
@@ -126,19 +126,19 @@ describe('the digest and the trace', () => {
   }
 
   it('are equal for equal seeds regardless of the number of awaits, and differ for different seeds', async () => {
-    const first = await course(7, 0);
-    expect(await course(7, 0)).toEqual(first);
-    expect(await course(7, 1)).toEqual(first);
-    expect(await course(7, 33)).toEqual(first);
-    expect((await course(8, 0)).digest).not.toBe(first.digest);
+    const first = await runProgram(7, 0);
+    expect(await runProgram(7, 0)).toEqual(first);
+    expect(await runProgram(7, 1)).toEqual(first);
+    expect(await runProgram(7, 33)).toEqual(first);
+    expect((await runProgram(8, 0)).digest).not.toBe(first.digest);
     expect(first.digest).toMatch(/^[0-9a-f]{64}$/);
   });
 
   it('are unaffected when several simulations are interleaved in one process', async () => {
-    const alone = await course(3, 0);
-    expect(await Promise.all([course(3, 2), course(4, 0), course(3, 5)])).toEqual([
+    const alone = await runProgram(3, 0);
+    expect(await Promise.all([runProgram(3, 2), runProgram(4, 0), runProgram(3, 5)])).toEqual([
       alone,
-      await course(4, 0),
+      await runProgram(4, 0),
       alone,
     ]);
   });

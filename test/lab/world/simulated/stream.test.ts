@@ -15,10 +15,10 @@ it('a simulated stream delivers everything once and in order, despite 50% loss a
   const numbers = Array.from({ length: 50 }, (_, at) => at);
   const arrived: number[] = [];
   for (const number of numbers) stream.send(Uint8Array.of(number), () => arrived.push(number));
-  const mend = network.cut([link]);
+  const heal = network.cut([link]);
   await simulation.run({ atUs: 5_000_000 });
   expect(arrived).toEqual([]);
-  mend();
+  heal();
   await simulation.run({});
   expect(arrived).toEqual(numbers);
 });
