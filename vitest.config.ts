@@ -15,7 +15,7 @@ const long = [
   'test/examples/members.e2e.test.ts',
   'test/examples/paused-leader.e2e.test.ts',
   'test/examples/recovery.e2e.test.ts',
-  'test/lab/machines/private-state.test.ts',
+  'test/lab/state-machines/private-state.test.ts',
   'test/lab/no-planted-bug.test.ts',
   'test/lab/certification/certified-storages.test.ts',
   'test/lab/faults/more-faults.test.ts',
@@ -26,9 +26,9 @@ const long = [
   'test/node/storage/lost-storage.test.ts',
   'test/raft/random-cluster.test.ts',
   'test/raft/membership/random-membership.test.ts',
-  'test/storage/disk/recover-exhaustive.test.ts',
-  'test/storage/disk/compaction-crash.test.ts',
-  'test/storage/disk/damage.test.ts',
+  'test/storage/disk/recovery/recover-exhaustive.test.ts',
+  'test/storage/disk/log/compaction-crash.test.ts',
+  'test/storage/disk/recovery/damage.test.ts',
   'test/storage/disk/storm.test.ts',
 ];
 /**

@@ -4,8 +4,8 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { codeBlocks, expectIn, fetchWithRetry, runShell, Terminals } from './doc-steps.mjs';
 import { tryOperations, tryStateMachines } from './guides.mjs';
-import { codeBlocks, expectIn, fetchWithRetry, runShell, Terminals } from './newcomer.mjs';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
 const work = mkdtempSync(join(tmpdir(), 'kontiki-first-hour-'));

@@ -9,7 +9,7 @@ import {
   saveFiles,
   sectionOf,
   Terminals,
-} from './newcomer.mjs';
+} from './doc-steps.mjs';
 
 /**
  * Follows docs/state-machines.md, which adds a custom state machine to the project that `kontiki init`

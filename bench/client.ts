@@ -5,16 +5,16 @@ import { fork } from 'node:child_process';
 import { access, constants, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { callChild } from './child.ts';
-import type { ClientRequest } from './client-process.ts';
 import { startEtcd } from './etcd.ts';
-import { type Contender, type Figures, formatFigures, medianOf } from './figures.ts';
-import { type LoadSettings, type Measured, WARM_SECONDS } from './load.ts';
-import { median } from './percentile.ts';
-import type { Certificate } from './replica-process.ts';
-import { ReplicaProcesses } from './replica-processes.ts';
-import { inScratchDirectory } from './scratch-directory.ts';
-import { row } from './table.ts';
+import type { ClientRequest } from './processes/client-process.ts';
+import type { Certificate } from './processes/replica-process.ts';
+import { type Contender, type Figures, formatFigures, medianOf } from './support/figures.ts';
+import { callChild } from './support/ipc.ts';
+import { type LoadSettings, type Measured, WARM_SECONDS } from './support/load.ts';
+import { median } from './support/percentile.ts';
+import { ReplicaProcesses } from './support/replica-processes.ts';
+import { inScratchDirectory } from './support/scratch-directory.ts';
+import { row } from './support/table.ts';
 
 const VALUE_BYTES = 256;
 const SECONDS = 1;
@@ -130,7 +130,7 @@ async function startKontiki(
   certificates: Readonly<Record<string, Certificate>>,
 ): Promise<Contender> {
   const processes = await ReplicaProcesses.open('files', directory, certificates);
-  const client = fork(fileURLToPath(new URL('./client-process.js', import.meta.url)));
+  const client = fork(fileURLToPath(new URL('./processes/client-process.js', import.meta.url)));
   await callChild<ClientRequest, object>(client, {
     kind: 'connect',
     members: processes.members,

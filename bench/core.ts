@@ -1,10 +1,10 @@
 // Measures the cost of the consensus algorithm alone, by running proposals through three Raft cores in one
 // thread.
 
-import { nodeClock } from '../src/doors/node-clock.ts';
-import { median } from './percentile.ts';
-import { row } from './table.ts';
-import { Trio } from './trio.ts';
+import { nodeClock } from '../src/platform/node-clock.ts';
+import { median } from './support/percentile.ts';
+import { row } from './support/table.ts';
+import { Trio } from './support/trio.ts';
 
 const PAYLOAD_BYTES = 128;
 const PROPOSALS = 400_000;

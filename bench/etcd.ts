@@ -5,8 +5,8 @@ import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { freePorts } from '../lab/world/processes/free-ports.ts';
-import { type Contender, type Figures, parseFiguresLine } from './figures.ts';
-import type { LoadSettings } from './load.ts';
+import { type Contender, type Figures, parseFiguresLine } from './support/figures.ts';
+import type { LoadSettings } from './support/load.ts';
 
 const run = promisify(execFile);
 /** The number of client connections. It matches `connections` in etcd.go. */

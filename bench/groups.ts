@@ -6,9 +6,9 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '../lab/world/processes/free-ports.ts';
-import { callChild } from './child.ts';
-import type { GroupsRequest } from './groups-process.ts';
-import { row } from './table.ts';
+import type { GroupsRequest } from './processes/groups-process.ts';
+import { callChild } from './support/ipc.ts';
+import { row } from './support/table.ts';
 
 const BUSY = 100;
 /** The number of concurrent callers in each group. */
@@ -31,7 +31,7 @@ export async function benchGroups(scratch: string, idle: number): Promise<void> 
   );
   const ports = await freePorts(3);
   const members = ports.map((port, at) => ({ id: `n${at + 1}`, address: `127.0.0.1:${port}` }));
-  const program = fileURLToPath(new URL('./groups-process.js', import.meta.url));
+  const program = fileURLToPath(new URL('./processes/groups-process.js', import.meta.url));
   const hosts = members.map(() => fork(program, { execArgv: ['--expose-gc'] }));
   try {
     await Promise.all(

@@ -3,8 +3,8 @@
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { GrowthProcesses } from './growth-processes.ts';
-import { row } from './table.ts';
+import { GrowthProcesses } from './support/growth-processes.ts';
+import { row } from './support/table.ts';
 
 const REPLICAS = [3, 9, 15];
 const COMMAND_BYTES = [1024, 64 * 1024, 1024 * 1024];

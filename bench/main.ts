@@ -15,9 +15,9 @@ import { benchReplication } from './replication.ts';
 import { benchSimulator } from './simulator.ts';
 import { benchSnapshot } from './snapshot.ts';
 import { benchStorage } from './storage.ts';
+import { reportingStealTime } from './support/steal-time.ts';
 import { benchSustained } from './sustained.ts';
 import { benchToxiproxy } from './toxiproxy.ts';
-import { reportingStealTime } from './withheld-time.ts';
 
 /**
  * The directory for benchmark data. It is inside the checkout, so the benchmarks measure the checkout's disk.

@@ -3,8 +3,8 @@ import { fork } from 'node:child_process';
 import { once } from 'node:events';
 import { rmSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import type { OpeningCost } from './opening-process.ts';
-import { row } from './table.ts';
+import type { OpeningCost } from './processes/opening-process.ts';
+import { row } from './support/table.ts';
 
 const COUNTS = [10_000, 100_000, 1_000_000, 10_000_000];
 
@@ -43,7 +43,7 @@ async function runChild(
   backend: string,
   entries: number,
 ): Promise<OpeningCost | null> {
-  const child = fork(fileURLToPath(new URL('./opening-process.js', import.meta.url)), [
+  const child = fork(fileURLToPath(new URL('./processes/opening-process.js', import.meta.url)), [
     mode,
     directory,
     backend,

@@ -5,9 +5,9 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '../lab/world/processes/free-ports.ts';
-import { callChild } from './child.ts';
-import type { ParentRequest, Reply } from './overload-process.ts';
-import { row } from './table.ts';
+import type { ParentRequest, Reply } from './processes/overload-process.ts';
+import { callChild } from './support/ipc.ts';
+import { row } from './support/table.ts';
 
 const CALLERS = 256;
 const CAPACITY_SECONDS = 3;
@@ -19,7 +19,9 @@ export async function benchOverload(scratch: string, seconds: number): Promise<v
   const directory = await mkdtemp(join(scratch, 'overload-'));
   const ports = await freePorts(3);
   const members = ports.map((port, i) => ({ id: `n${i + 1}`, address: `127.0.0.1:${port}` }));
-  const children = members.map(() => fork(fileURLToPath(new URL('./overload-process.js', import.meta.url))));
+  const children = members.map(() =>
+    fork(fileURLToPath(new URL('./processes/overload-process.js', import.meta.url))),
+  );
   const call = (child: (typeof children)[number], request: ParentRequest): Promise<Reply> =>
     callChild<ParentRequest, Reply>(child, request);
   try {

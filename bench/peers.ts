@@ -6,11 +6,11 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { freePorts } from '../lab/world/processes/free-ports.ts';
-import { type Figures, formatFigures, medianOf, parseFigures, ratio } from './figures.ts';
-import { WARM_SECONDS } from './load.ts';
-import { ReplicaProcesses } from './replica-processes.ts';
-import { inScratchDirectory } from './scratch-directory.ts';
-import { row } from './table.ts';
+import { type Figures, formatFigures, medianOf, parseFigures, ratio } from './support/figures.ts';
+import { WARM_SECONDS } from './support/load.ts';
+import { ReplicaProcesses } from './support/replica-processes.ts';
+import { inScratchDirectory } from './support/scratch-directory.ts';
+import { row } from './support/table.ts';
 
 const CALLERS = [1, 16, 64, 256];
 const SECONDS = 3;

@@ -2,8 +2,8 @@
 // those processes.
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ReplicaProcesses } from './replica-processes.ts';
-import { row } from './table.ts';
+import { ReplicaProcesses } from './support/replica-processes.ts';
+import { row } from './support/table.ts';
 
 const SECONDS = 3;
 const CALLERS = [1, 64, 256];

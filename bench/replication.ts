@@ -2,11 +2,11 @@
 // inside the leader's process.
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { nodeClock } from '../src/doors/node-clock.ts';
-import { nodeDisk } from '../src/doors/node-disk.ts';
-import { percentile } from './percentile.ts';
-import { ReplicaProcesses } from './replica-processes.ts';
-import { row } from './table.ts';
+import { nodeClock } from '../src/platform/node-clock.ts';
+import { nodeDisk } from '../src/platform/node-disk.ts';
+import { percentile } from './support/percentile.ts';
+import { ReplicaProcesses } from './support/replica-processes.ts';
+import { row } from './support/table.ts';
 
 const VALUE_BYTES = 256;
 const SECONDS = 3;

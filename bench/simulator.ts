@@ -6,8 +6,8 @@ import { fileURLToPath } from 'node:url';
 import { parseScenario } from '../lab/scenario/parse.ts';
 import type { Scenario } from '../lab/scenario/scenario.ts';
 import { runScenario } from '../lab/world/simulated/run-scenario.ts';
-import { median } from './percentile.ts';
-import { row } from './table.ts';
+import { median } from './support/percentile.ts';
+import { row } from './support/table.ts';
 
 const SEEDS = [1, 2, 3, 4, 5];
 

@@ -6,9 +6,9 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freePorts } from '../lab/world/processes/free-ports.ts';
-import { callChild } from './child.ts';
-import type { ParentRequest, Reply } from './snapshot-process.ts';
-import { row } from './table.ts';
+import type { ParentRequest, Reply } from './processes/snapshot-process.ts';
+import { callChild } from './support/ipc.ts';
+import { row } from './support/table.ts';
 
 const MIB = 1024 * 1024;
 
@@ -64,7 +64,7 @@ export async function benchSnapshot(scratch: string, mebibytes: number): Promise
 }
 
 class ReplicaProcess {
-  readonly #child = fork(fileURLToPath(new URL('./snapshot-process.js', import.meta.url)));
+  readonly #child = fork(fileURLToPath(new URL('./processes/snapshot-process.js', import.meta.url)));
   #idleBytes = 0;
 
   async open(request: Omit<Extract<ParentRequest, { kind: 'open' }>, 'kind'>): Promise<void> {

@@ -3,15 +3,15 @@
 import * as fs from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { nodeClock } from '../src/doors/node-clock.ts';
+import { nodeClock } from '../src/platform/node-clock.ts';
 import { emptyConfiguration } from '../src/raft/membership/configuration.ts';
 import { fileStorage, type SnapshotStorage, type StorageInstance } from '../src/storage/index.ts';
-import { type BytesWritten, bytesWritten, diskUsage } from './disk-use.ts';
-import { fileSystemOf } from './file-system.ts';
-import { RandomBytes } from './random-bytes.ts';
-import { inScratchDirectory } from './scratch-directory.ts';
-import { StorageLog } from './storage-log.ts';
-import { row } from './table.ts';
+import { type BytesWritten, bytesWritten, diskUsage } from './support/disk-use.ts';
+import { fileSystemOf } from './support/file-system.ts';
+import { RandomBytes } from './support/random-bytes.ts';
+import { inScratchDirectory } from './support/scratch-directory.ts';
+import { StorageLog } from './support/storage-log.ts';
+import { row } from './support/table.ts';
 
 const GB = 1e9;
 const MIB = 1024 * 1024;

@@ -5,8 +5,8 @@ import { once } from 'node:events';
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
-import { median, percentile } from './percentile.ts';
-import { row } from './table.ts';
+import { median, percentile } from './support/percentile.ts';
+import { row } from './support/table.ts';
 
 const ROUND_TRIPS = 5_000;
 const MEGABYTES = 500;

@@ -15,27 +15,14 @@ export {
   formatCertification,
 } from './certification/certification.ts';
 export { type CertifyOptions, certify } from './certification/certify.ts';
-export type { DamageKind } from './certification/damage.ts';
-export type { Verdict } from './certification/judge.ts';
-export type { StorageFactory } from './certification/life.ts';
+export type { StorageFactory } from './certification/disk-model/storage-process.ts';
+export type { DamageKind } from './certification/faults/damage.ts';
+export type { Verdict } from './certification/verification/check-recovery.ts';
 export type { WorldObservation } from './checkers/checker.ts';
 export type { Checker, ReportedViolation, Violation } from './checkers/public-types.ts';
-export type { FaultKind } from './machines/fault.ts';
-export type {
-  AnyStateMachine,
-  CommandOf,
-  FaultFamily,
-  QueryOf,
-  ResultOf,
-  UnderFaultsOptions,
-  UnderFaultsReport,
-} from './machines/options.ts';
-export { StateMachineAtFault } from './machines/state-machine-at-fault.ts';
-export { underFaults } from './machines/under-faults.ts';
-export type { Injection, RunResult } from './report/run-result.ts';
 export { scenarioJsonSchema } from './scenario/json-schema.ts';
-export { type Mistake, ScenarioError, type ScenarioProblem } from './scenario/mistakes.ts';
 export { parseScenario } from './scenario/parse.ts';
+export { type Mistake, ScenarioError, type ScenarioProblem } from './scenario/problems.ts';
 export type {
   ClusterSpec,
   DiskSpec,
@@ -50,5 +37,18 @@ export type {
   TimelineStep,
   WorkloadSpec,
 } from './scenario/scenario.ts';
+export type { FaultKind } from './state-machines/fault.ts';
+export type {
+  AnyStateMachine,
+  CommandOf,
+  FaultFamily,
+  QueryOf,
+  ResultOf,
+  UnderFaultsOptions,
+  UnderFaultsReport,
+} from './state-machines/options.ts';
+export { StateMachineAtFault } from './state-machines/state-machine-at-fault.ts';
+export { underFaults } from './state-machines/under-faults.ts';
 export type { KvCall, KvResult, Operation, OperationOutcome } from './workload/history.ts';
+export type { Injection, RunResult } from './world/results/run-result.ts';
 export { type RunOptions, runScenario } from './world/simulated/run-scenario.ts';

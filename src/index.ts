@@ -4,19 +4,7 @@
  * @module kontiki
  */
 
-export type { GroupOptions, RaftHostOptions } from './host/host-options.ts';
-export { type HostedNode, RaftHost, type RaftHostEvents } from './host/raft-host.ts';
-export {
-  type MetricDefinition,
-  type MetricName,
-  type MetricSample,
-  type Metrics,
-  metricCatalogue,
-} from './metrics/catalogue.ts';
-export type { HistogramValue } from './metrics/histogram.ts';
-export type { BootstrapWaiting, DifferingList } from './node/cluster/founding.ts';
-export type { KnownBy } from './node/cluster/recognition.ts';
-export { msgpackCodec } from './node/command-codec.ts';
+export { msgpackCodec } from './common/codec/command-codec.ts';
 export {
   BackupFailed,
   Closed,
@@ -39,7 +27,21 @@ export {
   TooStale,
   TransferFailed,
   ValueRefused,
-} from './node/errors.ts';
+} from './common/errors.ts';
+export type { ReadConsistency, ReadOptions } from './common/requests/read-options.ts';
+export type { ProposeOptions, RequestOptions } from './common/requests/request.ts';
+export type { GroupOptions, RaftHostOptions } from './host/host-options.ts';
+export { type HostedNode, RaftHost, type RaftHostEvents } from './host/raft-host.ts';
+export {
+  type MetricDefinition,
+  type MetricName,
+  type MetricSample,
+  type Metrics,
+  metricCatalogue,
+} from './metrics/catalogue.ts';
+export type { HistogramValue } from './metrics/histogram.ts';
+export type { BootstrapWaiting, DifferingList } from './node/cluster/bootstrap-coordinator.ts';
+export type { KnownBy } from './node/cluster/existing-cluster-detector.ts';
 export type {
   ApplyMessage,
   EventMessage,
@@ -56,8 +58,6 @@ export type { NewcomerStatus, NodeStatus, PeerStatus } from './node/observing/st
 export type { BootstrapMember, RaftNodeOptions } from './node/options.ts';
 export { RaftNode } from './node/raft-node.ts';
 export type { MembershipOptions } from './node/requests/membership-requests.ts';
-export type { ReadConsistency, ReadOptions } from './node/requests/read-options.ts';
-export type { ProposeOptions, RequestOptions } from './node/requests/request.ts';
 export type { RequestedChange, RequestedMember } from './node/requests/requested-change.ts';
 export { ClientSession, type RetryOptions } from './node/sessions/client-session.ts';
 export type { SessionOptions } from './node/sessions/node-sessions.ts';

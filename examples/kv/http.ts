@@ -1,7 +1,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { pipeline } from 'node:stream/promises';
 import type { Registry } from 'prom-client';
-import { sendError } from './failure.ts';
+import { sendError } from './error-response.ts';
 import type { HttpAddresses, KvNode } from './http-addresses.ts';
 import { decodePathSegment, readBody, sendJson, sendMethodNotAllowed } from './http-message.ts';
 import { handleMembers } from './members.ts';

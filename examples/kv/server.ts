@@ -6,10 +6,10 @@ import { RaftNode, snapshotPolicy } from 'kontiki';
 import { fileStorage } from 'kontiki/storage';
 import { tcpTransport } from 'kontiki/transport';
 import { pino } from 'pino';
-import { handleShutdown } from './ending.ts';
 import { kvServer } from './http.ts';
 import { HttpAddresses, type KvNode, publishHttpAddresses } from './http-addresses.ts';
 import { type KvMember, type KvSeed, parseAddress, parseMembers, parseSeeds } from './member-list.ts';
+import { handleShutdown } from './shutdown.ts';
 import { Store } from './store.ts';
 
 interface Options {

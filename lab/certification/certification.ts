@@ -1,5 +1,5 @@
-import type { DamageKind } from './damage.ts';
-import type { Verdict } from './judge.ts';
+import type { DamageKind } from './faults/damage.ts';
+import type { Verdict } from './verification/check-recovery.ts';
 
 /** The result of certifying a storage. */
 export interface Certification {

@@ -1,14 +1,14 @@
-import { SimulatedRandom } from '../world/simulated/random.ts';
+import { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import type { Certification, CertificationFailure } from './certification.ts';
-import type { Damage, DamageKind } from './damage.ts';
-import { bitFlips, largeDamages, missingFiles } from './damages.ts';
-import { describeRecord, type JournalRecord } from './journal.ts';
-import { checkCrashRecovery, checkDamageRecovery, type Verdict } from './judge.ts';
-import type { StorageFactory } from './life.ts';
-import { ImageReader } from './onlooker.ts';
-import { type Recording, record } from './recording.ts';
-import { describeWorkload, isUseful, type Step, steps, type Workload } from './workload.ts';
-import { asCheckFailed, type CheckFailed } from './wrong.ts';
+import { describeRecord, type JournalRecord } from './disk-model/journal.ts';
+import type { StorageFactory } from './disk-model/storage-process.ts';
+import type { Damage, DamageKind } from './faults/damage.ts';
+import { bitFlips, largeDamages, missingFiles } from './faults/file-damages.ts';
+import { asCheckFailed, type CheckFailed } from './verification/check-failed.ts';
+import { checkCrashRecovery, checkDamageRecovery, type Verdict } from './verification/check-recovery.ts';
+import { ImageReader } from './verification/image-reader.ts';
+import { type Recording, record } from './verification/recording.ts';
+import { describeWorkload, isUseful, type Step, steps, type Workload } from './verification/workload.ts';
 
 export interface CertifyOptions {
   /** The random seed. The same seed produces the same states. Default: 1. */

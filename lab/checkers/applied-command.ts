@@ -1,5 +1,5 @@
+import { parseSessionRecord } from '../../src/common/sessions/session-record.ts';
 import type { Observation } from '../../src/node/observing/observation.ts';
-import { parseSessionRecord } from '../../src/node/sessions/session-record.ts';
 import type { SessionOutcome } from '../../src/node/sessions/session-table.ts';
 
 /** The observation of an applied entry, with the result that the replica reported for it. */

@@ -1,7 +1,7 @@
 import type { Observation } from '../../src/node/observing/observation.ts';
-import { ShadowStateChecker } from './booked-checker.ts';
 import type { Checker, Violation, WorldObservation } from './checker.ts';
-import { ShadowStates } from './replica-book.ts';
+import { ShadowStates } from './shadow-state.ts';
+import { ShadowStateChecker } from './shadow-state-checker.ts';
 
 /** The result of one checker in one run. */
 export interface CheckerResult {

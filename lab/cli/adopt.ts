@@ -1,6 +1,6 @@
 import { adoptGroup } from '../../src/host/adopt-group.ts';
+import type { CliEnvironment } from './environment.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
-import type { CliEnvironment } from './machine.ts';
 import { offlineCommand } from './offline-command.ts';
 
 export interface AdoptArguments {

@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
+import type { CliEnvironment } from './environment.ts';
 import type { ExitCode } from './exit-code.ts';
-import type { CliEnvironment } from './machine.ts';
 import type { Runner } from './runner.ts';
 
 /** The context that a command receives when it registers itself. */

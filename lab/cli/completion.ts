@@ -1,6 +1,6 @@
 import type { Command } from 'commander';
+import type { CliEnvironment } from './environment.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
-import type { CliEnvironment } from './machine.ts';
 import { shippedScenarios } from './shipped-scenarios.ts';
 
 interface CommandCompletions {

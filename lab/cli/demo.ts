@@ -1,12 +1,12 @@
 import type { WorldObservation } from '../checkers/checker.ts';
 import { formatCount } from '../report/quantities.ts';
-import type { Injection, RunResult } from '../report/run-result.ts';
 import { type Style, style } from '../report/style.ts';
 import { formatVerdict } from '../report/terminal.ts';
 import { parseScenario } from '../scenario/parse.ts';
+import type { Injection, RunResult } from '../world/results/run-result.ts';
 import { runScenario } from '../world/simulated/run-scenario.ts';
+import type { CliEnvironment } from './environment.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
-import type { CliEnvironment } from './machine.ts';
 
 const SCENARIO = `
 name: demo

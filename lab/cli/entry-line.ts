@@ -1,5 +1,5 @@
-import { msgpackCodec } from '../../src/node/command-codec.ts';
-import { parseSessionRecord } from '../../src/node/sessions/session-record.ts';
+import { msgpackCodec } from '../../src/common/codec/command-codec.ts';
+import { parseSessionRecord } from '../../src/common/sessions/session-record.ts';
 import type { Entry } from '../../src/raft/log/entry.ts';
 import { encodeEntryPayload } from '../../src/raft/log/entry-codec.ts';
 import type { FoundEntry } from '../../src/storage/offline/found-entries.ts';

@@ -1,14 +1,14 @@
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
-import { InvalidOptions } from '../../src/node/errors.ts';
-import type { AnyStateMachine, UnderFaultsOptions } from '../machines/options.ts';
-import { StateMachineAtFault } from '../machines/state-machine-at-fault.ts';
-import { underFaults } from '../machines/under-faults.ts';
+import { InvalidOptions } from '../../src/common/errors.ts';
 import { formatCount, formatWall } from '../report/quantities.ts';
+import type { AnyStateMachine, UnderFaultsOptions } from '../state-machines/options.ts';
+import { StateMachineAtFault } from '../state-machines/state-machine-at-fault.ts';
+import { underFaults } from '../state-machines/under-faults.ts';
+import type { CliEnvironment } from './environment.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
 import { type FuzzArguments, readFuzzRequest } from './fuzz-request.ts';
-import { ProgressLine } from './live-line.ts';
-import type { CliEnvironment } from './machine.ts';
+import { ProgressLine } from './progress-line.ts';
 
 const PROGRESS_INTERVAL_MS = 100;
 

@@ -1,5 +1,5 @@
 import { availableParallelism } from 'node:os';
-import { parseDuration } from '../scenario/durations.ts';
+import { parseDuration } from '../scenario/values/durations.ts';
 
 /** The command-line arguments of `kontiki fuzz`, before validation. */
 export interface FuzzArguments {

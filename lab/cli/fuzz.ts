@@ -2,17 +2,17 @@ import { existsSync, mkdirSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { type Progress, runCampaign } from '../fuzz/campaign.ts';
 import { toYaml } from '../fuzz/candidate.ts';
-import { inlinePool, ThreadPool, type WorkerPool } from '../fuzz/crew.ts';
-import { counterexampleFile } from '../fuzz/found-file.ts';
+import { counterexampleFile } from '../fuzz/counterexample-file.ts';
 import { readDocument } from '../fuzz/read-document.ts';
 import { type Shrunk, shrink } from '../fuzz/shrink.ts';
+import { inlinePool, ThreadPool, type WorkerPool } from '../fuzz/worker-pool.ts';
+import { packageFolder } from '../package.ts';
 import { formatCount, formatMoment } from '../report/quantities.ts';
 import { replayCommand } from '../report/replay.ts';
+import { type CliEnvironment, FileRefused } from './environment.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
 import { type FuzzArguments, type FuzzRequest, readFuzzRequest } from './fuzz-request.ts';
-import { ProgressLine } from './live-line.ts';
-import { type CliEnvironment, FileRefused } from './machine.ts';
-import { packageFolder } from './package.ts';
+import { ProgressLine } from './progress-line.ts';
 
 /**
  * The extra time for shrinking, as a fraction of `--time`. It is divided among the kinds of violation found.

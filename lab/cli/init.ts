@@ -1,11 +1,11 @@
 import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, join, relative, resolve } from 'node:path';
+import { packageFolder } from '../package.ts';
 import { quote } from '../report/replay.ts';
+import { dependencySpecifier } from './dependency-specifier.ts';
+import type { CliEnvironment } from './environment.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
-import type { CliEnvironment } from './machine.ts';
-import { dependencySpecifier } from './own-specifier.ts';
-import { packageFolder } from './package.ts';
 
 const template = join(packageFolder, 'examples', 'counters');
 

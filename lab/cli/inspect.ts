@@ -8,10 +8,10 @@ import {
   withStoppedDirectory,
 } from '../../src/storage/offline/stopped-directory.ts';
 import { formatFoundEntry } from './entry-line.ts';
+import type { CliEnvironment } from './environment.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
-import { formatInspection } from './inspection-account.ts';
-import type { CliEnvironment } from './machine.ts';
-import { readOnlyCommand } from './reading-command.ts';
+import { formatInspection } from './inspection-report.ts';
+import { readOnlyCommand } from './read-only-command.ts';
 
 export interface InspectArguments {
   readonly directories: readonly string[];

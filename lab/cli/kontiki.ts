@@ -1,7 +1,7 @@
 #!/usr/bin/env node
 import { tuneV8ForShortRuns } from '../short-runs.ts';
 import { exitCode } from './exit-code.ts';
-import { nodeEnvironment } from './node-machine.ts';
+import { nodeEnvironment } from './node-environment.ts';
 import { runProgram } from './program.ts';
 
 // Exit when the reader of the output has gone, as in `kontiki ... | head`.

@@ -1,6 +1,6 @@
 import { parseScenario } from '../scenario/parse.ts';
+import type { CliEnvironment } from './environment.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
-import type { CliEnvironment } from './machine.ts';
 import { shippedScenarioFile, shippedScenarios } from './shipped-scenarios.ts';
 
 /** `kontiki list`: prints the name and description of each built-in scenario. */

@@ -1,7 +1,7 @@
-import { ScenarioError } from '../scenario/mistakes.ts';
 import { parseScenario } from '../scenario/parse.ts';
+import { ScenarioError } from '../scenario/problems.ts';
 import type { Scenario } from '../scenario/scenario.ts';
-import { type CliEnvironment, FileRefused } from './machine.ts';
+import { type CliEnvironment, FileRefused } from './environment.ts';
 import { shippedScenarioFile, shippedScenarioHint, shippedScenarios } from './shipped-scenarios.ts';
 
 /**

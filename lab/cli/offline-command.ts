@@ -1,6 +1,6 @@
 import { RecoveryRefused } from '../../src/storage/index.ts';
+import type { CliEnvironment } from './environment.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
-import type { CliEnvironment } from './machine.ts';
 
 /**
  * Runs a command that creates data directories, either all of them or none. Ctrl-C stops the command at its

@@ -2,9 +2,9 @@ import { comparisonOf, formatPair, type ParityResult } from '../report/parity.ts
 import { formatMoment } from '../report/quantities.ts';
 import { style } from '../report/style.ts';
 import type { Scenario } from '../scenario/scenario.ts';
+import type { CliEnvironment } from './environment.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
-import { ProgressLine } from './live-line.ts';
-import type { CliEnvironment } from './machine.ts';
+import { ProgressLine } from './progress-line.ts';
 import { readRunRequest } from './run-request.ts';
 import type { Runner } from './runner.ts';
 import { chooseWorld } from './world.ts';

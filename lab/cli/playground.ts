@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
+import { packageFolder } from '../package.ts';
+import type { CliEnvironment } from './environment.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
-import type { CliEnvironment } from './machine.ts';
-import { packageFolder } from './package.ts';
 
 /**
  * `kontiki playground`: prints the URL of the playground page. Browsers open it as a local file, so no server

@@ -1,5 +1,6 @@
 import { Command, CommanderError } from 'commander';
-import { SandboxUnavailable } from '../world/processes/place-refused.ts';
+import { packageVersion } from '../package.ts';
+import { SandboxUnavailable } from '../world/processes/sandbox-unavailable.ts';
 import type { Cli } from './cli.ts';
 import { registerAdopt } from './commands/adopt.ts';
 import { registerCompletion } from './commands/completion.ts';
@@ -20,9 +21,8 @@ import { registerSoak } from './commands/soak.ts';
 import { registerToxiproxy } from './commands/toxiproxy.ts';
 import { registerVerify } from './commands/verify.ts';
 import { registerZoo } from './commands/zoo.ts';
+import type { CliEnvironment } from './environment.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
-import type { CliEnvironment } from './machine.ts';
-import { packageVersion } from './package.ts';
 import type { Runner } from './runner.ts';
 
 /**

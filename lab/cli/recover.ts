@@ -1,10 +1,10 @@
 import { recoverCluster } from '../../src/storage/index.ts';
+import type { CliEnvironment } from './environment.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
-import type { CliEnvironment } from './machine.ts';
 import { parseMembers } from './member-arguments.ts';
-import { formatNewCluster } from './new-cluster-account.ts';
+import { formatNewCluster } from './new-cluster-report.ts';
 import { offlineCommand } from './offline-command.ts';
-import { formatRecoveryReport } from './recovery-account.ts';
+import { formatRecoveryReport } from './recovery-report.ts';
 
 export interface RecoverArguments {
   readonly directories: readonly string[];

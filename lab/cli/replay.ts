@@ -1,13 +1,13 @@
 import { describeState } from '../../src/raft/describe.ts';
 import type { WorldObservation } from '../checkers/checker.ts';
-import { describeObservation } from '../report/describe-observation.ts';
-import type { Injection } from '../report/run-result.ts';
 import { describeChanges, parseStateParts } from '../report/state-parts.ts';
-import { parseDuration } from '../scenario/durations.ts';
+import { parseDuration } from '../scenario/values/durations.ts';
+import { describeObservation } from '../world/results/describe-observation.ts';
+import type { Injection } from '../world/results/run-result.ts';
 import { runScenario } from '../world/simulated/run-scenario.ts';
+import type { CliEnvironment } from './environment.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
 import { loadScenario } from './load-scenario.ts';
-import type { CliEnvironment } from './machine.ts';
 
 export interface ReplayArguments {
   readonly file: string;

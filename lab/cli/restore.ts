@@ -1,9 +1,9 @@
 import { restoreBackup } from '../../src/storage/index.ts';
 import { formatCount } from '../report/quantities.ts';
+import type { CliEnvironment } from './environment.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
-import type { CliEnvironment } from './machine.ts';
 import { parseMembers } from './member-arguments.ts';
-import { formatNewCluster } from './new-cluster-account.ts';
+import { formatNewCluster } from './new-cluster-report.ts';
 import { offlineCommand } from './offline-command.ts';
 
 export interface RestoreArguments {

@@ -1,8 +1,8 @@
 import { formatResultsJson } from '../report/json.ts';
 import { formatResultsJunit } from '../report/junit.ts';
-import { formatPage, type RecordedRun } from '../report/page.ts';
-import type { RunResult } from '../report/run-result.ts';
-import { type CliEnvironment, FileRefused, type PreparedFile } from './machine.ts';
+import { formatPage, type RecordedRun } from '../report/page/page.ts';
+import type { RunResult } from '../world/results/run-result.ts';
+import { type CliEnvironment, FileRefused, type PreparedFile } from './environment.ts';
 
 const formats = { '--json': formatResultsJson, '--junit': formatResultsJunit, '--report': formatPage };
 

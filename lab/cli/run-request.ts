@@ -1,9 +1,9 @@
 import { didYouMean } from '../scenario/did-you-mean.ts';
 import type { Scenario } from '../scenario/scenario.ts';
+import type { CliEnvironment } from './environment.ts';
 import { loadScenario } from './load-scenario.ts';
-import type { CliEnvironment } from './machine.ts';
 import { ResultFile } from './result-file.ts';
-import type { ReportMode } from './run-drawing.ts';
+import type { ReportMode } from './run-recorder.ts';
 import type { WorldArguments } from './world.ts';
 
 /** The command-line arguments of `kontiki run`, before validation. */

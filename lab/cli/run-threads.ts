@@ -1,5 +1,5 @@
 import { Worker } from 'node:worker_threads';
-import type { RunResult } from '../report/run-result.ts';
+import type { RunResult } from '../world/results/run-result.ts';
 import type { Runner } from './runner.ts';
 
 export type ThreadMessage =

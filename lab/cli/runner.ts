@@ -1,5 +1,5 @@
-import type { RunResult } from '../report/run-result.ts';
 import type { Scenario } from '../scenario/scenario.ts';
+import type { RunResult } from '../world/results/run-result.ts';
 import type { PlayOptions } from '../world/scenario-run.ts';
 
 /** Runs one scenario with one seed. Rejects only if the lab itself fails or the run is aborted. */

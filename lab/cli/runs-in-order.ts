@@ -1,7 +1,7 @@
 import { formatCount, formatMoment } from '../report/quantities.ts';
-import type { RunResult } from '../report/run-result.ts';
-import type { ProgressLine } from './live-line.ts';
-import type { CliEnvironment } from './machine.ts';
+import type { RunResult } from '../world/results/run-result.ts';
+import type { CliEnvironment } from './environment.ts';
+import type { ProgressLine } from './progress-line.ts';
 import type { RunRequest } from './run-request.ts';
 import type { ChosenWorld } from './runner.ts';
 

@@ -1,6 +1,6 @@
 import { mkdirSync, mkdtempSync } from 'node:fs';
 import { join } from 'node:path';
-import { SandboxUnavailable } from '../world/processes/place-refused.ts';
+import { SandboxUnavailable } from '../world/processes/sandbox-unavailable.ts';
 
 /**
  * Creates a uniquely named folder under `parent`. The caller must remove it.

@@ -1,7 +1,7 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { packageFolder } from '../package.ts';
 import { didYouMean } from '../scenario/did-you-mean.ts';
-import { packageFolder } from './package.ts';
 
 const folder = join(packageFolder, 'scenarios');
 const EXTENSION = '.yaml';

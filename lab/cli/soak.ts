@@ -6,11 +6,11 @@ import { formatVerdict } from '../report/terminal.ts';
 import { parseScenario } from '../scenario/parse.ts';
 import { soakDocument } from '../soak/soak-document.ts';
 import { runOnProcesses } from '../world/processes/run-scenario.ts';
-import { SimulatedRandom } from '../world/simulated/random.ts';
-import { exitCodeOf } from './code-of-results.ts';
+import { SimulatedRandom } from '../world/simulated/engine/random.ts';
+import { type CliEnvironment, FileRefused } from './environment.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
-import { ProgressLine } from './live-line.ts';
-import { type CliEnvironment, FileRefused } from './machine.ts';
+import { ProgressLine } from './progress-line.ts';
+import { exitCodeOf } from './results-exit-code.ts';
 
 /** The command-line options of `kontiki soak`, before validation. */
 export interface SoakArguments {

@@ -1,9 +1,9 @@
 import { BadBody, decode } from '../toxiproxy/go-json.ts';
 import { Refusal } from '../toxiproxy/refusal.ts';
 import { Toxiproxy } from '../toxiproxy/server.ts';
-import { SimulatedRandom } from '../world/simulated/random.ts';
+import { SimulatedRandom } from '../world/simulated/engine/random.ts';
+import { type CliEnvironment, FileRefused } from './environment.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
-import { type CliEnvironment, FileRefused } from './machine.ts';
 
 export interface ToxiproxyArguments {
   readonly host: string;

@@ -1,8 +1,8 @@
 import { type Inspection, inspectDirectory } from '../../src/storage/offline/inspection.ts';
+import type { CliEnvironment } from './environment.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
-import { formatVerification } from './inspection-account.ts';
-import type { CliEnvironment } from './machine.ts';
-import { type ReadResult, readOnlyCommand } from './reading-command.ts';
+import { formatVerification } from './inspection-report.ts';
+import { type ReadResult, readOnlyCommand } from './read-only-command.ts';
 
 export interface VerifyArguments {
   readonly directories: readonly string[];

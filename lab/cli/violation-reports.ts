@@ -1,11 +1,11 @@
-import { formatPage } from '../report/page.ts';
-import type { RunResult } from '../report/run-result.ts';
+import { formatPage } from '../report/page/page.ts';
 import type { Style } from '../report/style.ts';
 import { row } from '../report/terminal.ts';
 import type { Scenario } from '../scenario/scenario.ts';
-import type { ProgressLine } from './live-line.ts';
-import { type CliEnvironment, FileRefused } from './machine.ts';
-import { type RunRecorder, runsToReport } from './run-drawing.ts';
+import type { RunResult } from '../world/results/run-result.ts';
+import { type CliEnvironment, FileRefused } from './environment.ts';
+import type { ProgressLine } from './progress-line.ts';
+import { type RunRecorder, runsToReport } from './run-recorder.ts';
 
 /** The default folder for HTML reports, relative to the working directory. */
 const FOLDER = 'kontiki-reports';

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import type { NodeId } from '../../src/raft/identity.ts';
 import { replayCommand } from '../report/replay.ts';
-import { idsUpTo } from '../scenario/membership-checks.ts';
+import { idsUpTo } from '../scenario/checks/membership-checks.ts';
 import type { ChosenWorld, InvalidWorld, Runner } from './runner.ts';
 
 /** The command-line options that choose between the simulator and real processes, before validation. */
@@ -78,7 +78,7 @@ export async function chooseWorld(
 async function validateBuild(path: string, build: string): Promise<string | null> {
   if (!existsSync(join(build, 'src', 'index.js')))
     return `found no build in ${path}, expected a folder with dist/src/index.js`;
-  const { checkBuildLoads } = await import('../world/processes/mistake-in-build.ts');
+  const { checkBuildLoads } = await import('../world/processes/check-build.ts');
   const problem = await checkBuildLoads(build);
   if (problem === null) return null;
   return `the build in ${path} cannot be run (${problem}): expected a build of Kontiki with its dependencies installed`;

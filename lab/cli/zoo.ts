@@ -10,9 +10,9 @@ import { mutants } from '../zoo/animals.ts';
 import type { Catch } from '../zoo/catch.ts';
 import type { HuntRequest } from '../zoo/hunt.ts';
 import { plant } from '../zoo/plant.ts';
+import type { CliEnvironment } from './environment.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
-import { ProgressLine } from './live-line.ts';
-import type { CliEnvironment } from './machine.ts';
+import { ProgressLine } from './progress-line.ts';
 import { scratchFolder } from './scratch-folder.ts';
 import { zooHeading, zooRow, zooSummary } from './zoo-table.ts';
 

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { Fault } from '../scenario/scenario.ts';
-import type { World } from '../world/world.ts';
-import { type ActiveFault, healAll } from './strike.ts';
+import { type ActiveFault, healAll } from './active-fault.ts';
+import type { World } from './world.ts';
 
 /** Shifts the replicas' clocks by an offset and runs them fast or slow. Healing reverts both. */
 export function injectClockFault(

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { DiskFaultSpec, RotTarget } from '../scenario/scenario.ts';
-import type { World } from '../world/world.ts';
-import { type ActiveFault, healAll } from './strike.ts';
+import { type ActiveFault, healAll } from './active-fault.ts';
+import type { World } from './world.ts';
 
 /**
  * Injects a disk fault: a number of EIO failures, bit rot, or a disk that hangs, is slow or is full until the

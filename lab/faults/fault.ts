@@ -1,5 +1,5 @@
-import type { Random } from '../../src/doors/random.ts';
-import type { World } from '../world/world.ts';
+import type { Random } from '../../src/platform/random.ts';
+import type { ActiveFault, InjectableFault, Targets } from './active-fault.ts';
 import { injectClockFault } from './clock.ts';
 import { injectDiskFault } from './disk.ts';
 import { injectNetworkFault } from './network.ts';
@@ -7,8 +7,8 @@ import { injectPartition } from './partition.ts';
 import { injectClose, injectCrash, injectPause, injectSuspend } from './process.ts';
 import { resolveSelector } from './resolve-selector.ts';
 import { injectStateMachineFault } from './state-machine.ts';
-import type { ActiveFault, InjectableFault, Targets } from './strike.ts';
 import { injectWipe } from './wipe.ts';
+import type { World } from './world.ts';
 
 /**
  * Resolves a fault's selectors to replica ids. Returns null if a selector needs the leader and there is none.

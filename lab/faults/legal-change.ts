@@ -1,7 +1,7 @@
-import type { Random } from '../../src/doors/random.ts';
+import type { Random } from '../../src/platform/random.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
-import type { ResolvedChange } from '../world/world.ts';
 import { namedIn, newMetadata } from './membership.ts';
+import type { ResolvedChange } from './world.ts';
 
 /** The replicas that a membership change can refer to at one moment. Each list is in machine order. */
 export interface Membership {

@@ -1,7 +1,7 @@
-import type { Random } from '../../src/doors/random.ts';
+import type { Random } from '../../src/platform/random.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { Metadata } from '../../src/raft/membership/configuration.ts';
-import type { ResolvedChange } from '../world/world.ts';
+import type { ResolvedChange } from './world.ts';
 
 /** Generates random metadata for a member, so that it differs from any existing metadata. */
 export function newMetadata(

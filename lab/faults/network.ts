@@ -1,7 +1,7 @@
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { Fault } from '../scenario/scenario.ts';
-import type { World } from '../world/world.ts';
-import type { ActiveFault, Targets } from './strike.ts';
+import type { ActiveFault, Targets } from './active-fault.ts';
+import type { World } from './world.ts';
 
 /**
  * Degrades the links between the target replicas and all other machines, or only those in `from`. If faults

@@ -1,8 +1,8 @@
-import type { Random } from '../../src/doors/random.ts';
+import type { Random } from '../../src/platform/random.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { DurationRange, PartitionShape } from '../scenario/scenario.ts';
-import type { Link, World } from '../world/world.ts';
-import type { ActiveFault, Targets } from './strike.ts';
+import type { ActiveFault, Targets } from './active-fault.ts';
+import type { Link, World } from './world.ts';
 
 /** Partitions the network in the given shape until the fault heals. */
 export function injectPartition(

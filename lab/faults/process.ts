@@ -1,7 +1,7 @@
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { Fault } from '../scenario/scenario.ts';
-import type { World } from '../world/world.ts';
-import { type ActiveFault, healAll } from './strike.ts';
+import { type ActiveFault, healAll } from './active-fault.ts';
+import type { World } from './world.ts';
 
 /** Kills the replicas' processes, with or without a power loss. Healing restarts them. */
 export function injectCrash(

@@ -1,7 +1,7 @@
-import type { Random } from '../../src/doors/random.ts';
+import type { Random } from '../../src/platform/random.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { Selector } from '../scenario/scenario.ts';
-import type { World } from '../world/world.ts';
+import type { World } from './world.ts';
 
 /**
  * Returns the ids that a selector currently matches, in machine order, or null if it needs the leader and

@@ -1,7 +1,7 @@
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { StateMachineFaultSpec } from '../scenario/scenario.ts';
-import type { World } from '../world/world.ts';
-import { type ActiveFault, healAll } from './strike.ts';
+import { type ActiveFault, healAll } from './active-fault.ts';
+import type { World } from './world.ts';
 
 /**
  * Makes the replicas' state machines throw a number of times, or hang or run slowly until the fault heals.

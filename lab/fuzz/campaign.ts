@@ -1,13 +1,13 @@
 import type { Violation } from '../checkers/checker.ts';
-import { SimulatedRandom } from '../world/simulated/random.ts';
+import { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import { bucketOf } from './bucket.ts';
 import type { Candidate } from './candidate.ts';
-import type { WorkerPool } from './crew.ts';
-import { generateScenario } from './draw-document.ts';
 import { pick } from './families.ts';
+import { generateScenario } from './generate-scenario.ts';
 import { mutate } from './mutate.ts';
 import { readDocument } from './read-document.ts';
-import type { CandidateOutcome, CandidateRequest } from './try-candidate.ts';
+import type { CandidateOutcome, CandidateRequest } from './run-candidate.ts';
+import type { WorkerPool } from './worker-pool.ts';
 
 export interface CampaignOptions {
   readonly pool: WorkerPool;

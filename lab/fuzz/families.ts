@@ -1,4 +1,4 @@
-import type { SimulatedRandom } from '../world/simulated/random.ts';
+import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import type { Settings } from './candidate.ts';
 
 /**

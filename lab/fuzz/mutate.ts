@@ -1,9 +1,9 @@
-import type { SimulatedRandom } from '../world/simulated/random.ts';
-import { restrictToFaultModel } from './bearable.ts';
+import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import type { Candidate, ScenarioDocument, StepDocument } from './candidate.ts';
-import { generateScenario } from './draw-document.ts';
-import { generateSteps } from './draw-steps.ts';
 import { pick } from './families.ts';
+import { restrictToFaultModel } from './fault-model.ts';
+import { generateScenario } from './generate-scenario.ts';
+import { generateSteps } from './generate-steps.ts';
 
 /**
  * The most faults in a mutated scenario. With more, the cluster mostly just stops serving requests, which

@@ -1,5 +1,5 @@
-import { ScenarioError } from '../scenario/mistakes.ts';
 import { scenarioOf } from '../scenario/parse.ts';
+import { ScenarioError } from '../scenario/problems.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { type ScenarioDocument, toFileValue } from './candidate.ts';
 

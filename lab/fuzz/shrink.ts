@@ -1,12 +1,12 @@
 import type { Violation } from '../checkers/checker.ts';
 import type { Scenario } from '../scenario/scenario.ts';
-import { restrictToFaultModel } from './bearable.ts';
 import { bucketOf } from './bucket.ts';
 import type { Candidate, ScenarioDocument, StepDocument } from './candidate.ts';
-import type { WorkerPool } from './crew.ts';
-import { simplifications } from './plainer.ts';
+import { restrictToFaultModel } from './fault-model.ts';
 import { readDocument } from './read-document.ts';
-import type { CandidateOutcome } from './try-candidate.ts';
+import type { CandidateOutcome } from './run-candidate.ts';
+import { simplifications } from './simplifications.ts';
+import type { WorkerPool } from './worker-pool.ts';
 
 export interface Shrunk {
   readonly candidate: Candidate;

@@ -1,6 +1,6 @@
 import { parentPort } from 'node:worker_threads';
-import type { WorkerResponse } from './crew.ts';
-import { type CandidateRequest, runCandidate } from './try-candidate.ts';
+import { type CandidateRequest, runCandidate } from './run-candidate.ts';
+import type { WorkerResponse } from './worker-pool.ts';
 
 /** The entry point of a fuzzer worker thread. Runs the scenarios that it receives, one at a time. */
 parentPort?.on('message', (request: CandidateRequest) => {

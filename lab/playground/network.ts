@@ -1,6 +1,6 @@
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { Envelope } from '../../src/raft/message.ts';
-import { randomStream } from './chance.ts';
+import { randomStream } from './random.ts';
 
 /**
  * The range of one-way latencies, in integer milliseconds. It is slow for a LAN, so that the user can watch

@@ -4,8 +4,8 @@ import { emptyConfiguration } from '../../src/raft/membership/configuration.ts';
 import type { Raft } from '../../src/raft/raft.ts';
 import type { Timers } from '../../src/raft/timers.ts';
 import type { Action } from './action.ts';
-import { randomStream } from './chance.ts';
 import { Network } from './network.ts';
+import { randomStream } from './random.ts';
 import { clusterId, identityOf, Replica } from './replica.ts';
 import { before, type Cause, type Step } from './step.ts';
 

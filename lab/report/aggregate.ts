@@ -1,6 +1,6 @@
+import type { RunResult } from '../world/results/run-result.ts';
 import { formatCount, formatCounted, formatMoment, formatWall } from './quantities.ts';
 import { rerunCommand } from './replay.ts';
-import type { RunResult } from './run-result.ts';
 import type { Style } from './style.ts';
 import { formatVerdict, operationsLine, row, titleOf } from './terminal.ts';
 

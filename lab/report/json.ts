@@ -1,4 +1,4 @@
-import type { RunResult } from './run-result.ts';
+import type { RunResult } from '../world/results/run-result.ts';
 
 /** The version of the JSON format. Increment it when a reader of the old format would misread the new one. */
 const FORMAT_VERSION = 1;

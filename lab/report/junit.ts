@@ -1,5 +1,5 @@
+import type { RunResult } from '../world/results/run-result.ts';
 import { rerunCommand } from './replay.ts';
-import type { RunResult } from './run-result.ts';
 
 /** Formats results as JUnit XML for CI servers, with a test suite per scenario and a test case per seed. */
 export function formatResultsJunit(results: readonly RunResult[]): string {

@@ -1,6 +1,6 @@
-import { wasMachineTooBusy } from './had-no-time.ts';
+import type { RunResult } from '../world/results/run-result.ts';
+import { wasMachineTooBusy } from './machine-too-busy.ts';
 import { formatMoment } from './quantities.ts';
-import type { RunResult } from './run-result.ts';
 import type { Style } from './style.ts';
 
 /** The results of one scenario in the simulator and on real processes. */

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../src/raft/identity.ts';
-import type { ResourceSample } from './run-result.ts';
+import type { ResourceSample } from '../world/results/run-result.ts';
 
 const ROWS = 12;
 /** The minimum time covered by a table row. Each replica reports at least one sample in this time. */

@@ -1,7 +1,7 @@
-import { formatDuration } from '../scenario/durations.ts';
+import { formatDuration } from '../scenario/values/durations.ts';
+import type { Injection, RunResult } from '../world/results/run-result.ts';
 import { formatCount, formatCounted, formatMoment, formatWall } from './quantities.ts';
 import { rerunCommand } from './replay.ts';
-import type { Injection, RunResult } from './run-result.ts';
 import type { Style } from './style.ts';
 
 /**

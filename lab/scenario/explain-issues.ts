@@ -1,6 +1,6 @@
 import type { z } from 'zod';
 import { didYouMean } from './did-you-mean.ts';
-import type { ScenarioProblem } from './mistakes.ts';
+import type { ScenarioProblem } from './problems.ts';
 import type { Path, YamlDocument } from './yaml-document.ts';
 
 /** A zod issue with its full path, extracted from any unions that contained it. */

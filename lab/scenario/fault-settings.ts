@@ -1,7 +1,6 @@
 import { z } from 'zod';
 import { disk } from './disk-settings.ts';
 import type { DurationRange, Fault, PartitionShape, Selector, TriggerName } from './scenario.ts';
-import { type PartitionShapeName, partitionShapes, selectorExpected } from './selectors.ts';
 import {
   duration,
   durationRange,
@@ -20,6 +19,7 @@ import {
   wellFormed,
 } from './settings.ts';
 import { stateMachine } from './state-machine-settings.ts';
+import { type PartitionShapeName, partitionShapes, selectorExpected } from './values/selectors.ts';
 
 const partitionSettings = section({
   on: selector.optional(),

@@ -1,8 +1,8 @@
-import type { Contradiction } from './contradiction.ts';
-import { crossChecks } from './cross-checks.ts';
+import type { Contradiction } from './checks/contradiction.ts';
+import { crossChecks } from './checks/cross-checks.ts';
+import { readPartially } from './checks/partial-scenario.ts';
 import { describeFound, explainIssue, flattenIssues, formatPath } from './explain-issues.ts';
-import { ScenarioError, type ScenarioProblem } from './mistakes.ts';
-import { readPartially } from './partial-scenario.ts';
+import { ScenarioError, type ScenarioProblem } from './problems.ts';
 import type { Scenario, TimelineStep } from './scenario.ts';
 import { scenarioSchema } from './schema.ts';
 import { type Path, type Position, readYaml, type YamlDocument } from './yaml-document.ts';

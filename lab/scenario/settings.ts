@@ -9,9 +9,9 @@ import {
   parseDuration,
   parseDurationRange,
   parseOffset,
-} from './durations.ts';
-import type { Parsed } from './parsed.ts';
-import { parsePercentage, percentageExpected, percentagePattern } from './percentages.ts';
+} from './values/durations.ts';
+import type { Parsed } from './values/parsed.ts';
+import { parsePercentage, percentageExpected, percentagePattern } from './values/percentages.ts';
 import {
   parsePartition,
   parseReplacements,
@@ -26,8 +26,8 @@ import {
   selectorExpected,
   selectorPattern,
   selectorWords,
-} from './selectors.ts';
-import { parseSize, sizeExpected, sizePattern } from './sizes.ts';
+} from './values/selectors.ts';
+import { parseSize, sizeExpected, sizePattern } from './values/sizes.ts';
 
 /**
  * Schema builders for the kinds of value in a scenario. The message of each zod issue states only what was

@@ -9,7 +9,7 @@ import {
   parseDocument,
   visit,
 } from 'yaml';
-import type { ScenarioProblem } from './mistakes.ts';
+import type { ScenarioProblem } from './problems.ts';
 
 export type Path = readonly PropertyKey[];
 

@@ -1,6 +1,6 @@
 import type { ScenarioDocument, Settings, StepDocument } from '../fuzz/candidate.ts';
 import { families, pick } from '../fuzz/families.ts';
-import type { SimulatedRandom } from '../world/simulated/random.ts';
+import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
 
 const REPLICAS = 3;
 /**

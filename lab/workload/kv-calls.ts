@@ -1,4 +1,4 @@
-import type { Random } from '../../src/doors/random.ts';
+import type { Random } from '../../src/platform/random.ts';
 import type { QuietSpec, WorkloadSpec } from '../scenario/scenario.ts';
 import type { KvCall, KvResult } from './history.ts';
 

@@ -1,14 +1,14 @@
-import type { Clock, TimerHandle } from '../../src/doors/clock.ts';
-import type { Random } from '../../src/doors/random.ts';
-import { NotLeader, OutcomeUnknown, Overloaded, SessionExpired } from '../../src/node/errors.ts';
+import { NotLeader, OutcomeUnknown, Overloaded, SessionExpired } from '../../src/common/errors.ts';
 import type { SessionToken } from '../../src/node/sessions/session-token.ts';
+import type { Clock, TimerHandle } from '../../src/platform/clock.ts';
+import type { Random } from '../../src/platform/random.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { OverloadSpec, WorkloadSpec } from '../scenario/scenario.ts';
+import { type ExternalClient, isExternal } from './external-clients.ts';
 import type { KvCall, KvResult, Operation } from './history.ts';
 import { History } from './history.ts';
 import type { KvCommand, KvQuery } from './kv.ts';
 import { KvCalls } from './kv-calls.ts';
-import { type ExternalClient, isExternal } from './outside.ts';
 
 export interface WriteOptions {
   readonly timeoutMs: number;

@@ -1,7 +1,7 @@
 import type { Violation } from '../checkers/checker.ts';
-import type { Injection } from '../report/run-result.ts';
-import { driftPerMille } from '../scenario/lease-checks.ts';
+import { driftPerMille } from '../scenario/checks/lease-checks.ts';
 import type { Scenario } from '../scenario/scenario.ts';
+import type { Injection } from './results/run-result.ts';
 
 /**
  * Adds an explanation to a stale lease read if a clock fault can account for it: leases rely on a bound on

@@ -1,5 +1,5 @@
-import { NotLeader } from '../../src/node/errors.ts';
-import type { ReadConsistency } from '../../src/node/requests/read-options.ts';
+import { NotLeader } from '../../src/common/errors.ts';
+import type { ReadConsistency } from '../../src/common/requests/read-options.ts';
 import type { SessionToken } from '../../src/node/sessions/session-token.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { KvResult } from '../workload/history.ts';

@@ -1,22 +1,22 @@
-import { MembershipRefused, Removed, Retired, StateMachineFailed } from '../../src/node/errors.ts';
+import { MembershipRefused, Removed, Retired, StateMachineFailed } from '../../src/common/errors.ts';
 import type { Observation } from '../../src/node/observing/observation.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import { type Configuration, type Member, membersWithId } from '../../src/raft/membership/configuration.ts';
 import type { Violation, WorldObservation } from '../checkers/checker.ts';
+import type { Link, LinkDegradation, ResolvedChange, World } from '../faults/world.ts';
+import { idsUpTo } from '../scenario/checks/membership-checks.ts';
 import { holdsDurableState } from '../scenario/fault-traits.ts';
-import { idsUpTo } from '../scenario/membership-checks.ts';
 import type { DiskOperation, DurationRange, RotTarget, Scenario } from '../scenario/scenario.ts';
-import { GroupView, type Leadership } from './group-view.ts';
-import type { Machine, MachineHooks, StartupFlags } from './machine.ts';
 import {
   localConfiguration,
   requestLeadershipTransfer,
   requestMembershipChange,
   settledConfiguration,
-} from './operate.ts';
+} from './admin-calls.ts';
+import { GroupView, type Leadership } from './group-view.ts';
+import type { Machine, MachineHooks, StartupFlags } from './machine.ts';
 import { Operator } from './operator.ts';
 import { Supervisor } from './supervisor.ts';
-import type { Link, LinkDegradation, ResolvedChange, World } from './world.ts';
 
 /** The network links between the machines. */
 export interface Links extends Pick<World, 'cut' | 'flap' | 'degrade'> {

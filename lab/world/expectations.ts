@@ -1,8 +1,8 @@
-import { LeadershipBounds } from '../checkers/leadership-bounds.ts';
-import { vacuousRunChecker } from '../checkers/nothing-shown.ts';
-import { serviceChecker } from '../checkers/obligations.ts';
-import { overloadRefused } from '../checkers/overload-refused.ts';
-import { settlingChecker } from '../checkers/settling.ts';
+import { LeadershipBounds } from '../checkers/liveness/leadership-bounds.ts';
+import { overloadRefused } from '../checkers/liveness/overload-refused.ts';
+import { serviceChecker } from '../checkers/liveness/service-obligations.ts';
+import { settlingChecker } from '../checkers/liveness/settling.ts';
+import { vacuousRunChecker } from '../checkers/liveness/vacuous-run.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { Cluster } from './cluster.ts';
 

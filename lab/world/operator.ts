@@ -5,12 +5,12 @@ import {
   MembershipRefused,
   NotLeader,
   OutcomeUnknown,
-} from '../../src/node/errors.ts';
+} from '../../src/common/errors.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { Index } from '../../src/raft/log/entry.ts';
 import { type Configuration, members } from '../../src/raft/membership/configuration.ts';
 import { describeChange } from '../faults/membership.ts';
-import type { ResolvedChange } from './world.ts';
+import type { ResolvedChange } from '../faults/world.ts';
 
 /** The view of a cluster that the operator needs. */
 export interface OperatedCluster {

@@ -1,9 +1,9 @@
-import type { Random } from '../../src/doors/random.ts';
+import type { Random } from '../../src/platform/random.ts';
 import type { Checker, Violation, WorldObservation } from '../checkers/checker.ts';
 import type { CheckerResult } from '../checkers/checker-set.ts';
 import type { KvClients } from '../workload/kv-clients.ts';
 import type { Cluster } from './cluster.ts';
-import type { GroupUnderTest } from './judged-group.ts';
+import type { GroupUnderTest } from './group-under-test.ts';
 import type { Machine } from './machine.ts';
 
 /** The hooks that a scenario run passes to the stage on which it runs. */

@@ -1,16 +1,16 @@
-import type { Random } from '../../src/doors/random.ts';
+import type { Random } from '../../src/platform/random.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { WorldObservation } from '../checkers/checker.ts';
+import type { InjectableFault } from '../faults/active-fault.ts';
 import { injectFault, resolveTargets } from '../faults/fault.ts';
 import { legalPart } from '../faults/legal-change.ts';
 import { describeChange, namedIn } from '../faults/membership.ts';
-import type { InjectableFault } from '../faults/strike.ts';
+import { resolveChange } from '../faults/resolve-change.ts';
 import { bindTriggerReplica, triggerOf } from '../faults/trigger.ts';
-import { resolveChange } from '../faults/wish.ts';
-import type { Injection } from '../report/run-result.ts';
+import type { ResolvedChange, World } from '../faults/world.ts';
 import { needsProcess, whyEndsByItself } from '../scenario/fault-traits.ts';
 import type { Fault, MembershipWish, TimelineStep } from '../scenario/scenario.ts';
-import type { ResolvedChange, World } from './world.ts';
+import type { Injection } from './results/run-result.ts';
 
 /** How long a fault that targets the leader waits for one to be elected. */
 const LEADER_TIMEOUT_MS = 10_000;

@@ -1,6 +1,6 @@
 import { runCampaign } from '../fuzz/campaign.ts';
-import { inlinePool, ThreadPool, type WorkerPool } from '../fuzz/crew.ts';
 import { shrink } from '../fuzz/shrink.ts';
+import { inlinePool, ThreadPool, type WorkerPool } from '../fuzz/worker-pool.ts';
 import type { Mutant } from './animal.ts';
 import type { Catch } from './catch.ts';
 import { certifyBuild } from './certify-build.ts';

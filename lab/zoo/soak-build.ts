@@ -2,7 +2,7 @@ import { toYaml } from '../fuzz/candidate.ts';
 import { parseScenario } from '../scenario/parse.ts';
 import { soakDocument } from '../soak/soak-document.ts';
 import { runOnProcesses } from '../world/processes/run-scenario.ts';
-import { SimulatedRandom } from '../world/simulated/random.ts';
+import { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import type { Catch } from './catch.ts';
 
 /** Of one run; what it costs to start and to judge it comes on top. */

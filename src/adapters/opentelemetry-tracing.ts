@@ -8,6 +8,7 @@ import {
   type TracerProvider,
   trace,
 } from '@opentelemetry/api';
+import { RenewedMap } from '../common/collections/renewed-map.ts';
 import {
   type ApplyMessage,
   channels,
@@ -16,7 +17,6 @@ import {
   type RangeMessage,
   type ReadMessage,
 } from '../node/observing/channels.ts';
-import { RenewedMap } from '../node/renewed-map.ts';
 
 /**
  * Traces the proposals and reads of all nodes in this process.

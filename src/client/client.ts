@@ -1,16 +1,21 @@
-import { Closed, InvalidOptions, Overloaded, ProposalDropped, ReadFailed } from '../node/errors.ts';
+import { Closed, InvalidOptions, Overloaded, ProposalDropped, ReadFailed } from '../common/errors.ts';
 import {
   type Anything,
   type ReadOptions,
   validateConsistencyName,
   validateMaxStaleness,
-} from '../node/requests/read-options.ts';
-import { type GiveUp, type RequestLimits, type RequestOptions, refusalOf } from '../node/requests/request.ts';
+} from '../common/requests/read-options.ts';
+import {
+  type GiveUp,
+  type RequestLimits,
+  type RequestOptions,
+  refusalOf,
+} from '../common/requests/request.ts';
 import type { NodeId } from '../raft/identity.ts';
-import { Dispatcher } from './courier.ts';
+import { Dispatcher } from './dispatcher.ts';
+import { ManagedSession } from './managed-session.ts';
 import { type ClientOptions, type ClientSettings, clientSettings } from './options.ts';
-import { ManagedSession } from './own-session.ts';
-import { ReadCall, type ReadCallContext } from './question.ts';
+import { ReadCall, type ReadCallContext } from './read-call.ts';
 
 /**
  * Creates a client, which uses a cluster from a process that is not a member. Returns immediately; the client

@@ -1,4 +1,4 @@
-import type { TopologyUpdate } from '../node/clients/client-answer.ts';
+import type { TopologyUpdate } from '../common/client-protocol/client-answer.ts';
 import type { ClusterId, NodeId } from '../raft/identity.ts';
 import type { BootstrapMember } from '../raft/message.ts';
 import { type LinkSettings, ReplicaLink } from './replica-link.ts';

@@ -4,7 +4,7 @@
  * @module kontiki/client
  */
 
-export { msgpackCodec } from '../node/command-codec.ts';
+export { msgpackCodec } from '../common/codec/command-codec.ts';
 export {
   Closed,
   CommandRefused,
@@ -18,11 +18,11 @@ export {
   SessionRefused,
   TooStale,
   ValueRefused,
-} from '../node/errors.ts';
-export type { ReadConsistency, ReadOptions } from '../node/requests/read-options.ts';
-export type { RequestOptions } from '../node/requests/request.ts';
+} from '../common/errors.ts';
+export type { ReadConsistency, ReadOptions } from '../common/requests/read-options.ts';
+export type { RequestOptions } from '../common/requests/request.ts';
 export type { CommandCodec } from '../node/state-machine.ts';
 export type { ClientChannel, ClientWelcome, Dial, DialOwner } from '../transport/client-channel.ts';
-export type { TlsOptions } from '../transport/tls-options.ts';
+export type { TlsOptions } from '../transport/tcp/tls-options.ts';
 export { type Client, connect } from './client.ts';
 export type { ClientOptions } from './options.ts';

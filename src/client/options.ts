@@ -1,19 +1,19 @@
-import type { Clock } from '../doors/clock.ts';
-import { nodeClock } from '../doors/node-clock.ts';
-import { nodeRandom } from '../doors/node-random.ts';
-import type { Random } from '../doors/random.ts';
-import { untrustedMsgpackCodec, userCodec } from '../node/command-codec.ts';
-import { InvalidOptions } from '../node/errors.ts';
-import { isId, validateCodecs, validateMembers, validatePositiveInteger } from '../node/option-checks.ts';
-import { type ReadConsistency, validateConsistencyName } from '../node/requests/read-options.ts';
+import { untrustedMsgpackCodec, userCodec } from '../common/codec/command-codec.ts';
+import { InvalidOptions } from '../common/errors.ts';
+import { isId, validateCodecs, validateMembers, validatePositiveInteger } from '../common/option-checks.ts';
+import { type ReadConsistency, validateConsistencyName } from '../common/requests/read-options.ts';
 import type { CommandCodec } from '../node/state-machine.ts';
+import type { Clock } from '../platform/clock.ts';
+import { nodeClock } from '../platform/node-clock.ts';
+import { nodeRandom } from '../platform/node-random.ts';
+import type { Random } from '../platform/random.ts';
 import type { GroupId } from '../raft/identity.ts';
 import type { BootstrapMember } from '../raft/message.ts';
-import { formatValue, isOptions, platformKey, unknownOptions } from '../raft/option-mistakes.ts';
+import { formatValue, isOptions, platformKey, unknownOptions } from '../raft/option-validation.ts';
 import type { Dial } from '../transport/client-channel.ts';
-import { tcpDial } from '../transport/tcp-dial.ts';
-import { TlsLinks } from '../transport/tls.ts';
-import { certificatesOf, type TlsOptions } from '../transport/tls-options.ts';
+import { tcpDial } from '../transport/tcp/dial.ts';
+import { TlsLinks } from '../transport/tcp/tls.ts';
+import { certificatesOf, type TlsOptions } from '../transport/tcp/tls-options.ts';
 
 /** The options of `connect`. */
 export interface ClientOptions<Command, Result, Query, Answer> {

@@ -1,9 +1,9 @@
-import type { ClientRequest } from '../node/clients/client-request.ts';
-import { type KontikiError, OutcomeUnknown, ProposalDropped, SessionExpired } from '../node/errors.ts';
-import type { RequestLimits } from '../node/requests/request.ts';
-import { decodeRefusal } from '../node/sessions/kept-refusal.ts';
-import { refusalError } from '../node/sessions/refusal-error.ts';
-import { type CallDispatcher, ClientCall, type DeliveredOutcome } from './errand.ts';
+import type { ClientRequest } from '../common/client-protocol/client-request.ts';
+import { type KontikiError, OutcomeUnknown, ProposalDropped, SessionExpired } from '../common/errors.ts';
+import type { RequestLimits } from '../common/requests/request.ts';
+import { decodeRefusal } from '../common/sessions/kept-refusal.ts';
+import { refusalError } from '../common/sessions/refusal-error.ts';
+import { type CallDispatcher, ClientCall, type DeliveredOutcome } from './client-call.ts';
 import type { SessionWindow } from './session-window.ts';
 
 /** The session manager as seen by a proposal. It assigns each command a sequence number in a session. */

@@ -1,11 +1,11 @@
-import type { Clock, TimerHandle } from '../doors/clock.ts';
 import {
   decodeClientAnswer,
   type RequestOutcome,
   type TopologyUpdate,
-} from '../node/clients/client-answer.ts';
-import { type ClientRequest, encodeClientRequest } from '../node/clients/client-request.ts';
-import { RenewedMap } from '../node/renewed-map.ts';
+} from '../common/client-protocol/client-answer.ts';
+import { type ClientRequest, encodeClientRequest } from '../common/client-protocol/client-request.ts';
+import { RenewedMap } from '../common/collections/renewed-map.ts';
+import type { Clock, TimerHandle } from '../platform/clock.ts';
 import type { ClusterId, GroupId, NodeId } from '../raft/identity.ts';
 import { type Backoff, backoffMs } from '../transport/backoff.ts';
 import type { ClientWelcome, Dial, DialledChannel } from '../transport/client-channel.ts';

@@ -1,4 +1,4 @@
-import type { SessionId } from '../node/sessions/session-record.ts';
+import type { SessionId } from '../common/sessions/session-record.ts';
 
 /**
  * Tracks the sequence numbers of one session: the next one to assign, and the lowest one that still awaits an

@@ -1,17 +1,17 @@
 import { resolve } from 'node:path';
-import type { Disk } from '../doors/disk.ts';
+import type { Disk } from '../platform/disk.ts';
 import type { ClusterId, GroupId, NodeId } from '../raft/identity.ts';
 import { openDirectory, SEGMENT_BYTES } from '../storage/disk/file-storage.ts';
 import type { FileStorageInstance } from '../storage/disk/file-storage-instance.ts';
-import { type IdentityRecord, readIdentity } from '../storage/disk/identity-file.ts';
-import { noScrub } from '../storage/disk/scrub.ts';
-import { nodeStoragePlatform, type StoragePlatform } from '../storage/disk/storage-doors.ts';
+import { noScrub } from '../storage/disk/log/scrub.ts';
+import { type IdentityRecord, readIdentity } from '../storage/disk/metadata/identity-file.ts';
+import { nodeStoragePlatform, type StoragePlatform } from '../storage/disk/storage-platform.ts';
 import { RecoveryRefused, StorageRefused } from '../storage/errors.ts';
 import { type LogRecord, REGISTRY } from '../storage/log-records.ts';
 import { namesIn, removeAll, removeFolder } from '../storage/offline/folder-tree.ts';
+import { initialStateOf } from '../storage/offline/initial-state.ts';
 import { writeInitialState } from '../storage/offline/new-cluster.ts';
 import { withLocks } from '../storage/offline/recover-cluster.ts';
-import { initialStateOf } from '../storage/offline/recovered-log.ts';
 import { identityIn, type OpenedCopy, withCopy } from '../storage/offline/survivor.ts';
 import { GroupRegistry } from './group-registry.ts';
 

@@ -1,4 +1,4 @@
-import type { Random } from '../doors/random.ts';
+import type { Random } from '../platform/random.ts';
 import type { GroupId } from '../raft/identity.ts';
 import type { LogStorage, Storage, StorageInstance, StorageOpenRequest } from '../storage/contract.ts';
 import { StorageFailed, StorageRefused } from '../storage/errors.ts';

@@ -1,10 +1,10 @@
 import type { Logger } from 'pino';
-import type { Clock } from '../doors/clock.ts';
-import type { Random } from '../doors/random.ts';
-import { InvalidOptions } from '../node/errors.ts';
+import { InvalidOptions } from '../common/errors.ts';
 import type { RaftNodeOptions } from '../node/options.ts';
+import type { Clock } from '../platform/clock.ts';
+import type { Random } from '../platform/random.ts';
 import type { GroupId, NodeId } from '../raft/identity.ts';
-import { formatValue, isOptions, unknownOptions } from '../raft/option-mistakes.ts';
+import { formatValue, isOptions, unknownOptions } from '../raft/option-validation.ts';
 import type { Storage } from '../storage/contract.ts';
 import { REGISTRY } from '../storage/log-records.ts';
 import type { Transport } from '../transport/contract.ts';

@@ -1,14 +1,14 @@
 import { EventEmitter } from 'node:events';
 import type { Logger } from 'pino';
-import { nodeClock } from '../doors/node-clock.ts';
-import { nodeRandom } from '../doors/node-random.ts';
-import { Closed, InvalidOptions } from '../node/errors.ts';
+import { Closed, InvalidOptions } from '../common/errors.ts';
+import type { Anything } from '../common/requests/read-options.ts';
 import type { RaftNodeOptions } from '../node/options.ts';
 import { RaftNode } from '../node/raft-node.ts';
-import type { Anything } from '../node/requests/read-options.ts';
 import { unsettledAfter } from '../node/unsettled.ts';
+import { nodeClock } from '../platform/node-clock.ts';
+import { nodeRandom } from '../platform/node-random.ts';
 import type { GroupId, NodeId } from '../raft/identity.ts';
-import { platformKey } from '../raft/option-mistakes.ts';
+import { platformKey } from '../raft/option-validation.ts';
 import type { TransportEvent } from '../transport/contract.ts';
 import { GroupStorage } from './group-storage.ts';
 import {

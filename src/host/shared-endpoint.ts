@@ -1,4 +1,4 @@
-import type { Clock } from '../doors/clock.ts';
+import type { Clock } from '../platform/clock.ts';
 import type { GroupId, NodeId } from '../raft/identity.ts';
 import type { Envelope, HostWord } from '../raft/message.ts';
 import { REGISTRY } from '../storage/log-records.ts';
@@ -11,8 +11,8 @@ import type {
 } from '../transport/contract.ts';
 import { TransportFailed } from '../transport/errors.ts';
 import { GroupClients } from './group-clients.ts';
+import { QuiescenceCoordinator } from './quiescence-coordinator.ts';
 import { SharedPeers } from './shared-peers.ts';
-import { QuiescenceCoordinator } from './silence.ts';
 
 /**
  * One network endpoint for the replicas of several groups. Each incoming message is routed to the group that

@@ -1,4 +1,4 @@
-import type { Clock } from '../doors/clock.ts';
+import type { Clock } from '../platform/clock.ts';
 
 /**
  * Wraps a clock so that the end-of-turn callbacks of all groups run together. Their messages to one peer then

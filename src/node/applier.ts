@@ -1,10 +1,10 @@
-import type { Clock } from '../doors/clock.ts';
-import { isPromiseLike } from '../doors/promise-like.ts';
+import { type ApplyOutcome, refusalOf, resultOf } from '../common/apply-outcome.ts';
+import { StateMachineFailed } from '../common/errors.ts';
+import type { Clock } from '../platform/clock.ts';
+import { isPromiseLike } from '../platform/promise-like.ts';
 import type { Entry, Index } from '../raft/log/entry.ts';
 import type { SnapshotMeta } from '../raft/log/snapshot.ts';
 import { StorageRefused } from '../storage/errors.ts';
-import { type ApplyOutcome, refusalOf, resultOf } from './answer.ts';
-import { StateMachineFailed } from './errors.ts';
 import type { PendingRequests } from './requests/pending-requests.ts';
 import type { AppliedSessions } from './sessions/applied-sessions.ts';
 import { ChunkReader } from './sessions/chunk-reader.ts';

@@ -1,4 +1,4 @@
-import type { Clock, TimerHandle } from '../doors/clock.ts';
+import type { Clock, TimerHandle } from '../platform/clock.ts';
 
 const noTimer: TimerHandle = { timer: null };
 

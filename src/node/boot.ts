@@ -1,5 +1,6 @@
-import type { Clock } from '../doors/clock.ts';
-import type { Random } from '../doors/random.ts';
+import { Retired, StateMachineFailed } from '../common/errors.ts';
+import type { Clock } from '../platform/clock.ts';
+import type { Random } from '../platform/random.ts';
 import type { GroupId, Incarnation, ReplicaId } from '../raft/identity.ts';
 import { sameMember } from '../raft/identity.ts';
 import type { SnapshotMeta } from '../raft/log/snapshot.ts';
@@ -18,7 +19,6 @@ import type {
 } from '../storage/contract.ts';
 import { StorageRefused } from '../storage/errors.ts';
 import type { Applier } from './applier.ts';
-import { Retired, StateMachineFailed } from './errors.ts';
 import { SnapshotContent } from './snapshots/snapshot-content.ts';
 import { refuseHostedLog } from './storage/hosted-log.ts';
 import { openStorage, type RejoinSettings } from './storage/lost-storage.ts';

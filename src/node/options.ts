@@ -1,23 +1,23 @@
 import type { Logger } from 'pino';
-import type { Clock } from '../doors/clock.ts';
-import type { Random } from '../doors/random.ts';
-import type { GroupId, NodeId } from '../raft/identity.ts';
-import type { Metadata } from '../raft/membership/configuration.ts';
-import type { BootstrapMember } from '../raft/message.ts';
-import { formatValue, isOptions, platformKey, unknownOptions } from '../raft/option-mistakes.ts';
-import { defaultRaftOptions, type RaftOptions, validateRaftOptions } from '../raft/options.ts';
-import type { Storage } from '../storage/contract.ts';
-import type { Transport } from '../transport/contract.ts';
-import { InvalidOptions } from './errors.ts';
-import type { Observer } from './observing/observation.ts';
+import { InvalidOptions } from '../common/errors.ts';
 import {
   isId,
   validateCodecs,
   validateMembers,
   validateMethods,
   validatePositiveInteger,
-} from './option-checks.ts';
-import { type ReadConsistency, validateReadConsistency } from './requests/read-options.ts';
+} from '../common/option-checks.ts';
+import { type ReadConsistency, validateReadConsistency } from '../common/requests/read-options.ts';
+import type { Clock } from '../platform/clock.ts';
+import type { Random } from '../platform/random.ts';
+import type { GroupId, NodeId } from '../raft/identity.ts';
+import type { Metadata } from '../raft/membership/configuration.ts';
+import type { BootstrapMember } from '../raft/message.ts';
+import { formatValue, isOptions, platformKey, unknownOptions } from '../raft/option-validation.ts';
+import { defaultRaftOptions, type RaftOptions, validateRaftOptions } from '../raft/options.ts';
+import type { Storage } from '../storage/contract.ts';
+import type { Transport } from '../transport/contract.ts';
+import type { Observer } from './observing/observation.ts';
 import { type SessionSettings, validateSessionSettings } from './sessions/session-limits.ts';
 import type { SnapshotPolicy } from './snapshots/snapshot-policy.ts';
 import type { CommandCodec, StateMachine } from './state-machine.ts';

@@ -1,11 +1,11 @@
+import { Removed, Retired } from '../common/errors.ts';
 import type { Envelope } from '../raft/message.ts';
 import type { Raft } from '../raft/raft.ts';
 import type { Applier } from './applier.ts';
 import type { Boot } from './boot.ts';
 import { BootClock } from './boot-clock.ts';
-import { EffectRunner } from './boot-work.ts';
-import { ClusterStartup, type ClusterStartupSettings } from './cluster/entering.ts';
-import { Removed, Retired } from './errors.ts';
+import { ClusterStartup, type ClusterStartupSettings } from './cluster/cluster-startup.ts';
+import { EffectRunner } from './effect-runner.ts';
 import { Forwarding } from './forwarding/forwarding.ts';
 import type { RaftNodeEvents } from './observing/events.ts';
 import type { Instruments } from './observing/instruments.ts';

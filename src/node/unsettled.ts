@@ -1,4 +1,4 @@
-import type { Clock } from '../doors/clock.ts';
+import type { Clock } from '../platform/clock.ts';
 
 /**
  * Waits up to `ms` for all promises to settle, and resolves with the names of those still pending. Never

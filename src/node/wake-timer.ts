@@ -1,4 +1,4 @@
-import type { Clock, TimerHandle } from '../doors/clock.ts';
+import type { Clock, TimerHandle } from '../platform/clock.ts';
 
 /**
  * Wakes the replica at the Raft core's next deadline. The deadline moves with every message, usually later.

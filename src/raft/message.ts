@@ -451,7 +451,7 @@ export type ProposeRefusal =
 
 /**
  * A host heartbeat, exchanged between two processes that each host several Raft groups. It reports which
- * groups are quiescent (host/silence.ts). It is not addressed to any group, and only the hosts interpret its
+ * groups are quiescent (host/quiescence-coordinator.ts). It is not addressed to any group, and only the hosts interpret its
  * body.
  */
 export interface HostWord {

@@ -1,4 +1,4 @@
-import { formatValue } from './option-mistakes.ts';
+import { formatValue } from './option-validation.ts';
 
 /** The timeouts and limits of one replica's Raft core. */
 export interface RaftOptions {

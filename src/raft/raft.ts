@@ -34,15 +34,16 @@ import { onNewcomersTimeout } from './membership/newcomer-list.ts';
 import { resumeReplacement } from './membership/newcomers.ts';
 import type { Envelope } from './message.ts';
 import type { RandomSource } from './options.ts';
+import { type IdleState, quiesce, quiesceUnder, wake, wakeIfBusy } from './quiescence.ts';
 import { stalenessMs } from './reads/freshness.ts';
 import { advanceReads } from './reads/read-index.ts';
 import { cancelRead, requestRead } from './reads/waiting-reads.ts';
 import { receive } from './receive.ts';
-import { sendDurableResponses } from './replication/answers.ts';
 import { abandonRepair, advanceRecovery, onRepaired } from './replication/damage.ts';
 import { sendHeartbeats } from './replication/heartbeats.ts';
 import { progressOf, recordForwarded } from './replication/progress.ts';
 import { advanceCommit, onLoaded, replicate } from './replication/replication.ts';
+import { sendDurableResponses } from './replication/responses.ts';
 import {
   finishReceiving,
   onSnapshotFailed,
@@ -50,7 +51,6 @@ import {
   onSnapshotWritten,
 } from './replication/snapshot-receive.ts';
 import { onSnapshotLoaded } from './replication/snapshot-transfer.ts';
-import { type IdleState, quiesce, quiesceUnder, wake, wakeIfBusy } from './rest.ts';
 import type { RaftStart } from './start.ts';
 import { initialState } from './start.ts';
 import type { RaftState } from './state.ts';
@@ -357,7 +357,7 @@ export class Raft {
 
   /**
    * Makes the leader of an idle group stop sending heartbeats. Call it once its followers are quiescent
-   * (rest.ts).
+   * (quiescence.ts).
    */
   quiesce(now: number): void {
     if (this.#begin(now)) quiesce(this.state);

@@ -22,9 +22,9 @@ import {
 import { recordBoot } from './replication/boots.ts';
 import { handleHeartbeatResponse } from './replication/heartbeats.ts';
 import { handleAppendEntriesResponse } from './replication/replication.ts';
+import { isBootRolledBack, sendRollbackNotice } from './replication/rollback-detection.ts';
 import { handleInstallSnapshot, refuseStaleSnapshot } from './replication/snapshot-receive.ts';
 import { handleInstallSnapshotResponse } from './replication/snapshot-transfer.ts';
-import { isBootRolledBack, sendRollbackNotice } from './replication/went-back.ts';
 
 /** Validates a message from a peer, and either drops it with a reason or passes it to its handler. */
 export function receive(context: Context, envelope: Envelope): void {

@@ -165,7 +165,7 @@ export interface RaftState {
   campaignsByTransfer: boolean;
   /** Whether the storage or state machine is stalled, or the disk is nearly full. */
   stall: StallState;
-  /** Whether the group is idle and has stopped its heartbeats and election timers (rest.ts). */
+  /** Whether the group is idle and has stopped its heartbeats and election timers (quiescence.ts). */
   rests: boolean;
   /** The time at which the replica last woke from quiescence, or null if it has never been quiescent. */
   wokeAt: number | null;

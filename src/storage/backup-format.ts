@@ -1,5 +1,5 @@
-import { crc32 } from '../doors/checksum.ts';
-import { type Digest, sha256 } from '../doors/digest.ts';
+import { crc32 } from '../platform/checksum.ts';
+import { type Digest, sha256 } from '../platform/digest.ts';
 import type { ClusterId, GroupId } from '../raft/identity.ts';
 import { parseConfigurationValue, plainConfiguration } from '../raft/log/entry-codec.ts';
 import type { SnapshotMeta } from '../raft/log/snapshot.ts';

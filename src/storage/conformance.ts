@@ -5,16 +5,16 @@
  * @module kontiki/storage/conformance
  */
 
-import { compactionCases } from './conformance/compaction-facts.ts';
-import { wipeCases } from './conformance/forgetting-facts.ts';
-import { logCases } from './conformance/log-facts.ts';
-import { modelCases } from './conformance/model-facts.ts';
-import { openingCases } from './conformance/opening-facts.ts';
-import { type InPlace, Place, type StorageFixture } from './conformance/place.ts';
-import { snapshotCases } from './conformance/snapshot-facts.ts';
-import { transferCases } from './conformance/transfer-facts.ts';
+import { type InPlace, Place, type StorageFixture } from './conformance/case-context.ts';
+import { compactionCases } from './conformance/compaction-cases.ts';
+import { logCases } from './conformance/log-cases.ts';
+import { modelCases } from './conformance/model-cases.ts';
+import { openingCases } from './conformance/opening-cases.ts';
+import { snapshotCases } from './conformance/snapshot-cases.ts';
+import { transferCases } from './conformance/transfer-cases.ts';
+import { wipeCases } from './conformance/wipe-cases.ts';
 
-export { type InPlace, Place, type StorageFixture } from './conformance/place.ts';
+export { type InPlace, Place, type StorageFixture } from './conformance/case-context.ts';
 
 /** The two test runner functions that the suite needs. Those of vitest and `node:test` both fit. */
 export interface StorageConformanceHooks {

@@ -29,9 +29,14 @@ export type {
   StorageStats,
   WriteRequest,
 } from './contract.ts';
-export { type FileSnapshots, type FileSnapshotsOptions, fileSnapshots } from './disk/file-snapshots.ts';
 export { type FileStorageOptions, fileStorage } from './disk/file-storage.ts';
-export type { StorageDoors, StoragePlatform } from './disk/storage-doors.ts';
+export {
+  type FileSnapshots,
+  type FileSnapshotsOptions,
+  fileSnapshots,
+} from './disk/snapshots/file-snapshots.ts';
+export type { StorageDoors } from './disk/storage-doors.ts';
+export type { StoragePlatform } from './disk/storage-platform.ts';
 export {
   EntriesGone,
   type LostPromises,
@@ -48,6 +53,6 @@ export { refuseBadName } from './names.ts';
 export type { NewCluster } from './offline/new-cluster.ts';
 export type { NewMember } from './offline/new-members.ts';
 export { type RecoverOptions, type Recovery, recoverCluster } from './offline/recover-cluster.ts';
-export type { RecoveryAccount } from './offline/recovery-account.ts';
+export type { RecoveryAccount } from './offline/recovery-report.ts';
 export { type RestoredCluster, type RestoreOptions, restoreBackup } from './offline/restore-backup.ts';
-export { type LogOutline, mistakeIn } from './write-mistake.ts';
+export { type LogOutline, mistakeIn } from './validate-write.ts';

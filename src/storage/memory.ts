@@ -1,6 +1,6 @@
-import { nodeRandom } from '../doors/node-random.ts';
-import type { Random } from '../doors/random.ts';
 import { Histogram } from '../metrics/histogram.ts';
+import { nodeRandom } from '../platform/node-random.ts';
+import type { Random } from '../platform/random.ts';
 import type { HardState } from '../raft/effect.ts';
 import type { ClusterId, GroupId } from '../raft/identity.ts';
 import type { ConfigurationEntry, Entry, Index, Term } from '../raft/log/entry.ts';
@@ -21,7 +21,7 @@ import type {
 import { EntriesGone, StorageFailed, StorageRefused } from './errors.ts';
 import { MemorySnapshots } from './memory-snapshots.ts';
 import { refuseBadName } from './names.ts';
-import { mistakeIn } from './write-mistake.ts';
+import { mistakeIn } from './validate-write.ts';
 
 /** The data of a memory storage, which outlives each instance. */
 interface MemoryState {

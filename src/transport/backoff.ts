@@ -1,4 +1,4 @@
-import type { Random } from '../doors/random.ts';
+import type { Random } from '../platform/random.ts';
 
 export interface Backoff {
   readonly reconnectFromMs: number;

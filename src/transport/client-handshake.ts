@@ -2,8 +2,8 @@ import type { ClientHello, ClientWelcome } from './client-channel.ts';
 import type { HandshakeRefusal } from './contract.ts';
 import { MalformedFrame } from './errors.ts';
 import type { Refusal } from './handshake.ts';
-import { HeaderReader } from './header-reader.ts';
-import { HeaderWriter } from './header-writer.ts';
+import { HeaderReader } from './wire/header-reader.ts';
+import { HeaderWriter } from './wire/header-writer.ts';
 
 /**
  * The protocol version in the handshake between a client and a replica. This handshake starts with the magic

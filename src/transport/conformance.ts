@@ -1,6 +1,6 @@
-import { addressingCases } from './conformance/addressing-facts.ts';
-import { deliveryCases } from './conformance/delivery-facts.ts';
-import { lifecycleCases } from './conformance/lifecycle-facts.ts';
+import { addressingCases } from './conformance/addressing-cases.ts';
+import { deliveryCases } from './conformance/delivery-cases.ts';
+import { lifecycleCases } from './conformance/lifecycle-cases.ts';
 import { type ConformanceFixture, type TestCase, World } from './conformance/world.ts';
 
 export type { ConformanceFixture } from './conformance/world.ts';

@@ -1,6 +1,6 @@
 import type { ClusterId, GroupId, Incarnation, NodeId, ReplicaId } from '../raft/identity.ts';
 import type { Envelope } from '../raft/message.ts';
-import type { IdleState } from '../raft/rest.ts';
+import type { IdleState } from '../raft/quiescence.ts';
 import type { AcceptClient } from './client-channel.ts';
 
 /**
@@ -96,7 +96,7 @@ export interface LocalEndpoint {
 
 /**
  * The interface through which a host quiesces a replica of an idle group. While the replica is quiescent,
- * heartbeats between hosts replace its own (see raft/rest.ts).
+ * heartbeats between hosts replace its own (see raft/quiescence.ts).
  */
 export interface RestingReplica {
   readonly heartbeatIntervalMs: number;

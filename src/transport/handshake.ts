@@ -1,9 +1,9 @@
 import { type NodeId, sameMember } from '../raft/identity.ts';
 import type { HandshakeRefusal, TransportIdentity } from './contract.ts';
 import { MalformedFrame } from './errors.ts';
-import { HeaderReader } from './header-reader.ts';
-import { HeaderWriter } from './header-writer.ts';
 import type { Lane } from './lane.ts';
+import { HeaderReader } from './wire/header-reader.ts';
+import { HeaderWriter } from './wire/header-writer.ts';
 import { protocolVersion } from './wire.ts';
 
 /**

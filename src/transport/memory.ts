@@ -1,7 +1,7 @@
-import type { Clock } from '../doors/clock.ts';
+import type { Clock } from '../platform/clock.ts';
 import type { GroupId } from '../raft/identity.ts';
 import type { Envelope } from '../raft/message.ts';
-import { formatValue, unknownOptions } from '../raft/option-mistakes.ts';
+import { formatValue, unknownOptions } from '../raft/option-validation.ts';
 import { type ConnectResult, connectPair } from './channel-pair.ts';
 import type { AcceptClient, Dial } from './client-channel.ts';
 import type {

@@ -1,13 +1,13 @@
-import type { Clock } from '../doors/clock.ts';
-import { nodeClock } from '../doors/node-clock.ts';
-import { nodeRandom } from '../doors/node-random.ts';
-import type { Random } from '../doors/random.ts';
-import { formatValue, isOptions, platformKey, unknownOptions } from '../raft/option-mistakes.ts';
+import type { Clock } from '../platform/clock.ts';
+import { nodeClock } from '../platform/node-clock.ts';
+import { nodeRandom } from '../platform/node-random.ts';
+import type { Random } from '../platform/random.ts';
+import { formatValue, isOptions, platformKey, unknownOptions } from '../raft/option-validation.ts';
 import { type Address, parseAddress } from './address.ts';
 import { TransportFailed } from './errors.ts';
 import { defaultFrameBytesMax } from './frame.ts';
-import { TlsLinks } from './tls.ts';
-import { certificatesOf, type TlsOptions } from './tls-options.ts';
+import { TlsLinks } from './tcp/tls.ts';
+import { certificatesOf, type TlsOptions } from './tcp/tls-options.ts';
 
 export interface TcpTransportOptions {
   /** The `host:port` to listen on. Port 0 lets the operating system choose. */

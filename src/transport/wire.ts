@@ -1,10 +1,10 @@
 import type { Envelope } from '../raft/message.ts';
-import { HeaderReader } from './header-reader.ts';
-import { HeaderWriter } from './header-writer.ts';
-import { readMessage, writeMessage } from './wire-message.ts';
-import { encodedRoute, readRoute, routeValueCount } from './wire-route.ts';
+import { HeaderReader } from './wire/header-reader.ts';
+import { HeaderWriter } from './wire/header-writer.ts';
+import { readMessage, writeMessage } from './wire/message.ts';
+import { encodedRoute, readRoute, routeValueCount } from './wire/route.ts';
 
-export { protocolVersion } from './wire-route.ts';
+export { protocolVersion } from './wire/route.ts';
 
 /**
  * The wire format of an envelope. The header is one MessagePack array: the wire version, the route, the

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { sendGarbageTraffic } from '../transport/assault.ts';
+import { sendGarbageTraffic } from '../transport/garbage-traffic.ts';
 
 const frames = Number(process.env.KONTIKI_FRAMES ?? 1_000_000);
 const seed = Number(process.env.KONTIKI_SEED ?? 1);

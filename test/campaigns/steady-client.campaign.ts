@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect, it } from 'vitest';
-import { expectExactlyOnce, ProcessCluster } from '../client/tried-cluster.ts';
+import { expectExactlyOnce, ProcessCluster } from '../client/process-cluster.ts';
 
 const KILLS = Number(process.env.KONTIKI_KILLS ?? 5);
 const GAP_MS_MAX = 1500;

@@ -1,5 +1,5 @@
 import { it } from 'vitest';
-import { expectExactlyOnce, ProcessCluster } from './tried-cluster.ts';
+import { expectExactlyOnce, ProcessCluster } from './process-cluster.ts';
 
 // The steady-client test of `npm run campaign` covers the full sequence, and also checks the longest gap
 // between writes.

@@ -1,8 +1,8 @@
 import { tracingChannel } from 'node:diagnostics_channel';
 import { connect } from 'kontiki/client';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { decodeClientRequest } from '../../src/common/client-protocol/client-request.ts';
 import { CommandRefused } from '../../src/index.ts';
-import { decodeClientRequest } from '../../src/node/clients/client-request.ts';
 import { Nodes, Total } from '../node/nodes.ts';
 
 let nodes: Nodes;

@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { ClusterView } from '../../src/client/cluster-view.ts';
-import { nodeClock } from '../../src/doors/node-clock.ts';
-import { nodeRandom } from '../../src/doors/node-random.ts';
-import { encodeClientAnswer, type TopologyUpdate } from '../../src/node/clients/client-answer.ts';
+import { encodeClientAnswer, type TopologyUpdate } from '../../src/common/client-protocol/client-answer.ts';
+import { nodeClock } from '../../src/platform/node-clock.ts';
+import { nodeRandom } from '../../src/platform/node-random.ts';
 import type { DialOwner } from '../../src/transport/client-channel.ts';
 
 const member = (id: string) => ({ id, address: id });

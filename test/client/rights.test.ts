@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { TlsOptions } from '../../src/transport/tls-options.ts';
+import type { TlsOptions } from '../../src/transport/tcp/tls-options.ts';
 import { certificateOf } from '../transport/certificates.ts';
-import { TcpWorld } from '../transport/tcp-world.ts';
+import { TcpWorld } from '../transport/tcp/world.ts';
 import { ServedCluster } from './served-cluster.ts';
 
 const isOfClients: TlsOptions['isClient'] = ({ subject }) => subject.CN === 'n2';

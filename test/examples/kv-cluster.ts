@@ -6,7 +6,7 @@ import { fileURLToPath } from 'node:url';
 import { formatMembers, type KvMember } from '../../examples/kv/member-list.ts';
 import { freePorts } from '../../lab/world/processes/free-ports.ts';
 import type { Configuration, Metrics, NodeStatus } from '../../src/index.ts';
-import { BlockingProxy } from './line.ts';
+import { BlockingProxy } from './blocking-proxy.ts';
 
 const SERVER = fileURLToPath(new URL('../../dist/examples/kv/server.js', import.meta.url));
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
+import { clusterPerTest } from './cluster-per-test.ts';
 import { eventually, KvCluster } from './kv-cluster.ts';
 import { KvWriter } from './kv-writer.ts';
-import { clusterPerTest } from './one-cluster.ts';
 
 /**
  * How many times the leader is killed. `npm run campaign` has a longer test that kills random replicas 50

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
+import { clusterPerTest } from './cluster-per-test.ts';
 import { eventually, KvCluster } from './kv-cluster.ts';
 import { KvWriter } from './kv-writer.ts';
-import { clusterPerTest } from './one-cluster.ts';
 
 const SNAPSHOT_ENTRIES = 30;
 const REPLACEMENTS = [

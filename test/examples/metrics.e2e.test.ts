@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest';
 import { metricCatalogue } from '../../src/index.ts';
 import { type Family, histogramsOf, parsePrometheus } from '../adapters/prometheus-text.ts';
+import { clusterPerTest } from './cluster-per-test.ts';
 import { eventually, KvCluster } from './kv-cluster.ts';
-import { clusterPerTest } from './one-cluster.ts';
 
 const WRITES = 200;
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
+import { clusterPerTest } from './cluster-per-test.ts';
 import { eventually, KvCluster } from './kv-cluster.ts';
-import { clusterPerTest } from './one-cluster.ts';
 
 const ROUNDS = 3;
 const READS = 12;

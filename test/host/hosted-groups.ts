@@ -1,4 +1,4 @@
-import type { SimulatedRandom } from '../../lab/world/simulated/random.ts';
+import type { SimulatedRandom } from '../../lab/world/simulated/engine/random.ts';
 import type { RaftHost } from '../../src/index.ts';
 import { Total } from '../node/nodes.ts';
 import type { HostWorld, Node, Options } from './world.ts';

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { runs } from '../runs.ts';
-import { runWithRandomFaults } from './what-happens.ts';
+import { runWithRandomFaults } from './random-faults.ts';
 
 describe('groups on several hosts under random faults', () => {
   it.each(Array.from({ length: runs(3) }, (_, at) => at + 1))(

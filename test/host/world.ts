@@ -1,15 +1,15 @@
-import { SimulatedClock } from '../../lab/world/simulated/clock.ts';
-import { SimulatedDatabases } from '../../lab/world/simulated/databases.ts';
-import { SimulatedDevice } from '../../lab/world/simulated/device.ts';
-import { SimulatedDisk } from '../../lab/world/simulated/disk.ts';
+import { SimulatedDatabases } from '../../lab/world/simulated/database/databases.ts';
+import { SimulatedDevice } from '../../lab/world/simulated/disk/device.ts';
+import { SimulatedDisk } from '../../lab/world/simulated/disk/disk.ts';
+import { SimulatedClock } from '../../lab/world/simulated/engine/clock.ts';
+import { SimulatedProcess } from '../../lab/world/simulated/engine/process.ts';
+import { Simulation } from '../../lab/world/simulated/engine/simulation.ts';
+import { simulatedWork } from '../../lab/world/simulated/engine/work.ts';
 import { rangeUs } from '../../lab/world/simulated/machine.ts';
-import { SimulatedNetwork } from '../../lab/world/simulated/network.ts';
-import { SimulatedProcess } from '../../lab/world/simulated/process.ts';
-import { Simulation } from '../../lab/world/simulated/simulation.ts';
-import { simulatedTransport } from '../../lab/world/simulated/transport.ts';
-import { simulatedWork } from '../../lab/world/simulated/work.ts';
+import { SimulatedNetwork } from '../../lab/world/simulated/network/network.ts';
+import { simulatedTransport } from '../../lab/world/simulated/network/transport.ts';
 import { type GroupOptions, RaftHost, type RaftHostOptions, type RaftNode } from '../../src/index.ts';
-import { fileStorage, type StorageDoors } from '../../src/storage/index.ts';
+import { fileStorage, type StoragePlatform } from '../../src/storage/index.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../src/transport/wire.ts';
 import { Total } from '../node/nodes.ts';
 
@@ -138,7 +138,7 @@ class Machine {
 
   open(options: Partial<RaftHostOptions>): Promise<RaftHost> {
     const process = this.#start();
-    const platform = this.#doorsOf(process);
+    const platform = this.#platformOf(process);
     const { clock } = platform;
     return RaftHost.open({
       id: this.#id,
@@ -150,8 +150,8 @@ class Machine {
   }
 
   /** Returns the platform interfaces for an operator's tool, which runs as a separate process. */
-  platform(): StorageDoors {
-    return this.#doorsOf(this.#start());
+  platform(): StoragePlatform {
+    return this.#platformOf(this.#start());
   }
 
   #start(): SimulatedProcess {
@@ -160,7 +160,7 @@ class Machine {
     return this.#process;
   }
 
-  #doorsOf(process: SimulatedProcess): StorageDoors {
+  #platformOf(process: SimulatedProcess): StoragePlatform {
     const random = this.#world.simulation.random.stream(process.name);
     return {
       clock: this.clock.door(process),

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest';
 import { toYaml } from '../../lab/fuzz/candidate.ts';
 import { parseScenario } from '../../lab/scenario/parse.ts';
 import { soakDocument } from '../../lab/soak/soak-document.ts';
-import { SimulatedRandom } from '../../lab/world/simulated/random.ts';
+import { SimulatedRandom } from '../../lab/world/simulated/engine/random.ts';
 
 it('every soak scenario loses one server at a time, and ends with a power loss on all servers and then on one', () => {
   let mostLosses = 0;

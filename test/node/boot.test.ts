@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { nodeClock } from '../../src/doors/node-clock.ts';
-import { nodeRandom } from '../../src/doors/node-random.ts';
+import { msgpackCodec } from '../../src/common/codec/command-codec.ts';
+import { Retired, StateMachineFailed } from '../../src/common/errors.ts';
 import { Applier } from '../../src/node/applier.ts';
 import { type BootSettings, openBoot } from '../../src/node/boot.ts';
-import { msgpackCodec } from '../../src/node/command-codec.ts';
-import { Retired, StateMachineFailed } from '../../src/node/errors.ts';
 import { PendingRequests } from '../../src/node/requests/pending-requests.ts';
 import { AppliedSessions } from '../../src/node/sessions/applied-sessions.ts';
 import { SnapshotContent } from '../../src/node/snapshots/snapshot-content.ts';
+import { nodeClock } from '../../src/platform/node-clock.ts';
+import { nodeRandom } from '../../src/platform/node-random.ts';
 import type { Entry } from '../../src/raft/log/entry.ts';
 import { emptyConfiguration } from '../../src/raft/membership/configuration.ts';
 import { defaultRaftOptions } from '../../src/raft/options.ts';

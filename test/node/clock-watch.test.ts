@@ -1,7 +1,7 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { nodeClock } from '../../src/doors/node-clock.ts';
-import { nodeRandom } from '../../src/doors/node-random.ts';
 import { ClockWatch } from '../../src/node/clock-watch.ts';
+import { nodeClock } from '../../src/platform/node-clock.ts';
+import { nodeRandom } from '../../src/platform/node-random.ts';
 import { Nodes } from './nodes.ts';
 
 describe('ClockWatch', () => {

@@ -3,7 +3,7 @@ import { encodeEntryPayload } from '../../src/raft/log/entry-codec.ts';
 import type { LogHole, LogStorage, RecoveredLog, WriteRequest } from '../../src/storage/contract.ts';
 import { StorageFailed } from '../../src/storage/errors.ts';
 import { memoryStorage, type Storage } from '../../src/storage/index.ts';
-import { wrapInstance } from './changed-instance.ts';
+import { wrapInstance } from './wrap-instance.ts';
 
 interface Range {
   readonly from: number;

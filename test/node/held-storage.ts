@@ -1,5 +1,5 @@
 import { memoryStorage, type Storage } from '../../src/storage/index.ts';
-import { wrapInstance } from './changed-instance.ts';
+import { wrapInstance } from './wrap-instance.ts';
 
 /**
  * An in-memory storage whose log writes can be held back. Held writes complete, in order, when the test

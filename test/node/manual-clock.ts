@@ -1,4 +1,4 @@
-import type { Clock, TimerHandle } from '../../src/doors/clock.ts';
+import type { Clock, TimerHandle } from '../../src/platform/clock.ts';
 
 /** A clock that advances only when the test calls `advance`. */
 export class ManualClock implements Clock {

@@ -2,7 +2,7 @@ import { RaftNode, type RaftNodeEvents, type RaftNodeOptions, type StateMachine 
 import type { Storage } from '../../src/storage/index.ts';
 import { memoryStorage } from '../../src/storage/index.ts';
 import { type MemoryNetwork, memoryNetwork } from '../../src/transport/index.ts';
-import { wrapInstance } from './changed-instance.ts';
+import { wrapInstance } from './wrap-instance.ts';
 
 export type Node = RaftNode<number, number, string, number>;
 export type Options = RaftNodeOptions<number, number, string, number>;

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { InvalidOptions } from '../../src/node/errors.ts';
+import { InvalidOptions } from '../../src/common/errors.ts';
 import { type RaftNodeOptions, resolveRaftOptions } from '../../src/node/options.ts';
 import { defaultRaftOptions } from '../../src/raft/options.ts';
 import { memoryStorage } from '../../src/storage/index.ts';

@@ -2,8 +2,8 @@ import { afterEach, describe, expect, it } from 'vitest';
 import { StorageFailed } from '../../src/storage/errors.ts';
 import { memoryStorage, type Storage } from '../../src/storage/index.ts';
 import type { Transport } from '../../src/transport/index.ts';
-import { wrapInstance } from './changed-instance.ts';
 import { eventually, Nodes, next, truth } from './nodes.ts';
+import { wrapInstance } from './wrap-instance.ts';
 
 const nodes = new Nodes();
 afterEach(() => nodes.close());

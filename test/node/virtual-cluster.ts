@@ -1,8 +1,8 @@
-import { SimulatedClock } from '../../lab/world/simulated/clock.ts';
-import { SimulatedProcess } from '../../lab/world/simulated/process.ts';
-import { Simulation } from '../../lab/world/simulated/simulation.ts';
-import type { Clock } from '../../src/doors/clock.ts';
+import { SimulatedClock } from '../../lab/world/simulated/engine/clock.ts';
+import { SimulatedProcess } from '../../lab/world/simulated/engine/process.ts';
+import { Simulation } from '../../lab/world/simulated/engine/simulation.ts';
 import { RaftNode } from '../../src/index.ts';
+import type { Clock } from '../../src/platform/clock.ts';
 import type { Message } from '../../src/raft/message.ts';
 import { memoryStorage } from '../../src/storage/index.ts';
 import { type MemoryNetwork, memoryNetwork, type Transport } from '../../src/transport/index.ts';

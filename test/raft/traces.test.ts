@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, test } from 'vitest';
-import { commands } from './trace-commands.ts';
-import { TraceDriver } from './trace-driver.ts';
-import { parseTrace, printTrace, replay } from './trace-file.ts';
+import { commands } from './trace-driver/commands.ts';
+import { TraceDriver } from './trace-driver/driver.ts';
+import { parseTrace, printTrace, replay } from './trace-driver/trace-file.ts';
 
 const folder = fileURLToPath(new URL('./traces/', import.meta.url));
 const shouldUpdate = process.env.UPDATE_TRACES === '1';

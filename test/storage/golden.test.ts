@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { FORMAT_VERSION } from '../../src/storage/disk/identity-file.ts';
+import { FORMAT_VERSION } from '../../src/storage/disk/metadata/identity-file.ts';
 import { contentOf, writeReplicaContent } from '../fixtures/replica-content.ts';
 
 const fixtures = fileURLToPath(new URL('../fixtures', import.meta.url));

@@ -1,7 +1,7 @@
 import { describe, it } from 'vitest';
 import { type ConformanceFixture, transportConformance } from '../../src/transport/conformance.ts';
 import { memoryNetwork } from '../../src/transport/memory.ts';
-import { tcpTransport } from '../../src/transport/tcp.ts';
+import { tcpTransport } from '../../src/transport/tcp/transport.ts';
 import { certificateOf } from './certificates.ts';
 
 transportConformance({ describe, it }, 'memory', (): ConformanceFixture => {

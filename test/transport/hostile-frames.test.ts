@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { sendGarbageTraffic } from './assault.ts';
+import { sendGarbageTraffic } from './garbage-traffic.ts';
 
 // `npm run campaign` sends a million frames for each combination.
 const frames = 20_000;

@@ -1,9 +1,9 @@
-import { encodeClientRequest } from '../../src/node/clients/client-request.ts';
+import { encodeClientRequest } from '../../src/common/client-protocol/client-request.ts';
 import { encodeClientHello } from '../../src/transport/client-handshake.ts';
 import { encodeFrame } from '../../src/transport/frame.ts';
 import { encodeHello } from '../../src/transport/handshake.ts';
 import { encodeEnvelope } from '../../src/transport/wire.ts';
-import { append, envelope, identityOf } from './tcp-world.ts';
+import { append, envelope, identityOf } from './tcp/world.ts';
 
 /** The role that a sender of garbage claims. */
 export type Role = 'peer' | 'client';

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Clock } from '../../src/doors/clock.ts';
+import type { Clock } from '../../src/platform/clock.ts';
 import type { Envelope } from '../../src/raft/message.ts';
 import type { Transport } from '../../src/transport/contract.ts';
 import { type MemoryNetwork, memoryNetwork } from '../../src/transport/memory.ts';

@@ -2,7 +2,7 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { World } from '../../src/transport/conformance/world.ts';
 import type { Transport } from '../../src/transport/contract.ts';
 import { memoryNetwork } from '../../src/transport/memory.ts';
-import { tcpTransport } from '../../src/transport/tcp.ts';
+import { tcpTransport } from '../../src/transport/tcp/transport.ts';
 
 const reconnect = { fromMs: 1, toMs: 10 };
 const endpointsOf: Readonly<Record<string, () => (at?: string) => Transport>> = {

@@ -4,10 +4,10 @@ import { describe, expect, it } from 'vitest';
 import type { AppendEntries, Envelope } from '../../src/raft/message.ts';
 import { MalformedFrame } from '../../src/transport/errors.ts';
 import { encodeFrame, frameHeadBytes, sealFrame } from '../../src/transport/frame.ts';
+import { entriesPerMessageMax } from '../../src/transport/wire/entries.ts';
 import { decodeEnvelope, encodeEnvelope, encodeInPieces } from '../../src/transport/wire.ts';
-import { entriesPerMessageMax } from '../../src/transport/wire-entries.ts';
 import { anyEnvelope, envelopeWith, messages } from './arbitraries.ts';
-import { envelope, packed, packr, query, reasonOf, withPayloads } from './wire-fixtures.ts';
+import { envelope, packed, packr, query, reasonOf, withPayloads } from './wire/fixtures.ts';
 
 const command = (index: number, term: number, ...bytes: number[]) =>
   ({ kind: 'command', index, term, payload: new Uint8Array(bytes) }) as const;

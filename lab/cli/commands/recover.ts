@@ -1,5 +1,5 @@
 import type { Cli } from '../cli.ts';
-import { collectValues } from './listed.ts';
+import { collectValues } from './collect-values.ts';
 
 export function registerRecover(cli: Cli): void {
   cli

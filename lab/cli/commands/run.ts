@@ -1,7 +1,7 @@
 import type { Cli } from '../cli.ts';
 import type { RunArguments } from '../run-request.ts';
 import type { Runner } from '../runner.ts';
-import { collectValues } from './listed.ts';
+import { collectValues } from './collect-values.ts';
 
 export function registerRun(cli: Cli): void {
   cli

@@ -2,17 +2,17 @@ import { Component, render } from 'preact';
 import type { Action } from '../action.ts';
 import { Run } from '../run.ts';
 import { suggest } from '../suggest.ts';
-import { SelectionPanel } from './chosen.tsx';
+import { ClusterDiagram } from './cluster-diagram.tsx';
 import { Controls } from './controls.tsx';
+import { CurrentStep, EventList, latestMajorStep, screenReaderText } from './event-list.tsx';
+import { InFlightMessages } from './in-flight.tsx';
 import { keyHandler, keyHelp } from './keys.ts';
 import { Legend } from './legend.tsx';
 import { Logs } from './logs.tsx';
-import { InFlightMessages } from './on-the-way.tsx';
-import { ClusterDiagram } from './picture.tsx';
+import { Memo } from './memo.ts';
 import { Player } from './player.ts';
+import { SelectionPanel } from './selection-panel.tsx';
 import { Sharing } from './sharing.tsx';
-import { Memo } from './still.ts';
-import { CurrentStep, EventList, latestMajorStep, screenReaderText } from './story.tsx';
 import css from './style.css';
 
 /** A seed for which the first two elections are simple: a single candidate campaigns and wins. */

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Action } from '../action.ts';
-import { decodeLink, encodeLink } from '../link.ts';
+import { decodeLink, encodeLink } from '../permalink.ts';
 import { type RecordedAction, Run } from '../run.ts';
 
 /** The playback speeds, in simulated milliseconds per real millisecond. */

@@ -1,7 +1,7 @@
-import type { Lane, TimelineData } from '../drawing.ts';
+import type { Lane, TimelineData } from '../page/timeline.ts';
 import type { Band, Layout } from './layout.ts';
 import { lowerBound, type Operations } from './operations.ts';
-import type { Painter } from './paper.ts';
+import type { Painter } from './painter.ts';
 import { ticksOf } from './span.ts';
 
 /**

@@ -1,6 +1,6 @@
-import type { Lane, RoleInterval, TimelineData } from '../drawing.ts';
+import type { Lane, RoleInterval, TimelineData } from '../page/timeline.ts';
 import { type Band, barOf, FAULT_ROW, type Layout } from './layout.ts';
-import type { Painter } from './paper.ts';
+import type { Painter } from './painter.ts';
 
 /** The labels for each role, longest first. The first one that fits is used. */
 const roleLabels: Readonly<Record<RoleInterval['role'], (term: number) => readonly string[]>> = {

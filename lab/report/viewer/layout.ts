@@ -1,4 +1,4 @@
-import type { TimelineData, TimelineFault } from '../drawing.ts';
+import type { TimelineData, TimelineFault } from '../page/timeline.ts';
 
 export interface Band {
   readonly top: number;

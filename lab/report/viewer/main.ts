@@ -1,4 +1,4 @@
-import type { TimelineData } from '../drawing.ts';
+import type { TimelineData } from '../page/timeline.ts';
 import { unpack } from './unpack.ts';
 import { Viewer } from './viewer.ts';
 

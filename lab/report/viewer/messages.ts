@@ -1,6 +1,6 @@
-import type { TimelineData } from '../drawing.ts';
+import type { TimelineData } from '../page/timeline.ts';
 import { type Band, barOf, type Layout } from './layout.ts';
-import type { Colour, Painter } from './paper.ts';
+import type { Colour, Painter } from './painter.ts';
 import type { Step, Transit } from './steps.ts';
 
 const LINE = 13;

@@ -1,5 +1,5 @@
-import type { OperationColumns } from '../drawing.ts';
-import { type PackedLines, unpackLines } from '../packed-lines.ts';
+import { type PackedLines, unpackLines } from '../page/packed-lines.ts';
+import type { OperationColumns } from '../page/timeline.ts';
 import type { Span } from './span.ts';
 import { unpack } from './unpack.ts';
 

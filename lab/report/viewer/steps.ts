@@ -1,5 +1,5 @@
-import type { PackedSteps, TimelineData } from '../drawing.ts';
-import { unpackLines } from '../packed-lines.ts';
+import { unpackLines } from '../page/packed-lines.ts';
+import type { PackedSteps, TimelineData } from '../page/timeline.ts';
 import { applyChanges, parseStateParts, type StateParts } from '../state-parts.ts';
 import type { Span } from './span.ts';
 import { unpack } from './unpack.ts';

@@ -1,4 +1,4 @@
-import type { TimelineData } from '../drawing.ts';
+import type { TimelineData } from '../page/timeline.ts';
 import { drawAxis, drawIndexes, drawLatencies, drawOutage, drawThroughput, latencyAt } from './charts.ts';
 import { showMoment } from './cursor.ts';
 import { listen } from './gestures.ts';
@@ -6,10 +6,10 @@ import { drawFaults, drawLanes } from './lanes.ts';
 import { type Layout, layoutOf } from './layout.ts';
 import { drawTransits } from './messages.ts';
 import { Operations } from './operations.ts';
-import { Painter } from './paper.ts';
+import { Painter } from './painter.ts';
 import { around, moved, type Span, zoomed } from './span.ts';
 import { type Step, Steps } from './steps.ts';
-import { summarize } from './told.ts';
+import { summarize } from './summary.ts';
 
 /** Individual messages are rendered once the view covers at most this fraction of a step block. */
 const ZOOMED_IN_BLOCKS = 0.12;

@@ -1,7 +1,7 @@
 import { rmSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { setTimeout as passed } from 'node:timers/promises';
-import { sameProcess, startTimeOf } from './process-age.ts';
+import { sameProcess, startTimeOf } from './process-start-time.ts';
 
 /**
  * A watchdog process that outlives the runner and cleans up after it. Each line on stdin names a process to

@@ -1,27 +1,27 @@
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { StateMachineFailed } from '../../../src/node/errors.ts';
+import { StateMachineFailed } from '../../../src/common/errors.ts';
 import type { Observation } from '../../../src/node/observing/observation.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { BootstrapMember } from '../../../src/raft/message.ts';
 import type { DiskOperation, DurationRange, RotTarget, Scenario } from '../../scenario/scenario.ts';
 import type { ServingNode } from '../client-target.ts';
 import type { Machine, MachineHooks, OperatedNode, StartupFlags } from '../machine.ts';
-import { SimulatedRandom } from '../simulated/random.ts';
+import { SimulatedRandom } from '../simulated/engine/random.ts';
 import type { ClosingProcess } from '../supervisor.ts';
-import { ClockSetter } from './clock-setter.ts';
-import type { FaultName, ReplicaMessage, ReplicaSetup, Routes } from './control.ts';
-import { bytesIn } from './disk-troubles.ts';
+import { ClockSetter } from './faults/clock-setter.ts';
+import { bytesIn } from './faults/disk-faults.ts';
+import { FaultRegistry } from './faults/fault-registry.ts';
+import { rot } from './faults/rot.ts';
+import { loseUnsynced } from './faults/undo-log.ts';
 import type { Guardian } from './guardian.ts';
-import type { SchedulingDelay } from './lateness.ts';
-import { fromRecorded } from './observation-record.ts';
+import type { FaultName, ReplicaMessage, ReplicaSetup, Routes } from './ipc/messages.ts';
+import { RemoteNode } from './ipc/remote-node.ts';
 import { ownBuild } from './own-build.ts';
-import { RemoteNode } from './remote-node.ts';
+import { fromRecorded } from './recording/observation-record.ts';
+import type { SchedulingDelay } from './recording/scheduling-delay.ts';
 import { ReplicaProcess } from './replica-process.ts';
-import { rot } from './rot.ts';
 import { isLocked } from './second-start.ts';
-import { FaultRegistry } from './trouble-book.ts';
-import { loseUnsynced } from './undo-log.ts';
 
 export interface ProcessMachineOptions extends MachineHooks {
   readonly id: NodeId;

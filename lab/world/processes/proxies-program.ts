@@ -1,6 +1,6 @@
 import { Toxiproxy } from '../../toxiproxy/server.ts';
-import { SimulatedRandom } from '../simulated/random.ts';
-import { watchSchedulingDelays } from './lateness.ts';
+import { SimulatedRandom } from '../simulated/engine/random.ts';
+import { watchSchedulingDelays } from './recording/scheduling-delay.ts';
 
 const STEPS = 2 ** 30;
 

@@ -1,12 +1,18 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { openSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { OutcomeUnknown } from '../../../src/node/errors.ts';
+import { OutcomeUnknown } from '../../../src/common/errors.ts';
 import type { NodeStatus } from '../../../src/node/observing/status.ts';
 import { Holds } from '../holds.ts';
-import type { CalledMethod, FaultRequest, ReplicaMessage, ReplicaSetup, RunnerMessage } from './control.ts';
 import type { Guardian } from './guardian.ts';
-import { deserializeError } from './sent-error.ts';
+import type {
+  CalledMethod,
+  FaultRequest,
+  ReplicaMessage,
+  ReplicaSetup,
+  RunnerMessage,
+} from './ipc/messages.ts';
+import { deserializeError } from './ipc/serialized-error.ts';
 
 export interface ReplicaProcessOptions {
   readonly setup: ReplicaSetup;

@@ -1,14 +1,14 @@
 import { closeSync, openSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import type { NodeId } from '../../../src/raft/identity.ts';
-import type { RunResult } from '../../report/run-result.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import type { Operation } from '../../workload/history.ts';
+import type { RunResult } from '../results/run-result.ts';
 import { type PlayOptions, ScenarioRun } from '../scenario-run.ts';
-import { notExpressed } from './not-expressed.ts';
 import { ownBuild } from './own-build.ts';
-import { Sandbox } from './place.ts';
 import { ProcessStage } from './process-stage.ts';
+import { Sandbox } from './sandbox.ts';
+import { notExpressed } from './unsupported-features.ts';
 
 export interface ProcessRunOptions extends PlayOptions {
   /** The seed for random choices. Two runs with the same seed are similar but never identical. */

@@ -1,5 +1,5 @@
-import type { Random } from '../../../src/doors/random.ts';
 import type { Observation } from '../../../src/node/observing/observation.ts';
+import type { Random } from '../../../src/platform/random.ts';
 import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
 import { type Checker, endsProcess, type Violation, type WorldObservation } from '../../checkers/checker.ts';
 import type { CheckerResult } from '../../checkers/checker-set.ts';
@@ -9,13 +9,13 @@ import type { KvResult } from '../../workload/history.ts';
 import type { KvCommand, KvQuery } from '../../workload/kv.ts';
 import type { KvClients } from '../../workload/kv-clients.ts';
 import type { ServingCluster } from '../client-target.ts';
-import type { ObservedReplicas } from '../judged-group.ts';
+import type { ObservedReplicas } from '../group-under-test.ts';
 import type { Stage } from '../stage.ts';
 import { CheckedGroup, type KvCluster } from './checked-group.ts';
 import { SimulatedCluster } from './cluster.ts';
+import { Simulation, SimulationFailed } from './engine/simulation.ts';
 import { HostedGroup } from './hosted-group.ts';
 import { firstGroup } from './program.ts';
-import { Simulation, SimulationFailed } from './simulation.ts';
 
 export interface CheckedClusterOptions {
   /** The scenario to set up. This class does not run its timeline. */

@@ -1,22 +1,22 @@
 import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
 import type { Checker, Violation } from '../../checkers/checker.ts';
 import { CheckerSet } from '../../checkers/checker-set.ts';
-import { clusterCheckers, replicaCheckers } from '../../checkers/of-run.ts';
-import { StepTrace } from '../../report/step-trace.ts';
+import { clusterCheckers, replicaCheckers } from '../../checkers/scenario-checkers.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
+import { type ExternalClient, machineOfClient } from '../../workload/external-clients.ts';
 import type { KvResult } from '../../workload/history.ts';
 import { type KvCommand, type KvQuery, KvStateMachine } from '../../workload/kv.ts';
 import { KvClients } from '../../workload/kv-clients.ts';
-import { type ExternalClient, machineOfClient } from '../../workload/outside.ts';
 import { clientTarget, type ServingCluster } from '../client-target.ts';
-import type { GroupUnderTest, ObservedReplicas } from '../judged-group.ts';
-import { externalClient } from '../outside-client.ts';
-import { SimulatedClock } from './clock.ts';
+import { externalClient } from '../external-client.ts';
+import type { GroupUnderTest, ObservedReplicas } from '../group-under-test.ts';
+import { StepTrace } from '../results/step-trace.ts';
 import type { SimulatedCluster } from './cluster.ts';
-import { simulatedDial } from './dial.ts';
-import { SimulatedProcess } from './process.ts';
+import { SimulatedClock } from './engine/clock.ts';
+import { SimulatedProcess } from './engine/process.ts';
+import type { Simulation } from './engine/simulation.ts';
+import { simulatedDial } from './network/dial.ts';
 import { firstGroup } from './program.ts';
-import type { Simulation } from './simulation.ts';
 
 export type KvCluster = SimulatedCluster<KvCommand, KvResult, KvQuery, KvResult>;
 

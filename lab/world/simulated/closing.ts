@@ -1,5 +1,5 @@
-import type { SimulatedClock } from './clock.ts';
-import type { SimulatedProcess } from './process.ts';
+import type { SimulatedClock } from './engine/clock.ts';
+import type { SimulatedProcess } from './engine/process.ts';
 
 const POLL_INTERVAL_MS = 100;
 

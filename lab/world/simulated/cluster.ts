@@ -1,18 +1,18 @@
-import { Removed, Retired } from '../../../src/node/errors.ts';
+import { Removed, Retired } from '../../../src/common/errors.ts';
 import type { CommandCodec, StateMachine } from '../../../src/node/state-machine.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Envelope } from '../../../src/raft/message.ts';
 import { StorageRefused } from '../../../src/storage/errors.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../src/transport/wire.ts';
 import type { Violation, WorldObservation } from '../../checkers/checker.ts';
+import type { LinkDegradation } from '../../faults/world.ts';
 import type { RotTarget, Scenario } from '../../scenario/scenario.ts';
-import { hasExternalClients } from '../../workload/outside.ts';
+import { hasExternalClients } from '../../workload/external-clients.ts';
 import { Cluster, type Links } from '../cluster.ts';
 import type { MachineHooks, StartupFlags } from '../machine.ts';
-import type { LinkDegradation } from '../world.ts';
+import type { Simulation } from './engine/simulation.ts';
 import { type DiskCopy, type GroupOnMachines, rangeUs, SimulatedMachine } from './machine.ts';
-import { type EnvelopeCodec, type LinkQuality, SimulatedNetwork } from './network.ts';
-import type { Simulation } from './simulation.ts';
+import { type EnvelopeCodec, type LinkQuality, SimulatedNetwork } from './network/network.ts';
 
 export interface SimulatedClusterOptions<Command, Result, Query, Answer> {
   readonly simulation: Simulation;

@@ -1,11 +1,11 @@
+import { OutcomeUnknown } from '../../../src/common/errors.ts';
 import type { GroupOptions, RaftHostOptions } from '../../../src/host/host-options.ts';
-import { OutcomeUnknown } from '../../../src/node/errors.ts';
 import type { Observation, Observer } from '../../../src/node/observing/observation.ts';
 import type { RaftNode } from '../../../src/node/raft-node.ts';
 import type { CommandCodec, StateMachine } from '../../../src/node/state-machine.ts';
 import type { GroupId, Incarnation, NodeId } from '../../../src/raft/identity.ts';
 import { fileStorage } from '../../../src/storage/index.ts';
-import { healAll } from '../../faults/strike.ts';
+import { healAll } from '../../faults/active-fault.ts';
 import type {
   ClusterSpec,
   DiskOperation,
@@ -15,21 +15,21 @@ import type {
 } from '../../scenario/scenario.ts';
 import type { Machine, MachineHooks, StartupFlags } from '../machine.ts';
 import { nodeSettings, storageSettings } from '../node-settings.ts';
-import { isRotTarget } from '../rotten-path.ts';
-import { SimulatedClock } from './clock.ts';
+import { isRotTarget } from '../rot-target.ts';
 import { Closing } from './closing.ts';
-import { type DatabasesCopy, SimulatedDatabases } from './databases.ts';
-import { SimulatedDevice } from './device.ts';
-import { SimulatedDisk } from './disk.ts';
-import type { TreeCopy } from './file-tree.ts';
-import type { SimulatedNetwork } from './network.ts';
-import { SimulatedProcess } from './process.ts';
+import { type DatabasesCopy, SimulatedDatabases } from './database/databases.ts';
+import { SimulatedDevice } from './disk/device.ts';
+import { SimulatedDisk } from './disk/disk.ts';
+import type { TreeCopy } from './disk/file-tree.ts';
+import { SimulatedClock } from './engine/clock.ts';
+import { SimulatedProcess } from './engine/process.ts';
+import type { RangeUs, SimulatedRandom } from './engine/random.ts';
+import type { Simulation } from './engine/simulation.ts';
+import { simulatedWork } from './engine/work.ts';
+import type { SimulatedNetwork } from './network/network.ts';
+import { simulatedTransport } from './network/transport.ts';
 import { firstGroup, Program } from './program.ts';
-import type { RangeUs, SimulatedRandom } from './random.ts';
-import type { Simulation } from './simulation.ts';
-import { StateMachineFaults } from './state-machine-troubles.ts';
-import { simulatedTransport } from './transport.ts';
-import { simulatedWork } from './work.ts';
+import { StateMachineFaults } from './state-machine-faults.ts';
 
 export interface MachineOptions<Command, Result, Query, Answer> extends MachineHooks {
   readonly simulation: Simulation;

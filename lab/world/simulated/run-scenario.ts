@@ -1,6 +1,6 @@
-import { nodeClock } from '../../../src/doors/node-clock.ts';
-import type { RunResult } from '../../report/run-result.ts';
+import { nodeClock } from '../../../src/platform/node-clock.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
+import type { RunResult } from '../results/run-result.ts';
 import { type PlayOptions, ScenarioRun } from '../scenario-run.ts';
 import { CheckedCluster } from './checked-cluster.ts';
 

@@ -5,7 +5,7 @@ export const mutant: Mutant = {
   story: 'What is replaced is deleted first, and what replaces it is written afterwards.',
   source: 'async-raft 9540c904',
   instrument: 'certify',
-  file: 'src/storage/disk/group-log.js',
+  file: 'src/storage/disk/log/group-log.js',
   edits: [
     {
       find: '    write(request) {',

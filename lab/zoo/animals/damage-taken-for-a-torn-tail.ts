@@ -5,7 +5,7 @@ export const mutant: Mutant = {
   story: 'The log is cut at the first block that is not whole, though it was acknowledged.',
   source: 'Protocol-aware recovery, FAST 2018; NATS 2.12.1',
   instrument: 'certify',
-  file: 'src/storage/disk/recover.js',
+  file: 'src/storage/disk/recovery/recover.js',
   edits: [
     {
       find: '    const { floor } = records;\n    const first',

@@ -6,7 +6,7 @@ export const mutant: Mutant = {
     'A connection whose other side is gone without a word is kept for good, and all that is sent goes there.',
   source: 'a machine that lost its power; TCP, which finds out after a quarter of an hour',
   instrument: 'processes',
-  file: 'src/transport/life-watch.js',
+  file: 'src/transport/tcp/keep-alive.js',
   edits: [
     {
       find: '        if (this.#unanswered >= SILENT_TICKS_MAX) {',

@@ -5,7 +5,7 @@ export const mutant: Mutant = {
   story: 'A renamed file is taken for durable though its folder was not synced.',
   source: 'sofa-jraft 480 and 481',
   instrument: 'certify',
-  file: 'src/storage/disk/record.js',
+  file: 'src/storage/disk/format/record.js',
   edits: [
     {
       find: '    await disk.rename(aside, path);\n    await disk.syncDirectory(place.directory);',

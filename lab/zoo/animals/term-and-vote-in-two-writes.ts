@@ -5,7 +5,7 @@ export const mutant: Mutant = {
   story: 'The term becomes durable first, and the vote in it afterwards.',
   source: 'hashicorp/raft, persistVote',
   instrument: 'certify',
-  file: 'src/storage/disk/hard-state-file.js',
+  file: 'src/storage/disk/metadata/hard-state-file.js',
   edits: [
     {
       find: '    write(group, hardState) {',

@@ -5,7 +5,7 @@ export const mutant: Mutant = {
   story: 'Nothing keeps a second process from a directory that is in use: both write, and each is right.',
   source: 'a program that its supervisor starts twice',
   instrument: 'processes',
-  file: 'src/doors/node-lock.js',
+  file: 'src/platform/node-lock.js',
   edits: [
     {
       find: 'export async function lock(directory, { unchanged = false } = {}) {',

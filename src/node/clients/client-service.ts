@@ -1,10 +1,10 @@
+import { encodeClientAnswer } from '../../common/client-protocol/client-answer.ts';
 import type { MemberId } from '../../raft/identity.ts';
 import { type Configuration, emptyConfiguration, members } from '../../raft/membership/configuration.ts';
 import type { ConfigurationAt } from '../../raft/membership/state.ts';
 import type { RaftState } from '../../raft/state.ts';
 import type { ChannelOwner, ClientChannel } from '../../transport/client-channel.ts';
 import { leaderOf } from '../observing/status.ts';
-import { encodeClientAnswer } from './client-answer.ts';
 import { ServedClient } from './served-client.ts';
 import type { ServingNode } from './serving-node.ts';
 

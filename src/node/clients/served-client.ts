@@ -1,15 +1,15 @@
+import { encodeOutcome, failed, type RequestOutcome } from '../../common/client-protocol/client-answer.ts';
+import { isSerializableError } from '../../common/client-protocol/client-failure.ts';
+import { type ClientRequest, decodeClientRequest } from '../../common/client-protocol/client-request.ts';
+import { OutcomeUnknown, Overloaded, ProposalDropped, ReadFailed } from '../../common/errors.ts';
+import { SignalWatchers } from '../../common/requests/abort-signal.ts';
+import { AwaitingCaller } from '../../common/requests/caller.ts';
+import type { RequestOptions } from '../../common/requests/request.ts';
+import type { SessionId } from '../../common/sessions/session-record.ts';
 import type { ChannelOwner, ClientChannel } from '../../transport/client-channel.ts';
 import { defaultFrameBytesMax } from '../../transport/frame.ts';
-import { OutcomeUnknown, Overloaded, ProposalDropped, ReadFailed } from '../errors.ts';
-import { SignalWatchers } from '../requests/abort-signal.ts';
-import { AwaitingCaller } from '../requests/caller.ts';
-import type { RequestOptions } from '../requests/request.ts';
-import type { SessionId } from '../sessions/session-record.ts';
 import type { SessionOutcome } from '../sessions/session-table.ts';
 import { parseSessionToken } from '../sessions/session-token.ts';
-import { encodeOutcome, failed, type RequestOutcome } from './client-answer.ts';
-import { isSerializableError } from './client-failure.ts';
-import { type ClientRequest, decodeClientRequest } from './client-request.ts';
 import { type AcceptedRequest, ServedCommand } from './served-command.ts';
 import type { ServingNode } from './serving-node.ts';
 

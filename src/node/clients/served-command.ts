@@ -1,9 +1,9 @@
-import { NotLeader, ProposalDropped } from '../errors.ts';
-import type { Caller } from '../requests/caller.ts';
-import type { Unstamped } from '../sessions/session-record.ts';
+import { failed, type RequestOutcome } from '../../common/client-protocol/client-answer.ts';
+import type { ClientRequest } from '../../common/client-protocol/client-request.ts';
+import { NotLeader, ProposalDropped } from '../../common/errors.ts';
+import type { Caller } from '../../common/requests/caller.ts';
+import type { Unstamped } from '../../common/sessions/session-record.ts';
 import type { SessionOutcome } from '../sessions/session-table.ts';
-import { failed, type RequestOutcome } from './client-answer.ts';
-import type { ClientRequest } from './client-request.ts';
 import type { ServingNode } from './serving-node.ts';
 
 /** A client request that the replica has accepted and not yet answered. */

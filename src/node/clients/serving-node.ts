@@ -1,13 +1,13 @@
-import { untrustedMsgpackCodec, userCodec } from '../command-codec.ts';
+import { untrustedMsgpackCodec, userCodec } from '../../common/codec/command-codec.ts';
+import { isPackedBytes } from '../../common/codec/value-packer.ts';
+import type { Caller } from '../../common/requests/caller.ts';
+import type { ReadOptions } from '../../common/requests/read-options.ts';
+import type { ProposeOptions, RequestOptions } from '../../common/requests/request.ts';
+import type { Unstamped } from '../../common/sessions/session-record.ts';
 import type { RaftNodeOptions } from '../options.ts';
-import type { Caller } from '../requests/caller.ts';
-import type { ReadOptions } from '../requests/read-options.ts';
-import type { ProposeOptions, RequestOptions } from '../requests/request.ts';
 import type { SessionOptions } from '../sessions/node-sessions.ts';
-import type { Unstamped } from '../sessions/session-record.ts';
 import type { SessionOutcome } from '../sessions/session-table.ts';
 import type { SessionToken } from '../sessions/session-token.ts';
-import { isPackedBytes } from '../value-packer.ts';
 
 /**
  * The operations of a node that serve clients. They mirror the node's own API, with encoded bytes in place of

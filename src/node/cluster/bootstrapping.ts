@@ -1,4 +1,4 @@
-import type { Clock } from '../../doors/clock.ts';
+import type { Clock } from '../../platform/clock.ts';
 import type { NodeId, ReplicaId } from '../../raft/identity.ts';
 import type { Configuration, Metadata } from '../../raft/membership/configuration.ts';
 import type {
@@ -10,8 +10,13 @@ import type {
 } from '../../raft/message.ts';
 import type { RaftOptions } from '../../raft/options.ts';
 import type { Transport } from '../../transport/contract.ts';
-import { BootstrapCoordinator, type BootstrapWaiting, type DifferingList, sameList } from './founding.ts';
-import { ExistingClusterDetector, reportsEmptyLog } from './recognition.ts';
+import {
+  BootstrapCoordinator,
+  type BootstrapWaiting,
+  type DifferingList,
+  sameList,
+} from './bootstrap-coordinator.ts';
+import { ExistingClusterDetector, reportsEmptyLog } from './existing-cluster-detector.ts';
 
 export interface BootstrappingSettings {
   readonly self: ReplicaId;

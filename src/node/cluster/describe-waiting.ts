@@ -1,4 +1,4 @@
-import type { BootstrapWaiting } from './founding.ts';
+import type { BootstrapWaiting } from './bootstrap-coordinator.ts';
 
 /** Returns a message for the operator that explains what blocks the bootstrap and what to do about it. */
 export function describeWaiting({ knownBy = [], differing, unanswered, notEmpty }: BootstrapWaiting): string {

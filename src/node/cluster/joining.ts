@@ -1,4 +1,4 @@
-import type { Clock, TimerHandle } from '../../doors/clock.ts';
+import type { Clock, TimerHandle } from '../../platform/clock.ts';
 import type { ClusterId } from '../../raft/identity.ts';
 import type { Metadata } from '../../raft/membership/configuration.ts';
 import { isMember, members } from '../../raft/membership/configuration.ts';

@@ -1,14 +1,14 @@
-import type { Clock, TimerHandle } from '../../doors/clock.ts';
+import { NotLeader, OutcomeUnknown } from '../../common/errors.ts';
+import type { Clock, TimerHandle } from '../../platform/clock.ts';
 import { type ReplicaId, type RequestId, sameMember } from '../../raft/identity.ts';
 import type { Term } from '../../raft/log/entry.ts';
 import type { Message, ProposalsRefused, ProposeAnswer, RepairAnswer } from '../../raft/message.ts';
 import type { RaftState } from '../../raft/state.ts';
-import { NotLeader, OutcomeUnknown } from '../errors.ts';
 import { leaderOf } from '../observing/status.ts';
 import type { OutgoingProposals } from '../requests/outgoing-proposals.ts';
 import { overloadedAt } from '../requests/proposal-refusal.ts';
 import type { QueuedProposal } from '../requests/queued-proposal.ts';
-import { forwardingProbe, parseProbeAnswer } from './understanding.ts';
+import { forwardingProbe, parseProbeAnswer } from './capability-probe.ts';
 
 /** A forwarding request that the leader has not answered yet. */
 interface InFlightRequest {

@@ -1,4 +1,4 @@
-import type { Clock } from '../../doors/clock.ts';
+import type { Clock } from '../../platform/clock.ts';
 import { envelopeOf } from '../../raft/context.ts';
 import type { ReplicaId } from '../../raft/identity.ts';
 import type { Envelope, Message } from '../../raft/message.ts';
@@ -6,9 +6,9 @@ import type { Raft } from '../../raft/raft.ts';
 import type { Boot } from '../boot.ts';
 import type { Instruments } from '../observing/instruments.ts';
 import type { OutgoingProposals } from '../requests/outgoing-proposals.ts';
+import { answerForwardingProbe } from './capability-probe.ts';
 import { ForwardedProposals } from './forwarded-proposals.ts';
 import { Forwarder } from './forwarder.ts';
-import { answerForwardingProbe } from './understanding.ts';
 
 /** Callbacks from proposal forwarding into the replica's event loop. */
 export interface ForwardingActions {

@@ -1,7 +1,7 @@
 import { channel, tracingChannel } from 'node:diagnostics_channel';
+import type { ReadConsistency } from '../../common/requests/read-options.ts';
 import type { GroupId, NodeId } from '../../raft/identity.ts';
 import type { Index, Term } from '../../raft/log/entry.ts';
-import type { ReadConsistency } from '../requests/read-options.ts';
 import type { RaftNodeEvents } from './events.ts';
 
 /** Identifies the node that published a message on a diagnostics channel. */

@@ -6,7 +6,7 @@ import type { Configuration } from '../../raft/membership/configuration.ts';
 import type { JoinOutcome } from '../../raft/message.ts';
 import type { CoveredDamage, LogDamage, PutAside, StorageSpace } from '../../storage/contract.ts';
 import type { TransportEvent } from '../../transport/contract.ts';
-import type { BootstrapWaiting } from '../cluster/founding.ts';
+import type { BootstrapWaiting } from '../cluster/bootstrap-coordinator.ts';
 import type { LogRepaired } from '../storage/log-repair.ts';
 
 /** The payload of a core event: the event without its `kind`. */

@@ -1,4 +1,4 @@
-import { KontikiError, Overloaded } from '../errors.ts';
+import { KontikiError, Overloaded } from '../../common/errors.ts';
 
 /**
  * Returns the reason why a request failed as a metric label from a bounded set. For an overload, the label

@@ -1,5 +1,5 @@
-import type { Clock } from '../../doors/clock.ts';
 import { Histogram } from '../../metrics/histogram.ts';
+import type { Clock } from '../../platform/clock.ts';
 import type { DropReason } from '../../raft/event.ts';
 import type { Index, Term } from '../../raft/log/entry.ts';
 import { termAt } from '../../raft/log/log.ts';

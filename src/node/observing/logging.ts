@@ -1,11 +1,11 @@
 import type { EventEmitter } from 'node:events';
 import type { Logger } from 'pino';
+import { Removed, Retired } from '../../common/errors.ts';
 import { describeImpairment } from '../../raft/election/stall.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { JoinOutcome } from '../../raft/message.ts';
 import type { TransportEvent } from '../../transport/contract.ts';
 import { describeWaiting } from '../cluster/describe-waiting.ts';
-import { Removed, Retired } from '../errors.ts';
 import type { RaftNodeEvents } from './events.ts';
 
 /**

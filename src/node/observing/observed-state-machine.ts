@@ -1,4 +1,4 @@
-import { isPromiseLike } from '../../doors/promise-like.ts';
+import { isPromiseLike } from '../../platform/promise-like.ts';
 import type { ApplyMeta, StateMachine } from '../state-machine.ts';
 import { type ApplyMessage, channels } from './channels.ts';
 import type { Instruments } from './instruments.ts';

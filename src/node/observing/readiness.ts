@@ -1,7 +1,7 @@
 import { sameMember } from '../../raft/identity.ts';
 import { isMember, members } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
-import { isFreshnessSuspended } from '../../raft/rest.ts';
+import { isFreshnessSuspended } from '../../raft/quiescence.ts';
 import type { RaftState } from '../../raft/state.ts';
 import type { DamageStatus } from '../storage/log-repair.ts';
 

@@ -1,3 +1,4 @@
+import type { LeaderAddress } from '../../common/errors.ts';
 import type { MembershipProgress, Role } from '../../raft/event.ts';
 import type { ClusterId, Incarnation, NodeId, RequestId } from '../../raft/identity.ts';
 import type { Index, Term } from '../../raft/log/entry.ts';
@@ -11,8 +12,7 @@ import {
 import type { JoinOutcome } from '../../raft/message.ts';
 import type { RaftState } from '../../raft/state.ts';
 import type { StorageSpace } from '../../storage/contract.ts';
-import type { BootstrapWaiting } from '../cluster/founding.ts';
-import type { LeaderAddress } from '../errors.ts';
+import type { BootstrapWaiting } from '../cluster/bootstrap-coordinator.ts';
 import type { DamageStatus } from '../storage/log-repair.ts';
 import { noQuorum, type QuorumStatus, quorumOf } from './quorum-status.ts';
 import { whyNotReady } from './readiness.ts';

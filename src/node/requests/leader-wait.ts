@@ -1,9 +1,9 @@
 import type { EventEmitter } from 'node:events';
-import type { Clock } from '../../doors/clock.ts';
-import { Closed, type LeaderAddress, ReadFailed } from '../errors.ts';
+import { Closed, type LeaderAddress, ReadFailed } from '../../common/errors.ts';
+import { AwaitedRequest } from '../../common/requests/awaited-request.ts';
+import { type GiveUp, type RequestOptions, refusalOf } from '../../common/requests/request.ts';
+import type { Clock } from '../../platform/clock.ts';
 import type { RaftNodeEvents } from '../observing/events.ts';
-import { AwaitedRequest } from './awaited-request.ts';
-import { type GiveUp, type RequestOptions, refusalOf } from './request.ts';
 
 /** The node state that `LeaderWait` reads. */
 export interface LeaderSource {

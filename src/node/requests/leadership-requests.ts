@@ -1,11 +1,17 @@
-import type { Clock } from '../../doors/clock.ts';
+import {
+  Closed,
+  type LeaderAddress,
+  NotLeader,
+  StepDownRefused,
+  TransferFailed,
+} from '../../common/errors.ts';
+import { AwaitedRequest } from '../../common/requests/awaited-request.ts';
+import { type GiveUp, type RequestOptions, refusalOf } from '../../common/requests/request.ts';
+import type { Clock } from '../../platform/clock.ts';
 import type { RaftEvent } from '../../raft/event.ts';
 import type { NodeId, RequestId } from '../../raft/identity.ts';
-import { Closed, type LeaderAddress, NotLeader, StepDownRefused, TransferFailed } from '../errors.ts';
 import { leaderOf } from '../observing/status.ts';
-import { AwaitedRequest } from './awaited-request.ts';
 import type { WithCore } from './membership-requests.ts';
-import { type GiveUp, type RequestOptions, refusalOf } from './request.ts';
 
 interface PendingTransfer {
   readonly leadershipTransferId: RequestId;

@@ -1,4 +1,13 @@
-import type { Clock } from '../../doors/clock.ts';
+import {
+  Closed,
+  MembershipAborted,
+  MembershipRefused,
+  OutcomeUnknown,
+  ProposalDropped,
+} from '../../common/errors.ts';
+import { AwaitedRequest } from '../../common/requests/awaited-request.ts';
+import { type GiveUp, type RequestOptions, refusalOf } from '../../common/requests/request.ts';
+import type { Clock } from '../../platform/clock.ts';
 import type { MembershipProgress, RaftEvent } from '../../raft/event.ts';
 import type { NodeId, RequestId } from '../../raft/identity.ts';
 import type { Configuration, ConfigurationId } from '../../raft/membership/configuration.ts';
@@ -6,10 +15,7 @@ import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type { MembershipChange } from '../../raft/membership/membership-change.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { RaftState } from '../../raft/state.ts';
-import { Closed, MembershipAborted, MembershipRefused, OutcomeUnknown, ProposalDropped } from '../errors.ts';
 import { leaderOf } from '../observing/status.ts';
-import { AwaitedRequest } from './awaited-request.ts';
-import { type GiveUp, type RequestOptions, refusalOf } from './request.ts';
 import { type RequestedChange, resolveChange } from './requested-change.ts';
 
 /** The options of `changeMembership`. */

@@ -1,6 +1,6 @@
+import { RenewedMap } from '../../common/collections/renewed-map.ts';
+import { OutcomeUnknown, ProposalDropped } from '../../common/errors.ts';
 import type { Entry, Index, Term } from '../../raft/log/entry.ts';
-import { OutcomeUnknown, ProposalDropped } from '../errors.ts';
-import { RenewedMap } from '../renewed-map.ts';
 import { RecentOutcomes } from './recent-outcomes.ts';
 
 /** A local caller that waits for an entry to be applied on this replica. */

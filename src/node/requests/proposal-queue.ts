@@ -1,16 +1,5 @@
-import type { Clock } from '../../doors/clock.ts';
-import type { Index, Term } from '../../raft/log/entry.ts';
-import type { Proposal, ProposeResult } from '../../raft/raft.ts';
-import { NotLeader, OutcomeUnknown, Overloaded } from '../errors.ts';
-import { channels, type ProposeMessage } from '../observing/channels.ts';
-import type { Instruments } from '../observing/instruments.ts';
-import type { SessionOutcome } from '../sessions/session-table.ts';
-import { AwaitingCaller, type Caller, settleFromPromise } from './caller.ts';
-import { SharedTimer } from './common-timer.ts';
-import { OutgoingProposals } from './outgoing-proposals.ts';
-import type { PendingRequests } from './pending-requests.ts';
-import { CountedProposal, internalProposal, type ProposalTally } from './proposal-tally.ts';
-import { batchLength, type QueuedProposal } from './queued-proposal.ts';
+import { NotLeader, OutcomeUnknown, Overloaded } from '../../common/errors.ts';
+import { AwaitingCaller, type Caller, settleFromPromise } from '../../common/requests/caller.ts';
 import {
   type GiveUp,
   giveUpProposal,
@@ -18,7 +7,18 @@ import {
   Request,
   type RequestOptions,
   refusalOf,
-} from './request.ts';
+} from '../../common/requests/request.ts';
+import { SharedTimer } from '../../common/requests/shared-timer.ts';
+import type { Clock } from '../../platform/clock.ts';
+import type { Index, Term } from '../../raft/log/entry.ts';
+import type { Proposal, ProposeResult } from '../../raft/raft.ts';
+import { channels, type ProposeMessage } from '../observing/channels.ts';
+import type { Instruments } from '../observing/instruments.ts';
+import type { SessionOutcome } from '../sessions/session-table.ts';
+import { OutgoingProposals } from './outgoing-proposals.ts';
+import type { PendingRequests } from './pending-requests.ts';
+import { CountedProposal, internalProposal, type ProposalTally } from './proposal-tally.ts';
+import { batchLength, type QueuedProposal } from './queued-proposal.ts';
 
 export interface ProposalLimits {
   readonly timeoutMs: number;

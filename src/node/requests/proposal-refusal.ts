@@ -1,7 +1,7 @@
+import { NotLeader, Overloaded } from '../../common/errors.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { ProposalBound, ProposeResult } from '../../raft/log/proposal.ts';
 import type { RaftState } from '../../raft/state.ts';
-import { NotLeader, Overloaded } from '../errors.ts';
 import { leaderOf } from '../observing/status.ts';
 
 /** Creates the error for proposals that the Raft core refused. */

@@ -1,10 +1,10 @@
-import type { KontikiError } from '../errors.ts';
+import type { KontikiError } from '../../common/errors.ts';
+import type { Caller } from '../../common/requests/caller.ts';
+import { type GiveUp, giveUpProposal, type RequestOwner } from '../../common/requests/request.ts';
+import { refusalError } from '../../common/sessions/refusal-error.ts';
 import type { Instruments } from '../observing/instruments.ts';
-import { refusalError } from '../sessions/refusal-error.ts';
 import type { SessionOutcome } from '../sessions/session-table.ts';
-import type { Caller } from './caller.ts';
 import type { QueuedProposal } from './queued-proposal.ts';
-import { type GiveUp, giveUpProposal, type RequestOwner } from './request.ts';
 
 /** The counter and callbacks that all proposals of one node share. */
 export interface ProposalTally {

@@ -1,10 +1,10 @@
-import { ProposalDropped } from '../errors.ts';
+import { ProposalDropped } from '../../common/errors.ts';
+import type { Caller } from '../../common/requests/caller.ts';
+import type { ProposeOptions } from '../../common/requests/request.ts';
 import type { Instruments } from '../observing/instruments.ts';
 import type { SessionOutcome } from '../sessions/session-table.ts';
 import type { CommandCodec } from '../state-machine.ts';
-import type { Caller } from './caller.ts';
 import type { ProposalQueue } from './proposal-queue.ts';
-import type { ProposeOptions } from './request.ts';
 
 export interface ProposerParts<Command, Result> {
   readonly codec: CommandCodec<Command>;

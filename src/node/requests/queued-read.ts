@@ -1,10 +1,10 @@
 import { AsyncResource } from 'node:async_hooks';
+import { ReadFailed } from '../../common/errors.ts';
+import type { Caller } from '../../common/requests/caller.ts';
+import { Request, type RequestLimits, type RequestOwner } from '../../common/requests/request.ts';
+import type { Timers } from '../../common/requests/shared-timer.ts';
 import type { RequestId } from '../../raft/identity.ts';
 import type { Index } from '../../raft/log/entry.ts';
-import { ReadFailed } from '../errors.ts';
-import type { Caller } from './caller.ts';
-import type { Timers } from './common-timer.ts';
-import { Request, type RequestLimits, type RequestOwner } from './request.ts';
 
 /**
  * The reads of one consistency level that were made in one event-loop turn. They share one read index request

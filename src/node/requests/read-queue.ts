@@ -1,17 +1,21 @@
-import type { Clock } from '../../doors/clock.ts';
-import { isPromiseLike } from '../../doors/promise-like.ts';
+import { RenewedMap } from '../../common/collections/renewed-map.ts';
+import { RenewedSet } from '../../common/collections/renewed-set.ts';
+import { Overloaded, ReadFailed, TooStale } from '../../common/errors.ts';
+import { AwaitingCaller } from '../../common/requests/caller.ts';
+import {
+  type ReadConsistency,
+  type ReadOptions,
+  validateMaxStaleness,
+} from '../../common/requests/read-options.ts';
+import { type GiveUp, refusalOf } from '../../common/requests/request.ts';
+import { SharedTimer } from '../../common/requests/shared-timer.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { isPromiseLike } from '../../platform/promise-like.ts';
 import type { RequestId } from '../../raft/identity.ts';
 import type { Index } from '../../raft/log/entry.ts';
-import { Overloaded, ReadFailed, TooStale } from '../errors.ts';
 import { channels } from '../observing/channels.ts';
 import type { Instruments } from '../observing/instruments.ts';
-import { RenewedMap } from '../renewed-map.ts';
-import { RenewedSet } from '../renewed-set.ts';
-import { AwaitingCaller } from './caller.ts';
-import { SharedTimer } from './common-timer.ts';
 import { type Batch, QueuedRead, type ReadOwner } from './queued-read.ts';
-import { type ReadConsistency, type ReadOptions, validateMaxStaleness } from './read-options.ts';
-import { type GiveUp, refusalOf } from './request.ts';
 
 /** The operations of the Raft core that the read queue uses. */
 export interface ReadGranter {

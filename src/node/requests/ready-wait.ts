@@ -1,7 +1,7 @@
-import type { Clock, TimerHandle } from '../../doors/clock.ts';
-import { Closed, ReadFailed } from '../errors.ts';
-import { AwaitedRequest } from './awaited-request.ts';
-import { type GiveUp, type RequestOptions, refusalOf } from './request.ts';
+import { Closed, ReadFailed } from '../../common/errors.ts';
+import { AwaitedRequest } from '../../common/requests/awaited-request.ts';
+import { type GiveUp, type RequestOptions, refusalOf } from '../../common/requests/request.ts';
+import type { Clock, TimerHandle } from '../../platform/clock.ts';
 
 /** How often readiness is polled. A node can be unready for many reasons, and no event covers them all. */
 const POLL_INTERVAL_MS = 50;

@@ -1,5 +1,5 @@
+import { RenewedMap } from '../../common/collections/renewed-map.ts';
 import type { Index, Term } from '../../raft/log/entry.ts';
-import { RenewedMap } from '../renewed-map.ts';
 
 export interface AppliedOutcome {
   readonly term: Term;

@@ -3,9 +3,9 @@ import { isMember, members } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type { BootstrapMember, JoinOutcome } from '../../raft/message.ts';
 import type { RaftState } from '../../raft/state.ts';
+import type { BootstrapWaiting } from '../cluster/bootstrap-coordinator.ts';
+import type { LastJoinAnswer, OtherGroup } from '../cluster/cluster-startup.ts';
 import { describeWaiting } from '../cluster/describe-waiting.ts';
-import type { LastJoinAnswer, OtherGroup } from '../cluster/entering.ts';
-import type { BootstrapWaiting } from '../cluster/founding.ts';
 import { quorumOf } from '../observing/quorum-status.ts';
 
 /** The progress of this replica in bootstrapping or joining a cluster. */

@@ -1,11 +1,11 @@
-import { isPromiseLike } from '../../doors/promise-like.ts';
+import type { ApplyOutcome } from '../../common/apply-outcome.ts';
+import { encodeBareRefusal, encodeRefusal } from '../../common/sessions/kept-refusal.ts';
+import { parseSessionRecord } from '../../common/sessions/session-record.ts';
+import { isPromiseLike } from '../../platform/promise-like.ts';
 import type { Index, SessionEntry } from '../../raft/log/entry.ts';
-import type { ApplyOutcome } from '../answer.ts';
 import type { SnapshotContent } from '../snapshots/snapshot-content.ts';
 import type { CommandCodec } from '../state-machine.ts';
 import type { ChunkReader } from './chunk-reader.ts';
-import { encodeBareRefusal, encodeRefusal } from './kept-refusal.ts';
-import { parseSessionRecord } from './session-record.ts';
 import type { KeptAnswer, SessionCounts, SessionOutcome, SessionTableContent } from './session-table.ts';
 import { SessionTable } from './session-table.ts';
 import { readSnapshotHead } from './snapshot-head.ts';

@@ -1,4 +1,4 @@
-import { bufferOf } from '../../doors/buffer-of.ts';
+import { bufferOf } from '../../platform/buffer-of.ts';
 
 /**
  * Reads byte ranges of known length from the start of a stream of chunks, and lets another consumer read the

@@ -1,8 +1,8 @@
-import { KontikiError, Overloaded, SessionExpired } from '../errors.ts';
-import { RenewedMap } from '../renewed-map.ts';
-import type { ProposeOptions } from '../requests/request.ts';
-import { refusalError } from './refusal-error.ts';
-import type { SessionId, Unstamped } from './session-record.ts';
+import { RenewedMap } from '../../common/collections/renewed-map.ts';
+import { KontikiError, Overloaded, SessionExpired } from '../../common/errors.ts';
+import type { ProposeOptions } from '../../common/requests/request.ts';
+import { refusalError } from '../../common/sessions/refusal-error.ts';
+import type { SessionId, Unstamped } from '../../common/sessions/session-record.ts';
 import type { SessionOutcome } from './session-table.ts';
 import { formatSessionId, parseSessionToken, type SessionToken } from './session-token.ts';
 

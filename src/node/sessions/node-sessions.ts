@@ -1,20 +1,20 @@
-import type { Clock } from '../../doors/clock.ts';
-import type { Random } from '../../doors/random.ts';
-import type { Index } from '../../raft/log/entry.ts';
-import type { Allocate } from '../../transport/byte-writer.ts';
-import { AwaitingCaller, type Caller } from '../requests/caller.ts';
-import { type ProposeOptions, withTimeout } from '../requests/request.ts';
-import type { CommandCodec } from '../state-machine.ts';
-import { AppliedSessions } from './applied-sessions.ts';
-import { ClientSession, newSessionToken, type SessionPort } from './client-session.ts';
-import type { FirstAttempts } from './first-attempt.ts';
-import { retryWhileUnknown } from './keep-asking.ts';
+import { AwaitingCaller, type Caller } from '../../common/requests/caller.ts';
+import { type ProposeOptions, withTimeout } from '../../common/requests/request.ts';
 import {
   encodeSessionRecord,
   type SessionCommand,
   type SessionLimits,
   type Unstamped,
-} from './session-record.ts';
+} from '../../common/sessions/session-record.ts';
+import type { Clock } from '../../platform/clock.ts';
+import type { Random } from '../../platform/random.ts';
+import type { Index } from '../../raft/log/entry.ts';
+import type { Allocate } from '../../transport/wire/byte-writer.ts';
+import type { CommandCodec } from '../state-machine.ts';
+import { AppliedSessions } from './applied-sessions.ts';
+import { ClientSession, newSessionToken, type SessionPort } from './client-session.ts';
+import type { FirstAttempts } from './first-attempt.ts';
+import { retryWhileUnknown } from './retry-while-unknown.ts';
 import { SessionStamps } from './session-stamps.ts';
 import type { SessionOutcome } from './session-table.ts';
 import type { SessionToken } from './session-token.ts';

@@ -1,5 +1,5 @@
-import { formatValue } from '../../raft/option-mistakes.ts';
-import type { SessionLimits } from './session-record.ts';
+import type { SessionLimits } from '../../common/sessions/session-record.ts';
+import { formatValue } from '../../raft/option-validation.ts';
 
 /**
  * Limits on client sessions. A session is opened with the settings of the leader at that time. They are

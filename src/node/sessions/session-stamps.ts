@@ -1,4 +1,4 @@
-import type { Clock, TimerHandle } from '../../doors/clock.ts';
+import type { Clock, TimerHandle } from '../../platform/clock.ts';
 import type { RaftState } from '../../raft/state.ts';
 import { type LeaderTerm, LeaderTime } from './leader-time.ts';
 import type { SessionTable } from './session-table.ts';

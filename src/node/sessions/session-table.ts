@@ -1,8 +1,13 @@
+import type { ApplyOutcome } from '../../common/apply-outcome.ts';
+import { LinkedList, type ListNode } from '../../common/collections/linked-list.ts';
+import { RenewedMap } from '../../common/collections/renewed-map.ts';
+import type {
+  MalformedRecord,
+  SessionCommand,
+  SessionId,
+  SessionRecord,
+} from '../../common/sessions/session-record.ts';
 import type { Index } from '../../raft/log/entry.ts';
-import type { ApplyOutcome } from '../answer.ts';
-import { RenewedMap } from '../renewed-map.ts';
-import { LinkedList, type ListNode } from '../row.ts';
-import type { MalformedRecord, SessionCommand, SessionId, SessionRecord } from './session-record.ts';
 
 /** The outcome of applying a session entry. It is the same on every replica. */
 export type SessionOutcome =

@@ -1,4 +1,4 @@
-import type { SessionId } from './session-record.ts';
+import type { SessionId } from '../../common/sessions/session-record.ts';
 
 /**
  * A session as plain data, with which another replica or process can continue it. A token records which

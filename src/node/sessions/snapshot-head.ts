@@ -1,5 +1,5 @@
-import { isPromiseLike } from '../../doors/promise-like.ts';
-import { readIntegerLE } from '../../doors/whole-number.ts';
+import { isPromiseLike } from '../../platform/promise-like.ts';
+import { readIntegerLE } from '../../platform/read-integer.ts';
 import { StorageRefused } from '../../storage/errors.ts';
 import type { ChunkReader } from './chunk-reader.ts';
 import type { KeptResult, SessionContent, SessionTableContent } from './session-table.ts';

@@ -1,10 +1,10 @@
+import { BackupFailed } from '../../common/errors.ts';
 import type { ClusterId, GroupId } from '../../raft/identity.ts';
 import type { Index } from '../../raft/log/entry.ts';
 import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
 import { backupDigest, encodeBackupHead, encodeBackupTrailer } from '../../storage/backup-format.ts';
 import type { SnapshotStorage } from '../../storage/contract.ts';
 import { SnapshotMismatch } from '../../storage/errors.ts';
-import { BackupFailed } from '../errors.ts';
 
 const CHUNK_BYTES = 1024 * 1024;
 const ATTEMPTS_MAX = 5;

@@ -1,4 +1,4 @@
-import { sha256 } from '../../doors/digest.ts';
+import { sha256 } from '../../platform/digest.ts';
 import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
 import type { SnapshotStorage } from '../../storage/contract.ts';
 import { StorageRefused } from '../../storage/errors.ts';

@@ -1,6 +1,6 @@
+import { InvalidOptions } from '../../common/errors.ts';
 import type { Index } from '../../raft/log/entry.ts';
-import { formatValue, unknownOptions } from '../../raft/option-mistakes.ts';
-import { InvalidOptions } from '../errors.ts';
+import { formatValue, unknownOptions } from '../../raft/option-validation.ts';
 
 /**
  * Decides when a replica takes a snapshot of its state machine, and how many entries the log keeps after

@@ -1,5 +1,5 @@
-import type { Clock } from '../../doors/clock.ts';
-import type { Random } from '../../doors/random.ts';
+import type { Clock } from '../../platform/clock.ts';
+import type { Random } from '../../platform/random.ts';
 import { envelopeOf } from '../../raft/context.ts';
 import type { MissingEntries } from '../../raft/effect.ts';
 import type { GroupId, NodeId } from '../../raft/identity.ts';

@@ -1,5 +1,5 @@
-import type { Clock, TimerHandle } from '../../doors/clock.ts';
-import type { Random } from '../../doors/random.ts';
+import type { Clock, TimerHandle } from '../../platform/clock.ts';
+import type { Random } from '../../platform/random.ts';
 import type { NodeId, ReplicaId } from '../../raft/identity.ts';
 import type { Entry } from '../../raft/log/entry.ts';
 import { entryBytes } from '../../raft/log/entry-size.ts';

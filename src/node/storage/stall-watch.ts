@@ -1,4 +1,4 @@
-import type { Clock, TimerHandle } from '../../doors/clock.ts';
+import type { Clock, TimerHandle } from '../../platform/clock.ts';
 import type { Stalled } from '../../raft/event.ts';
 import type { Index } from '../../raft/log/entry.ts';
 

@@ -1,9 +1,9 @@
-import type { Clock } from '../../doors/clock.ts';
-import type { Random } from '../../doors/random.ts';
+import { Retired, StateMachineFailed } from '../../common/errors.ts';
+import type { Clock } from '../../platform/clock.ts';
+import type { Random } from '../../platform/random.ts';
 import { InvariantViolation } from '../../raft/raft.ts';
 import { StorageRefused } from '../../storage/errors.ts';
 import type { Boot } from '../boot.ts';
-import { Retired, StateMachineFailed } from '../errors.ts';
 
 const REOPEN_AFTER_MS = 20;
 const REOPEN_AFTER_MAX_MS = 2_000;

@@ -185,7 +185,7 @@ export function campaignByTransfer(context: Context, reason: string): void {
 
 /**
  * Becomes a candidate in the next term. No message is sent yet: `requestVotes` runs once the term and vote
- * are durable (see log/promises.ts).
+ * are durable (see log/durability-rules.ts).
  */
 function campaign(context: Context, reason: string): void {
   const { state } = context;

@@ -2,8 +2,8 @@ import { sameMember } from '../identity.ts';
 import { currentConfiguration } from '../membership/membership.ts';
 import { quorumValue } from '../membership/quorum.ts';
 import type { RaftState } from '../state.ts';
+import { ownMatchIndex } from './durability-rules.ts';
 import type { Index } from './entry.ts';
-import { ownMatchIndex } from './promises.ts';
 
 /**
  * The leader's commit rule: an index is committed once a quorum has stored it durably *and its entry is

@@ -22,8 +22,8 @@ import {
   recordVerified,
   windowHasCapacity,
 } from './progress.ts';
+import { hasLostAcknowledgedEntries, sendRollbackNotice } from './rollback-detection.ts';
 import { beginTransfer, endTransferAt, sendSnapshots } from './snapshot-transfer.ts';
-import { hasLostAcknowledgedEntries, sendRollbackNotice } from './went-back.ts';
 
 /**
  * The leader's side of log replication (paper 5.3). `replicate` runs in every `takeEffects()` call and sends

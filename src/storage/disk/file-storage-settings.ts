@@ -1,6 +1,6 @@
-import type { CodecName } from './block-header.ts';
-import type { ScrubPace } from './scrub.ts';
-import type { StoragePlatform } from './storage-doors.ts';
+import type { CodecName } from './format/block-header.ts';
+import type { ScrubPace } from './log/scrub.ts';
+import type { StoragePlatform } from './storage-platform.ts';
 
 /** The options of a file storage, with defaults filled in. */
 export interface FileStorageSettings {

@@ -1,26 +1,26 @@
 import { resolve } from 'node:path';
-import type { DirectoryLock } from '../../doors/disk.ts';
-import { nodeVersionsWithZstd } from '../../doors/work.ts';
+import type { DirectoryLock } from '../../platform/disk.ts';
+import { nodeVersionsWithZstd } from '../../platform/work.ts';
 import type { NodeId } from '../../raft/identity.ts';
-import { formatValue, isOptions, platformKey, unknownOptions } from '../../raft/option-mistakes.ts';
+import { formatValue, isOptions, platformKey, unknownOptions } from '../../raft/option-validation.ts';
 import type { Storage, StorageOpenRequest } from '../contract.ts';
 import { StorageRefused } from '../errors.ts';
 import { refuseBadName } from '../names.ts';
 import { asRefusal } from './as-refusal.ts';
-import { type CodecName, codecs } from './block-header.ts';
 import { FileStorageInstance } from './file-storage-instance.ts';
 import type { FileStorageSettings } from './file-storage-settings.ts';
-import { wipeStorage } from './forget.ts';
+import { type CodecName, codecs } from './format/block-header.ts';
 import {
   FORMAT_VERSION,
   type FoundIdentity,
   type IdentityRecord,
   readIdentity,
   seedOf,
-} from './identity-file.ts';
+} from './metadata/identity-file.ts';
 import { parentOf } from './parent-of.ts';
-import { finishQuarantine, quarantineStorage } from './put-aside.ts';
-import { nodeStoragePlatform, type StoragePlatform } from './storage-doors.ts';
+import { finishQuarantine, quarantineStorage } from './recovery/quarantine.ts';
+import { wipeStorage } from './recovery/wipe.ts';
+import { nodeStoragePlatform, type StoragePlatform } from './storage-platform.ts';
 
 export const SEGMENT_BYTES = 64 * 1024 * 1024;
 const SEGMENT_BYTES_MIN = 512;

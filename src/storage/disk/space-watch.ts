@@ -1,5 +1,5 @@
-import type { Clock, TimerHandle } from '../../doors/clock.ts';
-import type { Disk } from '../../doors/disk.ts';
+import type { Clock, TimerHandle } from '../../platform/clock.ts';
+import type { Disk } from '../../platform/disk.ts';
 import type { StorageSpace } from '../contract.ts';
 import type { FileStorageSettings } from './file-storage-settings.ts';
 

@@ -1,5 +1,5 @@
-import { bufferOf } from '../../doors/buffer-of.ts';
-import type { Disk, DiskFile } from '../../doors/disk.ts';
+import { bufferOf } from '../../platform/buffer-of.ts';
+import type { Disk, DiskFile } from '../../platform/disk.ts';
 import {
   BACKUP_PREFIX_BYTES,
   BACKUP_TRAILER_BYTES,

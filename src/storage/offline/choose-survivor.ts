@@ -1,6 +1,6 @@
 import type { Index } from '../../raft/log/entry.ts';
 import type { LogPosition } from '../contract.ts';
-import { compareLogs, type HeldLog, lastMatchingIndex, lastOf, termAtIndex } from './held-log.ts';
+import { compareLogs, type HeldLog, lastMatchingIndex, lastOf, termAtIndex } from './log-summary.ts';
 
 /** The log chosen for recovering a cluster, and the entries of other logs that it lacks. */
 export interface Choice {

@@ -1,6 +1,6 @@
 import type { GroupId } from '../../raft/identity.ts';
 import type { Index } from '../../raft/log/entry.ts';
-import type { NumberRange } from '../disk/recover.ts';
+import type { NumberRange } from '../disk/recovery/recover.ts';
 
 /** A problem or remark about a storage directory, reported to an operator. */
 export interface Finding {

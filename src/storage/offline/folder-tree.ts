@@ -1,4 +1,4 @@
-import type { Disk } from '../../doors/disk.ts';
+import type { Disk } from '../../platform/disk.ts';
 import { retryOnIoError } from '../disk/backends/unreadable.ts';
 
 const COPY_BYTES = 1024 * 1024;

@@ -1,9 +1,9 @@
 import type { GroupId } from '../../raft/identity.ts';
 import type { Entry, Index } from '../../raft/log/entry.ts';
-import { LiveBlocks } from '../disk/live-blocks.ts';
-import { voidedBy } from '../disk/recover.ts';
-import { replay } from '../disk/replay.ts';
-import type { StoredBlock } from '../disk/stored-block.ts';
+import { LiveBlocks } from '../disk/log/live-blocks.ts';
+import type { StoredBlock } from '../disk/log/stored-block.ts';
+import { voidedBy } from '../disk/recovery/recover.ts';
+import { replay } from '../disk/recovery/replay.ts';
 import { InspectionRefused } from '../errors.ts';
 import type { ClassifiedGroup, StoppedDirectory } from './stopped-directory.ts';
 

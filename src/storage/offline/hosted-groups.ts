@@ -1,8 +1,8 @@
 import type { GroupId } from '../../raft/identity.ts';
-import { contentOffset } from '../disk/snapshot-record.ts';
+import { contentOffset } from '../disk/snapshots/snapshot-record.ts';
 import { LogRecords, parseRecords, REGISTRY } from '../log-records.ts';
 import { entriesIn } from './found-entries.ts';
-import { summarizeSnapshots } from './snapshot-account.ts';
+import { summarizeSnapshots } from './snapshot-summary.ts';
 import type { StoppedDirectory } from './stopped-directory.ts';
 
 /**

@@ -2,17 +2,17 @@ import type { HardState } from '../../raft/effect.ts';
 import type { GroupId } from '../../raft/identity.ts';
 import type { Index, TermRun } from '../../raft/log/entry.ts';
 import type { LogPosition, SnapshotMeta } from '../contract.ts';
-import { describeLostSnapshot, describeVerdict } from '../disk/describe-verdict.ts';
-import type { FloorRecord } from '../disk/floor-file.ts';
-import type { IdentityRecord } from '../disk/identity-file.ts';
-import { classifyLog, type LogClassification } from '../disk/judge-opening.ts';
-import type { Verdict } from '../disk/recover.ts';
+import type { FloorRecord } from '../disk/metadata/floor-file.ts';
+import type { IdentityRecord } from '../disk/metadata/identity-file.ts';
+import { classifyLog, type LogClassification } from '../disk/recovery/classify-log.ts';
+import { describeLostSnapshot, describeVerdict } from '../disk/recovery/describe-verdict.ts';
+import type { Verdict } from '../disk/recovery/recover.ts';
 import type { LogRecord } from '../log-records.ts';
-import { type BlockSummary, brokenBlocks, summarizeBlocks, undecodableBlocks } from './block-account.ts';
+import { type BlockSummary, brokenBlocks, summarizeBlocks, undecodableBlocks } from './block-summary.ts';
 import type { Finding } from './finding.ts';
 import { recordsIn } from './hosted-groups.ts';
 import { findingsInSlots } from './slot-findings.ts';
-import { type SnapshotSummary, summarizeSnapshots } from './snapshot-account.ts';
+import { type SnapshotSummary, summarizeSnapshots } from './snapshot-summary.ts';
 import {
   type ClassifiedGroup,
   type ReadingOptions,

@@ -5,8 +5,8 @@ import { type Configuration, configurationIdOf } from '../../raft/membership/con
 import type { StorageInstance } from '../contract.ts';
 import { openDirectory, SEGMENT_BYTES } from '../disk/file-storage.ts';
 import type { FileStorageInstance } from '../disk/file-storage-instance.ts';
-import { noScrub } from '../disk/scrub.ts';
-import type { StoragePlatform } from '../disk/storage-doors.ts';
+import { noScrub } from '../disk/log/scrub.ts';
+import type { StoragePlatform } from '../disk/storage-platform.ts';
 import type { NewMember } from './new-members.ts';
 
 /** The term, snapshot and entries with which every member of a new cluster starts. */

@@ -1,4 +1,4 @@
-import type { Disk, DiskFile } from '../../doors/disk.ts';
+import type { Disk, DiskFile } from '../../platform/disk.ts';
 import { codeOf } from './folder-tree.ts';
 
 /**

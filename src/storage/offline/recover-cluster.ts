@@ -1,16 +1,16 @@
 import { resolve } from 'node:path';
-import type { DirectoryLock } from '../../doors/disk.ts';
+import type { DirectoryLock } from '../../platform/disk.ts';
 import type { ClusterId } from '../../raft/identity.ts';
-import { platformKey } from '../../raft/option-mistakes.ts';
-import type { FoundIdentity, IdentityRecord } from '../disk/identity-file.ts';
-import { nodeStoragePlatform, type StoragePlatform } from '../disk/storage-doors.ts';
+import { platformKey } from '../../raft/option-validation.ts';
+import type { FoundIdentity, IdentityRecord } from '../disk/metadata/identity-file.ts';
+import { nodeStoragePlatform, type StoragePlatform } from '../disk/storage-platform.ts';
 import { RecoveryRefused } from '../errors.ts';
-import { buildStaged } from './aside.ts';
 import { codeOf } from './folder-tree.ts';
+import { initialStateOf } from './initial-state.ts';
 import { type NewCluster, writeNewCluster } from './new-cluster.ts';
 import { type NewMember, refuseBadMembers } from './new-members.ts';
-import { initialStateOf } from './recovered-log.ts';
-import { buildRecoveryReport, type RecoveryAccount } from './recovery-account.ts';
+import { buildRecoveryReport, type RecoveryAccount } from './recovery-report.ts';
+import { buildStaged } from './staging.ts';
 import { identityIn, inspect, type Survivor, withCopy } from './survivor.ts';
 
 export interface RecoverOptions {

@@ -1,11 +1,11 @@
-import { platformKey } from '../../raft/option-mistakes.ts';
+import { platformKey } from '../../raft/option-validation.ts';
 import type { BackupHeader } from '../backup-format.ts';
-import { nodeStoragePlatform, type StoragePlatform } from '../disk/storage-doors.ts';
+import { nodeStoragePlatform, type StoragePlatform } from '../disk/storage-platform.ts';
 import { RecoveryRefused } from '../errors.ts';
-import { buildStaged } from './aside.ts';
 import { withBackup } from './backup-file.ts';
 import { type NewCluster, writeNewCluster } from './new-cluster.ts';
 import { type NewMember, refuseBadMembers } from './new-members.ts';
+import { buildStaged } from './staging.ts';
 
 export interface RestoreOptions {
   /** The path of a file written by `node.backup()`. It is not modified. */

@@ -1,7 +1,7 @@
 import type { GroupId } from '../../raft/identity.ts';
-import { hardStateNames } from '../disk/hard-state-file.ts';
-import type { DecodedRecord } from '../disk/record.ts';
-import { SlotFile } from '../disk/slot-file.ts';
+import type { DecodedRecord } from '../disk/format/record.ts';
+import { hardStateNames } from '../disk/metadata/hard-state-file.ts';
+import { SlotFile } from '../disk/metadata/slot-file.ts';
 import type { Finding } from './finding.ts';
 import { namesIn } from './folder-tree.ts';
 import type { StoppedDirectory } from './stopped-directory.ts';

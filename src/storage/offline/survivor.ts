@@ -5,17 +5,17 @@ import type { Configuration } from '../../raft/membership/configuration.ts';
 import { emptyConfiguration } from '../../raft/membership/configuration.ts';
 import { reconcile } from '../../raft/start.ts';
 import type { LogStorage, SnapshotStorage } from '../contract.ts';
-import { damagedLogError } from '../disk/damaged-log.ts';
 import { openDirectory, SEGMENT_BYTES } from '../disk/file-storage.ts';
 import type { FileStorageInstance } from '../disk/file-storage-instance.ts';
-import { type FoundIdentity, type IdentityRecord, readIdentity } from '../disk/identity-file.ts';
-import { noScrub } from '../disk/scrub.ts';
-import type { StoragePlatform } from '../disk/storage-doors.ts';
+import { noScrub } from '../disk/log/scrub.ts';
+import { type FoundIdentity, type IdentityRecord, readIdentity } from '../disk/metadata/identity-file.ts';
+import { damagedLogError } from '../disk/recovery/damaged-log.ts';
+import type { StoragePlatform } from '../disk/storage-platform.ts';
 import { RecoveryRefused, StorageFailed, StorageRefused } from '../errors.ts';
 import { type LogRecord, LogRecords, openRegistry, REGISTRY } from '../log-records.ts';
 import { codeOf, copyFolder, namesIn, removeFolder, UnreadableFile } from './folder-tree.ts';
-import type { HeldLog } from './held-log.ts';
 import { liveGroups } from './hosted-groups.ts';
+import type { HeldLog } from './log-summary.ts';
 
 /** A directory that was passed as a survivor, and its data for the group being recovered. */
 export interface Survivor {

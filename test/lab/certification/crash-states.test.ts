@@ -1,13 +1,13 @@
 import { describe, expect, it } from 'vitest';
-import { crashStates } from '../../../lab/certification/crash-states.ts';
-import { emptyImage, type Image } from '../../../lab/certification/image.ts';
-import { imageKey } from '../../../lab/certification/image-key.ts';
-import { DiskModel } from '../../../lab/certification/medium.ts';
-import { modelDatabases } from '../../../lab/certification/medium-databases.ts';
-import { modelDisk } from '../../../lab/certification/medium-disk.ts';
-import { Process } from '../../../lab/certification/process.ts';
-import { SimulatedRandom } from '../../../lab/world/simulated/random.ts';
-import type { Disk } from '../../../src/doors/disk.ts';
+import { DiskModel } from '../../../lab/certification/disk-model/disk-model.ts';
+import { emptyImage, type Image } from '../../../lab/certification/disk-model/image.ts';
+import { imageKey } from '../../../lab/certification/disk-model/image-key.ts';
+import { modelDatabases } from '../../../lab/certification/disk-model/model-databases.ts';
+import { modelDisk } from '../../../lab/certification/disk-model/model-disk.ts';
+import { Process } from '../../../lab/certification/disk-model/process.ts';
+import { crashStates } from '../../../lab/certification/faults/crash-states.ts';
+import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
+import type { Disk } from '../../../src/platform/disk.ts';
 
 const bytes = (text: string): Uint8Array => Buffer.from(text);
 

@@ -1,5 +1,5 @@
 import { certifyAfter } from '../../../lab/certification/certify.ts';
-import type { Workload } from '../../../lab/certification/workload.ts';
+import type { Workload } from '../../../lab/certification/verification/workload.ts';
 import type { Certification, CertifyOptions } from '../../../lab/index.ts';
 import { fileStorage } from '../../../src/storage/index.ts';
 

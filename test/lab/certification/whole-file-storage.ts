@@ -1,6 +1,6 @@
 import { deserialize, serialize } from 'node:v8';
-import { sha256 } from '../../../src/doors/digest.ts';
-import type { Disk } from '../../../src/doors/disk.ts';
+import { sha256 } from '../../../src/platform/digest.ts';
+import type { Disk } from '../../../src/platform/disk.ts';
 import type {
   LogStorage,
   SnapshotStorage,

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import { standardCheckers } from '../../../lab/checkers/all.ts';
 import type { Checker, Violation } from '../../../lab/checkers/checker.ts';
 import { CheckerSet } from '../../../lab/checkers/checker-set.ts';
+import { standardCheckers } from '../../../lab/checkers/standard-checkers.ts';
 import { History } from '../../../lab/workload/history.ts';
 import type { Observation } from '../../../src/node/observing/observation.ts';
 

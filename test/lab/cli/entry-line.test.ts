@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { formatCommand, formatFoundEntry } from '../../../lab/cli/entry-line.ts';
-import { msgpackCodec } from '../../../src/node/command-codec.ts';
-import { encodeSessionRecord } from '../../../src/node/sessions/session-record.ts';
+import { msgpackCodec } from '../../../src/common/codec/command-codec.ts';
+import { encodeSessionRecord } from '../../../src/common/sessions/session-record.ts';
 
 const pack = (value: unknown): Uint8Array => msgpackCodec().encode(value);
 

@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { offlineCommand } from '../../../lab/cli/offline-command.ts';
 import { runProgram } from '../../../lab/cli/program.ts';
-import { nodeDisk } from '../../../src/doors/node-disk.ts';
 import { GroupRegistry } from '../../../src/host/group-registry.ts';
+import { nodeDisk } from '../../../src/platform/node-disk.ts';
 import { fileStorage } from '../../../src/storage/index.ts';
 import {
   backupOf,

@@ -8,7 +8,7 @@ import { describe, expect, it } from 'vitest';
 import { runCommand } from '../../../lab/cli/run.ts';
 import type { RunArguments } from '../../../lab/cli/run-request.ts';
 import type { Runner } from '../../../lab/cli/runner.ts';
-import type { RunResult } from '../../../lab/report/run-result.ts';
+import type { RunResult } from '../../../lab/world/results/run-result.ts';
 import { runScenario } from '../../../lab/world/simulated/run-scenario.ts';
 import { passedRun, undecidedRun, violatedRun } from '../report/run-results.ts';
 import { type TestEnvironment, temporaryFolder, testMachine } from './test-machine.ts';

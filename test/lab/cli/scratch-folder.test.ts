@@ -2,7 +2,7 @@ import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { scratchFolder } from '../../../lab/cli/scratch-folder.ts';
-import { SandboxUnavailable } from '../../../lab/world/processes/place-refused.ts';
+import { SandboxUnavailable } from '../../../lab/world/processes/sandbox-unavailable.ts';
 import { temporaryFolder } from './test-machine.ts';
 
 it('scratchFolder creates missing parents, and names the parent and the purpose when it fails', () => {

@@ -2,10 +2,10 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { legalPart, randomChange } from '../../../lab/faults/legal-change.ts';
 import { namedIn } from '../../../lab/faults/membership.ts';
+import type { ResolvedChange } from '../../../lab/faults/world.ts';
 import { parseScenario } from '../../../lab/scenario/parse.ts';
-import { SimulatedRandom } from '../../../lab/world/simulated/random.ts';
+import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
 import { runScenario } from '../../../lab/world/simulated/run-scenario.ts';
-import type { ResolvedChange } from '../../../lab/world/world.ts';
 import { planMembership } from '../../../src/raft/membership/membership-plan.ts';
 
 const emptyChange: ResolvedChange = {

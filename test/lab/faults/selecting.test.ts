@@ -1,12 +1,12 @@
 import { describe, expect, it } from 'vitest';
 import { injectFault, resolveTargets } from '../../../lab/faults/fault.ts';
 import { describeChange, namedIn } from '../../../lab/faults/membership.ts';
+import { resolveChange } from '../../../lab/faults/resolve-change.ts';
 import { resolveSelector } from '../../../lab/faults/resolve-selector.ts';
-import { resolveChange } from '../../../lab/faults/wish.ts';
+import type { Link, World } from '../../../lab/faults/world.ts';
 import type { Fault, MembershipWish, PartitionShape, Selector } from '../../../lab/scenario/scenario.ts';
-import { parseSelector } from '../../../lab/scenario/selectors.ts';
-import { SimulatedRandom } from '../../../lab/world/simulated/random.ts';
-import type { Link, World } from '../../../lab/world/world.ts';
+import { parseSelector } from '../../../lab/scenario/values/selectors.ts';
+import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
 
 const random = SimulatedRandom.fromSeed(1);
 const emptySpec: MembershipWish = {

@@ -1,5 +1,4 @@
 import { describe, expect, it } from 'vitest';
-import { restrictToFaultModel } from '../../../lab/fuzz/bearable.ts';
 import { bucketOf } from '../../../lab/fuzz/bucket.ts';
 import { runCampaign } from '../../../lab/fuzz/campaign.ts';
 import {
@@ -9,15 +8,16 @@ import {
   type StepDocument,
   toYaml,
 } from '../../../lab/fuzz/candidate.ts';
-import { inlinePool, type WorkerPool } from '../../../lab/fuzz/crew.ts';
-import { generateScenario } from '../../../lab/fuzz/draw-document.ts';
-import { counterexampleFile } from '../../../lab/fuzz/found-file.ts';
+import { counterexampleFile } from '../../../lab/fuzz/counterexample-file.ts';
+import { restrictToFaultModel } from '../../../lab/fuzz/fault-model.ts';
+import { generateScenario } from '../../../lab/fuzz/generate-scenario.ts';
 import { mutate } from '../../../lab/fuzz/mutate.ts';
 import { readDocument } from '../../../lab/fuzz/read-document.ts';
+import type { CandidateOutcome, CandidateRequest } from '../../../lab/fuzz/run-candidate.ts';
 import { shrink } from '../../../lab/fuzz/shrink.ts';
-import type { CandidateOutcome, CandidateRequest } from '../../../lab/fuzz/try-candidate.ts';
+import { inlinePool, type WorkerPool } from '../../../lab/fuzz/worker-pool.ts';
 import { parseScenario } from '../../../lab/scenario/parse.ts';
-import { SimulatedRandom } from '../../../lab/world/simulated/random.ts';
+import { SimulatedRandom } from '../../../lab/world/simulated/engine/random.ts';
 
 const violation = { checker: 'log-matching', message: 'n1 and n3 differ at entry 12', atMs: 5 };
 const passingOutcome = { signatures: [], violation: null, virtualMs: 1, injected: [] };

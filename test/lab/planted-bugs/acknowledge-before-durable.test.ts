@@ -3,8 +3,8 @@ import { firstViolation } from './first-violation.ts';
 import { noTrouble } from './trouble.ts';
 
 // The bug: a follower acknowledges what it has in memory (ZOO: S7; paper, figure 2).
-vi.mock('../../../src/raft/log/promises.ts', async (original) => ({
-  ...(await original<typeof import('../../../src/raft/log/promises.ts')>()),
+vi.mock('../../../src/raft/log/durability-rules.ts', async (original) => ({
+  ...(await original<typeof import('../../../src/raft/log/durability-rules.ts')>()),
   matchIndexToSay: (state: { verifiedIndex: number }) => state.verifiedIndex,
 }));
 

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import type { Disk } from '../../../src/doors/disk.ts';
+import type { Disk } from '../../../src/platform/disk.ts';
 import { firstUncertified } from './first-uncertified.ts';
 
 // The bug: a block is acknowledged as soon as it is written, while its sync is still under way.

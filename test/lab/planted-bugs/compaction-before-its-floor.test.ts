@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
-import type { Disk } from '../../../src/doors/disk.ts';
+import type { Disk } from '../../../src/platform/disk.ts';
 import type { Backend } from '../../../src/storage/disk/backends/backend.ts';
-import type { FloorRecord } from '../../../src/storage/disk/floor-file.ts';
+import type { FloorRecord } from '../../../src/storage/disk/metadata/floor-file.ts';
 import { firstUncertified } from './first-uncertified.ts';
 
 const backends = vi.hoisted(() => new WeakMap<object, unknown>());
@@ -17,8 +17,8 @@ vi.mock('../../../src/storage/disk/backends/make-backend.ts', async (original) =
     },
   };
 });
-vi.mock('../../../src/storage/disk/floor-file.ts', async (original) => {
-  const real = await original<typeof import('../../../src/storage/disk/floor-file.ts')>();
+vi.mock('../../../src/storage/disk/metadata/floor-file.ts', async (original) => {
+  const real = await original<typeof import('../../../src/storage/disk/metadata/floor-file.ts')>();
   return {
     ...real,
     writeFloor: async (

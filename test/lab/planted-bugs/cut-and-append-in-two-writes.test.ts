@@ -3,8 +3,8 @@ import type { WriteRequest } from '../../../src/storage/contract.ts';
 import { firstUncertified } from './first-uncertified.ts';
 
 // The bug: what is replaced is cut first, and what replaces it is appended afterwards.
-vi.mock('../../../src/storage/disk/group-log.ts', async (original) => {
-  const real = await original<typeof import('../../../src/storage/disk/group-log.ts')>();
+vi.mock('../../../src/storage/disk/log/group-log.ts', async (original) => {
+  const real = await original<typeof import('../../../src/storage/disk/log/group-log.ts')>();
   return {
     ...real,
     GroupLog: class extends real.GroupLog {

@@ -1,10 +1,10 @@
 import { expect, it, vi } from 'vitest';
-import type { Records } from '../../../src/storage/disk/recover.ts';
+import type { Records } from '../../../src/storage/disk/recovery/recover.ts';
 import { firstUncertified } from './first-uncertified.ts';
 
 // The bug: the log is cut at the first block that is not whole, whatever else tells that it was acknowledged.
-vi.mock('../../../src/storage/disk/recover.ts', async (original) => {
-  const real = await original<typeof import('../../../src/storage/disk/recover.ts')>();
+vi.mock('../../../src/storage/disk/recovery/recover.ts', async (original) => {
+  const real = await original<typeof import('../../../src/storage/disk/recovery/recover.ts')>();
   return {
     ...real,
     recover: (records: Records) => {

@@ -2,10 +2,10 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, vi } from 'vitest';
-import { formatPage } from '../../../lab/report/page.ts';
+import { formatPage } from '../../../lab/report/page/page.ts';
 import type { RaftState } from '../../../src/raft/state.ts';
 import { itInBrowser } from '../../browser/browser.ts';
-import { recordedRun } from '../report/drawn-run.ts';
+import { recordedRun } from '../report/page/recorded-run.ts';
 
 // The bug: a leader asks nobody before it takes an entry for committed.
 vi.mock('../../../src/raft/log/commitment.ts', async (original) => {

@@ -1,11 +1,11 @@
 import { expect, it, vi } from 'vitest';
 import { formatCertification } from '../../../lab/index.ts';
-import type { ReclaimableShard } from '../../../src/storage/disk/empty-files.ts';
+import type { ReclaimableShard } from '../../../src/storage/disk/log/reclaim-files.ts';
 import { certifyOldFiles } from '../certification/old-files.ts';
 
 // The bug: old files go while the entries in them are on the way.
-vi.mock('../../../src/storage/disk/empty-files.ts', async (original) => {
-  const real = await original<typeof import('../../../src/storage/disk/empty-files.ts')>();
+vi.mock('../../../src/storage/disk/log/reclaim-files.ts', async (original) => {
+  const real = await original<typeof import('../../../src/storage/disk/log/reclaim-files.ts')>();
   const reclaimFiles = (shard: ReclaimableShard): Promise<void> => {
     const { backend } = shard;
     const submitFill = async <T>(fill: () => Promise<T>): Promise<T> => {

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { MembershipRefused } from '../../../src/node/errors.ts';
+import { MembershipRefused } from '../../../src/common/errors.ts';
 import type { MembershipOptions } from '../../../src/node/requests/membership-requests.ts';
 import type { RequestedChange } from '../../../src/node/requests/requested-change.ts';
 import type { RaftEvent } from '../../../src/raft/event.ts';

@@ -1,5 +1,5 @@
-import type { RunResult } from '../../../lab/report/run-result.ts';
 import { parseScenario } from '../../../lab/scenario/parse.ts';
+import type { RunResult } from '../../../lab/world/results/run-result.ts';
 import { runScenario } from '../../../lab/world/simulated/run-scenario.ts';
 
 /** Runs consecutive seeds until one is violated; null when all of them held. */

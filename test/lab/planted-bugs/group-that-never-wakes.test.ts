@@ -2,8 +2,8 @@ import { expect, it, vi } from 'vitest';
 import { firstViolation } from './first-violation.ts';
 
 // The bug: a follower that rests goes on doing so, whoever is gone and whatever it is asked.
-vi.mock('../../../src/raft/rest.ts', async (original) => {
-  const real = await original<typeof import('../../../src/raft/rest.ts')>();
+vi.mock('../../../src/raft/quiescence.ts', async (original) => {
+  const real = await original<typeof import('../../../src/raft/quiescence.ts')>();
   type Context = Parameters<typeof real.wake>[0];
   const leads = ({ state }: Context): boolean => state.role === 'leader';
   return {

@@ -1,10 +1,10 @@
 import { expect, it, vi } from 'vitest';
-import type { Disk } from '../../../src/doors/disk.ts';
+import type { Disk } from '../../../src/platform/disk.ts';
 import { firstUncertified } from './first-uncertified.ts';
 
 // The bug: a file that was renamed is taken for durable though its folder was not synced.
-vi.mock('../../../src/storage/disk/record.ts', async (original) => {
-  const real = await original<typeof import('../../../src/storage/disk/record.ts')>();
+vi.mock('../../../src/storage/disk/format/record.ts', async (original) => {
+  const real = await original<typeof import('../../../src/storage/disk/format/record.ts')>();
   return {
     ...real,
     replaceRecordFile: (disk: Disk, ...rest: [{ directory: string; name: string }, unknown, number]) =>

@@ -3,8 +3,8 @@ import type { HardState } from '../../../src/raft/effect.ts';
 import { firstUncertified } from './first-uncertified.ts';
 
 // The bug: the term becomes durable first, the vote in it afterwards.
-vi.mock('../../../src/storage/disk/hard-state-file.ts', async (original) => {
-  const real = await original<typeof import('../../../src/storage/disk/hard-state-file.ts')>();
+vi.mock('../../../src/storage/disk/metadata/hard-state-file.ts', async (original) => {
+  const real = await original<typeof import('../../../src/storage/disk/metadata/hard-state-file.ts')>();
   const { write } = real.HardStateFiles.prototype;
   real.HardStateFiles.prototype.write = async function (group: string, hardState: HardState) {
     await write.call(this, group, { ...hardState, votedFor: null });

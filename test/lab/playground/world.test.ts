@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { explain } from '../../../lab/playground/tell.ts';
+import { explain } from '../../../lab/playground/explain.ts';
 import { World } from '../../../lab/playground/world.ts';
 import { checkInvariants } from '../../../src/raft/invariants.ts';
 

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { ScenarioError } from '../../../lab/scenario/mistakes.ts';
 import { parseScenario } from '../../../lab/scenario/parse.ts';
+import { ScenarioError } from '../../../lab/scenario/problems.ts';
 import type { Fault, Scenario } from '../../../lab/scenario/scenario.ts';
 
 const parse = (text: string, file = 'lab/my-case.yaml'): Scenario => parseScenario({ text, file });

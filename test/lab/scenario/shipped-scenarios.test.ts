@@ -1,6 +1,6 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
-import { idsUpTo } from '../../../lab/scenario/membership-checks.ts';
+import { idsUpTo } from '../../../lab/scenario/checks/membership-checks.ts';
 import { parseScenario } from '../../../lab/scenario/parse.ts';
 import type { Fault, Scenario } from '../../../lab/scenario/scenario.ts';
 

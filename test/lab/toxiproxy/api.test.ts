@@ -1,6 +1,6 @@
 import { connect } from 'node:net';
 import { describe, expect, it } from 'vitest';
-import { createProxy, type HttpResult, startToxiproxy, TestClient, upstream } from './bench.ts';
+import { createProxy, type HttpResult, startToxiproxy, TestClient, upstream } from './fixtures.ts';
 
 const disabledProxy = { name: 'p', listen: 'localhost:0', upstream: '127.0.0.1:1', enabled: false };
 

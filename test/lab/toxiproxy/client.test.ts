@@ -1,6 +1,6 @@
 import { Toxiproxy as Client } from 'toxiproxy-node-client';
 import { expect, it } from 'vitest';
-import { echo, startToxiproxy, TestClient, upstream } from './bench.ts';
+import { echo, startToxiproxy, TestClient, upstream } from './fixtures.ts';
 
 it('the toxiproxy-node-client package can manage proxies and toxics through the API', async () => {
   const { toxiproxy } = await startToxiproxy();

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { createProxy, echo, startToxiproxy, TestClient } from './bench.ts';
+import { createProxy, echo, startToxiproxy, TestClient } from './fixtures.ts';
 
 /** Starts a Toxiproxy server with one proxy in front of an echo server, and adds the given toxic. */
 async function withToxic(type: string, attributes: object, more: object = {}, random?: () => number) {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
-import { checkLinearizable } from '../../../lab/checkers/linearizability.ts';
-import { NotLeader, OutcomeUnknown, Overloaded } from '../../../src/node/errors.ts';
+import { checkLinearizable } from '../../../lab/checkers/history/linearizability.ts';
+import { NotLeader, OutcomeUnknown, Overloaded } from '../../../src/common/errors.ts';
 import type { Answer } from './one-register.ts';
 import { OneRegister } from './one-register.ts';
 

@@ -4,9 +4,9 @@ import type { KvCommand, KvQuery } from '../../../lab/workload/kv.ts';
 import { KvStateMachine } from '../../../lab/workload/kv.ts';
 import type { ClientTarget } from '../../../lab/workload/kv-clients.ts';
 import { KvClients } from '../../../lab/workload/kv-clients.ts';
-import { SimulatedClock } from '../../../lab/world/simulated/clock.ts';
-import { SimulatedProcess } from '../../../lab/world/simulated/process.ts';
-import { Simulation } from '../../../lab/world/simulated/simulation.ts';
+import { SimulatedClock } from '../../../lab/world/simulated/engine/clock.ts';
+import { SimulatedProcess } from '../../../lab/world/simulated/engine/process.ts';
+import { Simulation } from '../../../lab/world/simulated/engine/simulation.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 
 export const spec: WorkloadSpec = {

@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest';
+import type { ResolvedChange } from '../../../lab/faults/world.ts';
 import { isApplied, Operator } from '../../../lab/world/operator.ts';
-import { Simulation } from '../../../lab/world/simulated/simulation.ts';
-import type { ResolvedChange } from '../../../lab/world/world.ts';
-import { MembershipAborted, MembershipRefused, OutcomeUnknown } from '../../../src/node/errors.ts';
+import { Simulation } from '../../../lab/world/simulated/engine/simulation.ts';
+import { MembershipAborted, MembershipRefused, OutcomeUnknown } from '../../../src/common/errors.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Configuration } from '../../../src/raft/membership/configuration.ts';
 import { votersOf } from '../checkers/stream.ts';

@@ -1,10 +1,10 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { InvalidOptions } from '../../../src/common/errors.ts';
 import { OwnAddress } from '../../../src/node/cluster/own-address.ts';
-import { InvalidOptions } from '../../../src/node/errors.ts';
 import { emptyConfiguration } from '../../../src/raft/membership/configuration.ts';
 import type { RaftState } from '../../../src/raft/state.ts';
 import type { FoundBy, Transport } from '../../../src/transport/contract.ts';
-import { tcpTransport } from '../../../src/transport/tcp.ts';
+import { tcpTransport } from '../../../src/transport/tcp/transport.ts';
 import { eventually, Nodes } from '../nodes.ts';
 
 const self = { id: 'n1', incarnation: 'i', boot: 1 };

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
-import { nodeRandom } from '../../../src/doors/node-random.ts';
 import { type HistogramValue, type Metrics, RaftNode } from '../../../src/index.ts';
+import { nodeRandom } from '../../../src/platform/node-random.ts';
 import { memoryNetwork } from '../../../src/transport/index.ts';
 import { HeldStorage } from '../held-storage.ts';
 import { ManualClock } from '../manual-clock.ts';

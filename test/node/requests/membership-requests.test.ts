@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import { nodeClock } from '../../../src/doors/node-clock.ts';
-import { MembershipRefused, OutcomeUnknown } from '../../../src/node/errors.ts';
+import { MembershipRefused, OutcomeUnknown } from '../../../src/common/errors.ts';
 import { MembershipRequests } from '../../../src/node/requests/membership-requests.ts';
+import { nodeClock } from '../../../src/platform/node-clock.ts';
 
 describe('a membership change that gets no answer from the Raft core', () => {
   it('is refused while no core is running', async () => {

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { CommandRefused, OutcomeUnknown, ProposalDropped } from '../../../src/node/errors.ts';
+import { CommandRefused, OutcomeUnknown, ProposalDropped } from '../../../src/common/errors.ts';
 import { PendingRequests } from '../../../src/node/requests/pending-requests.ts';
 import type { Entry } from '../../../src/raft/log/entry.ts';
 

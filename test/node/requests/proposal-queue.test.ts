@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { NotLeader, OutcomeUnknown, Overloaded, ProposalDropped } from '../../../src/node/errors.ts';
+import { NotLeader, OutcomeUnknown, Overloaded, ProposalDropped } from '../../../src/common/errors.ts';
 import { Instruments } from '../../../src/node/observing/instruments.ts';
 import { PendingRequests } from '../../../src/node/requests/pending-requests.ts';
 import { ProposalQueue } from '../../../src/node/requests/proposal-queue.ts';

@@ -5,9 +5,9 @@ import {
   ProposalDropped,
   SessionExpired,
   SessionRefused,
-} from '../../../src/node/errors.ts';
+} from '../../../src/common/errors.ts';
+import type { Unstamped } from '../../../src/common/sessions/session-record.ts';
 import { ClientSession, newSessionToken } from '../../../src/node/sessions/client-session.ts';
-import type { Unstamped } from '../../../src/node/sessions/session-record.ts';
 import type { SessionOutcome } from '../../../src/node/sessions/session-table.ts';
 import type { SessionToken } from '../../../src/node/sessions/session-token.ts';
 

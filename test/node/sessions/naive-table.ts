@@ -1,4 +1,4 @@
-import type { SessionRecord } from '../../../src/node/sessions/session-record.ts';
+import type { SessionRecord } from '../../../src/common/sessions/session-record.ts';
 
 interface NaiveSession {
   readonly name: string;

@@ -1,7 +1,7 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
+import type { SessionLimits, SessionRecord } from '../../../src/common/sessions/session-record.ts';
 import { ChunkReader } from '../../../src/node/sessions/chunk-reader.ts';
-import type { SessionLimits, SessionRecord } from '../../../src/node/sessions/session-record.ts';
 import { SessionTable } from '../../../src/node/sessions/session-table.ts';
 import { readSnapshotHead, withSnapshotHead } from '../../../src/node/sessions/snapshot-head.ts';
 import { NaiveTable } from './naive-table.ts';

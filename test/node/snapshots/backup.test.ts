@@ -13,8 +13,8 @@ import {
   restoreBackup,
   type Storage,
 } from '../../../src/storage/index.ts';
-import { wrapInstance } from '../changed-instance.ts';
 import { eventually, type Node, Nodes, Total, truth } from '../nodes.ts';
+import { wrapInstance } from '../wrap-instance.ts';
 
 const nodes = new Nodes();
 let directory: string;

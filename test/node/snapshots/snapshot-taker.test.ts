@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Closed } from '../../../src/node/errors.ts';
+import { Closed } from '../../../src/common/errors.ts';
 import { snapshotPolicy } from '../../../src/node/snapshots/snapshot-policy.ts';
 import { SnapshotTaker, type SnapshotTakerBoot } from '../../../src/node/snapshots/snapshot-taker.ts';
 import type { Entry } from '../../../src/raft/log/entry.ts';

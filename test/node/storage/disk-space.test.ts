@@ -2,8 +2,8 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { Overloaded, ReadFailed } from '../../../src/index.ts';
 import { spareBytesOf } from '../../../src/node/storage/disk-space.ts';
 import { memoryStorage, type Storage, type StorageSpace } from '../../../src/storage/index.ts';
-import { wrapInstance } from '../changed-instance.ts';
 import { eventually, type Node, Nodes } from '../nodes.ts';
+import { wrapInstance } from '../wrap-instance.ts';
 
 const spaceOf = (freeBytes: number): StorageSpace => ({
   directory: '/disk',

@@ -6,8 +6,8 @@ import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import type { RaftNodeEvents } from '../../../src/index.ts';
 import { StorageRefused, snapshotPolicy } from '../../../src/index.ts';
 import { fileStorage, memoryStorage, SnapshotDamaged, type Storage } from '../../../src/storage/index.ts';
-import { wrapInstance } from '../changed-instance.ts';
 import { eventually, type Node, Nodes, next, type Options, Total, truth } from '../nodes.ts';
+import { wrapInstance } from '../wrap-instance.ts';
 
 let nodes: Nodes;
 let home: string;

@@ -3,10 +3,10 @@ import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, relative, sep } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { Disk } from '../../../src/doors/disk.ts';
 import type { Observer, RaftNodeEvents } from '../../../src/index.ts';
 import { snapshotPolicy } from '../../../src/index.ts';
-import { nodeStoragePlatform, type StoragePlatform } from '../../../src/storage/disk/storage-doors.ts';
+import type { Disk } from '../../../src/platform/disk.ts';
+import { nodeStoragePlatform, type StoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
 import { fileStorage } from '../../../src/storage/index.ts';
 import { eventually, type Node, Nodes, next, truth } from '../nodes.ts';
 

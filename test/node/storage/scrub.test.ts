@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, it } from 'vitest';
-import { nodeStoragePlatform } from '../../../src/storage/disk/storage-doors.ts';
+import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
 import { fileStorage } from '../../../src/storage/index.ts';
 import { MemoryDisk } from '../../storage/disk/memory-disk.ts';
 import { eventually, Nodes, truth } from '../nodes.ts';

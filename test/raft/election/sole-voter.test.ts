@@ -4,7 +4,7 @@ import { currentConfiguration } from '../../../src/raft/membership/membership.ts
 import type { Envelope } from '../../../src/raft/message.ts';
 import { ChangingCluster } from '../changing-cluster.ts';
 import { Cluster } from '../cluster.ts';
-import { without } from '../led-cluster.ts';
+import { without } from '../cluster-with-leader.ts';
 import { memberOf } from '../sample-log.ts';
 
 /**

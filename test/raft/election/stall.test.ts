@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Message } from '../../../src/raft/message.ts';
 import type { Cluster } from '../cluster.ts';
-import { clusterWithLeader, without } from '../led-cluster.ts';
+import { clusterWithLeader, without } from '../cluster-with-leader.ts';
 
 const noTargetEventCount = (cluster: Cluster, id: string): number =>
   cluster.replica(id).events.filter(({ kind }) => kind === 'no-transfer-target').length;

@@ -9,8 +9,8 @@ import type { FakeDisk } from '../fake-disk.ts';
 import { latestSnapshot } from '../fake-disk.ts';
 import type { AbstractLog } from './abstract-log.ts';
 import { entryAt, replacedBy, termAt } from './abstract-log.ts';
-import { ReferenceModel } from './dissertation.ts';
 import { identityKey } from './naive-quorum.ts';
+import { ReferenceModel } from './reference-model.ts';
 import { Divergence } from './rules.ts';
 import { newServer, type Observed, type Server, type Stable, snapshotKey } from './server.ts';
 

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Envelope } from '../../../src/raft/message.ts';
 import type { Cluster } from '../cluster.ts';
-import { clusterWithLeader } from '../led-cluster.ts';
+import { clusterWithLeader } from '../cluster-with-leader.ts';
 import { votersOf } from '../sample-log.ts';
 import { Single } from '../single.ts';
 

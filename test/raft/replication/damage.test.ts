@@ -3,7 +3,7 @@ import type { MissingEntries } from '../../../src/raft/effect.ts';
 import type { Message } from '../../../src/raft/message.ts';
 import { isPastMissing, missingAtStart } from '../../../src/raft/replication/damage.ts';
 import type { Cluster } from '../cluster.ts';
-import { clusterWithLeader, without } from '../led-cluster.ts';
+import { clusterWithLeader, without } from '../cluster-with-leader.ts';
 import { command } from '../sample-log.ts';
 
 const kinds = (cluster: Cluster, id: string): string[] => cluster.replica(id).events.map(({ kind }) => kind);

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest';
 import type { Envelope } from '../../../src/raft/message.ts';
 import type { Cluster } from '../cluster.ts';
-import { clusterWithLeader, without } from '../led-cluster.ts';
+import { clusterWithLeader, without } from '../cluster-with-leader.ts';
 
 const lastOf = (cluster: Cluster, id: string): number => cluster.core(id).state.log.lastIndex;
 const commitOf = (cluster: Cluster, id: string): number => cluster.core(id).state.commitIndex;

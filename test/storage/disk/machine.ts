@@ -1,12 +1,12 @@
-import { SimulatedClock } from '../../../lab/world/simulated/clock.ts';
-import { SimulatedDatabases } from '../../../lab/world/simulated/databases.ts';
-import { SimulatedDevice } from '../../../lab/world/simulated/device.ts';
-import { SimulatedDisk } from '../../../lab/world/simulated/disk.ts';
-import { SimulatedProcess } from '../../../lab/world/simulated/process.ts';
-import { Simulation } from '../../../lab/world/simulated/simulation.ts';
-import { simulatedWork } from '../../../lab/world/simulated/work.ts';
-import type { Disk } from '../../../src/doors/disk.ts';
-import { blockMagic } from '../../../src/storage/disk/block-header.ts';
+import { SimulatedDatabases } from '../../../lab/world/simulated/database/databases.ts';
+import { SimulatedDevice } from '../../../lab/world/simulated/disk/device.ts';
+import { SimulatedDisk } from '../../../lab/world/simulated/disk/disk.ts';
+import { SimulatedClock } from '../../../lab/world/simulated/engine/clock.ts';
+import { SimulatedProcess } from '../../../lab/world/simulated/engine/process.ts';
+import { Simulation } from '../../../lab/world/simulated/engine/simulation.ts';
+import { simulatedWork } from '../../../lab/world/simulated/engine/work.ts';
+import type { Disk } from '../../../src/platform/disk.ts';
+import { blockMagic } from '../../../src/storage/disk/format/block-header.ts';
 import { fileStorage, type Storage, type StorageDoors } from '../../../src/storage/index.ts';
 
 export type BackendName = 'files' | 'level';

@@ -1,4 +1,4 @@
-import type { Disk, DiskFile, DiskSpace } from '../../../src/doors/disk.ts';
+import type { Disk, DiskFile, DiskSpace } from '../../../src/platform/disk.ts';
 
 /** An in-memory file system that can be copied, damaged, and made to fail at its nth write or sync. */
 export class MemoryDisk implements Disk {

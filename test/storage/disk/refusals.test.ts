@@ -3,14 +3,14 @@ import { cp, mkdtemp, readdir, readFile, rm, truncate, writeFile } from 'node:fs
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import type { Database } from '../../../src/doors/database.ts';
-import type { Disk, DiskFile } from '../../../src/doors/disk.ts';
-import { nodeOpenDatabase } from '../../../src/doors/node-database.ts';
-import { nodeDisk } from '../../../src/doors/node-disk.ts';
+import type { Database } from '../../../src/platform/database.ts';
+import type { Disk, DiskFile } from '../../../src/platform/disk.ts';
+import { nodeOpenDatabase } from '../../../src/platform/node-database.ts';
+import { nodeDisk } from '../../../src/platform/node-disk.ts';
 import type { Entry } from '../../../src/raft/log/entry.ts';
 import type { RecoveredLog } from '../../../src/storage/contract.ts';
-import { readIdentity, writeIdentity } from '../../../src/storage/disk/identity-file.ts';
-import { nodeStoragePlatform, type StoragePlatform } from '../../../src/storage/disk/storage-doors.ts';
+import { readIdentity, writeIdentity } from '../../../src/storage/disk/metadata/identity-file.ts';
+import { nodeStoragePlatform, type StoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
 import { StorageRefused } from '../../../src/storage/errors.ts';
 import { type FileStorageOptions, fileStorage } from '../../../src/storage/index.ts';
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { nodeStoragePlatform } from '../../../src/storage/disk/storage-doors.ts';
+import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
 import {
   type FileStorageOptions,
   fileStorage,

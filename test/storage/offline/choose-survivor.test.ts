@@ -6,7 +6,7 @@ import {
   type HeldLog,
   lastMatchingIndex,
   termAtIndex,
-} from '../../../src/storage/offline/held-log.ts';
+} from '../../../src/storage/offline/log-summary.ts';
 import { type OldReplica, playOldCluster, stepOf } from './old-cluster.ts';
 
 /**

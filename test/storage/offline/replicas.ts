@@ -1,8 +1,8 @@
-import type { Disk } from '../../../src/doors/disk.ts';
-import { nodeClock } from '../../../src/doors/node-clock.ts';
-import { nodeOpenDatabase } from '../../../src/doors/node-database.ts';
-import { nodeRandom } from '../../../src/doors/node-random.ts';
-import { nodeWork } from '../../../src/doors/node-work.ts';
+import type { Disk } from '../../../src/platform/disk.ts';
+import { nodeClock } from '../../../src/platform/node-clock.ts';
+import { nodeOpenDatabase } from '../../../src/platform/node-database.ts';
+import { nodeRandom } from '../../../src/platform/node-random.ts';
+import { nodeWork } from '../../../src/platform/node-work.ts';
 import type { Entry } from '../../../src/raft/log/entry.ts';
 import type { Configuration } from '../../../src/raft/membership/configuration.ts';
 import {
@@ -12,7 +12,7 @@ import {
   encodeBackupTrailer,
 } from '../../../src/storage/backup-format.ts';
 import { SEGMENT_BYTES } from '../../../src/storage/disk/file-storage.ts';
-import type { StoragePlatform } from '../../../src/storage/disk/storage-doors.ts';
+import type { StoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
 import {
   fileStorage,
   type RecoveredLog,

@@ -1,7 +1,7 @@
 import type { GroupId } from '../../../raft/identity.ts';
-import type { SealedBlock } from '../block.ts';
-import type { BlockHeader } from '../block-header.ts';
-import type { StrayBytes } from '../stray-bytes.ts';
+import type { SealedBlock } from '../format/block.ts';
+import type { BlockHeader } from '../format/block-header.ts';
+import type { StrayBytes } from './stray-bytes.ts';
 
 /** The location of a block within a backend. Only the backend that created it may interpret it. */
 export type BlockLocation = { readonly backendLocation: unknown };

@@ -1,16 +1,16 @@
-import { bufferOf } from '../../../doors/buffer-of.ts';
-import type { Disk, DiskFile } from '../../../doors/disk.ts';
-import { isOutOfSpaceError } from '../../../doors/free-space.ts';
+import { bufferOf } from '../../../platform/buffer-of.ts';
+import type { Disk, DiskFile } from '../../../platform/disk.ts';
+import { isOutOfSpaceError } from '../../../platform/free-space.ts';
 import type { GroupId } from '../../../raft/identity.ts';
-import { bodyIsIntact, type SealedBlock } from '../block.ts';
-import { StrayBytes } from '../stray-bytes.ts';
+import { bodyIsIntact, type SealedBlock } from '../format/block.ts';
 import type { Backend, BlockLocation, PinnedFile, Scan, ScannedBlock, ScanOptions } from './backend.ts';
-import { HeaderBuffer } from './header-row.ts';
-import { nearbyExtents } from './near-places.ts';
+import { HeaderBuffer } from './header-buffer.ts';
+import { nearbyExtents } from './nearby-extents.ts';
 import { SegmentBytes } from './segment-bytes.ts';
 import { asIndexed, asLost, checkIndexed, type IndexedBlock } from './segment-index.ts';
 import { numberIn, SEGMENT_NAME, SegmentIndexes } from './segment-indexes.ts';
 import { type SegmentScan, scanSegment } from './segment-scan.ts';
+import { StrayBytes } from './stray-bytes.ts';
 import { retryOnIoError } from './unreadable.ts';
 
 interface Segment {

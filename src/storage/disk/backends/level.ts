@@ -1,15 +1,15 @@
 import type { AbstractBatchOptions } from 'abstract-level';
-import { bufferOf } from '../../../doors/buffer-of.ts';
-import type { Database, OpenDatabase } from '../../../doors/database.ts';
-import type { Disk } from '../../../doors/disk.ts';
+import { bufferOf } from '../../../platform/buffer-of.ts';
+import type { Database, OpenDatabase } from '../../../platform/database.ts';
+import type { Disk } from '../../../platform/disk.ts';
 import type { GroupId } from '../../../raft/identity.ts';
-import { bodyIsIntact, type SealedBlock } from '../block.ts';
-import { type BlockHeader, parseHeader } from '../block-header.ts';
+import { bodyIsIntact, type SealedBlock } from '../format/block.ts';
+import { type BlockHeader, parseHeader } from '../format/block-header.ts';
 import { parentOf } from '../parent-of.ts';
-import { describeUnreadableDatabase } from '../scan-shard.ts';
-import type { StoragePlatform } from '../storage-doors.ts';
-import { StrayBytes } from '../stray-bytes.ts';
+import { describeUnreadableDatabase } from '../recovery/scan-shard.ts';
+import type { StoragePlatform } from '../storage-platform.ts';
 import type { Backend, BlockLocation, Scan, ScannedBlock } from './backend.ts';
+import { StrayBytes } from './stray-bytes.ts';
 import { retryOnIoError, unreadableShard } from './unreadable.ts';
 
 /**

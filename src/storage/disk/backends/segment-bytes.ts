@@ -1,5 +1,5 @@
-import { bufferOf } from '../../../doors/buffer-of.ts';
-import type { DiskFile } from '../../../doors/disk.ts';
+import { bufferOf } from '../../../platform/buffer-of.ts';
+import type { DiskFile } from '../../../platform/disk.ts';
 
 const WINDOW_BYTES = 16 * 1024 * 1024;
 

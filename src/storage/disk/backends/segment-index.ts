@@ -1,7 +1,7 @@
-import { crc32 } from '../../../doors/checksum.ts';
-import { readIntegerLE } from '../../../doors/whole-number.ts';
-import { isIntactBlock } from '../block.ts';
-import { type BlockHeader, parseHeader } from '../block-header.ts';
+import { crc32 } from '../../../platform/checksum.ts';
+import { readIntegerLE } from '../../../platform/read-integer.ts';
+import { isIntactBlock } from '../format/block.ts';
+import { type BlockHeader, parseHeader } from '../format/block-header.ts';
 import type { SegmentBytes } from './segment-bytes.ts';
 import type { SegmentBlock, SegmentScan } from './segment-scan.ts';
 

@@ -1,5 +1,5 @@
-import type { Disk } from '../../../doors/disk.ts';
-import { readWholeFile } from '../record.ts';
+import type { Disk } from '../../../platform/disk.ts';
+import { readWholeFile } from '../format/record.ts';
 import { decodeIndex, encodeIndex, type IndexedBlock } from './segment-index.ts';
 
 /**

@@ -1,7 +1,7 @@
 import type { GroupId } from '../../../raft/identity.ts';
-import { bodyIsIntact } from '../block.ts';
-import { type BlockHeader, blockMagic, headerLengthMin, parseHeader } from '../block-header.ts';
-import type { Stray } from '../recover.ts';
+import { bodyIsIntact } from '../format/block.ts';
+import { type BlockHeader, blockMagic, headerLengthMin, parseHeader } from '../format/block-header.ts';
+import type { Stray } from '../recovery/recover.ts';
 import type { SegmentBytes } from './segment-bytes.ts';
 
 /** The size of a sector, the unit that a disk writes atomically. */

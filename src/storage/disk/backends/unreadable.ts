@@ -1,5 +1,5 @@
-import { StrayBytes } from '../stray-bytes.ts';
 import type { Backend, Scan } from './backend.ts';
+import { StrayBytes } from './stray-bytes.ts';
 
 /** How many times a read is attempted when it fails with EIO. A single failure does not count as damage. */
 const ATTEMPTS = 5;

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { cpSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, it } from 'vitest';
-import type { RunResult } from '../../../../lab/report/run-result.ts';
-import { startTimeOf } from '../../../../lab/world/processes/process-age.ts';
+import { startTimeOf } from '../../../../lab/world/processes/process-start-time.ts';
+import type { RunResult } from '../../../../lab/world/results/run-result.ts';
 import { temporaryFolder } from '../../cli/test-machine.ts';
 
 const PROGRAM = join(import.meta.dirname, '../../../../dist/lab/cli/kontiki.js');

@@ -1,10 +1,10 @@
-import { SimulatedDatabases } from '../../../../lab/world/simulated/databases.ts';
-import { SimulatedDevice } from '../../../../lab/world/simulated/device.ts';
-import { SimulatedDisk } from '../../../../lab/world/simulated/disk.ts';
-import { SimulatedProcess } from '../../../../lab/world/simulated/process.ts';
-import { Simulation } from '../../../../lab/world/simulated/simulation.ts';
-import type { Database } from '../../../../src/doors/database.ts';
-import type { Disk } from '../../../../src/doors/disk.ts';
+import { SimulatedDatabases } from '../../../../lab/world/simulated/database/databases.ts';
+import { SimulatedDevice } from '../../../../lab/world/simulated/disk/device.ts';
+import { SimulatedDisk } from '../../../../lab/world/simulated/disk/disk.ts';
+import { SimulatedProcess } from '../../../../lab/world/simulated/engine/process.ts';
+import { Simulation } from '../../../../lab/world/simulated/engine/simulation.ts';
+import type { Database } from '../../../../src/platform/database.ts';
+import type { Disk } from '../../../../src/platform/disk.ts';
 import { play } from './play.ts';
 
 /** A test machine with a disk and databases. A new process starts after each crash. */

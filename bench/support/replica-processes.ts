@@ -1,0 +1,83 @@
+import { type ChildProcess, fork } from 'node:child_process';
+import { once } from 'node:events';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { freePorts } from '../../lab/world/processes/free-ports.ts';
+import type { Certificate, ParentRequest, Reply } from '../processes/replica-process.ts';
+import { callChild } from './ipc.ts';
+import type { LoadSettings, Measured } from './load.ts';
+
+/** A cluster of three replica processes over TCP, with an elected leader. */
+export class ReplicaProcesses {
+  readonly leader: ChildProcess;
+  readonly follower: ChildProcess;
+  readonly members: readonly { readonly id: string; readonly address: string }[];
+  readonly #children: readonly ChildProcess[];
+
+  private constructor(
+    members: ReplicaProcesses['members'],
+    children: readonly ChildProcess[],
+    leader: ChildProcess,
+    follower: ChildProcess,
+  ) {
+    this.members = members;
+    this.#children = children;
+    this.leader = leader;
+    this.follower = follower;
+  }
+
+  /**
+   * Starts the processes and waits until they have a leader.
+   *
+   * @param certificates - The certificates by replica id. Without them, connections use plain TCP.
+   */
+  static async open(
+    backend: 'files' | 'level',
+    directory: string,
+    certificates: Readonly<Record<string, Certificate>> = {},
+  ): Promise<ReplicaProcesses> {
+    const ports = await freePorts(3);
+    const members = ports.map((port, i) => ({ id: `n${i + 1}`, address: `127.0.0.1:${port}` }));
+    const program = fileURLToPath(new URL('../processes/replica-process.js', import.meta.url));
+    const children = members.map(() => fork(program));
+    const roles = await Promise.all(
+      children.map((child, i) =>
+        callChild<ParentRequest, Reply>(child, {
+          kind: 'open',
+          id: `n${i + 1}`,
+          members,
+          directory: join(directory, `n${i + 1}`),
+          backend,
+          tls: certificates[`n${i + 1}`],
+        }),
+      ),
+    );
+    const isLeader = (child: ChildProcess): boolean => {
+      const role = roles[children.indexOf(child)];
+      return role?.kind === 'role' && role.isLeader;
+    };
+    const leader = children.find(isLeader);
+    const follower = children.find((child) => !isLeader(child));
+    if (leader === undefined || follower === undefined) throw new Error('no replica process is the leader');
+    return new ReplicaProcesses(members, children, leader, follower);
+  }
+
+  async measure(child: ChildProcess, load: LoadSettings): Promise<Measured> {
+    const reply = await callChild<ParentRequest, Reply>(child, { kind: 'measure', ...load });
+    if (reply.kind !== 'measured') throw new Error(`expected a measurement, got ${reply.kind}`);
+    return reply;
+  }
+
+  async close(): Promise<void> {
+    const exited = this.#children.map((child) => once(child, 'exit'));
+    await Promise.all(
+      this.#children.map((child) => callChild<ParentRequest, Reply>(child, { kind: 'close' })),
+    );
+    await Promise.all(exited);
+  }
+
+  /** Kills all replica processes, whatever state they are in. */
+  kill(): void {
+    for (const child of this.#children) child.kill('SIGKILL');
+  }
+}

@@ -1,0 +1,269 @@
+import type { DatabaseImage, Image } from './image.ts';
+import type { JournalRecord } from './journal.ts';
+import { modelError } from './model-error.ts';
+import { ModelFile } from './model-file.ts';
+import { RecordedDatabase } from './recorded-database.ts';
+
+export type ModelNode = ModelFile | ModelFolder;
+
+export class ModelFolder {
+  /** The directory entries that programs see. */
+  readonly names = new Map<string, ModelNode>();
+  /** The directory entries that are durable. */
+  readonly durable = new Map<string, ModelNode>();
+}
+
+/**
+ * A directory change (create, remove or rename) that has not been synced yet. It is atomic, even across a
+ * crash.
+ */
+export interface NameChange {
+  readonly number: number;
+  readonly record: JournalRecord;
+  /**
+   * The directory entries that the change updates. Syncing the folder of the first step makes the entire
+   * change durable.
+   */
+  readonly steps: readonly NameStep[];
+}
+
+export interface NameStep {
+  readonly folder: ModelFolder;
+  readonly name: string;
+  /** The node that the name now refers to, or null if the name is removed. */
+  readonly node: ModelNode | null;
+}
+
+/**
+ * A model of one machine's files, folders and databases. It tracks the state that programs see, the state
+ * that is durable, and all unsynced changes between the two. It provides exactly the guarantees of the `Disk`
+ * interface, and no more.
+ */
+export class DiskModel {
+  readonly root = new ModelFolder();
+  readonly databases = new Map<string, RecordedDatabase>();
+  unsyncedNames: NameChange[] = [];
+  readonly unsyncedFiles = new Set<ModelFile>();
+  /** Called for each change, immediately after the change takes effect. */
+  onRecord: ((record: JournalRecord) => void) | null = null;
+  #lastChange = 0;
+
+  constructor(image: Image) {
+    for (const path of image.folders) this.#restore(path, new ModelFolder());
+    for (const [path, bytes] of image.files) this.#restore(path, new ModelFile(path, bytes));
+    for (const [path, database] of image.databases) this.databases.set(path, new RecordedDatabase(database));
+  }
+
+  /**
+   * The number of the latest change. A sync covers the changes up to the value that this had when the sync
+   * was called.
+   */
+  get lastChange(): number {
+    return this.#lastChange;
+  }
+
+  /** @throws ENOENT, ENOTDIR, EISDIR. */
+  file(path: string): ModelFile {
+    const node = this.#find(path);
+    if (node instanceof ModelFolder) throw modelError('EISDIR', `open '${path}'`);
+    return node;
+  }
+
+  /** @throws ENOENT, ENOTDIR. */
+  folder(path: string): ModelFolder {
+    const node = this.#find(path);
+    if (node instanceof ModelFile) throw modelError('ENOTDIR', `open '${path}'`);
+    return node;
+  }
+
+  has(path: string): boolean {
+    const { folder, name } = this.#locate(path);
+    return folder.names.has(name);
+  }
+
+  create(path: string): ModelFile {
+    const file = new ModelFile(path, new Uint8Array());
+    this.#changeNames({ kind: 'create', path }, [{ ...this.#locate(path), node: file }]);
+    return file;
+  }
+
+  makeFolder(path: string): void {
+    let made = '';
+    for (const name of segments(path)) {
+      made += `/${name}`;
+      const location = this.#locate(made);
+      const node = location.folder.names.get(name);
+      if (node instanceof ModelFile) throw modelError('ENOTDIR', `mkdir '${path}'`);
+      if (node !== undefined) continue;
+      this.#changeNames({ kind: 'make folder', path: made }, [{ ...location, node: new ModelFolder() }]);
+    }
+  }
+
+  rename(from: string, to: string): void {
+    const node = this.#find(from);
+    const [source, target] = [this.#locate(from), this.#locate(to)];
+    const what = `rename '${from}' -> '${to}'`;
+    const replaced = target.folder.names.get(target.name);
+    if (node === replaced) return;
+    if (node instanceof ModelFolder) {
+      if (`${to}/`.startsWith(`${from}/`)) throw modelError('EINVAL', what);
+      if (replaced instanceof ModelFile) throw modelError('ENOTDIR', what);
+      if (replaced !== undefined && replaced.names.size > 0) throw modelError('ENOTEMPTY', what);
+    } else if (replaced instanceof ModelFolder) throw modelError('EISDIR', what);
+    this.#changeNames({ kind: 'rename', path: from, to }, [
+      { ...target, node },
+      { ...source, node: null },
+    ]);
+    for (const [path, database] of [...this.databases]) {
+      if (path !== from && !path.startsWith(`${from}/`)) continue;
+      this.databases.delete(path);
+      this.databases.set(`${to}${path.slice(from.length)}`, database);
+    }
+  }
+
+  remove(path: string): void {
+    this.file(path);
+    this.#changeNames({ kind: 'remove', path }, [{ ...this.#locate(path), node: null }]);
+  }
+
+  removeFolder(path: string): void {
+    if (this.folder(path).names.size > 0) throw modelError('ENOTEMPTY', `rmdir '${path}'`);
+    this.#changeNames({ kind: 'remove folder', path }, [{ ...this.#locate(path), node: null }]);
+  }
+
+  write(
+    location: { readonly file: ModelFile; readonly path: string },
+    offset: number,
+    data: Uint8Array,
+  ): void {
+    location.file.change({ number: this.#next(), kind: 'write', offset, data: Buffer.from(data) });
+    this.unsyncedFiles.add(location.file);
+    this.#record({ kind: 'write', path: location.path, offset, length: data.length });
+  }
+
+  truncate(location: { readonly file: ModelFile; readonly path: string }, length: number): void {
+    location.file.change({ number: this.#next(), kind: 'resize', length });
+    this.unsyncedFiles.add(location.file);
+    this.#record({ kind: 'truncate', path: location.path });
+  }
+
+  sync(location: { readonly file: ModelFile; readonly path: string }, upTo: number): void {
+    location.file.sync(upTo);
+    if (location.file.unsynced.length === 0) this.unsyncedFiles.delete(location.file);
+    this.#record({ kind: 'sync', path: location.path });
+  }
+
+  /**
+   * Makes a folder's directory changes up to `upTo` durable. A rename between folders becomes durable when
+   * the destination folder is synced.
+   */
+  syncFolder(path: string, upTo: number): void {
+    const folder = this.folder(path);
+    const isCovered = ({ number, steps }: NameChange): boolean =>
+      number <= upTo && steps[0]?.folder === folder;
+    for (const { steps } of this.unsyncedNames.filter(isCovered)) apply(steps, 'durable');
+    this.unsyncedNames = this.unsyncedNames.filter((change) => !isCovered(change));
+    this.#record({ kind: 'sync folder', path });
+  }
+
+  writtenToDatabase(path: string, write: { readonly changes: number; readonly synced: boolean }): void {
+    this.#record({ kind: 'database write', path, ...write });
+  }
+
+  /** Returns the disk as programs see it, including unsynced changes. */
+  image(): Image {
+    return imageOf({
+      folder: this.root,
+      namesOf: ({ names }) => names,
+      bytesOf: ({ cached }) => cached,
+      databases: [...this.databases].map(([path, database]) => [path, database.image()]),
+    });
+  }
+
+  /** Returns only the durable state, which is certain to survive a power loss. */
+  durableImage(): Image {
+    return imageOf({
+      folder: this.root,
+      namesOf: ({ durable }) => durable,
+      bytesOf: ({ durable }) => durable,
+      databases: [...this.databases].map(([path, database]) => [path, database.image(0)]),
+    });
+  }
+
+  #restore(path: string, node: ModelNode): void {
+    const { folder, name } = this.#locate(path);
+    folder.names.set(name, node);
+    folder.durable.set(name, node);
+  }
+
+  #changeNames(record: JournalRecord, steps: readonly NameStep[]): void {
+    apply(steps, 'names');
+    this.unsyncedNames.push({ number: this.#next(), record, steps });
+    this.#record(record);
+  }
+
+  #next(): number {
+    this.#lastChange += 1;
+    return this.#lastChange;
+  }
+
+  #record(record: JournalRecord): void {
+    this.onRecord?.(record);
+  }
+
+  #find(path: string): ModelNode {
+    let node: ModelNode = this.root;
+    for (const name of segments(path)) {
+      if (node instanceof ModelFile) throw modelError('ENOTDIR', `open '${path}'`);
+      const next: ModelNode | undefined = node.names.get(name);
+      if (next === undefined) throw modelError('ENOENT', `open '${path}'`);
+      node = next;
+    }
+    return node;
+  }
+
+  #locate(path: string): { readonly folder: ModelFolder; readonly name: string } {
+    const slash = path.lastIndexOf('/');
+    return { folder: this.folder(path.slice(0, slash)), name: path.slice(slash + 1) };
+  }
+}
+
+/**
+ * Builds an image of everything reachable from a folder. The caller's functions choose each folder's entries
+ * and each file's bytes.
+ */
+export function imageOf(view: {
+  readonly folder: ModelFolder;
+  readonly namesOf: (folder: ModelFolder) => ReadonlyMap<string, ModelNode>;
+  readonly bytesOf: (file: ModelFile) => Uint8Array;
+  readonly databases: Iterable<readonly [string, DatabaseImage]>;
+}): Image {
+  const folders: string[] = [];
+  const files = new Map<string, Uint8Array>();
+  const walk = (folder: ModelFolder, at: string): void => {
+    // Sort by name, because a Map's insertion order reflects history that a disk does not keep.
+    for (const [name, node] of [...view.namesOf(folder)].sort(([a], [b]) => (a < b ? -1 : 1))) {
+      const path = `${at}/${name}`;
+      if (node instanceof ModelFile) files.set(path, view.bytesOf(node));
+      else {
+        folders.push(path);
+        walk(node, path);
+      }
+    }
+  };
+  walk(view.folder, '');
+  // A database is stored in its folder, so it exists only if that folder does.
+  const databases = new Map([...view.databases].filter(([path]) => folders.includes(path)));
+  return { folders, files, databases };
+}
+
+export function apply(steps: readonly NameStep[], view: 'names' | 'durable'): void {
+  for (const { folder, name, node } of steps) {
+    if (node === null) folder[view].delete(name);
+    else folder[view].set(name, node);
+  }
+}
+
+function segments(path: string): string[] {
+  return path.split('/').filter((name) => name !== '');
+}

@@ -1,0 +1,121 @@
+import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
+import type { DatabaseImage, Image } from '../disk-model/image.ts';
+import { withChange, withWrite } from '../disk-model/model-file.ts';
+import type { Damage } from './damage.ts';
+import { databaseDamages } from './database-damages.ts';
+import { SECTOR_BYTES } from './torn-write.ts';
+
+/**
+ * In files up to this size, every bit is flipped in turn. Up to `EVERY_BYTE_UP_TO`, one bit of each byte is.
+ */
+const EVERY_BIT_UP_TO = 1024;
+const EVERY_BYTE_UP_TO = 16 * 1024;
+/**
+ * The number of random offsets to flip, besides the non-zero bytes, in a file larger than `EVERY_BYTE_UP_TO`.
+ */
+const RANDOM_OFFSETS = 512;
+
+/**
+ * Returns one damage per file, in which that file is deleted. If a storage works without a file, damage in
+ * that file should not stop it either.
+ */
+export function missingFiles(image: Image): Damage[] {
+  return [...image.files.keys()].map((path) => ({
+    kind: 'missing file',
+    path,
+    image: withFile(image, path, null),
+    description: `${path} is missing`,
+  }));
+}
+
+/**
+ * Returns the damages other than bit flips in files: zeroed and truncated files, and database corruptions.
+ * There are few of them, and they are the most revealing.
+ */
+export function largeDamages(image: Image, random: SimulatedRandom): Damage[] {
+  const files = [...image.files].flatMap(([path, bytes]) => [
+    ...zeroed(image, path, bytes),
+    ...truncated(image, path, bytes),
+  ]);
+  const databases = [...image.databases].flatMap(([path, database]) =>
+    databaseDamages(database, random).map(
+      ({ kind, description, damaged }): Damage => ({
+        kind,
+        path,
+        image: withDatabase(image, path, damaged),
+        description: `in database ${path}, ${description}`,
+      }),
+    ),
+  );
+  return [...files, ...databases];
+}
+
+/** Returns one function per bit flip. Each builds its damaged image only when it is called. */
+export function bitFlips(image: Image, random: SimulatedRandom): (() => Damage)[] {
+  return [...image.files].flatMap(([path, bytes]) =>
+    bitsOf(bytes, random).map(({ at, bit }) => () => ({
+      kind: 'flipped bit',
+      path,
+      image: withFile(image, path, withWrite(bytes, at, Uint8Array.of((bytes[at] ?? 0) ^ (1 << bit)))),
+      description: `bit ${bit} of byte ${at} of ${path} is flipped`,
+    })),
+  );
+}
+
+function bitsOf(bytes: Uint8Array, random: SimulatedRandom): { readonly at: number; readonly bit: number }[] {
+  if (bytes.length <= EVERY_BIT_UP_TO) {
+    return [...bytes.keys()].flatMap((at) => Array.from({ length: 8 }, (_, bit) => ({ at, bit })));
+  }
+  const offsets = new Set<number>();
+  const isLong = bytes.length > EVERY_BYTE_UP_TO;
+  // In a large file, concentrate on the written (non-zero) bytes rather than on the unused space.
+  for (const [at, byte] of bytes.entries()) if (byte !== 0 || !isLong) offsets.add(at);
+  for (let count = 0; isLong && count < RANDOM_OFFSETS; count += 1)
+    offsets.add(random.integer(0, bytes.length));
+  return [...offsets].map((at) => ({ at, bit: random.integer(0, 8) }));
+}
+
+function zeroed(image: Image, path: string, bytes: Uint8Array): Damage[] {
+  const damages: Damage[] = [];
+  if (bytes.length > 0) {
+    const damagedImage = withFile(image, path, new Uint8Array(bytes.length));
+    damages.push({ kind: 'zeroed file', path, image: damagedImage, description: `${path} reads as zeros` });
+  }
+  for (let at = 0; at < bytes.length; at += SECTOR_BYTES) {
+    const sector = bytes.subarray(at, at + SECTOR_BYTES);
+    if (sector.every((byte) => byte === 0)) continue;
+    const damagedImage = withFile(image, path, withWrite(bytes, at, new Uint8Array(sector.length)));
+    damages.push({
+      kind: 'zeroed sector',
+      path,
+      image: damagedImage,
+      description: `the sector at ${at} of ${path} reads as zeros`,
+    });
+  }
+  return damages;
+}
+
+function truncated(image: Image, path: string, bytes: Uint8Array): Damage[] {
+  const sectors = Math.ceil(bytes.length / SECTOR_BYTES);
+  const ends = Array.from({ length: Math.min(sectors, 16) }, (_, sector) => sector * SECTOR_BYTES);
+  const lengths = new Set([...ends, bytes.length >> 1, bytes.length - 1].filter((length) => length >= 0));
+  return [...lengths]
+    .filter((length) => length < bytes.length)
+    .map((length) => ({
+      kind: 'truncated file',
+      path,
+      image: withFile(image, path, withChange(bytes, { kind: 'resize', length, number: 0 })),
+      description: `${path} ends after ${length} of ${bytes.length} bytes`,
+    }));
+}
+
+function withFile(image: Image, path: string, bytes: Uint8Array | null): Image {
+  const files = new Map(image.files);
+  if (bytes === null) files.delete(path);
+  else files.set(path, bytes);
+  return { ...image, files };
+}
+
+function withDatabase(image: Image, path: string, database: DatabaseImage): Image {
+  return { ...image, databases: new Map(image.databases).set(path, database) };
+}

@@ -1,0 +1,97 @@
+import type { ClusterId, GroupId, Incarnation } from '../../../src/raft/identity.ts';
+import type { SnapshotMeta } from '../../../src/raft/log/snapshot.ts';
+import type { WriteRequest } from '../../../src/storage/contract.ts';
+import { emptyLog, type LogState, stepsOf } from './log-state.ts';
+
+/**
+ * The state that a storage must recover if it is opened now, derived from its acknowledged and pending
+ * writes.
+ */
+export interface Expectation {
+  /** The storage's incarnation, or null until an `open` has completed. */
+  readonly incarnation: Incarnation | null;
+  /** The highest boot number that a completed `open` has returned. */
+  readonly boot: number;
+  /** The acceptable cluster ids: normally one, or two while a new id is being adopted. */
+  readonly clusterIds: readonly (ClusterId | null)[];
+  readonly groups: ReadonlyMap<GroupId, GroupExpectation>;
+}
+
+export interface GroupExpectation {
+  /**
+   * The acceptable logs: first the acknowledged log, then the log after each successive part of the pending
+   * writes.
+   */
+  readonly admissible: readonly {
+    readonly log: LogState;
+    readonly write: number;
+    readonly isComplete: boolean;
+  }[];
+  /** Every state that the log has ever had, oldest first. Losing the log's tail can leave any of them. */
+  readonly past: readonly LogState[];
+  /** The last snapshot whose write was acknowledged, or null. */
+  readonly snapshot: ExpectedSnapshot | null;
+  readonly pendingSnapshots: readonly ExpectedSnapshot[];
+  /** Every snapshot ever written. After damage, the storage may fall back to any of them. */
+  readonly snapshots: readonly ExpectedSnapshot[];
+}
+
+export interface ExpectedSnapshot extends Pick<SnapshotMeta, 'index' | 'term' | 'configuration'> {
+  readonly content: Uint8Array;
+}
+
+const emptyGroup: GroupExpectation = {
+  admissible: [{ log: emptyLog, write: 0, isComplete: true }],
+  past: [emptyLog],
+  snapshot: null,
+  pendingSnapshots: [],
+  snapshots: [],
+};
+
+export function emptyExpectation(groups: readonly GroupId[]): Expectation {
+  return {
+    incarnation: null,
+    boot: 0,
+    clusterIds: [null],
+    groups: new Map(groups.map((group) => [group, emptyGroup])),
+  };
+}
+
+export function groupOf({ groups }: Expectation, group: GroupId): GroupExpectation {
+  return groups.get(group) ?? emptyGroup;
+}
+
+/** Returns the log as it will be once all pending writes are durable. */
+export function latestLog(expectation: Expectation, group: GroupId): LogState {
+  return groupOf(expectation, group).admissible.at(-1)?.log ?? emptyLog;
+}
+
+export function submitted(expectation: Expectation, group: GroupId, request: WriteRequest): Expectation {
+  const { admissible, past } = groupOf(expectation, group);
+  const write = (admissible.at(-1)?.write ?? 0) + 1;
+  const steps = stepsOf(latestLog(expectation, group), request);
+  const next = steps.map((log, position) => ({ log, write, isComplete: position === steps.length - 1 }));
+  return withGroup(expectation, group, { admissible: [...admissible, ...next], past: [...past, ...steps] });
+}
+
+export function acknowledged(expectation: Expectation, group: GroupId, write: number): Expectation {
+  const { admissible } = groupOf(expectation, group);
+  const first = admissible.findIndex((one) => one.write === write && one.isComplete);
+  if (first === -1) throw new Error(`write ${write} of group ${group} was acknowledged out of order`);
+  return withGroup(expectation, group, { admissible: admissible.slice(first) });
+}
+
+/** Makes a recovered log the only acceptable log of its group, which discards all pending writes. */
+export function withRecoveredLog(expectation: Expectation, group: GroupId, log: LogState): Expectation {
+  return withGroup(expectation, group, { admissible: [{ log, write: 0, isComplete: true }] });
+}
+
+export function withGroup(
+  expectation: Expectation,
+  group: GroupId,
+  changed: Partial<GroupExpectation>,
+): Expectation {
+  const groups = new Map(expectation.groups);
+  groups.set(group, { ...groupOf(expectation, group), ...changed });
+  return { ...expectation, groups };
+}

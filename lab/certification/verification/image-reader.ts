@@ -1,0 +1,209 @@
+import { crc32 } from '../../../src/platform/checksum.ts';
+import type { GroupId } from '../../../src/raft/identity.ts';
+import type { LogStorage, StorageInstance } from '../../../src/storage/contract.ts';
+import { StorageFailed, StorageRefused } from '../../../src/storage/errors.ts';
+import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
+import { DiskModel } from '../disk-model/disk-model.ts';
+import type { DatabaseImage, Image } from '../disk-model/image.ts';
+import { imageKey } from '../disk-model/image-key.ts';
+import { type StorageFactory, StorageProcess } from '../disk-model/storage-process.ts';
+import { asCheckFailed, CheckFailed } from './check-failed.ts';
+import { checkIntact } from './check-recovery.ts';
+import { appendTo } from './content.ts';
+import {
+  acknowledged,
+  type Expectation,
+  emptyExpectation,
+  submitted,
+  withGroup,
+  withRecoveredLog,
+} from './expectation.ts';
+import type { OpenResult } from './open-result.ts';
+import { type RecoveredState, readRecoveredState } from './recovered-state.ts';
+
+const CACHE_SIZE_MAX = 5000;
+/** The ways in which the process can end after the follow-up write. A hash of the image selects one. */
+const endings = ['closed', 'killed', 'cut off from power'] as const;
+
+/**
+ * Opens the storage under test on disk images and reads back its state. The result depends only on the image,
+ * and many crash points leave the same image, so results are cached.
+ */
+export class ImageReader {
+  readonly #factory: StorageFactory;
+  readonly #random: SimulatedRandom;
+  readonly #results = new Map<string, OpenResult>();
+  /** The cached results for images that were produced by a follow-up write to another image. */
+  readonly #reopened = new Map<string, Pick<OpenResult, 'shown' | 'error'>>();
+  #disks = 0;
+
+  constructor(factory: StorageFactory, random: SimulatedRandom) {
+    this.#factory = factory;
+    this.#random = random;
+  }
+
+  /** The number of images opened so far, not counting cache hits. */
+  get disks(): number {
+    return this.#disks;
+  }
+
+  async read(image: Image): Promise<OpenResult> {
+    const key = imageKey(image);
+    let result = this.#results.get(key);
+    if (result === undefined) {
+      this.#disks += 1;
+      result = await this.#open(image, crc32(Buffer.from(key)) % endings.length);
+      addToCache(this.#results, key, result);
+    }
+    return result;
+  }
+
+  async #open(image: Image, ending: number): Promise<OpenResult> {
+    const model = new DiskModel(image);
+    const result = await this.#openOn(model, image, ending);
+    // Damage that only a read detects is unknown at the first open, but the next open must report it, so open
+    // again.
+    if (!(result.error instanceof StorageFailed)) return { ...result, isSecond: false };
+    const left = model.image();
+    return { ...(await this.#openOn(new DiskModel(left), left, ending)), isSecond: true };
+  }
+
+  /** @param image - The initial content of the disk model. */
+  async #openOn(model: DiskModel, image: Image, ending: number): Promise<Omit<OpenResult, 'isSecond'>> {
+    const storageProcess = new StorageProcess(this.#factory, model, this.#random);
+    try {
+      const instance = await storageProcess.open();
+      const { shown, logs } = await readRecoveredState(storageProcess, instance);
+      const isDamaged = [...shown.groups.values()].some(({ damage }) => damage !== null);
+      const onward = isDamaged
+        ? null
+        : await this.#writeAndReopen({ model, storageProcess, instance, shown, logs }, ending);
+      return { shown, error: null, followUpFailure: onward, replacement: null };
+    } catch (error) {
+      const isReplaced = error instanceof StorageRefused && error.lostPromises !== null;
+      const replacement = isReplaced ? await this.#openWithQuarantine(image, ending) : null;
+      return { shown: null, error, followUpFailure: null, replacement };
+    } finally {
+      storageProcess.kill();
+    }
+  }
+
+  /** Opens the image with quarantine enabled, and checks that none of the old data is deleted. */
+  async #openWithQuarantine(image: Image, ending: number): Promise<OpenResult['replacement']> {
+    const model = new DiskModel(image);
+    const storageProcess = new StorageProcess(this.#factory, model, this.#random);
+    try {
+      const instance = await storageProcess.open({ putAside: true });
+      const { shown, logs } = await readRecoveredState(storageProcess, instance);
+      const lost = findLostData(image, model.image());
+      const onward =
+        lost ?? (await this.#writeAndReopen({ model, storageProcess, instance, shown, logs }, ending));
+      return { shown, error: null, isSecond: false, followUpFailure: onward };
+    } catch (error) {
+      return { shown: null, error, isSecond: false, followUpFailure: null };
+    } finally {
+      storageProcess.kill();
+    }
+  }
+
+  /**
+   * Appends one entry to each log, ends the process, and checks that a new process recovers exactly that
+   * state. Returns the failure, or null.
+   */
+  async #writeAndReopen(opened: Opened, ending: number): Promise<CheckFailed | null> {
+    const { model, storageProcess, instance, shown, logs } = opened;
+    const how = endings[ending] ?? 'killed';
+    try {
+      let expectation = expectExactly(shown);
+      for (const [group, log] of logs) {
+        const state = shown.groups.get(group)?.log;
+        if (state === undefined) continue;
+        const writeId = { boot: shown.identity.boot, sequence: 1 };
+        const request = { writeId, ...appendTo(state, group) };
+        expectation = submitted(expectation, group, request);
+        await storageProcess.drive(log.write(request));
+        expectation = acknowledged(expectation, group, 1);
+      }
+      if (how === 'closed') await storageProcess.drive(instance.close());
+      storageProcess.kill();
+      const later = await this.#readOnly(how === 'cut off from power' ? model.durableImage() : model.image());
+      if (later.shown === null) throw later.error;
+      checkIntact(later.shown, expectation);
+      return null;
+    } catch (error) {
+      const { expected, found } = asCheckFailed(error);
+      return new CheckFailed({
+        expected,
+        found: `after the storage had opened, accepted one more write and been ${how}: ${found}`,
+      });
+    }
+  }
+
+  async #readOnly(image: Image): Promise<Pick<OpenResult, 'shown' | 'error'>> {
+    const key = imageKey(image);
+    let later = this.#reopened.get(key);
+    if (later === undefined) {
+      const storageProcess = new StorageProcess(this.#factory, new DiskModel(image), this.#random);
+      try {
+        later = {
+          shown: (await readRecoveredState(storageProcess, await storageProcess.open())).shown,
+          error: null,
+        };
+      } catch (error) {
+        later = { shown: null, error };
+      }
+      storageProcess.kill();
+      addToCache(this.#reopened, key, later);
+    }
+    return later;
+  }
+}
+
+/**
+ * Returns a failure if a file or database in `before` no longer exists in `after`. The data may have moved to
+ * another path.
+ */
+function findLostData(before: Image, after: Image): CheckFailed | null {
+  const files = [...after.files.values()];
+  const databases = [...after.databases.values()];
+  const isKept = (bytes: Uint8Array): boolean => files.some((file) => Buffer.compare(file, bytes) === 0);
+  const isHeld = ({ batches }: DatabaseImage): boolean =>
+    batches.every((batch, position) => databases.some((database) => database.batches[position] === batch));
+  const lost = [
+    ...[...before.files].filter(([, bytes]) => bytes.length > 0 && !isKept(bytes)),
+    ...[...before.databases].filter(([, database]) => !isHeld(database)),
+  ];
+  const [first] = lost;
+  return first === undefined
+    ? null
+    : new CheckFailed({ expected: `${first[0]} to be preserved in quarantine`, found: 'it was deleted' });
+}
+
+/**
+ * Adds a result to a cache, clearing the cache first if it is full. Crash points that leave the same image
+ * are close together, so old results are rarely needed again.
+ */
+function addToCache<T>(cache: Map<string, T>, key: string, result: T): void {
+  if (cache.size >= CACHE_SIZE_MAX) cache.clear();
+  cache.set(key, result);
+}
+
+interface Opened {
+  readonly model: DiskModel;
+  readonly storageProcess: StorageProcess;
+  readonly instance: StorageInstance;
+  readonly shown: RecoveredState;
+  readonly logs: ReadonlyMap<GroupId, LogStorage>;
+}
+
+/** Returns an expectation that accepts only the given recovered state. */
+function expectExactly({ identity, groups }: RecoveredState): Expectation {
+  const { incarnation, boot, clusterId } = identity;
+  const nothing = emptyExpectation([...groups.keys()]);
+  let expectation: Expectation = { ...nothing, incarnation, boot, clusterIds: [clusterId] };
+  for (const [group, { log, snapshot }] of groups) {
+    const kept = snapshot === null ? null : { ...snapshot.meta, content: snapshot.content };
+    expectation = withGroup(withRecoveredLog(expectation, group, log), group, { snapshot: kept });
+  }
+  return expectation;
+}

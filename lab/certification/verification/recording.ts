@@ -1,0 +1,317 @@
+import type { GroupId } from '../../../src/raft/identity.ts';
+import type { LogStorage, StorageInstance, WriteRequest } from '../../../src/storage/contract.ts';
+import { SimulatedRandom } from '../../world/simulated/engine/random.ts';
+import { DiskModel } from '../disk-model/disk-model.ts';
+import { emptyImage, type Image } from '../disk-model/image.ts';
+import type { JournalRecord } from '../disk-model/journal.ts';
+import { Turn } from '../disk-model/process.ts';
+import { Killed, type StorageFactory, StorageProcess } from '../disk-model/storage-process.ts';
+import { type CrashState, crashStates } from '../faults/crash-states.ts';
+import { asCheckFailed, type CheckFailed } from './check-failed.ts';
+import { checkIntact } from './check-recovery.ts';
+import * as content from './content.ts';
+import {
+  acknowledged,
+  type Expectation,
+  type ExpectedSnapshot,
+  emptyExpectation,
+  groupOf,
+  latestLog,
+  submitted,
+  withGroup,
+  withRecoveredLog,
+} from './expectation.ts';
+import { readRecoveredState } from './recovered-state.ts';
+import { describeWorkload, type Step, type Workload } from './workload.ts';
+
+/**
+ * The simulated duration of a `wait` step. It is long enough for any background work that a storage does when
+ * idle.
+ */
+const WAIT_MS = 1000;
+const [first] = content.groups;
+
+/**
+ * The disk states that a power loss could leave after one journal record, and the state that the storage must
+ * recover from them.
+ */
+export interface CrashPoint {
+  /** The number of journal records before the power loss. */
+  readonly position: number;
+  readonly states: readonly CrashState[];
+  readonly complete: boolean;
+  readonly expectation: Expectation;
+}
+
+export interface Stopped {
+  readonly image: Image;
+  readonly expectation: Expectation;
+}
+
+export interface Recording {
+  readonly workload: Workload;
+  readonly journal: readonly JournalRecord[];
+  /**
+   * The crash points in the workload's last step. Those in earlier steps are covered by shorter workloads.
+   */
+  readonly moments: readonly CrashPoint[];
+  readonly killed: Stopped;
+  readonly closed: Stopped;
+  /**
+   * A failure that occurred while running the workload itself, before any crash state or damage was tried.
+   * Null if there was none.
+   */
+  readonly failure: CheckFailed | null;
+}
+
+/**
+ * Runs a workload on a disk model that journals every operation, and enumerates the states that a power loss
+ * could leave after each operation of the last step.
+ */
+export async function record(
+  factory: StorageFactory,
+  workload: Workload,
+  options: { readonly seed: number; readonly statesMax: number },
+): Promise<Recording> {
+  const recorder = new Recorder(factory, workload, options);
+  return recorder.run();
+}
+
+class Recorder {
+  readonly #factory: StorageFactory;
+  readonly #workload: Workload;
+  readonly #statesMax: number;
+  readonly #random: SimulatedRandom;
+  readonly #journal: JournalRecord[] = [];
+  readonly #crashPoints: CrashPoint[] = [];
+  #expectation = emptyExpectation(content.groups);
+  #enumerates = false;
+  /** If set, the process loses power at the next journal record that matches this predicate. */
+  #losesPowerAt: ((record: JournalRecord) => boolean) | null = null;
+  #model: DiskModel;
+  #storageProcess: StorageProcess;
+  #instance: StorageInstance | null = null;
+  readonly #logs = new Map<GroupId, LogStorage>();
+  #sequence = 0;
+  #processCount = 0;
+
+  constructor(
+    factory: StorageFactory,
+    workload: Workload,
+    { seed, statesMax }: { readonly seed: number; readonly statesMax: number },
+  ) {
+    this.#factory = factory;
+    this.#workload = workload;
+    this.#statesMax = statesMax;
+    this.#random = SimulatedRandom.fromSeed(seed);
+    this.#model = this.#modelOf(emptyImage);
+    this.#storageProcess = this.#startProcess();
+  }
+
+  async run(): Promise<Recording> {
+    let killed = this.#stopped();
+    let closed = killed;
+    let failure: CheckFailed | null = null;
+    try {
+      await this.#runWorkload();
+      killed = this.#stopped();
+      await this.#storageProcess.drive(this.#opened().close());
+      closed = this.#stopped();
+    } catch (error) {
+      failure = asCheckFailed(error);
+    }
+    this.#storageProcess.kill();
+    return {
+      workload: this.#workload,
+      journal: this.#journal,
+      moments: this.#crashPoints,
+      killed,
+      closed,
+      failure,
+    };
+  }
+
+  async #runWorkload(): Promise<void> {
+    this.#enumerates = this.#workload.length === 0;
+    if (this.#enumerates) this.#enumerate();
+    await this.#open();
+    for (const [stepIndex, step] of this.#workload.entries()) {
+      if (stepIndex === this.#workload.length - 1) this.#enumerates = true;
+      await this.#runStep(step, stepIndex);
+    }
+    this.#updateLastExpectation(this.#expectation);
+    this.#enumerates = false;
+  }
+
+  #stopped(): Stopped {
+    return { image: this.#model.image(), expectation: this.#expectation };
+  }
+
+  async #runStep(step: Step, stepIndex: number): Promise<void> {
+    const log = latestLog(this.#expectation, first);
+    switch (step) {
+      case 'append':
+        return this.#write(first, content.appendTo(log, first));
+      case 'append to all':
+        // Two pipelined writes to one log and one write to another log, which the storage may combine into
+        // one commit.
+        await Promise.all([
+          this.#write(first, content.appendTo(log, first)),
+          this.#write(first, content.appendTo(latestLog(this.#expectation, first), first)),
+          ...content.groups
+            .slice(1)
+            .map((group) => this.#write(group, content.appendTo(latestLog(this.#expectation, group), group))),
+        ]);
+        return;
+      case 'append a long entry':
+        return this.#write(first, content.appendTo(log, first, true));
+      case 'vote':
+        return this.#write(first, content.voteIn(log));
+      case 'replace':
+        return this.#write(first, content.replaceLastOf(log, first));
+      case 'compact':
+        return this.#compact();
+      case 'install a snapshot':
+        return this.#install(content.snapshotBeyond(log, first));
+      case 'adopt a cluster':
+        return this.#adopt();
+      case 'wait':
+        return this.#wait();
+      case 'reopen':
+        await this.#storageProcess.drive(this.#opened().close());
+        return this.#restart(this.#model);
+      case 'kill':
+        return this.#restart(this.#model);
+      case 'cut the power':
+        return this.#losePower(stepIndex);
+    }
+  }
+
+  async #open(): Promise<void> {
+    const instance = await this.#storageProcess.open();
+    this.#instance = instance;
+    const { shown, logs } = await readRecoveredState(this.#storageProcess, instance);
+    checkIntact(shown, this.#expectation);
+    const { incarnation, boot, clusterId } = instance.identity;
+    this.#expectation = { ...this.#expectation, incarnation, boot, clusterIds: [clusterId] };
+    this.#logs.clear();
+    for (const [group, log] of logs) this.#logs.set(group, log);
+    for (const [group, { log }] of shown.groups)
+      this.#expectation = withRecoveredLog(this.#expectation, group, log);
+  }
+
+  async #write(group: GroupId, request: Omit<WriteRequest, 'writeId'>): Promise<void> {
+    this.#sequence += 1;
+    const write: WriteRequest = { writeId: { boot: 1, sequence: this.#sequence }, ...request };
+    this.#expectation = submitted(this.#expectation, group, write);
+    const number = groupOf(this.#expectation, group).admissible.at(-1)?.write ?? 0;
+    const log = this.#logs.get(group);
+    if (log === undefined) throw new Error(`the log of ${group} is not open`);
+    await this.#storageProcess.drive(
+      log.write(write).then(() => {
+        this.#expectation = acknowledged(this.#expectation, group, number);
+      }),
+    );
+  }
+
+  async #compact(): Promise<void> {
+    const log = latestLog(this.#expectation, first);
+    const snapshot = content.snapshotOf(log, first);
+    if (snapshot.index === 0) return;
+    await this.#writeSnapshot(snapshot);
+    await this.#write(first, content.floorBelow(log));
+  }
+
+  async #install(snapshot: ExpectedSnapshot): Promise<void> {
+    await this.#writeSnapshot(snapshot);
+    await this.#write(first, content.floorAt(latestLog(this.#expectation, first), snapshot));
+  }
+
+  async #writeSnapshot(snapshot: ExpectedSnapshot): Promise<void> {
+    const { snapshots, pendingSnapshots } = groupOf(this.#expectation, first);
+    this.#expectation = withGroup(this.#expectation, first, {
+      snapshots: [...snapshots, snapshot],
+      pendingSnapshots: [...pendingSnapshots, snapshot],
+    });
+    await this.#storageProcess.drive(this.#opened().snapshots(first).write(snapshot, [snapshot.content]));
+    this.#expectation = withGroup(this.#expectation, first, { snapshot, pendingSnapshots: [] });
+  }
+
+  async #adopt(): Promise<void> {
+    const { clusterIds } = this.#expectation;
+    this.#expectation = { ...this.#expectation, clusterIds: [...clusterIds, content.cluster] };
+    await this.#storageProcess.drive(this.#opened().adoptCluster(content.cluster));
+    this.#expectation = { ...this.#expectation, clusterIds: [content.cluster] };
+  }
+
+  async #wait(): Promise<void> {
+    const { clock } = this.#storageProcess;
+    const byMs = clock.now() + WAIT_MS;
+    do {
+      for (let turns = 0; turns < 2 || this.#storageProcess.process.syncs > 0; turns += 1)
+        await new Turn().reached;
+    } while (clock.runNext(byMs));
+  }
+
+  /**
+   * Simulates power loss while a long entry is being written, and restarts on a randomly chosen crash state.
+   */
+  async #losePower(stepIndex: number): Promise<void> {
+    const random = this.#random.stream(describeWorkload(this.#workload.slice(0, stepIndex + 1)));
+    this.#losesPowerAt = ({ kind }) => kind === 'write' || kind === 'database write';
+    try {
+      await this.#write(first, content.appendTo(latestLog(this.#expectation, first), first, true));
+    } catch (error) {
+      if (!(error instanceof Killed)) throw error;
+    }
+    this.#losesPowerAt = null;
+    const { states } = crashStates(this.#model, random, this.#statesMax);
+    const state = states[random.integer(0, states.length)];
+    await this.#restart(this.#modelOf(state?.image ?? this.#model.durableImage()));
+  }
+
+  /** Kills the current process and opens the storage in a new one. */
+  async #restart(model: DiskModel): Promise<void> {
+    this.#storageProcess.kill();
+    this.#model = model;
+    this.#storageProcess = this.#startProcess();
+    await this.#open();
+  }
+
+  #startProcess(): StorageProcess {
+    this.#processCount += 1;
+    return new StorageProcess(this.#factory, this.#model, this.#random.stream(`life ${this.#processCount}`));
+  }
+
+  #modelOf(image: Image): DiskModel {
+    const model = new DiskModel(image);
+    model.onRecord = (record) => {
+      this.#updateLastExpectation(this.#expectation);
+      this.#journal.push(record);
+      if (this.#enumerates) this.#enumerate();
+      if (this.#losesPowerAt?.(record) === true) this.#storageProcess.kill();
+    };
+    return model;
+  }
+
+  #enumerate(): void {
+    const position = this.#journal.length;
+    const random = this.#random.stream(`${describeWorkload(this.#workload)} ${position}`);
+    const { states, complete } = crashStates(this.#model, random, this.#statesMax);
+    this.#crashPoints.push({ position, states, complete, expectation: this.#expectation });
+  }
+
+  /**
+   * Updates the expectation of the latest crash point. Power may be lost just before the next journal record,
+   * so every write acknowledged until then must survive.
+   */
+  #updateLastExpectation(expectation: Expectation): void {
+    const last = this.#crashPoints.pop();
+    if (last !== undefined) this.#crashPoints.push({ ...last, expectation });
+  }
+
+  #opened(): StorageInstance {
+    if (this.#instance === null) throw new Error('the storage is not open');
+    return this.#instance;
+  }
+}

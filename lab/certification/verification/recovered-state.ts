@@ -1,0 +1,128 @@
+import type { GroupId } from '../../../src/raft/identity.ts';
+import type { Entry, Index } from '../../../src/raft/log/entry.ts';
+import type { SnapshotMeta } from '../../../src/raft/log/snapshot.ts';
+import type {
+  LogDamage,
+  LogStorage,
+  StorageIdentity,
+  StorageInstance,
+} from '../../../src/storage/contract.ts';
+import type { StorageProcess } from '../disk-model/storage-process.ts';
+import { CheckFailed } from './check-failed.ts';
+import { groups } from './content.ts';
+import { type LogState, lastIndexOf, serializeEntry } from './log-state.ts';
+
+/** The complete state that was read from an opened storage. */
+export interface RecoveredState {
+  readonly identity: StorageIdentity;
+  readonly groups: ReadonlyMap<GroupId, RecoveredGroup>;
+}
+
+export interface RecoveredGroup {
+  /** The recovered log. For a damaged log, only the entries before the first missing one. */
+  readonly log: LogState;
+  readonly damage: LogDamage | null;
+  /** The entries that a damaged log holds between and after its holes. */
+  readonly beyond: readonly Entry[];
+  readonly snapshot: RecoveredSnapshot | null;
+}
+
+export interface RecoveredSnapshot {
+  readonly meta: SnapshotMeta;
+  readonly content: Uint8Array;
+}
+
+const NO_BYTE_LIMIT = Number.MAX_SAFE_INTEGER;
+
+/**
+ * Reads the snapshot and log of every group from an opened storage.
+ *
+ * @throws CheckFailed if the storage's metadata disagrees with its entries. Errors from the storage are
+ *   passed on.
+ */
+export async function readRecoveredState(
+  storageProcess: StorageProcess,
+  instance: StorageInstance,
+): Promise<{ readonly shown: RecoveredState; readonly logs: ReadonlyMap<GroupId, LogStorage> }> {
+  const logs = new Map<GroupId, LogStorage>();
+  const shown = new Map<GroupId, RecoveredGroup>();
+  for (const group of groups) {
+    // Pass the snapshot to `openLog`, as a node does, so that a lost snapshot is reported as a hole in the
+    // log.
+    const snapshot = await readSnapshot(storageProcess, instance, group);
+    const log = await storageProcess.drive(instance.openLog(group, { snapshot: snapshot?.meta ?? null }));
+    logs.set(group, log);
+    shown.set(group, { ...(await readLog(storageProcess, log)), snapshot });
+  }
+  return { shown: { identity: instance.identity, groups: shown }, logs };
+}
+
+async function readLog(
+  storageProcess: StorageProcess,
+  log: LogStorage,
+): Promise<Omit<RecoveredGroup, 'snapshot'>> {
+  const { hardState, floor, lastIndex, damage } = log.recovered;
+  const entries = await read(storageProcess, log, { from: floor.index + 1, to: lastIndex });
+  const state: LogState = { hardState, floor, entries };
+  checkMetadata(log, state);
+  const beyond: Entry[] = [];
+  let next = lastIndex + 1;
+  for (const { from, to } of damage?.holes ?? []) {
+    beyond.push(...(await read(storageProcess, log, { from: next, to: from - 1 })));
+    next = to + 1;
+  }
+  const end = damage?.end?.index ?? 0;
+  beyond.push(...(await read(storageProcess, log, { from: next, to: end })));
+  return { log: state, damage, beyond };
+}
+
+async function read(
+  storageProcess: StorageProcess,
+  log: LogStorage,
+  { from, to }: { readonly from: Index; readonly to: Index },
+): Promise<Entry[]> {
+  return to < from ? [] : storageProcess.drive(log.read({ from, to, bytesMax: NO_BYTE_LIMIT }));
+}
+
+async function readSnapshot(
+  storageProcess: StorageProcess,
+  instance: StorageInstance,
+  group: GroupId,
+): Promise<RecoveredSnapshot | null> {
+  const snapshots = instance.snapshots(group);
+  const meta = await storageProcess.drive(snapshots.latest());
+  if (meta === null) return null;
+  return {
+    meta,
+    content: await storageProcess.drive(snapshots.read(meta, { offset: 0, length: meta.size })),
+  };
+}
+
+/**
+ * Checks that the log's last index, term runs, `termAt` and list of configurations agree with the entries
+ * themselves.
+ */
+function checkMetadata(log: LogStorage, state: LogState): void {
+  const { lastIndex, runs, configurations } = log.recovered;
+  if (lastIndexOf(state) !== lastIndex) {
+    throw new CheckFailed({
+      expected: `entries up to ${lastIndex}`,
+      found: `${state.entries.length} entries`,
+    });
+  }
+  for (const { index, term } of state.entries) {
+    const run = runs.findLast(({ firstIndex }) => firstIndex <= index);
+    if (run?.term === term && log.termAt(index) === term) continue;
+    throw new CheckFailed({
+      expected: `term ${term} at entry ${index}, as stored in the entry`,
+      found: `${run?.term} in the term runs, ${log.termAt(index)} from termAt()`,
+    });
+  }
+  const reported = configurations.map(serializeEntry);
+  const held = state.entries.filter(({ kind }) => kind === 'configuration').map(serializeEntry);
+  if (reported.join('\n') === held.join('\n')) return;
+  throw new CheckFailed({
+    expected: `${held.length} configurations, as in the log`,
+    found: `a different list of ${reported.length} configurations`,
+  });
+}

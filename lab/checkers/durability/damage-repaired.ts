@@ -1,0 +1,50 @@
+import type { NodeId } from '../../../src/raft/identity.ts';
+import type { Checker, Violation, WorldObservation } from '../checker.ts';
+import { ShadowStateChecker } from '../shadow-state-checker.ts';
+
+/**
+ * Checks that at least one replica detected damage in its log, and that by the end of the run every such
+ * replica again holds as much as it had acknowledged. Both the lab's shadow state and the replica's own state
+ * must confirm the repair. Other checkers verify the content of the repaired log.
+ */
+export class DamageRepaired extends ShadowStateChecker implements Checker {
+  readonly name = 'damage-repaired';
+  readonly property = 'Log damage is detected, and is repaired by the end of the run (docs/decisions/0010).';
+  readonly #damaged = new Set<NodeId>();
+  /** The replicas whose hard state reported missing entries at their last step. */
+  readonly #reportingMissing = new Set<NodeId>();
+
+  observe(world: WorldObservation): Violation | null {
+    const { replica } = world;
+    if (world.kind === 'wiped') {
+      this.#damaged.delete(replica);
+      this.#reportingMissing.delete(replica);
+    }
+    if (world.kind !== 'replica') return null;
+    const { observation } = world;
+    if (observation.kind === 'opened' && observation.recovered.damage !== null) this.#damaged.add(replica);
+    if (observation.kind !== 'step') return null;
+    if (observation.state.hardState.missing === undefined) this.#reportingMissing.delete(replica);
+    else this.#reportingMissing.add(replica);
+    return null;
+  }
+
+  finish(atMs: number): Violation | null {
+    const message =
+      this.#damaged.size === 0 ? 'no replica ever detected damage in its log' : this.#unrepaired();
+    return message === null ? null : { checker: this.name, message, atMs };
+  }
+
+  #unrepaired(): string | null {
+    for (const replica of this.#damaged) {
+      const lost = this.shadows.of(replica)?.lost;
+      if (lost) {
+        return `${replica} lost entries that it held up to entry ${lost.lastIndex} of term ${lost.lastTerm}, and never recovered them`;
+      }
+      if (this.#reportingMissing.has(replica)) {
+        return `${replica} has recovered its lost entries, but still reports that entries are missing`;
+      }
+    }
+    return null;
+  }
+}

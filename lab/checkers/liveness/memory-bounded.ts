@@ -1,0 +1,92 @@
+import type { NodeId } from '../../../src/raft/identity.ts';
+import { backlogBytes } from '../../../src/raft/log/backlog.ts';
+import { MEMORY_OVERHEAD_BYTES } from '../../../src/raft/log/entry-size.ts';
+import { cacheBytes } from '../../../src/raft/log/log.ts';
+import { uncommittedBytes } from '../../../src/raft/log/proposals.ts';
+import type { RaftState } from '../../../src/raft/state.ts';
+import type { Checker, Violation, WorldObservation } from '../checker.ts';
+
+export interface MemoryBounds {
+  readonly pendingRequestsMax: number;
+  /** Returns the number of pending requests on this machine's replica. */
+  readonly pendingRequests: (machine: NodeId) => number;
+}
+
+/**
+ * Checks that no replica buffers more than its options allow, however slow the system is and however high the
+ * load. After each step, every queue that entries pass through is compared with its limit. A queue may exceed
+ * its limit by one command or message, which is always accepted, and by the entries that are never refused:
+ * the first entry of a term, and configuration entries.
+ *
+ * Does not check: memory used by the lab's transport and storage, or by the state machine.
+ */
+export class MemoryBounded implements Checker {
+  readonly name = 'memory-bounded';
+  readonly property =
+    'A replica stays within its memory limits despite slow disks, links or peers, and despite overload.';
+  readonly watches = ['step'] as const;
+  readonly #bounds: MemoryBounds;
+
+  constructor(bounds: MemoryBounds) {
+    this.#bounds = bounds;
+  }
+
+  observe(world: WorldObservation): Violation | null {
+    if (world.kind !== 'replica' || world.observation.kind !== 'step') return null;
+    const { replica, atMs } = world;
+    const pending = this.#bounds.pendingRequests(replica);
+    const found: QueueUsage | undefined = [
+      ...queueUsage(world.observation.state),
+      { what: 'pending requests', holds: pending, atMost: this.#bounds.pendingRequestsMax },
+    ].find(({ holds, atMost }) => holds > atMost);
+    if (found === undefined) return null;
+    const message = `${replica} holds ${found.holds} ${found.what}; at most ${found.atMost} were allowed`;
+    return { checker: this.name, message, atMs };
+  }
+
+  finish(): Violation | null {
+    return null;
+  }
+}
+
+interface QueueUsage {
+  readonly what: string;
+  readonly holds: number;
+  readonly atMost: number;
+}
+
+function queueUsage(state: RaftState): QueueUsage[] {
+  const { options, receiving } = state;
+  const slack = options.messageBytesMax;
+  const uncommittedMax = options.uncommittedBytesMax + slack;
+  const backlogMax = options.diskBacklogBytesMax + slack;
+  // The cache may hold all entries that cannot be evicted yet, plus one third more, because eviction is
+  // deferred.
+  const applyMax = options.applyBytesMax + options.applyEntriesMax * MEMORY_OVERHEAD_BYTES;
+  const pinnedMax = uncommittedMax + backlogMax + applyMax;
+  const cacheMax = Math.max(options.cacheBytesMax, Math.ceil((pinnedMax * 4) / 3)) + slack;
+  return [
+    { what: 'uncommitted bytes', holds: uncommittedBytes(state), atMost: uncommittedMax },
+    { what: 'bytes waiting to be written to disk', holds: backlogBytes(state), atMost: backlogMax },
+    { what: 'bytes of cached entries', holds: cacheBytes(state.log), atMost: cacheMax },
+    {
+      what: 'queued snapshot chunks',
+      holds: receiving?.waiting.length ?? 0,
+      atMost: options.snapshotChunksInflightMax + 1,
+    },
+    ...state.progress.flatMap(({ member, inflight, inflightBytes }) => [
+      {
+        what: `appends in flight to ${member.id}`,
+        holds: inflight.length,
+        atMost: options.inflightMessagesMax,
+      },
+      {
+        what: `bytes in flight to ${member.id}`,
+        holds: inflightBytes,
+        // The limit also allows for a disk write backlog left over from an earlier leader, which can exceed
+        // the window.
+        atMost: Math.max(options.inflightBytesMax, backlogMax) + slack,
+      },
+    ]),
+  ];
+}

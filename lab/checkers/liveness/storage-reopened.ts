@@ -1,0 +1,44 @@
+import type { NodeId } from '../../../src/raft/identity.ts';
+import type { Checker, Violation, WorldObservation } from '../checker.ts';
+
+/**
+ * Checks that each replica with an injected disk error sees a write fail, reopens its storage with a higher
+ * boot number, and applies entries again. Other checkers verify the content of the reopened storage.
+ */
+export class StorageReopened implements Checker {
+  readonly name = 'storage-reopened';
+  readonly property = 'A replica whose write or sync failed reopens its storage and rejoins the cluster.';
+  readonly #stages = new Map<NodeId, 'injected' | 'failed' | 'reopened' | 'rejoined'>();
+
+  /** Records that a disk error has been armed on these replicas. */
+  onInject(on: readonly NodeId[]): void {
+    for (const id of on) this.#stages.set(id, 'injected');
+  }
+
+  observe(world: WorldObservation): Violation | null {
+    const stage = this.#stages.get(world.replica);
+    if (stage === undefined || world.kind !== 'replica') return null;
+    const { kind } = world.observation;
+    if (stage === 'injected' && kind === 'write-failed') this.#stages.set(world.replica, 'failed');
+    else if (stage === 'failed' && kind === 'opened') this.#stages.set(world.replica, 'reopened');
+    else if (stage === 'reopened' && kind === 'applied') this.#stages.set(world.replica, 'rejoined');
+    return null;
+  }
+
+  finish(atMs: number): Violation | null {
+    for (const [replica, stage] of this.#stages) {
+      if (stage === 'rejoined') continue;
+      const missing = {
+        injected: 'none of its writes failed afterwards',
+        failed: 'it never reopened its storage',
+        reopened: 'it never applied an entry after it reopened its storage',
+      }[stage];
+      return {
+        checker: this.name,
+        message: `a disk error was injected on ${replica}, but ${missing}`,
+        atMs,
+      };
+    }
+    return null;
+  }
+}

@@ -1,0 +1,74 @@
+import type { WriteEffect } from '../../../src/raft/effect.ts';
+import type { Index } from '../../../src/raft/log/entry.ts';
+import type { Configuration } from '../../../src/raft/membership/configuration.ts';
+import type { RecoveredLog } from '../../../src/storage/contract.ts';
+
+export interface LoggedConfiguration {
+  readonly index: Index;
+  readonly configuration: Configuration;
+}
+
+/**
+ * The checker's own record of the configurations in one replica's log, in log order, and of the configuration
+ * at the log's floor (compaction point).
+ */
+export class ConfigurationLog {
+  #floor: Configuration | null;
+  #entries: LoggedConfiguration[];
+  /** The configurations that lie beyond the first missing entry of a damaged log. */
+  #missing: LoggedConfiguration[] = [];
+
+  /** @param earlier - The record for the same disk before its storage was reopened. */
+  constructor({ floor, configurations, lastIndex, damage }: RecoveredLog, earlier?: ConfigurationLog) {
+    this.#floor = floor.configuration;
+    this.#entries = configurations.map(({ index, configuration }) => ({ index, configuration }));
+    if (damage === null || earlier === undefined) return;
+    // A log that loses its snapshot also loses the entry of the configuration that was in force at its
+    // compaction point.
+    const ofFloor = earlier.#floor === null ? [] : [logged(earlier.#floor)];
+    const known = [...ofFloor, ...earlier.#entries, ...earlier.#missing];
+    this.#missing = known.filter(({ index }) => index > lastIndex);
+  }
+
+  /** Records that peers have repaired the missing entries up to and including `through`. */
+  repaired(through: Index): void {
+    this.#entries.push(...this.#missing.filter(({ index }) => index <= through));
+    this.#missing = [];
+  }
+
+  /**
+   * The configuration in force, whether or not it is committed (dissertation 4.1). Null before the first
+   * configuration.
+   */
+  get last(): Configuration | null {
+    return this.#entries.at(-1)?.configuration ?? this.#floor;
+  }
+
+  /** Returns the configurations with an index greater than `from` and at most `through`. */
+  between(from: Index, through: Index): LoggedConfiguration[] {
+    return this.#entries.filter(({ index }) => index > from && index <= through);
+  }
+
+  /**
+   * @param floorReplaces - True if the log does not hold the entry at the write's floor (compaction point),
+   *   so that the write discards the entire log.
+   */
+  write({ floor, cutFrom, entries }: WriteEffect, floorReplaces: boolean): void {
+    if (floor?.configuration) {
+      this.#floor = floor.configuration;
+      this.#entries = floorReplaces ? [] : this.#entries.filter(({ index }) => index > floor.index);
+    }
+    if (cutFrom !== undefined || entries.length > 0 || floorReplaces) this.#missing = [];
+    if (cutFrom !== undefined) this.#entries = this.#entries.filter(({ index }) => index < cutFrom);
+    for (const entry of entries) {
+      if (entry.kind === 'configuration') {
+        this.#entries.push({ index: entry.index, configuration: entry.configuration });
+      }
+    }
+  }
+}
+
+/** Pairs a configuration with its log index, which is the first part of the configuration's id. */
+function logged(configuration: Configuration): LoggedConfiguration {
+  return { index: Number.parseInt(configuration.id, 10), configuration };
+}

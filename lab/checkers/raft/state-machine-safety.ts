@@ -1,0 +1,93 @@
+import type { NodeId } from '../../../src/raft/identity.ts';
+import type { Entry, Index, Term } from '../../../src/raft/log/entry.ts';
+import { type Checker, endsProcess, type Violation, type WorldObservation } from '../checker.ts';
+import { entryDigest } from '../entry-digest.ts';
+
+interface AppliedEntry {
+  readonly term: Term;
+  readonly digest: number;
+  readonly firstBy: NodeId;
+  readonly atMs: number;
+}
+
+/**
+ * Checks that all replicas apply the same entry at each index, even after restarts, and that each state
+ * machine receives its entries in order, without gaps or repeats. A state machine lives until its process
+ * dies or its node stops; reopening the storage does not reset it. Only restoring a snapshot may skip
+ * entries, and it must never move the state machine backwards.
+ *
+ * Does not check: the state that results from the entries and snapshots (replica-equality does).
+ */
+export class StateMachineSafety implements Checker {
+  readonly name = 'state-machine-safety';
+  readonly property =
+    'No two replicas apply different entries at one index, and each applies them in order (paper 5.4.3).';
+  readonly watches = ['opened', 'applied', 'restored', 'stopped'] as const;
+  readonly #applied: AppliedEntry[] = [];
+  /**
+   * The last index that each running state machine applied. A replica has no entry until it opens its
+   * storage.
+   */
+  readonly #last = new Map<NodeId, Index>();
+
+  observe(world: WorldObservation): Violation | null {
+    const { replica, atMs } = world;
+    if (world.kind !== 'replica') {
+      if (endsProcess(world)) this.#last.delete(replica);
+      return null;
+    }
+    const { observation } = world;
+    switch (observation.kind) {
+      case 'opened':
+        if (!this.#last.has(replica)) this.#last.set(replica, observation.appliedIndex);
+        return null;
+      case 'stopped':
+        this.#last.delete(replica);
+        return null;
+      case 'restored': {
+        const message = this.#restore(replica, observation.meta.index);
+        return message === null ? null : { checker: this.name, message, atMs };
+      }
+      case 'applied': {
+        const message = this.#apply(replica, observation.entry, atMs);
+        return message === null ? null : { checker: this.name, message, atMs };
+      }
+      default:
+        return null;
+    }
+  }
+
+  finish(): Violation | null {
+    return null;
+  }
+
+  #restore(replica: NodeId, index: Index): string | null {
+    const last = this.#last.get(replica) ?? 0;
+    this.#last.set(replica, index);
+    if (index >= last) return null;
+    return `${replica} was restored from a snapshot at entry ${index}, although its state machine had already applied entry ${last}`;
+  }
+
+  #apply(replica: NodeId, entry: Entry, atMs: number): string | null {
+    const { index, term } = entry;
+    const last = this.#last.get(replica);
+    // An apply that was in progress when its node stopped may still finish. Its order is not checked.
+    if (last !== undefined) {
+      this.#last.set(replica, index);
+      if (index !== last + 1) {
+        const how = index <= last ? 'again' : 'too early';
+        return `${replica} applied entry ${index} ${how}: the last entry applied to its state machine was ${last}`;
+      }
+    }
+    const digest = entryDigest(entry);
+    const known = this.#applied[index];
+    if (!known) {
+      this.#applied[index] = { term, digest, firstBy: replica, atMs };
+      return null;
+    }
+    if (known.term === term && known.digest === digest) return null;
+    const difference =
+      known.term === term ? `another entry of the same term ${term}` : `an entry of term ${known.term}`;
+    return `${replica} applied entry ${index} of term ${term}, but ${known.firstBy} applied ${difference} at ${known.atMs} ms`;
+  }
+}

@@ -1,0 +1,74 @@
+import { msgpackCodec } from '../../src/common/codec/command-codec.ts';
+import type { NodeId } from '../../src/raft/identity.ts';
+import { staysWithinDrift } from '../scenario/checks/lease-checks.ts';
+import type { Scenario } from '../scenario/scenario.ts';
+import { hasExternalClients } from '../workload/external-clients.ts';
+import type { History } from '../workload/history.ts';
+import type { KvCommand } from '../workload/kv.ts';
+import type { Checker } from './checker.ts';
+import { LogBounded } from './liveness/log-bounded.ts';
+import { MemoryBounded } from './liveness/memory-bounded.ts';
+import { CoreInvariants } from './raft/core-invariants.ts';
+import { DeposedLeaders } from './raft/deposed-leaders.ts';
+import { LeaseExclusive } from './raft/lease-exclusive.ts';
+import { OneCluster } from './raft/one-cluster.ts';
+import type { StateDigest } from './raft/replica-equality.ts';
+import { standardCheckers } from './standard-checkers.ts';
+
+/** The node's default codec, which the replicas use for commands and session results. */
+const codec = msgpackCodec<KvCommand>();
+
+/** Creates the checkers for a scenario that need the observations from all machines of the cluster. */
+export function clusterCheckers(
+  { cluster, timeline, workload }: Scenario,
+  history: History,
+  digestOf: (machine: NodeId) => StateDigest | null,
+): Checker[] {
+  const { clockDriftPerMille } = cluster;
+  const hasSessions = workload.sessions || hasExternalClients(workload);
+  const isDriftWithinBound = clockDriftPerMille !== null && staysWithinDrift(timeline, clockDriftPerMille);
+  return [
+    // This checker comes first: once there are two clusters, that is the cause of any other violation.
+    new OneCluster(),
+    ...standardCheckers({
+      history,
+      decodeCommand: (payload) => codec.decode(payload),
+      decodeResult: hasSessions ? (result) => codec.decode(result) : null,
+      digestOf,
+    }),
+    new DeposedLeaders(),
+    ...(isDriftWithinBound ? [new LeaseExclusive()] : []),
+  ];
+}
+
+export interface ReplicaSources {
+  /** Returns the number of pending requests on this machine's replica. */
+  readonly pendingRequests: (machine: NodeId) => number;
+  readonly diskBytes: (machine: NodeId) => number;
+}
+
+/**
+ * Creates the checkers that examine each replica on its own. They need internal state that replicas do not
+ * send to each other.
+ *
+ * @param isOwnBuild - False if the replica runs a different build of the library. The checkers that read the
+ *   core's state are then omitted, because its layout may differ.
+ */
+export function replicaCheckers(
+  { cluster, expect }: Scenario,
+  sources: ReplicaSources,
+  isOwnBuild = true,
+): Checker[] {
+  const { logAtMost: entriesMax, diskAtMostBytes: bytesMax, memoryBounded } = expect;
+  const { diskBytes, pendingRequests } = sources;
+  return [
+    ...(isOwnBuild ? [new CoreInvariants()] : []),
+    ...(entriesMax === null && bytesMax === null
+      ? []
+      : [new LogBounded({ entriesMax, bytesMax, diskBytes })]),
+    // The limit is doubled because proposals and reads are limited separately.
+    ...(memoryBounded && isOwnBuild
+      ? [new MemoryBounded({ pendingRequestsMax: 2 * cluster.limits.pendingRequests, pendingRequests })]
+      : []),
+  ];
+}

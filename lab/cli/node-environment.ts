@@ -1,0 +1,185 @@
+import {
+  closeSync,
+  existsSync,
+  fsyncSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { dirname, join, parse } from 'node:path';
+import { type CliEnvironment, FileRefused, type PreparedFile } from './environment.ts';
+
+/** The signals sent by Ctrl-C, by a process manager, and by closing the terminal. */
+const TERMINATION_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
+
+/** The real environment: this process, its terminal and the file system. */
+export function nodeEnvironment(): CliEnvironment {
+  const { stdout, stderr, env } = process;
+  return {
+    print: (text) => stdout.write(text),
+    printError: (text) => stderr.write(text),
+    terminalColumns: stderr.isTTY && env.TERM !== 'dumb' ? stderr.columns || 80 : null,
+    colour: supportsColour(stdout.isTTY === true, env),
+    cores: availableParallelism(),
+    now: () => performance.now(),
+    readText,
+    prepareFile,
+    writeNewFile,
+    onInterrupt(callback) {
+      const stopListening = (): void => {
+        for (const signal of TERMINATION_SIGNALS) process.off(signal, onSignal);
+      };
+      const onSignal = (): void => {
+        stopListening();
+        callback();
+      };
+      for (const signal of TERMINATION_SIGNALS) process.on(signal, onSignal);
+      return stopListening;
+    },
+  };
+}
+
+/** Follows https://no-color.org and https://force-color.org. An empty variable counts as unset. */
+export function supportsColour(
+  isTerminal: boolean,
+  env: Readonly<Record<string, string | undefined>>,
+): boolean {
+  if (env.NO_COLOR) return false;
+  if (env.FORCE_COLOR) return env.FORCE_COLOR !== '0' && env.FORCE_COLOR !== 'false';
+  return isTerminal && env.TERM !== 'dumb';
+}
+
+function readText(path: string): string {
+  let bytes: Uint8Array;
+  try {
+    bytes = readFileSync(path);
+  } catch (error) {
+    throw new FileRefused(`${path}: ${describeReadError(error)}`, { cause: error });
+  }
+  try {
+    return new TextDecoder('utf-8', { fatal: true }).decode(bytes);
+  } catch (error) {
+    throw new FileRefused(`${path}: found invalid UTF-8, expected a scenario in YAML`, {
+      cause: error,
+    });
+  }
+}
+
+function describeReadError(error: unknown): string {
+  switch (codeOf(error)) {
+    case 'ENOENT':
+    case 'ENOTDIR':
+      return 'no such file';
+    case 'EISDIR':
+      return 'found a directory, expected a file; name the files in it, for example with *.yaml';
+    case 'EACCES':
+      return 'no permission to read the file';
+    default:
+      return `cannot be read (${messageOf(error)})`;
+  }
+}
+
+function prepareFile(path: string): PreparedFile {
+  const temporaryPath = `${path}.${process.pid}.partial`;
+  let handle: number;
+  try {
+    const existing = statSync(path, { throwIfNoEntry: false });
+    if (existing?.isDirectory())
+      throw new FileRefused(`${path}: found a directory, expected a file to write`);
+    // A pipe or a device cannot be replaced by renaming; there is nothing to prepare.
+    if (existing && !existing.isFile()) return inPlace(path);
+    handle = openSync(temporaryPath, 'wx');
+  } catch (error) {
+    if (error instanceof FileRefused) throw error;
+    throw new FileRefused(`${path}: ${describeWriteError(path, error)}`, { cause: error });
+  }
+  let settled = false;
+  const abandon = (): void => {
+    if (settled) return;
+    settle();
+    closeSync(handle);
+    rmSync(temporaryPath, { force: true });
+  };
+  const settle = (): void => {
+    settled = true;
+    process.off('exit', abandon);
+  };
+  // The process may exit before `commit`, for example on a broken pipe. Remove the temporary file then too.
+  process.on('exit', abandon);
+  return {
+    commit(text) {
+      settle();
+      try {
+        writeFileSync(handle, text);
+        fsyncSync(handle);
+        closeSync(handle);
+        renameSync(temporaryPath, path);
+      } catch (error) {
+        rmSync(temporaryPath, { force: true });
+        throw writeError(path, error);
+      }
+    },
+    abandon,
+  };
+}
+
+function writeNewFile(folder: string, name: string, text: string): string {
+  const { name: stem, ext } = parse(name);
+  for (let number = 1; ; number += 1) {
+    const path = join(folder, number === 1 ? name : `${stem}-${number}${ext}`);
+    try {
+      mkdirSync(folder, { recursive: true });
+      writeFileSync(path, text, { flag: 'wx' });
+      return path;
+    } catch (error) {
+      if (codeOf(error) === 'EEXIST' && existsSync(path)) continue;
+      throw writeError(path, error);
+    }
+  }
+}
+
+function inPlace(path: string): PreparedFile {
+  return {
+    commit(text) {
+      try {
+        writeFileSync(path, text);
+      } catch (error) {
+        throw writeError(path, error);
+      }
+    },
+    abandon() {},
+  };
+}
+
+function writeError(path: string, error: unknown): FileRefused {
+  return new FileRefused(`${path}: cannot be written (${messageOf(error)})`, { cause: error });
+}
+
+function describeWriteError(path: string, error: unknown): string {
+  switch (codeOf(error)) {
+    case 'ENOENT':
+      return `the directory ${dirname(path)} does not exist; create it first`;
+    case 'ENOTDIR':
+      return `${dirname(path)} is not a directory`;
+    case 'EACCES':
+    case 'EPERM':
+      return `no permission to write in ${dirname(path)}`;
+    case 'EROFS':
+      return `${dirname(path)} is on a read-only file system`;
+    default:
+      return `cannot be written (${messageOf(error)})`;
+  }
+}
+
+function codeOf(error: unknown): string | null {
+  return error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : null;
+}
+
+function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}

@@ -1,0 +1,162 @@
+import { MIN_VOTERS } from '../faults/legal-change.ts';
+import { parseDuration, parseDurationRange } from '../scenario/values/durations.ts';
+import type { ScenarioDocument, Settings, StepDocument } from './candidate.ts';
+
+/** The clock drift bound, in percent, that is configured for replicas that use leases. */
+export const driftPercent = 20;
+/** The slow and fast clock rates. Two clocks at these rates stay within `driftPercent` of each other. */
+const SLOW = 0.9;
+const FAST = 1.1;
+/**
+ * The smallest clock jump, and the lowest operation rate, at which a replica is sure to read its clock before
+ * the jump is undone.
+ */
+const JUMP_MIN_MS = 1_000;
+const OPERATIONS_PER_SECOND_MIN = 20;
+/** The seconds allowed for recovery after the last fault. */
+const RECOVERY_S = 30;
+/** The seconds allowed for a membership change, counted from the operator's request. */
+const MEMBERSHIP_CHANGE_S = 60;
+/**
+ * The most seconds that a replica needs to restart after a disk or state machine failure. It may then hit the
+ * next failure.
+ */
+const RESTART_WITHIN_S = 4;
+
+/**
+ * Removes the faults that Kontiki does not claim to tolerate, and sets deadlines that a correct cluster can
+ * meet. The restrictions are:
+ *
+ * - At most one server is lost, once, and only in a cluster of three or more. A server is lost when its disk
+ *   is wiped or corrupted, or when it moves to a new address. A moved server is unreachable until it contacts
+ *   a leader, which it must find among the members that it knows.
+ * - With lease reads, clock rates stay within the configured drift. Clocks also do not jump undetectably,
+ *   that is, while a process is paused, or by so little that the process does not read the clock in between.
+ * - No single link of the leader is cut while a disk hangs or is full. If that disk is the leader's, the
+ *   leader cannot know that the others could do without it, and does not step down (docs/decisions/0009).
+ * - With external clients, the members are never all replaced. That could happen within the seconds that a
+ *   client needs to detect a dead connection, and the client would lose the cluster.
+ * - No message of a wiped server arrives long after its successor has started. A replica that received one
+ *   while bootstrapping again would have to assume that another cluster exists (docs/decisions/0015).
+ */
+export function restrictToFaultModel(document: ScenarioDocument): ScenarioDocument {
+  const { cluster, expect: given } = document;
+  const tolerated = withoutSingleLinkPartitions(withOneLoss(document.timeline, cluster.replicas));
+  const hasLeases = 'clock-drift' in cluster;
+  const timeline = hasLeases ? withValidLeases(tolerated) : tolerated;
+  const { 'membership-within': _, ...expect } = given;
+  // Faults can delay a membership change until the end of the run, so its deadline also allows for restarts.
+  const restartsS = RESTART_WITHIN_S * countFailures(timeline);
+  const changes = timeline.some(({ fault }) => 'membership' in fault);
+  const membershipDeadline = changes ? { 'membership-within': `${MEMBERSHIP_CHANGE_S + restartsS}s` } : {};
+  const recovery = `${RECOVERY_S + restartsS}s`;
+  const { outside, ...inside } = document.workload;
+  const isOutside = cluster.replicas > 1 && outside !== undefined;
+  const workload = {
+    ...inside,
+    ...(isOutside ? { outside } : {}),
+    ...(hasLeases && timeline.some(jumps) ? { 'operations-per-second': raisedOperationRate(inside) } : {}),
+  };
+  return {
+    ...document,
+    cluster: isOutside ? withOverlappingMemberships(cluster) : cluster,
+    workload,
+    timeline,
+    expect: { ...expect, 'recovery-within': recovery, ...membershipDeadline },
+  };
+}
+
+/**
+ * Limits the spare servers so that any two memberships share a server. Random membership changes leave at
+ * least three voters, or the initial number if that is smaller.
+ */
+function withOverlappingMemberships(cluster: ScenarioDocument['cluster']): ScenarioDocument['cluster'] {
+  const { replicas, spares } = cluster;
+  if (spares === undefined) return cluster;
+  const sparesMax = 2 * Math.min(MIN_VOTERS, replicas) - 1 - replicas;
+  return { ...cluster, spares: Math.min(Number(spares), sparesMax) };
+}
+
+/**
+ * Counts the injected disk and state machine failures. One replica may hit all of them in turn, long after
+ * the last fault was injected.
+ */
+function countFailures(timeline: Timeline): number {
+  const counts = timeline.map(({ fault: { disk, 'state-machine': stateMachine, times = 1 } }) => {
+    const { fail, times: operations = 1 } = Object(disk);
+    const { throw: commands = 0 } = Object(stateMachine);
+    return Number(times) * (Number(commands) + (fail === undefined ? 0 : Number(operations)));
+  });
+  return counts.reduce((sum, count) => sum + count, 0);
+}
+
+type Timeline = readonly StepDocument[];
+
+function withOneLoss(timeline: Timeline, replicas: number): Timeline {
+  const changes = timeline.filter(({ fault }) => 'membership' in fault);
+  // An explicit removal or demotion may leave two voters, and then no disk can be lost.
+  const shrinks = changes.some(({ fault: { membership } }) => !has(membership, 'any'));
+  let mayLose = replicas >= 3 && !shrinks;
+  const hasLateMessages = timeline.some(
+    ({ fault }) => has(fault.network, 'latency') && isLate(fault.network),
+  );
+  return timeline.filter(({ fault }) => {
+    const isMove = has(fault.crash, 'moves');
+    const isWipe = 'wipe' in fault;
+    if (!isMove && !isWipe && !has(fault.disk, 'rot')) return true;
+    const isTolerated =
+      mayLose && !('every' in fault) && !(isMove && changes.length > 0) && !(isWipe && hasLateMessages);
+    if (isTolerated) mayLose = false;
+    return isTolerated;
+  });
+}
+
+/** A message delay longer than a wiped server needs to rejoin. */
+const LATE_MS = 1_000;
+
+function isLate(network: unknown): boolean {
+  const range = parseDurationRange(String(Reflect.get(Object(network), 'latency')));
+  return range.ok && range.value.toMs > LATE_MS;
+}
+
+function withoutSingleLinkPartitions(timeline: Timeline): Timeline {
+  const disksFail = timeline.some(({ fault: { disk } }) => has(disk, 'hang') || has(disk, 'full'));
+  return disksFail ? timeline.filter(({ fault }) => !has(fault.partition, 'from')) : timeline;
+}
+
+function withValidLeases(timeline: Timeline): Timeline {
+  const detectable = timeline.filter(isDetectable);
+  return detectable.filter(jumpsOrPauses(detectable)).map(withinDrift);
+}
+
+/**
+ * Returns a filter that keeps either clock jumps or process pauses, whichever kind comes first in the
+ * timeline.
+ */
+function jumpsOrPauses(timeline: Timeline): (step: StepDocument) => boolean {
+  const first = timeline.find((step) => jumps(step) || pausesProcess(step));
+  return first !== undefined && jumps(first) ? (step) => !pausesProcess(step) : (step) => !jumps(step);
+}
+
+const jumps = ({ fault }: StepDocument): boolean => has(fault.clock, 'offset');
+const pausesProcess = ({ fault }: StepDocument): boolean => 'pause' in fault || 'suspend' in fault;
+
+function isDetectable(step: StepDocument): boolean {
+  if (!jumps(step)) return true;
+  const byMs = parseDuration(String(Reflect.get(Object(step.fault.clock), 'offset')).replace('-', ''));
+  return byMs.ok && byMs.value >= JUMP_MIN_MS;
+}
+
+const raisedOperationRate = ({ 'operations-per-second': rate }: Settings): number =>
+  Math.max(Number(rate), OPERATIONS_PER_SECOND_MIN);
+
+function has(settings: unknown, name: string): boolean {
+  return typeof settings === 'object' && settings !== null && name in settings;
+}
+
+function withinDrift(step: StepDocument): StepDocument {
+  const { clock } = step.fault;
+  if (typeof clock !== 'object' || clock === null || !('rate' in clock)) return step;
+  const rate = Number(clock.rate) < 1 ? SLOW : FAST;
+  return { ...step, fault: { ...step.fault, clock: { ...clock, rate } } };
+}

@@ -1,0 +1,171 @@
+import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
+import type { ScenarioDocument, Settings, StepDocument } from './candidate.ts';
+import { type Family, families, pick, themes, timingFaults } from './families.ts';
+import { driftPercent, restrictToFaultModel } from './fault-model.ts';
+import { generateStep, generateSteps, type StepLimits } from './generate-steps.ts';
+
+/**
+ * Generates a random scenario. The set of enabled fault families is itself random (swarm testing), so a run
+ * can focus on one kind of fault. Limits are deliberately small, so that buffers fill up, logs are compacted
+ * and snapshots are restored within seconds. Most clusters get short election timeouts, so that a run has
+ * several leaders.
+ */
+export function generateScenario(random: SimulatedRandom): ScenarioDocument {
+  const replicas = pick(random, [1, 2, 3, 3, 3, 3, 4, 5, 5]);
+  const theme = pick(random, [...themes, null, null, null]);
+  const isTimingTheme = theme === timingFaults;
+  const enabled = sampleFamilies(random, replicas, theme);
+  const has = (name: string): boolean => enabled.some((family) => family.name === name);
+  const isFast = random.chance(700);
+  const profile: Profile = {
+    isFast,
+    hasFewFaults: isFast && random.chance(250),
+    hasSessions: random.chance(250),
+    // Only timing faults can make a lease last too long, and the bug shows only if responses are in flight
+    // for a while.
+    readsByLease: isTimingTheme || random.chance(250),
+    hasHighLatency: random.chance(isTimingTheme ? 900 : 250),
+  };
+  const duration = random.integer(profile.hasFewFaults ? 5 : 4, 9);
+  const limits = { replicas, duration, families: enabled, electionMs: isFast ? 300 : 1_000 };
+  const timeline = enabled.length === 0 ? [] : generateTimeline(random, limits, profile);
+  return restrictToFaultModel({
+    name: 'found-by-chance',
+    cluster: {
+      replicas,
+      ...(has('membership') ? { spares: random.integer(1, 4) } : {}),
+      ...generateCluster(random, profile),
+    },
+    network: generateNetwork(random, profile),
+    disk: random.chance(200) ? { latency: '1ms..20ms' } : {},
+    workload: generateWorkload(random, profile),
+    duration,
+    timeline,
+    expect: {},
+  });
+}
+
+/**
+ * Generates the faults of a scenario. Most timelines are dense, because bugs need several faults to coincide
+ * and an extra fault costs no run time. Above three faults per second, though, the cluster serves no requests
+ * and fewer bugs are found.
+ */
+function generateTimeline(
+  random: SimulatedRandom,
+  limits: StepLimits,
+  { hasFewFaults }: Profile,
+): StepDocument[] {
+  const makePermanent = (step: StepDocument): StepDocument => untilTheEnd(step, limits.duration);
+  if (hasFewFaults) {
+    const restricted = random.chance(500) ? { ...limits, families: partitionFamilies(limits) } : limits;
+    return Array.from({ length: pick(random, [1, 1, 2]) }, () =>
+      makePermanent(generateStep(random, restricted)),
+    );
+  }
+  const steps = Math.ceil(limits.duration * pick(random, [0.5, 1, 2]));
+  const sampled = Array.from({ length: steps }, () => generateSteps(random, limits)).flat();
+  const permanentCount = pick(random, [0, 1]);
+  return sampled.map((step, at) => (at < permanentCount ? makePermanent(step) : step));
+}
+
+/**
+ * Returns the partition families, if the cluster is large enough for them. Partitions are the most realistic
+ * long-lasting fault: machines restart, but a wrong firewall rule stays.
+ */
+function partitionFamilies({ replicas, families: enabled }: StepLimits): readonly Family[] {
+  const links = families.filter(({ name, replicasMin }) => name === 'partition' && replicas >= replicasMin);
+  return links.length > 0 ? links : (enabled ?? families);
+}
+
+function untilTheEnd(step: StepDocument, duration: number): StepDocument {
+  if (step.for === undefined || 'every' in step.fault) return step;
+  const at = Math.min(step.at, 300);
+  return { ...step, at, for: duration * 1_000 - at };
+}
+
+/** The random choices that the cluster, network and workload settings must agree on. */
+interface Profile {
+  /** Election timeouts are short, so a fault spans many elections. */
+  readonly isFast: boolean;
+  /**
+   * Only one or two faults are injected, at the start, and they last for the whole run. Liveness during a
+   * fault can be checked only if no other fault interferes.
+   */
+  readonly hasFewFaults: boolean;
+  readonly hasSessions: boolean;
+  readonly readsByLease: boolean;
+  /** The network has high latency, so messages are always in flight when a fault is injected. */
+  readonly hasHighLatency: boolean;
+}
+
+function generateCluster(random: SimulatedRandom, { isFast, hasSessions, readsByLease }: Profile): Settings {
+  const limits = {
+    ...(random.chance(500) ? { cache: '0B' } : {}),
+    message: '1KiB',
+    window: '4KiB',
+    'disk-backlog': '5KiB',
+  };
+  const snapshots = {
+    entries: random.integer(5, 50),
+    'keep-entries': pick(random, [0, 0, 5, 20]),
+    // Send snapshots either in many small chunks or in a single message.
+    ...(random.chance(400) ? { chunk: '256B' } : {}),
+  };
+  return {
+    ...(isFast ? { 'election-timeout': '150ms..300ms', heartbeat: '30ms' } : {}),
+    ...(readsByLease ? { 'clock-drift': `${driftPercent}%` } : {}),
+    // Sometimes allow fewer sessions than there are clients.
+    ...(hasSessions && random.chance(500) ? { sessions: { max: random.integer(1, 5) } } : {}),
+    ...(random.chance(800) ? { snapshots } : {}),
+    ...(random.chance(350) ? { limits } : {}),
+    ...(random.chance(150) ? { backend: 'level' } : {}),
+    ...(random.chance(150) ? { codec: 'gzip' } : {}),
+  };
+}
+
+function generateNetwork(random: SimulatedRandom, { isFast, hasHighLatency }: Profile): Settings {
+  return {
+    ...(hasHighLatency ? { latency: isFast ? '5ms..20ms' : '20ms..50ms' } : {}),
+    ...(random.chance(500)
+      ? { loss: `${random.integer(1, 6)}%`, duplicate: pick(random, ['0%', '5%', '50%']) }
+      : {}),
+  };
+}
+
+function generateWorkload(
+  random: SimulatedRandom,
+  { isFast, hasFewFaults, hasSessions, readsByLease }: Profile,
+): Settings {
+  const writesAtEach = random.chance(200);
+  return {
+    clients: random.integer(1, 7),
+    // Keep the rate low. One operation costs as much to simulate as 100 ms of idle time, and few bugs need
+    // many operations.
+    'operations-per-second': pick(random, [5, 10, 20, 40]),
+    // Use few keys, because a stale read is visible only if its key was written in the meantime.
+    keys: pick(random, [1, 1, 1, 2, 5]),
+    // Liveness deadlines are multiples of the client timeout, which favours a short one. But only a client
+    // with a long timeout is still waiting when a paused leader resumes.
+    ...(isFast ? { timeout: hasFewFaults ? '300ms' : pick(random, ['300ms', '1s']) } : {}),
+    ...(readsByLease ? { reads: 'lease' } : {}),
+    // `all` reads from every replica whenever the acknowledging replica changes. With `writes-at: each` that
+    // happens on every write, so use `each` instead.
+    ...(random.chance(800) ? { 'reads-at': writesAtEach ? 'each' : 'all' } : {}),
+    ...(writesAtEach ? { 'writes-at': 'each' } : {}),
+    ...(random.chance(150) ? { outside: pick(random, ['half', 'all']) } : {}),
+    ...(hasSessions ? { sessions: true, 'lost-answers': `${random.integer(0, 10)}%` } : {}),
+  };
+}
+
+function sampleFamilies(
+  random: SimulatedRandom,
+  replicas: number,
+  theme: readonly string[] | null,
+): Family[] {
+  const applicable = families.filter(({ replicasMin }) => replicas >= replicasMin);
+  const share = pick(random, [80, 150, 300, 600]);
+  const sampled = applicable.filter(({ name }) =>
+    theme === null ? random.chance(share) : theme.includes(name),
+  );
+  return sampled.length > 0 || random.chance(50) ? sampled : [pick(random, applicable)];
+}

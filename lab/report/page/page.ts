@@ -1,0 +1,191 @@
+import { deflateSync } from 'node:zlib';
+import type { RunResult } from '../../world/results/run-result.ts';
+import { verdicts } from '../../world/results/verdict.ts';
+import { wasMachineTooBusy } from '../machine-too-busy.ts';
+import { formatCount, formatMoment } from '../quantities.ts';
+import { rerunCommand } from '../replay.ts';
+import { operationsLine } from '../terminal.ts';
+import { evidenceMarkup } from './evidence-markup.ts';
+import { element, escapeHtml } from './markup.ts';
+import { buildPageData } from './page-data.ts';
+import { pageStyle } from './page-style.ts';
+import type { RunRecording } from './run-recording.ts';
+import type { TimelineData } from './timeline.ts';
+import { viewerScript } from './viewer-script.ts';
+
+export interface RecordedRun {
+  readonly result: RunResult;
+  readonly recording: RunRecording;
+}
+
+/**
+ * Renders results as a self-contained HTML page: a table of the runs if there are several, and the timeline
+ * of one run.
+ *
+ * @param recorded - The run to show on the timeline, or null if the command was interrupted before one was
+ *   recorded.
+ */
+export function formatPage(results: readonly RunResult[], recorded: RecordedRun | null): string {
+  const title =
+    recorded === null
+      ? `${results.length} runs`
+      : `${recorded.result.scenario}, seed ${recorded.result.seed}`;
+  return `<!doctype html>
+<html lang="en">
+<meta charset="utf-8">
+<meta name="viewport" content="width=device-width">
+<title>${escapeHtml(title)}</title>
+<style>${pageStyle}</style>
+${results.length > 1 || recorded === null ? renderRunTable(results, recorded?.result ?? null) : ''}
+${recorded === null ? '' : renderRun(recorded)}
+</html>
+`;
+}
+
+function renderRun({ result, recording }: RecordedRun): string {
+  const { timeline, operationLines, blocks } = buildPageData(result, recording);
+  const again = rerunCommand(result);
+  return `<main>
+<h1>${escapeHtml(`${result.scenario}, seed ${result.seed}`)} ${badge(result)}</h1>
+${renderViolation(result, timeline)}
+<p>Operations: ${escapeHtml(operationsLine(result.operations))}. The longest unavailability was ${formatMoment(result.longestUnavailableMs)}. To reproduce: <code>${escapeHtml(again)}</code></p>
+${renderEvents(result, timeline)}
+<section id="run" tabindex="0" aria-label="Timeline of the run. Arrow keys pan, plus and minus zoom, and comma and full stop go to the previous and next step.">
+<p class="tools">${buttons}</p>
+<canvas role="img" aria-describedby="seen"></canvas>
+<p class="key">${legend}</p>
+<p id="seen" role="status"></p>
+</section>
+<section id="moment" aria-live="polite"><p>Click on the timeline, or press <kbd>.</kbd>, to see each replica's state at that moment and what changed. Zoom in to see messages.</p></section>
+${renderTrace(result)}
+</main>
+${embedData('timeline', deflateSync(JSON.stringify(timeline)))}
+${embedData('operations', deflateSync(JSON.stringify(operationLines)))}
+${blocks.map((block, at) => (block === null ? '' : embedData(`steps-${at}`, block.bytes))).join('\n')}
+<script type="module">${viewerScript()}</script>`;
+}
+
+const buttons = [
+  ['earlier', '←', 'earlier'],
+  ['later', '→', 'later'],
+  ['zoom in', '+', 'zoom in'],
+  ['zoom out', '−', 'zoom out'],
+  ['all', 'All', 'show the whole run'],
+  ['step back', '◂ step', 'previous step'],
+  ['step', 'step ▸', 'next step'],
+]
+  .map(([action, sign = '', label]) =>
+    element('button', { type: 'button', 'data-do': action, 'aria-label': label, title: label }, sign),
+  )
+  .join(' ');
+
+const legend = [
+  ['leader', 'leader'],
+  ['follower', 'follower'],
+  ['campaigns', 'requesting votes'],
+  ['down', 'down'],
+  ['ok', '■ acknowledged'],
+  ['failed', '▲ failed'],
+  ['unknown', '✕ unknown outcome'],
+]
+  .map(([kind, label = '']) => element('span', { class: kind }, label))
+  .join(' ');
+
+/** Embeds binary data in the page as base64, for the page's script to decode on demand. */
+function embedData(id: string, bytes: Uint8Array): string {
+  return element('script', { type: 'text/plain', id }, Buffer.from(bytes).toString('base64'));
+}
+
+function badge(run: RunResult): string {
+  const { violation } = run;
+  if (violation === null) return element('span', { class: 'badge good' }, 'passed');
+  return element(
+    'span',
+    { class: 'badge bad' },
+    violation.undecided || wasMachineTooBusy(run) ? 'undecided' : 'violated',
+  );
+}
+
+function renderViolation({ violation }: RunResult, timeline: TimelineData): string {
+  if (violation === null || timeline.violation === null) return '';
+  const { checker, message, atMs } = violation;
+  const label = element('p', {}, escapeHtml(`${message} (${checker}, at ${formatMoment(atMs)})`));
+  return element('section', { class: 'violation' }, label, evidenceMarkup(timeline.violation));
+}
+
+const VERDICT_LABELS = { violation: 'the violation', undecided: 'the possible violation' } as const;
+
+/** Renders the main events of the run as a list of buttons, each of which moves the timeline to its event. */
+function renderEvents({ leaders }: RunResult, { faults, outage, violation }: TimelineData): string {
+  const moments = [
+    ...faults.map(({ fromMs, toMs, what }) => ({ fromMs, toMs, what })),
+    ...leaders.map(({ atMs, replica, term }) => ({
+      fromMs: atMs,
+      toMs: atMs,
+      what: `${replica} elected in term ${term}`,
+    })),
+    ...(outage === null ? [] : [{ ...outage, what: 'the longest unavailability' }]),
+    ...(violation === null
+      ? []
+      : [{ fromMs: violation.atMs, toMs: violation.atMs, what: VERDICT_LABELS[violation.verdict] }]),
+  ].sort((a, b) => a.fromMs - b.fromMs);
+  const items = moments.map(({ fromMs, toMs, what }) => {
+    const until = toMs > fromMs ? ` to ${formatMoment(toMs)}` : '';
+    const attributes = { type: 'button', 'data-from': fromMs, 'data-to': toMs };
+    return element(
+      'li',
+      {},
+      element('button', attributes, escapeHtml(`${formatMoment(fromMs)}${until}  ${what}`)),
+    );
+  });
+  return element('nav', { 'aria-label': 'Events' }, element('ol', {}, ...items));
+}
+
+function renderTrace({ trace }: RunResult): string {
+  if (trace.length === 0) return '';
+  return element(
+    'details',
+    {},
+    '<summary>The last steps before the violation</summary>',
+    element('pre', {}, escapeHtml(trace.join('\n'))),
+  );
+}
+
+const headings = [
+  'scenario',
+  'seed',
+  'verdict',
+  'faults',
+  'leaders',
+  'acknowledged',
+  'longest unavailable',
+  'command',
+];
+
+/** Renders the table of all runs, with violated runs first. */
+function renderRunTable(results: readonly RunResult[], recorded: RunResult | null): string {
+  const rank = ({ verdict }: RunResult): number => verdicts.indexOf(verdict);
+  const rows = [...results]
+    .sort((a, b) => rank(a) - rank(b))
+    .map((run) => {
+      const isShown = run.file === recorded?.file && run.seed === recorded.seed;
+      const cells = [
+        escapeHtml(run.scenario),
+        String(run.seed),
+        badge(run),
+        String(run.injections.length),
+        String(run.leaders.length),
+        formatCount(run.operations.acknowledged),
+        formatMoment(run.longestUnavailableMs),
+        isShown ? 'shown below' : element('code', {}, escapeHtml(rerunCommand(run))),
+      ];
+      return element('tr', {}, ...cells.map((cell) => element('td', {}, cell)));
+    });
+  const table = element(
+    'table',
+    {},
+    element('tr', {}, ...headings.map((head) => element('th', { scope: 'col' }, head))),
+    ...rows,
+  );
+  return element('section', { class: 'runs', tabindex: 0, 'aria-label': 'All runs' }, table);
+}

@@ -1,0 +1,298 @@
+import { faultKinds } from '../fault-settings.ts';
+import { failsWrites, whyEndsByItself } from '../fault-traits.ts';
+import type { Expectations, PartitionShape, Selector, TimelineStep } from '../scenario.ts';
+import { formatDuration } from '../values/durations.ts';
+import type { Path } from '../yaml-document.ts';
+import type { Contradiction } from './contradiction.ts';
+import { checkGroups } from './group-checks.ts';
+import { checkLeases } from './lease-checks.ts';
+import { checkMembership, idsUpTo, rangeOf } from './membership-checks.ts';
+import type { PartialScenario, RepeatedStep } from './partial-scenario.ts';
+
+/** Finds conflicts between settings that are each valid by themselves. */
+export function crossChecks(scenario: PartialScenario): Contradiction[] {
+  const { durationMs } = scenario;
+  const size = sizeOf(scenario);
+  return [
+    ...checkElectionTimeout(scenario),
+    ...checkLimits(scenario),
+    ...checkOverload(scenario),
+    ...scenario.timeline.flatMap(({ path, step }) => [
+      ...checkTimes(path, step, durationMs),
+      ...checkItSelector(path, step),
+      ...(size === null ? [] : checkSelector(path, step, size)),
+    ]),
+    ...checkMembership(scenario),
+    ...checkGroups(scenario),
+    ...checkLeases(scenario),
+    ...(scenario.expect ? checkExpectations(scenario.expect, scenario) : []),
+  ];
+}
+
+function checkElectionTimeout({ electionTimeout, heartbeatMs, latency }: PartialScenario): Contradiction[] {
+  if (electionTimeout === null) return [];
+  const { fromMs, toMs } = electionTimeout;
+  // With equal timeouts, candidates split the vote repeatedly (Raft paper, section 5.2).
+  if (fromMs === 0 || fromMs === toMs) {
+    const example = Math.max(fromMs, 150);
+    const expected = `a range for randomized timeouts that starts above 0ms, such as ${formatDuration(example)}..${formatDuration(example * 2)}`;
+    return [{ path: ['cluster', 'election-timeout'], expected }];
+  }
+  const found: Contradiction[] = [];
+  const shortest = `the shortest election timeout (${formatDuration(fromMs)})`;
+  // One lost heartbeat must not depose a leader (Raft paper, section 5.6: broadcast time << election
+  // timeout).
+  if (heartbeatMs !== null && heartbeatMs * 2 > fromMs) {
+    found.push({
+      path: ['cluster', 'heartbeat'],
+      expected: `a heartbeat of at most ${formatDuration(Math.floor(fromMs / 2))}, half of ${shortest}`,
+    });
+  }
+  if (latency !== null && latency.toMs * 2 >= fromMs) {
+    found.push({
+      path: ['network', 'latency'],
+      expected:
+        `a one-way latency below ${formatDuration(Math.ceil(fromMs / 2))}; otherwise a round trip takes longer than ` +
+        `${shortest} and no leader is ever elected`,
+    });
+  }
+  return found;
+}
+
+/** Rejects the combinations of memory limits that the Raft core would refuse. */
+function checkLimits({ limits }: PartialScenario): Contradiction[] {
+  if (limits === null) return [];
+  const { messageBytes, windowBytes, diskBacklogBytes } = limits;
+  const path = ['cluster', 'limits'];
+  if (windowBytes < messageBytes) {
+    return [{ path: [...path, 'window'], expected: `at least \`limits.message\` (${messageBytes}B)` }];
+  }
+  if (diskBacklogBytes < windowBytes + messageBytes) {
+    const expected = `at least \`limits.window\` plus \`limits.message\` (${windowBytes + messageBytes}B)`;
+    return [{ path: [...path, 'disk-backlog'], expected }];
+  }
+  return [];
+}
+
+function checkOverload({ overload, durationMs }: PartialScenario): Contradiction[] {
+  if (!overload || durationMs === null || overload.atMs + overload.forMs <= durationMs) return [];
+  const expected = `an overload that ends before the run ends at ${formatDuration(durationMs)}`;
+  return [{ path: ['workload', 'overload'], expected }];
+}
+
+function checkTimes(path: Path, step: RepeatedStep, durationMs: number | null): Contradiction[] {
+  const { fault, everyMs, times } = step;
+  const endsByItself = whyEndsByItself(fault);
+  if (endsByItself !== null && step.forMs !== null) {
+    return [{ path: [...path, 'for'], expected: `no \`for\`: ${endsByItself}` }];
+  }
+  if (times > 1 && fault.kind === 'membership' && fault.any === undefined) {
+    return [
+      { path: [...path, 'every'], expected: 'no `every`: a specific membership change cannot be repeated' },
+    ];
+  }
+  if (times > 1 && step.forMs !== null && step.forMs >= everyMs) {
+    const expected = `an interval longer than \`for\` (${formatDuration(step.forMs)}), so that each repetition ends before the next starts`;
+    return [{ path: [...path, 'every'], expected }];
+  }
+  if (durationMs === null) return [];
+  if (step.atMs >= durationMs) {
+    return [
+      {
+        path: [...path, 'at'],
+        expected: `a time before the run ends at ${formatDuration(durationMs)}`,
+      },
+    ];
+  }
+  const lasts = step.forMs ?? 0;
+  const lastAtMs = step.atMs + (times - 1) * everyMs;
+  if (times > 1 && (lastAtMs >= durationMs || lastAtMs + lasts > durationMs)) {
+    const expected =
+      `fewer repetitions: the last one starts at ${formatDuration(lastAtMs)}` +
+      `${lasts === 0 ? '' : ` and ends at ${formatDuration(lastAtMs + lasts)}`}, and the run ends at ${formatDuration(durationMs)}`;
+    return [{ path: [...path, 'times'], expected }];
+  }
+  if (step.forMs !== null && step.atMs + step.forMs > durationMs) {
+    return [
+      {
+        path: [...path, 'for'],
+        expected:
+          `at most ${formatDuration(durationMs - step.atMs)}: the fault starts at ${formatDuration(step.atMs)} ` +
+          `and the run ends at ${formatDuration(durationMs)}`,
+      },
+    ];
+  }
+  return [];
+}
+
+/**
+ * The selector `it` means the replica on which the step's `when` event occurred, so it is only valid in a
+ * step with `when`.
+ */
+function checkItSelector(path: Path, { fault, when }: RepeatedStep): Contradiction[] {
+  if (when !== undefined) return [];
+  const keysUsingIt = (['on', 'from', 'demote', 'remove', 'update'] as const).filter((key) => {
+    const selector: unknown = Reflect.get(fault, key);
+    return typeof selector === 'object' && selector !== null && 'kind' in selector && selector.kind === 'it';
+  });
+  const expected = 'a `when` in this step, or a selector other than `it`';
+  return keysUsingIt.map((key) => ({ path: [...path, fault.kind, key], expected }));
+}
+
+/** The size of a cluster, against which selectors are validated. */
+interface ClusterSize {
+  /** The largest possible number of voters, including spares that the timeline may add. */
+  readonly replicas: number;
+  readonly machines: number;
+}
+
+function sizeOf({ replicas, spares, timeline, timelineComplete }: PartialScenario): ClusterSize | null {
+  if (replicas === null || spares === null) return null;
+  const grows = !timelineComplete || timeline.some(({ step }) => step.fault.kind === 'membership');
+  return { replicas: grows ? replicas + spares : replicas, machines: replicas + spares };
+}
+
+function checkSelector(path: Path, step: TimelineStep, size: ClusterSize): Contradiction[] {
+  const { fault } = step;
+  if (fault.kind === 'membership') return [];
+  const { on, kind } = fault;
+  // The file may use the shorthand (`pause: leader`) instead of `on`. The error is reported at the longest
+  // prefix of this path that exists in the file.
+  const at = [...path, kind, 'on'];
+  const problem = validateSelectorSize(on, size);
+  if (problem !== null) return [{ path: at, expected: problem }];
+  if (fault.kind === 'network' && fault.from !== undefined) {
+    return checkOtherSide([...path, kind], { on, from: fault.from }, size);
+  }
+  return fault.kind === 'partition' ? checkShape([...path, kind], fault, size) : [];
+}
+
+function checkShape(path: Path, shape: PartitionShape, size: ClusterSize): Contradiction[] {
+  const { replicas } = size;
+  const at = [...path, 'on'];
+  const requireReplicas = (minimum: number): Contradiction[] => {
+    const expected = `a cluster of at least ${minimum} replicas for a ${shape.shape}; it has ${replicas}`;
+    return replicas < minimum ? [{ path: [...path, 'shape'], expected }] : [];
+  };
+  switch (shape.shape) {
+    case 'ring':
+      // In a ring of three, every replica is still connected to every other.
+      return requireReplicas(4);
+    case 'bridge':
+      return maxSelected(shape.on, replicas) === 1
+        ? requireReplicas(3)
+        : [{ path: at, expected: 'one replica between the two halves, such as leader, one follower or n1' }];
+    case 'cut-off': {
+      const { on, from } = shape;
+      if (from === null) {
+        return maxSelected(on, replicas) < replicas
+          ? []
+          : [{ path: at, expected: 'at least one replica on the other side of the partition' }];
+      }
+      return checkOtherSide(path, { on, from }, size);
+    }
+  }
+}
+
+function checkOtherSide(
+  path: Path,
+  { on, from }: { readonly on: Selector; readonly from: Selector },
+  size: ClusterSize,
+): Contradiction[] {
+  const expected =
+    validateSelectorSize(from, size) ??
+    (isSameReplica(on, from) ? 'a replica other than `on`: a replica has no link to itself' : null);
+  return expected === null ? [] : [{ path: [...path, 'from'], expected }];
+}
+
+/** Whether both selectors always select the same single replica. */
+function isSameReplica(one: Selector, other: Selector): boolean {
+  if (one.kind === 'leader') return other.kind === 'leader';
+  if (one.kind !== 'ids' || other.kind !== 'ids') return false;
+  return one.ids.length === 1 && other.ids.length === 1 && one.ids[0] === other.ids[0];
+}
+
+function validateSelectorSize(on: Selector, { replicas, machines }: ClusterSize): string | null {
+  const cluster = `the cluster has ${replicas} replica${replicas === 1 ? '' : 's'}`;
+  switch (on.kind) {
+    case 'ids': {
+      const known = idsUpTo(machines);
+      const unknownIds = on.ids.filter((id) => !known.includes(id));
+      return unknownIds.length === 0 ? null : `ids from ${rangeOf(known)}; not ${unknownIds.join(', ')}`;
+    }
+    case 'followers':
+      if (replicas === 1) return `a selector other than followers; ${cluster}, which is the leader`;
+      return on.count === 'all' || on.count < replicas
+        ? null
+        : `at most ${replicas - 1} follower${replicas === 2 ? '' : 's'}; ${cluster}, and one of them is the leader`;
+    case 'random':
+      return on.count <= replicas ? null : `at most ${replicas} at random; ${cluster}`;
+    default:
+      return null;
+  }
+}
+
+/** Returns the largest number of replicas that the selector can select. */
+function maxSelected(on: Selector, replicas: number): number {
+  switch (on.kind) {
+    case 'ids':
+      return on.ids.length;
+    case 'leader':
+    case 'it':
+      return 1;
+    case 'followers':
+      return on.count === 'all' ? replicas - 1 : on.count;
+    case 'minority':
+      return Math.max(1, Math.ceil(replicas / 2) - 1);
+    case 'majority':
+      return Math.floor(replicas / 2) + 1;
+    case 'random':
+      return on.count;
+    case 'all':
+      return replicas;
+  }
+}
+
+/**
+ * Rejects expectations that no fault in the timeline can test. They would always hold, and so prove nothing.
+ */
+function checkExpectations(expect: Expectations, scenario: PartialScenario): Contradiction[] {
+  const lacks = (...kinds: readonly string[]): boolean =>
+    scenario.timelineComplete && !scenario.timeline.some(({ step }) => kinds.includes(step.fault.kind));
+  const found: Contradiction[] = [];
+  const report = (key: string, expected: string): void => {
+    found.push({ path: ['expect', key], expected });
+  };
+  const reopens = scenario.timeline.some(({ step: { fault } }) => failsWrites(fault));
+  if (expect.storageReopened && scenario.timelineComplete && !reopens)
+    report('storage-reopened', 'a disk fault in the timeline to test it');
+  const isRotting = ({ step: { fault } }: PartialScenario['timeline'][number]): boolean =>
+    fault.kind === 'disk' && fault.how === 'rots';
+  if (expect.damageRepaired && scenario.timelineComplete && !scenario.timeline.some(isRotting))
+    report('damage-repaired', 'a `rot` fault in the timeline to test it');
+  if (expect.snapshotResumed && lacks('partition', 'crash', 'close', 'pause')) {
+    report(
+      'snapshot-resumed',
+      'a fault in the timeline that can interrupt the leader during a snapshot transfer',
+    );
+  }
+  if (
+    expect.newLeaderWithinMs !== null &&
+    lacks('partition', 'network', 'disk', 'clock', 'crash', 'close', 'pause', 'suspend', 'wipe')
+  ) {
+    report('new-leader-within', 'a fault in the timeline to test it');
+  }
+  if (expect.stepDownWithinMs !== null && lacks('partition', 'network')) {
+    report('step-down-within', 'a partition or network fault in the timeline to test it');
+  }
+  if (expect.settlesWithinMs !== null && lacks(...faultKinds)) {
+    report('settles-within', 'a fault in the timeline to test it');
+  }
+  if (expect.overloadRefused && scenario.overload === undefined) {
+    report('overload-refused', 'an overload in the workload to test it');
+  }
+  if (expect.membershipWithinMs !== null && lacks('membership')) {
+    report('membership-within', 'a membership change in the timeline to test it');
+  }
+  return found;
+}

@@ -1,0 +1,57 @@
+import type { Fault, Selector, TimelineStep } from '../../scenario/scenario.ts';
+import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
+import type { FaultFamily } from '../options.ts';
+
+const FAULTS_MAX = 4;
+/** The minimum fault-free time between the end of one fault and the start of the next. */
+const RECOVERY_MS = 300;
+
+/**
+ * Generates a few random faults that do not overlap. At most one is a disk wipe, and it happens while all
+ * other replicas are healthy. Wiping two disks at once can lose acknowledged data, which would not be a bug
+ * in the code under test.
+ */
+export function generateFaults(
+  random: SimulatedRandom,
+  families: readonly FaultFamily[],
+  durationMs: number,
+): TimelineStep[] {
+  if (families.length === 0) return [];
+  const count = random.integer(1, FAULTS_MAX + 1);
+  const share = Math.floor(durationMs / count);
+  let left = families;
+  const steps: TimelineStep[] = [];
+  for (let at = 0; at < count && left.length > 0; at += 1) {
+    const family = left[random.integer(0, left.length)] ?? 'crash';
+    if (family === 'wipe') left = left.filter((other) => other !== 'wipe');
+    const beginsMs = at * share + random.integer(0, Math.floor(share / 3));
+    const longestMs = (at + 1) * share - RECOVERY_MS - beginsMs;
+    steps.push({
+      atMs: beginsMs,
+      forMs: random.integer(Math.min(100, longestMs - 1), longestMs),
+      fault: faultOf(family, random),
+      line: at + 1,
+    });
+  }
+  return steps;
+}
+
+function faultOf(family: FaultFamily, random: SimulatedRandom): Fault {
+  const on: Selector = random.chance(500) ? { kind: 'leader' } : { kind: 'followers', count: 1 };
+  switch (family) {
+    case 'crash':
+      return { kind: 'crash', on, power: false };
+    case 'power-cut':
+      return { kind: 'crash', on: random.chance(500) ? { kind: 'all' } : on, power: true };
+    case 'partition':
+      return { kind: 'partition', shape: 'cut-off', on, from: null, direction: 'both' };
+    case 'pause':
+      return { kind: 'pause', on };
+    case 'slow-disk':
+      return { kind: 'disk', on, how: 'slows', latency: { fromMs: 20, toMs: 60 } };
+    case 'clock':
+      return { kind: 'clock', on, offsetMs: random.integer(-5_000, 5_000), ratePerMille: 1_000 };
+    case 'wipe':
+      return { kind: 'wipe', on };
+  }
+}

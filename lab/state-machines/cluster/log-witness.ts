@@ -1,0 +1,211 @@
+import type { NodeId } from '../../../src/raft/identity.ts';
+import type { Entry, Index, Term } from '../../../src/raft/log/entry.ts';
+import { fail } from '../fault.ts';
+import { Instance } from '../instance/instance.ts';
+import { createModelCheck } from '../instance/model.ts';
+import { printBriefly } from '../instance/print.ts';
+import { isReplicaSpecific } from '../instance/reference.ts';
+import type { Subject } from '../instance/subject.ts';
+import { type Call, textOf } from './calls.ts';
+import { operationOf, userBytes } from './sent-command.ts';
+
+/**
+ * Checks that the clients' history is linearizable (Herlihy and Wing). No search is needed, because the log
+ * gives the order of the writes. A fresh state machine replays the log once, and the following must hold:
+ *
+ * - For each entry, every replica's result and the client's response equal the fresh state machine's result.
+ * - Every acknowledged command is in the log exactly once, after all commands that were acknowledged before
+ *   it was called.
+ * - Every query result matches the state after some entry. That entry must be no older than what earlier
+ *   calls had observed, and some replica must have applied it before the query returned. The earliest
+ *   matching entry is chosen, which constrains later queries the least.
+ */
+export class LogWitness {
+  readonly #subject: Subject;
+  readonly #committed = new Map<Index, Committed>();
+
+  constructor(subject: Subject) {
+    this.#subject = subject;
+  }
+
+  /** The applied commands, in log order. */
+  get commands(): unknown[] {
+    return this.#inOrder().map(({ bytes }) => this.#subject.codec.decode(Buffer.from(userBytes(bytes))));
+  }
+
+  /**
+   * Records that a replica applied an entry.
+   *
+   * @throws FaultFound if another replica had a different command or result at the same index.
+   */
+  onApplied(replica: NodeId, entry: Entry, result: unknown, atMs: number): void {
+    if (entry.kind !== 'command') return;
+    const text = textOf(result);
+    const known = this.#committed.get(entry.index);
+    if (known === undefined) {
+      const { index, term, payload: bytes } = entry;
+      this.#committed.set(index, { index, term, bytes, text, by: replica, atMs });
+      return;
+    }
+    if (Buffer.compare(known.bytes, entry.payload) !== 0) {
+      fail('lost-or-late', `${replica} and ${known.by} applied different commands as entry ${entry.index}`);
+    }
+    if (known.text === text) return;
+    fail(
+      'replicas-differ',
+      `${this.#describeCommand(known)} returned ${known.text} on ${known.by}, but ${text} on ${replica}`,
+    );
+  }
+
+  /**
+   * Checks the history. Call it after the last client call has finished.
+   *
+   * @returns The state that all replicas should be in.
+   * @throws FaultFound if the history is not linearizable.
+   */
+  async check(calls: readonly Call[]): Promise<ReadonlyMap<string, string>> {
+    const log = this.#inOrder();
+    const positions = this.#positionsOf(log, calls);
+    const instance = new Instance(this.#subject, 9);
+    const checkAgainstModel = createModelCheck(this.#subject);
+    const queries = calls
+      .filter(({ kind, response }) => kind === 'query' && response?.kind === 'answer')
+      .map(
+        (call): QueryCheck => ({ call, from: positionKnownBefore(call, positions, calls), position: null }),
+      )
+      .sort((a, b) => a.call.calledAtMs - b.call.calledAtMs);
+    for (let position = 0; position <= log.length; position += 1) {
+      const entry = log[position - 1];
+      if (entry !== undefined) {
+        await this.#replayEntry(instance, entry, calls);
+        checkAgainstModel(userBytes(entry.bytes), entry.text);
+      }
+      for (const query of queries) {
+        if (query.position !== null || position < earliestPosition(query, queries)) continue;
+        const { text } = await instance.query(query.call.value);
+        // A query may use the clock or randomness. Its result then cannot be reproduced, so any result is
+        // accepted.
+        if (text === query.call.response?.text || instance.hasNondeterministicQueries)
+          query.position = position;
+        else if ((log[position]?.atMs ?? Number.POSITIVE_INFINITY) > (query.call.response?.atMs ?? 0)) {
+          const { value, response } = query.call;
+          if (await isReplicaSpecific(this.#subject, value)) {
+            query.position = position;
+            continue;
+          }
+          fail(
+            'lost-or-late',
+            `query(${value === undefined ? '' : printBriefly(value)}) returned ${response?.text}, which matches no state between its call and its return`,
+          );
+        }
+      }
+    }
+    return this.#subject.stateOf(instance.machine);
+  }
+
+  async #replayEntry(instance: Instance, entry: Committed, calls: readonly Call[]): Promise<void> {
+    const { index, term } = entry;
+    const { text } = await instance.apply(userBytes(entry.bytes), { index, term });
+    const call = `apply(${this.#describeCommand(entry)})`;
+    if (text !== entry.text) {
+      fail(
+        'replicas-differ',
+        `${call} returned ${entry.text} on ${entry.by}, but ${text} on a state machine that was never restarted`,
+      );
+    }
+    const heard = calls[operationOf(entry.bytes)]?.response;
+    if (heard?.kind === 'answer' && heard.text !== text) {
+      fail('replicas-differ', `${call} returned ${text}, but its caller received ${heard.text}`);
+    }
+  }
+
+  /**
+   * Returns the 1-based position of each command in the log, by operation number, and checks those positions
+   * against the clients' responses.
+   */
+  #positionsOf(log: readonly Committed[], calls: readonly Call[]): ReadonlyMap<number, number> {
+    const positions = new Map<number, number>();
+    for (const [at, entry] of log.entries()) {
+      const operation = operationOf(entry.bytes);
+      if (positions.has(operation)) fail('lost-or-late', `${this.#describeCommand(entry)} was applied twice`);
+      positions.set(operation, at + 1);
+      if (calls[operation]?.response?.kind === 'refused') {
+        fail('lost-or-late', `${this.#describeCommand(entry)} was refused, but was applied anyway`);
+      }
+    }
+    const acknowledged = calls.filter(
+      ({ kind, response }) => kind === 'command' && response?.kind === 'answer',
+    );
+    for (const { operation, value } of acknowledged) {
+      if (!positions.has(operation))
+        fail('lost-or-late', `${printBriefly(value)} was acknowledged and is lost`);
+    }
+    for (const call of acknowledged) {
+      if ((positions.get(call.operation) ?? 0) < positionKnownBefore(call, positions, calls)) {
+        fail(
+          'lost-or-late',
+          `${printBriefly(call.value)} precedes in the log a command that had been acknowledged before it was called`,
+        );
+      }
+    }
+    return positions;
+  }
+
+  #inOrder(): Committed[] {
+    return [...this.#committed.values()].sort((a, b) => a.index - b.index);
+  }
+
+  #describeCommand({ bytes }: Committed): string {
+    return printBriefly(this.#subject.codec.decode(Buffer.from(userBytes(bytes))));
+  }
+}
+
+interface Committed {
+  readonly index: Index;
+  readonly term: Term;
+  /** The entry's payload: the operation number, followed by the user's encoded command. */
+  readonly bytes: Uint8Array;
+  readonly text: string;
+  readonly by: NodeId;
+  /** The time at which the first replica applied the entry. */
+  readonly atMs: number;
+}
+
+interface QueryCheck {
+  readonly call: Call;
+  /** The number of commands known to be in the log when the query was called. */
+  readonly from: number;
+  /**
+   * The number of commands after which the state matches the query's result, or null if no match has been
+   * found yet.
+   */
+  position: number | null;
+}
+
+/** Returns the highest log position of any command that was acknowledged before this call started. */
+function positionKnownBefore(
+  call: Call,
+  positions: ReadonlyMap<number, number>,
+  calls: readonly Call[],
+): number {
+  let known = 0;
+  for (const { operation, response } of calls) {
+    if (response?.kind !== 'answer' || response.atMs >= call.calledAtMs) continue;
+    known = Math.max(known, positions.get(operation) ?? 0);
+  }
+  return known;
+}
+
+/**
+ * Returns the earliest log position that a query may observe. It must not see an older state than any call
+ * that returned before it started.
+ */
+function earliestPosition({ call, from }: QueryCheck, queries: readonly QueryCheck[]): number {
+  let position = from;
+  for (const { call: other, position: answeredAt } of queries) {
+    if ((other.response?.atMs ?? 0) >= call.calledAtMs) continue;
+    // An earlier query that has no position yet must be matched first, so this query has to wait.
+    position = Math.max(position, answeredAt ?? Number.POSITIVE_INFINITY);
+  }
+  return position;
+}

@@ -1,0 +1,120 @@
+import fc from 'fast-check';
+import { parseScenario } from '../../scenario/parse.ts';
+import type { Scenario } from '../../scenario/scenario.ts';
+import { SimulatedRandom } from '../../world/simulated/engine/random.ts';
+import type { Subject } from '../instance/subject.ts';
+import type { FaultFamily } from '../options.ts';
+import type { Step } from './clients.ts';
+import { type ClusterOutcome, type ClusterTrial, runClusterTrial } from './cluster-trial.ts';
+import { generateFaults } from './generate-faults.ts';
+
+export interface ClusterSearch {
+  readonly subject: Subject;
+  readonly commands: fc.Arbitrary<unknown>;
+  /** The arbitrary for queries, or null if clients send no queries. */
+  readonly queries: fc.Arbitrary<unknown> | null;
+  readonly replicas: number;
+  readonly families: readonly FaultFamily[];
+  /** The user's scenario, to run instead of random faults. Null if none was given. */
+  readonly scenario: Scenario | null;
+}
+
+/** The number of steps to generate, which is more than the clients can complete in one run. */
+const STEPS = 400;
+/**
+ * The maximum total size of a trial's commands. A cluster needs about a second to write and replicate this
+ * much.
+ */
+const STEPS_BYTES = 8 * 1024 * 1024;
+const STEPS_MIN = 4;
+const QUERIES_PER_MILLE = 250;
+
+/** Generates a cluster trial deterministically from the seed. */
+export function generateTrial(search: ClusterSearch, seed: number): ClusterTrial {
+  const random = SimulatedRandom.fromSeed(seed).stream('trial');
+  const { commands, queries } = search;
+  const sampledCommands = asManyAsFit(search.subject, fc.sample(commands, { numRuns: STEPS, seed }));
+  const sampledQueries = queries === null ? [] : fc.sample(queries, { numRuns: STEPS, seed });
+  const steps = sampledCommands.map((value, at): Step => {
+    const isQuery = queries !== null && random.chance(QUERIES_PER_MILLE);
+    return isQuery ? { kind: 'query', value: sampledQueries[at] } : { kind: 'command', value };
+  });
+  const scenario = search.scenario ?? defaultScenario(search.replicas);
+  const timeline =
+    search.scenario?.timeline ??
+    generateFaults(random.stream('faults'), tolerableFaults(search), scenario.durationMs);
+  return { scenario: { ...scenario, timeline }, seed, steps, endsAfterMs: null };
+}
+
+function asManyAsFit({ codec }: Subject, commands: readonly unknown[]): readonly unknown[] {
+  let bytes = 0;
+  const tooMany = commands.findIndex((command) => {
+    bytes += codec.encode(command).length;
+    return bytes > STEPS_BYTES;
+  });
+  return tooMany === -1 ? commands : commands.slice(0, Math.max(STEPS_MIN, tooMany));
+}
+
+/**
+ * Returns the kinds of fault that the cluster can tolerate. A cluster of fewer than three replicas cannot
+ * survive a wiped disk.
+ */
+function tolerableFaults({ families, replicas }: ClusterSearch): readonly FaultFamily[] {
+  return replicas < 3 ? families.filter((family) => family !== 'wipe') : families;
+}
+
+/**
+ * Shrinks a failing trial by removing faults and client calls for as long as the same kind of failure still
+ * occurs.
+ */
+export async function shrinkTrial(
+  subject: Subject,
+  found: ClusterOutcome,
+  isTimeLeft: () => boolean,
+): Promise<ClusterOutcome> {
+  let smallest = found;
+  let isSmaller = true;
+  while (isSmaller) {
+    isSmaller = false;
+    for (const trial of smallerThan(smallest.trial)) {
+      if (!isTimeLeft()) return smallest;
+      const outcome = await runClusterTrial(subject, trial, {
+        mayContinue: () => true,
+        hasTimeLeft: isTimeLeft,
+      });
+      if (outcome.fault?.kind !== found.fault?.kind) continue;
+      smallest = outcome;
+      isSmaller = true;
+      break;
+    }
+  }
+  return smallest;
+}
+
+function* smallerThan(trial: ClusterTrial): Generator<ClusterTrial> {
+  const { scenario, steps } = trial;
+  const { timeline } = scenario;
+  if (timeline.length > 1) yield { ...trial, scenario: { ...scenario, timeline: [] } };
+  for (const left of timeline) {
+    yield { ...trial, scenario: { ...scenario, timeline: timeline.filter((step) => step !== left) } };
+  }
+  const half = Math.floor(steps.length / 2);
+  if (half > 0) {
+    yield { ...trial, steps: steps.slice(0, half) };
+    yield { ...trial, steps: steps.slice(half) };
+  }
+}
+
+/**
+ * Returns a short scenario with frequent snapshots, so that restarted replicas restore a snapshot and lagging
+ * replicas receive one from the leader.
+ */
+function defaultScenario(replicas: number): Scenario {
+  const text = `
+duration: 3s
+cluster:
+  replicas: ${replicas}
+  snapshots: {entries: 20, keep-entries: 4}
+`;
+  return parseScenario({ text, file: 'under faults' });
+}

@@ -1,0 +1,32 @@
+import type { CommandCodec } from '../../../src/node/state-machine.ts';
+
+/** A user's command, tagged with an operation number that identifies it in the log. */
+export interface SentCommand {
+  readonly operation: number;
+  readonly command: unknown;
+}
+
+/**
+ * Wraps a codec so that the operation number precedes the user's encoded command. This distinguishes equal
+ * commands, whatever the codec.
+ */
+export function sentCommandCodec(codec: CommandCodec<unknown>): CommandCodec<SentCommand> {
+  return {
+    encode({ operation, command }) {
+      const number = Buffer.alloc(NUMBER_BYTES);
+      number.writeUInt32BE(operation);
+      return Buffer.concat([number, codec.encode(command)]);
+    },
+    decode: (bytes) => ({ operation: operationOf(bytes), command: codec.decode(userBytes(bytes)) }),
+  };
+}
+
+export function operationOf(bytes: Uint8Array): number {
+  return new DataView(bytes.buffer, bytes.byteOffset, NUMBER_BYTES).getUint32(0);
+}
+
+export function userBytes(bytes: Uint8Array): Uint8Array {
+  return bytes.subarray(NUMBER_BYTES);
+}
+
+const NUMBER_BYTES = 4;

@@ -1,0 +1,96 @@
+import type { ClusterOutcome } from './cluster/cluster-trial.ts';
+import { type Fault, rules } from './fault.ts';
+import { printBriefly } from './instance/print.ts';
+import { clusterReplay } from './replay.ts';
+import type { StandaloneFailure } from './standalone/search-standalone.ts';
+
+/** The number of command sequences and clusters that were tried before a failure was found. */
+export interface Effort {
+  readonly sequences: number;
+  readonly clusters: number;
+}
+
+const COMMANDS_SHOWN = 30;
+
+/** @param replay - The value of the `replay` option that reproduces the failure. */
+export function describeStandaloneFailure(
+  { fault, trial, shrinks }: StandaloneFailure,
+  effort: Effort,
+  replay: string,
+): string {
+  const { commands, snapshotAfter } = trial;
+  const lines = commands.map((command, at) => `${at + 1}. ${printBriefly(command)}`);
+  // Show the snapshot's position only for failures that involve it.
+  if (/^(snapshot|restore)/.test(fault.kind)) lines.splice(snapshotAfter, 0, '   -- snapshot taken here --');
+  return describe(fault, {
+    where: 'A single state machine reproduces the failure with these commands:',
+    lines,
+    effort,
+    shrinks,
+    replay,
+  });
+}
+
+export function describeClusterFailure(
+  { trial, fault, injections, commands }: ClusterOutcome,
+  effort: Effort,
+): string {
+  if (fault === null) throw new Error('the cluster trial has no failure to describe');
+  const faults = injections.map(({ atMs, healedAtMs, what }) => {
+    const until = healedAtMs === null ? '' : ` to ${seconds(healedAtMs)}`;
+    return `${seconds(atMs)}${until}  ${what}`;
+  });
+  const shown = commands.slice(0, COMMANDS_SHOWN).map((command, at) => `${at + 1}. ${printBriefly(command)}`);
+  const more = commands.length - shown.length;
+  return describe(fault, {
+    where: `Reproducing the failure needs a cluster, ${faults.length === 0 ? 'without any fault' : 'with these faults'}:`,
+    lines: [
+      ...faults,
+      'and these commands, in log order:',
+      ...shown,
+      ...(more > 0 ? [`and ${more} more`] : []),
+    ],
+    effort,
+    shrinks: null,
+    replay: clusterReplay(trial.seed, trial.endsAfterMs),
+  });
+}
+
+interface Evidence {
+  readonly where: string;
+  readonly lines: readonly string[];
+  readonly effort: Effort;
+  /** The number of successful shrink steps, or null if they were not counted. */
+  readonly shrinks: number | null;
+  readonly replay: string;
+}
+
+function describe(fault: Fault, { where, lines, effort, shrinks, replay }: Evidence): string {
+  const { sequences, clusters } = effort;
+  const tried = [`${sequences} sequences of commands`, ...(clusters === 0 ? [] : [`${clusters} clusters`])];
+  const times = shrinks === null ? '' : `, shrunk ${shrinks} times`;
+  return [
+    `${rules[fault.kind]} This rule was violated:`,
+    `  ${abbreviate(fault.message)}`,
+    '',
+    where,
+    ...lines.map((line) => `  ${line}`),
+    '',
+    `Found after ${tried.join(' and ')}${times}. To reproduce: underFaults({ ..., replay: '${replay}' })`,
+  ].join('\n');
+}
+
+/**
+ * Shortens a long message but keeps both of its ends, because the expected value often follows a long actual
+ * value.
+ */
+function abbreviate(message: string): string {
+  if (message.length <= MESSAGE_LENGTH_MAX) return message;
+  const half = MESSAGE_LENGTH_MAX / 2;
+  const left = message.length - MESSAGE_LENGTH_MAX;
+  return `${message.slice(0, half)} (... ${left} characters ...) ${message.slice(-half)}`;
+}
+
+const MESSAGE_LENGTH_MAX = 2_000;
+
+const seconds = (ms: number): string => `${(ms / 1000).toFixed(3)} s`;

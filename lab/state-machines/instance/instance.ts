@@ -1,0 +1,244 @@
+import { CommandRefused } from '../../../src/common/errors.ts';
+import { isPromiseLike } from '../../../src/platform/promise-like.ts';
+import { SimulatedRandom } from '../../world/simulated/engine/random.ts';
+import { textOf } from '../cluster/calls.ts';
+import { FaultFound, fail } from '../fault.ts';
+import { type CapturedTimer, type Environment, withEnvironment } from './environment.ts';
+import { print, printBriefly } from './print.ts';
+import { settled } from './settled.ts';
+import type { Subject, UntypedStateMachine } from './subject.ts';
+
+/** The outcome of one command or query. */
+export interface Outcome {
+  readonly kind: 'result' | 'refusal';
+  /** The result as canonical text, captured when it was returned. */
+  readonly text: string;
+  /** The actual object that the caller received. */
+  readonly value: unknown;
+}
+
+/** A call that a state machine made to the clock or to a source of randomness, and its source location. */
+export interface NondeterministicCall {
+  readonly what: string;
+  readonly where: string;
+}
+
+/**
+ * One instance of the user's state machine, run without a cluster, with its own simulated clock and random
+ * numbers.
+ */
+export class Instance {
+  readonly machine: UntypedStateMachine;
+  readonly #subject: Subject;
+  readonly #environment: Environment;
+  #index = 0;
+  #isApplying = false;
+  #isQuerying = false;
+  /** The first call to the clock or to a source of randomness from `apply`. */
+  callInApply: NondeterministicCall | null = null;
+  /**
+   * The first call to the clock or to a source of randomness outside `apply` and `query`, such as during
+   * construction or `restore`.
+   */
+  callInSetup: NondeterministicCall | null = null;
+  /** The timers that `apply` has set. */
+  readonly timers: CapturedTimer[] = [];
+  /** True if the last `restore` had read its snapshot to the end by the time it finished. */
+  hasReadAll = false;
+  /** True if `query` has used the clock or randomness, so that its results may differ between instances. */
+  hasNondeterministicQueries = false;
+
+  /**
+   * @param number - Selects the clock and random seed. Instances with different numbers see different times
+   *   and random values.
+   */
+  constructor(subject: Subject, number: number) {
+    const random = SimulatedRandom.fromSeed(number).stream('life');
+    // Put instances years apart, on both sides of the present, so that any date that the code compares with
+    // the clock lies between two instances.
+    let nowMs = NEW_YEAR_2026 + (number % 2 === 0 ? number : -number) * YEARS_MS;
+    this.#environment = {
+      now: () => (nowMs += 1 + number),
+      random: () => randomFraction(random),
+      onUse: (what, where) => {
+        if (this.#isApplying) this.callInApply ??= { what, where };
+        else if (this.#isQuerying) this.hasNondeterministicQueries = true;
+        else this.callInSetup ??= { what, where };
+      },
+      captureTimers: () => (this.#isApplying ? (timer) => this.timers.push(timer) : null),
+    };
+    this.#subject = subject;
+    this.machine = subject.make(this.#environment);
+  }
+
+  /** Skips one log index without applying a command. */
+  skip(): void {
+    this.#index += 1;
+  }
+
+  /**
+   * Applies an encoded command.
+   *
+   * @param meta - The command's log position. Default: the index after the last command.
+   * @throws FaultFound, or any error from `apply` other than `CommandRefused`.
+   */
+  async apply(bytes: Uint8Array, meta = { index: this.#index + 1, term: 1 }): Promise<Outcome> {
+    this.#index = meta.index;
+    const command = this.#subject.codec.decode(Buffer.from(bytes));
+    const call = `apply(${printBriefly(command)})`;
+    this.#isApplying = true;
+    try {
+      const value = await settled(
+        withEnvironment(this.#environment, () => this.machine.apply(command, meta)),
+        call,
+      );
+      return { kind: 'result', text: textOf(value), value };
+    } catch (error) {
+      if (!(error instanceof CommandRefused)) throw error;
+      return { kind: 'refusal', text: textOf(error), value: error.details };
+    } finally {
+      this.#isApplying = false;
+    }
+  }
+
+  /**
+   * Like `apply`, but returns an error thrown by the state machine as a refusal.
+   *
+   * @throws FaultFound
+   */
+  async attempt(bytes: Uint8Array): Promise<Outcome> {
+    try {
+      return await this.apply(bytes);
+    } catch (error) {
+      if (error instanceof FaultFound) throw error;
+      return { kind: 'refusal', text: `the error ${String(error)}`, value: null };
+    }
+  }
+
+  async query(query: unknown): Promise<Outcome> {
+    const call = `query(${query === undefined ? '' : printBriefly(query)})`;
+    this.#isQuerying = true;
+    try {
+      const value = await settled(
+        withEnvironment(this.#environment, () => this.machine.query(copyQuery(query))),
+        call,
+      );
+      return { kind: 'result', text: textOf(value), value };
+    } catch (error) {
+      if (error instanceof Error && error.name === 'FaultFound') throw error;
+      const text = error instanceof CommandRefused ? textOf(error) : String(error);
+      return { kind: 'refusal', text, value: null };
+    } finally {
+      this.#isQuerying = false;
+    }
+  }
+
+  /**
+   * Calls the state machine's `snapshot` now, and returns a function that reads the snapshot's content later.
+   */
+  snapshot(): () => Promise<Buffer> {
+    const chunks = this.#takeSnapshot();
+    if (chunks === undefined) fail('snapshot-forgets', 'snapshot() returned nothing: is a `return` missing?');
+    if (!isPromiseLike(chunks)) return () => this.#read(chunks);
+    // The promise is reported as a bug below, so ignore a later rejection.
+    chunks.then(undefined, () => {});
+    return fail(
+      'snapshot-forgets',
+      'snapshot() returned a promise, but must return its chunks synchronously: remove `async`, or write `async *snapshot()`',
+    );
+  }
+
+  #takeSnapshot(): Iterable<Uint8Array> | AsyncIterable<Uint8Array> | undefined {
+    try {
+      return withEnvironment(this.#environment, () => this.machine.snapshot?.());
+    } catch (error) {
+      return failSnapshot(error);
+    }
+  }
+
+  async #read(chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): Promise<Buffer> {
+    const read: Buffer[] = [];
+    try {
+      await withEnvironment(this.#environment, async () => {
+        for await (const chunk of chunks) read.push(bytesOf(chunk));
+      });
+    } catch (error) {
+      if (error instanceof Error && error.name === 'FaultFound') throw error;
+      return failSnapshot(error);
+    }
+    return Buffer.concat(read);
+  }
+
+  /**
+   * Restores a snapshot, split into chunks whose boundaries are unrelated to those that were written. Later
+   * commands continue after `index`.
+   */
+  async restore(content: Uint8Array, index: number): Promise<void> {
+    const bytes = content.length <= SHORT_BYTES ? 1 : PIECE_BYTES;
+    const pieces = async function* (): AsyncGenerator<Uint8Array> {
+      for (let from = 0; from < content.length; from += bytes) {
+        yield Buffer.from(content.subarray(from, from + bytes));
+      }
+      isRead = true;
+    };
+    let isRead = false;
+    this.#index = index;
+    try {
+      const restored = withEnvironment(this.#environment, () => this.machine.restore?.(pieces()));
+      // Record this as soon as `restore` resolves, because a read that it did not await continues while this
+      // method waits.
+      const done = Promise.resolve(restored).then(() => {
+        this.hasReadAll = isRead;
+      });
+      await settled(done, 'restore()');
+    } catch (error) {
+      if (error instanceof Error && error.name === 'FaultFound') throw error;
+      fail('snapshot-forgets', `restore() cannot read what snapshot() wrote: ${String(error)}`);
+    }
+  }
+}
+
+/**
+ * Copies a query, because the state machine may mutate it. A query that cannot be cloned faithfully is
+ * returned as it is.
+ */
+export function copyQuery(query: unknown): unknown {
+  if (typeof query !== 'object') return query;
+  try {
+    const copy: unknown = structuredClone(query);
+    return print(copy) === print(query) ? copy : query;
+  } catch {
+    return query;
+  }
+}
+
+function bytesOf(chunk: unknown): Buffer {
+  if (chunk instanceof Uint8Array) return Buffer.from(chunk);
+  return fail(
+    'snapshot-forgets',
+    `snapshot() returned ${printBriefly(chunk)} as a chunk, but chunks must be bytes: use Buffer.from(text)`,
+  );
+}
+
+function failSnapshot(error: unknown): never {
+  fail('snapshot-forgets', `snapshot() threw ${String(error)}`);
+}
+
+const NEW_YEAR_2026 = 1_767_225_600_000;
+const YEARS_MS = 100_000_000_000;
+
+/**
+ * The chunk size for restores. It is odd, so that chunk boundaries can split any multi-byte number or
+ * character.
+ */
+const PIECE_BYTES = 61;
+/**
+ * A snapshot up to this size is restored one byte per chunk, which exposes code that reads only one chunk or
+ * decodes each chunk separately.
+ */
+const SHORT_BYTES = 512;
+
+/** Returns a random number in [0, 1) with 53 bits of precision, like `Math.random`. */
+export function randomFraction(random: SimulatedRandom): number {
+  return (random.integer(0, 2 ** 26) * 2 ** 27 + random.integer(0, 2 ** 27)) / 2 ** 53;
+}

@@ -1,0 +1,117 @@
+import { msgpackCodec, userCodec } from '../../../src/common/codec/command-codec.ts';
+import { InvalidOptions } from '../../../src/common/errors.ts';
+import type { CommandCodec } from '../../../src/node/state-machine.ts';
+import { isPromiseLike } from '../../../src/platform/promise-like.ts';
+import { formatValue } from '../../../src/raft/option-validation.ts';
+import type { AnyStateMachine, UnderFaultsOptions } from '../options.ts';
+import type { Environment } from './environment.ts';
+import { withEnvironment } from './environment.ts';
+import { ExternalState } from './external-state.ts';
+import { print } from './print.ts';
+
+/** The user's state machine with its command, query and result types erased. */
+export interface UntypedStateMachine {
+  apply(command: unknown, meta: { readonly index: number; readonly term: number }): unknown;
+  query(query: unknown): unknown;
+  snapshot?(): Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
+  restore?(chunks: AsyncIterable<Uint8Array>): unknown;
+}
+
+/** The state machine under test: how to create instances of it, and which properties they must satisfy. */
+export class Subject {
+  readonly codec: CommandCodec<unknown>;
+  readonly #options: UnderFaultsOptions<AnyStateMachine>;
+  /**
+   * The fields that may differ between replicas, such as a creation time, an instance number or a count of
+   * snapshots written.
+   */
+  readonly #ignoredFields = new Set<string>();
+  #externalState: ExternalState | null = null;
+
+  constructor(options: UnderFaultsOptions<AnyStateMachine>) {
+    this.#options = options;
+    const { codec } = options;
+    this.codec = codec === undefined ? msgpackCodec() : userCodec('codec', codec as CommandCodec<unknown>);
+  }
+
+  make(environment: Environment): UntypedStateMachine {
+    const machine: unknown = withEnvironment(environment, () => this.#options.stateMachine());
+    const { apply, query } = (machine ?? {}) as Partial<UntypedStateMachine>;
+    if (typeof apply === 'function' && typeof query === 'function') return machine as UntypedStateMachine;
+    const found = isPromiseLike(machine) ? 'a promise' : formatValue(machine);
+    throw new InvalidOptions([
+      `stateMachine: expected the function to return an object with apply() and query(), found ${found}`,
+    ]);
+  }
+
+  makeModel(): { apply(command: unknown): unknown } | null {
+    return (this.#options.model?.() as { apply(command: unknown): unknown } | undefined) ?? null;
+  }
+
+  /** The state that all instances of the state machine share. */
+  get externalState(): ExternalState {
+    if (this.#externalState === null)
+      throw new Error('the external state is unknown until two new instances have been compared');
+    return this.#externalState;
+  }
+
+  /**
+   * Compares two new instances. Objects that they share are tracked as external state, and fields in which
+   * they differ are ignored in later comparisons.
+   */
+  compareNewInstances(one: UntypedStateMachine, other: UntypedStateMachine): void {
+    if (one === other) {
+      throw new TypeError(
+        'stateMachine: the function returned the same object twice; it must create a new instance for each replica and each restart',
+      );
+    }
+    this.#externalState = new ExternalState(one, other);
+    if (this.#options.state !== undefined) return;
+    const others = this.stateOf(other);
+    for (const [name, text] of this.stateOf(one)) if (others.get(name) !== text) this.ignoreField(name);
+  }
+
+  /**
+   * Excludes a replica-specific field from later comparisons.
+   *
+   * @returns False if the `state` option is set, in which case nothing is excluded.
+   */
+  ignoreField(field: string): boolean {
+    if (this.#options.state !== undefined) return false;
+    this.#ignoredFields.add(field);
+    return true;
+  }
+
+  /** Returns the comparable state of an instance as text, keyed by field name. */
+  stateOf(
+    machine: UntypedStateMachine,
+    toText: (value: unknown) => string = print,
+  ): ReadonlyMap<string, string> {
+    const { state } = this.#options;
+    if (state !== undefined)
+      return new Map([['the result of `state`', toText(state(machine as AnyStateMachine))]]);
+    const fields = Object.entries(machine).filter(
+      ([name, value]) =>
+        value !== undefined && typeof value !== 'function' && !this.#ignoredFields.has(`\`${name}\``),
+    );
+    return new Map(fields.map(([name, value]) => [`\`${name}\``, toText(value)]));
+  }
+
+  /**
+   * Evaluates the user's invariant. Returns null if it holds, or else a message that describes the violation.
+   */
+  checkInvariant(machine: UntypedStateMachine): string | null {
+    const { invariant } = this.#options;
+    if (invariant === undefined) return null;
+    let answer: unknown;
+    try {
+      answer = invariant(machine as AnyStateMachine);
+    } catch (error) {
+      return `the invariant is broken: ${error instanceof Error ? error.message : String(error)}`;
+    }
+    if (isPromiseLike(answer)) {
+      throw new TypeError('invariant: the function returned a promise, but must be synchronous');
+    }
+    return answer === false ? 'the invariant is broken' : null;
+  }
+}

@@ -1,0 +1,168 @@
+import fc from 'fast-check';
+import { type Fault, FaultFound, type FaultKind } from '../fault.ts';
+import type { Subject } from '../instance/subject.ts';
+import { realNow } from '../real-clock.ts';
+import { runStandaloneTrial, type Trial } from './standalone-trial.ts';
+
+export interface StandaloneSearch {
+  readonly subject: Subject;
+  readonly commands: fc.Arbitrary<unknown>;
+  /** The arbitrary for queries, or null if `query` is not tested. */
+  readonly queries: fc.Arbitrary<unknown> | null;
+}
+
+/** A bug and the smallest trial found that reproduces it. */
+export interface StandaloneFailure {
+  readonly fault: Fault;
+  readonly trial: Trial;
+  /** The fast-check seed that, together with `path`, reproduces the failure. */
+  readonly seed: number;
+  readonly path: string;
+  readonly shrinks: number;
+}
+
+export interface StandaloneLimits {
+  readonly seed: number;
+  readonly runsMax: number;
+  readonly timeMs: number;
+  /** A fast-check counterexample path. If set, only that case is replayed. */
+  readonly path?: string;
+  /** Trials to run before the generated ones. They are shrunk like any other trial. */
+  readonly examples?: readonly Trial[];
+}
+
+const COMMANDS_MAX = 30;
+/**
+ * The maximum length of the occasional long sequence. These are needed because bounded structures, such as a
+ * list of the last 40 items, behave correctly until they fill up.
+ */
+const COMMANDS_MANY = 120;
+const SNAPSHOT_EVERY = 7;
+/** The extra time allowed for `trim`, as a fraction of `timeMs`. */
+const TRIM_TIME_SHARE = 0.5;
+
+const FIRST_COMMANDS = 8;
+const FIRST_SNAPSHOT_AFTER = 5;
+const FIRST_QUERIES = 3;
+
+/**
+ * Builds a short first trial that exposes most kinds of bug. With a large state, the time budget may allow
+ * only this one trial.
+ */
+export function firstTrial({ commands, queries }: StandaloneSearch, seed: number): Trial {
+  return {
+    commands: fc.sample(commands, { numRuns: FIRST_COMMANDS, seed }),
+    snapshotAfter: FIRST_SNAPSHOT_AFTER,
+    queries: queries === null ? [] : fc.sample(queries, { numRuns: FIRST_QUERIES, seed }),
+  };
+}
+
+/** Runs one trial and returns the bug that it finds, or null. */
+export async function faultOf(subject: Subject, trial: Trial): Promise<Fault | null> {
+  try {
+    await runStandaloneTrial(subject, trial);
+    return null;
+  } catch (error) {
+    if (error instanceof FaultFound) return error.fault;
+    throw error;
+  }
+}
+
+/** Runs random command sequences on the state machine until one fails, and then shrinks that sequence. */
+export async function searchStandalone(
+  { subject, commands, queries }: StandaloneSearch,
+  { seed, runsMax, timeMs, path, examples = [] }: StandaloneLimits,
+): Promise<{ readonly found: StandaloneFailure | null; readonly sequences: number }> {
+  const untilMs = realNow() + timeMs * (1 + TRIM_TIME_SHARE);
+  // The snapshot marker is attached to the command that follows it, so that it keeps its position when
+  // shrinking removes other commands.
+  const steps = fc.record({ command: commands, snapshots: fc.nat({ max: SNAPSHOT_EVERY }) });
+  const sequences = fc.record({
+    // Generate short sequences as often as long ones.
+    steps: fc.oneof(
+      { weight: 6, arbitrary: fc.array(steps, { maxLength: 6 }) },
+      { weight: 5, arbitrary: fc.array(steps, { minLength: 1, maxLength: COMMANDS_MAX, size: 'max' }) },
+      {
+        weight: 1,
+        arbitrary: fc.array(steps, { minLength: COMMANDS_MAX, maxLength: COMMANDS_MANY, size: 'max' }),
+      },
+    ),
+    queries:
+      queries === null ? fc.constant<unknown[]>([]) : fc.array(queries, { minLength: 1, maxLength: 3 }),
+  });
+  // While shrinking, accept only failures of the same kind as the first.
+  let kind: FaultKind | null = null;
+  const property = fc.asyncProperty(sequences, async (sequence) => {
+    try {
+      await runStandaloneTrial(subject, trialOf(sequence));
+    } catch (error) {
+      if (!(error instanceof FaultFound)) throw error;
+      kind ??= error.fault.kind;
+      if (kind === error.fault.kind) throw error;
+    }
+  });
+  const details = await fc.check(property, {
+    seed,
+    numRuns: runsMax,
+    interruptAfterTimeLimit: timeMs,
+    markInterruptAsFailure: false,
+    examples: examples.map((trial) => [sequenceOf(trial)]),
+    ...(path === undefined ? {} : { path }),
+  });
+  const { numRuns, errorInstance: error, counterexample, counterexamplePath, numShrinks } = details;
+  if (error === null || counterexample === null) return { found: null, sequences: numRuns };
+  if (!(error instanceof FaultFound)) throw error;
+  const shrunk = { trial: trialOf(counterexample[0]), fault: error.fault };
+  const { trial, fault } = await trim(subject, shrunk, () => realNow() < untilMs);
+  const found = { fault, trial, seed, path: counterexamplePath ?? '', shrinks: numShrinks };
+  return { found, sequences: numRuns };
+}
+
+/**
+ * Removes each command that is not needed to reproduce the failure. fast-check shrinks by halving and may
+ * stop before the sequence is minimal.
+ */
+async function trim(
+  subject: Subject,
+  found: Pick<StandaloneFailure, 'fault' | 'trial'>,
+  isTimeLeft: () => boolean,
+): Promise<typeof found> {
+  let smallest = found;
+  for (let at = found.trial.commands.length - 1; at >= 0 && isTimeLeft(); at -= 1) {
+    const { commands, snapshotAfter, queries } = smallest.trial;
+    const trial = {
+      commands: commands.toSpliced(at, 1),
+      snapshotAfter: snapshotAfter > at ? snapshotAfter - 1 : snapshotAfter,
+      queries,
+    };
+    const fault = await faultOf(subject, trial).catch(() => null);
+    if (fault?.kind === found.fault.kind) smallest = { trial, fault };
+  }
+  return smallest;
+}
+
+interface Sequence {
+  readonly steps: { command: unknown; snapshots: number }[];
+  readonly queries: unknown[];
+}
+
+/**
+ * Converts a generated sequence to a trial. The snapshot is taken before the first step that is marked for
+ * it, or after the last step if none is marked.
+ */
+function trialOf({ steps, queries }: Sequence): Trial {
+  const snapshotAfter = steps.findIndex(({ snapshots }) => snapshots === SNAPSHOT_EVERY);
+  return {
+    commands: steps.map(({ command }) => command),
+    snapshotAfter: snapshotAfter === -1 ? steps.length : snapshotAfter,
+    queries,
+  };
+}
+
+function sequenceOf({ commands, snapshotAfter, queries }: Trial): Sequence {
+  const steps = commands.map((command, at) => ({
+    command,
+    snapshots: at === snapshotAfter ? SNAPSHOT_EVERY : 0,
+  }));
+  return { steps, queries: [...queries] };
+}

@@ -1,0 +1,179 @@
+import { fail } from '../fault.ts';
+import { firstChangedKey } from '../instance/external-state.ts';
+import { Instance } from '../instance/instance.ts';
+import { printInOrder } from '../instance/print.ts';
+import {
+  findQueryDifference,
+  findStateDifference,
+  firstDifference,
+  type Reference,
+} from '../instance/reference.ts';
+import type { Subject } from '../instance/subject.ts';
+
+/**
+ * Checks `snapshot` and `restore` with a snapshot taken partway through the command sequence.
+ *
+ * @throws FaultFound if a check fails.
+ */
+export async function checkSnapshots(
+  subject: Subject,
+  reference: Reference,
+  { snapshotAfter, queries }: { readonly snapshotAfter: number; readonly queries: readonly unknown[] },
+): Promise<void> {
+  const trial = new SnapshotTrial(subject, reference, snapshotAfter, queries);
+  const original = await trial.runInstance(1, snapshotAfter);
+  const writer = await trial.runInstance(1, snapshotAfter);
+  const content = await writer.snapshot()();
+  await trial.checkSnapshotIsReadOnly(original, writer);
+  await trial.checkRestore(original, content);
+  await trial.checkPointInTime(original, writer, content);
+  await trial.checkRestoreReplacesState(original, content);
+}
+
+class SnapshotTrial {
+  readonly #subject: Subject;
+  readonly #reference: Reference;
+  readonly #snapshotAfter: number;
+  readonly #queries: readonly unknown[];
+  /** An instance that has applied all commands without taking a snapshot, created on first use. */
+  #last: Promise<Instance> | null = null;
+
+  constructor(subject: Subject, reference: Reference, snapshotAfter: number, queries: readonly unknown[]) {
+    this.#subject = subject;
+    this.#reference = reference;
+    this.#snapshotAfter = snapshotAfter;
+    this.#queries = queries;
+  }
+
+  get #snapshotLabel(): string {
+    return `a snapshot after ${this.#snapshotAfter === 1 ? '1 command' : `${this.#snapshotAfter} commands`}`;
+  }
+
+  async runInstance(number: number, count = this.#reference.commands.length): Promise<Instance> {
+    const instance = new Instance(this.#subject, number);
+    for (const bytes of this.#reference.commands.slice(0, count)) await instance.attempt(bytes);
+    return instance;
+  }
+
+  /**
+   * Checks that taking a snapshot does not change later behaviour. Fields that change without affecting
+   * behaviour, such as a snapshot counter, are ignored from then on.
+   *
+   * @param writer - An instance that has taken a snapshot.
+   */
+  async checkSnapshotIsReadOnly(original: Instance, writer: Instance): Promise<void> {
+    const field = this.#differingField(original, writer);
+    const after = await this.runInstance(1, this.#snapshotAfter);
+    await after.snapshot()();
+    const differs = await this.#checkRemainingCommands(after);
+    if (differs !== null)
+      fail('snapshot-changes', `snapshot() changes ${field ?? 'the state'}: afterwards, ${differs}`);
+    this.#ignoreDifferingFields(original, writer);
+  }
+
+  async checkRestore(original: Instance, content: Uint8Array): Promise<void> {
+    const fresh = new Instance(this.#subject, 6);
+    await fresh.restore(content, this.#snapshotAfter);
+    // Read the flag now, because any further await would let a restore that was not awaited continue reading.
+    const { hasReadAll } = fresh;
+    if (hasReadAll && this.#differingField(original, fresh) !== null) {
+      const another = new Instance(this.#subject, 7);
+      await another.restore(content, this.#snapshotAfter);
+      // Ignore fields that differ between two restored instances, such as the time of the restore.
+      this.#ignoreDifferingFields(fresh, another);
+    }
+    const field = this.#differingField(original, fresh);
+    const form = field === null ? '' : this.#describeBothValues(field, original, fresh);
+    const reordered = this.#differingField(original, fresh, printInOrder);
+    const lost = field ?? (await findQueryDifference(this.#subject, [original, fresh], this.#queries));
+    const differs = await this.#checkRemainingCommands(fresh);
+    if (lost === null && differs === null) return;
+    if (!hasReadAll) {
+      fail(
+        'snapshot-forgets',
+        `restore() finished before it had read all of ${this.#snapshotLabel}: read every chunk, and await the code that reads them`,
+      );
+    }
+    if (field === null && reordered !== null) {
+      const follows = lost === null ? `apply() depends on that order: ${differs}` : `${lost} differs`;
+      fail(
+        'snapshot-reordered',
+        `${this.#snapshotLabel} restores ${reordered} in a different order, and ${follows}`,
+      );
+    }
+    const then = differs === null ? form : `: ${lost === null ? '' : 'afterwards, '}${differs}`;
+    fail('snapshot-forgets', `${this.#snapshotLabel} does not restore ${lost ?? 'the entire state'}${then}`);
+  }
+
+  /**
+   * Checks that a snapshot contains the state at the time of the `snapshot` call, even if it is read later.
+   *
+   * @param writer - Takes another snapshot, which is read only after the remaining commands have been
+   *   applied.
+   */
+  async checkPointInTime(original: Instance, writer: Instance, content: Uint8Array): Promise<void> {
+    const readLate = writer.snapshot();
+    for (const bytes of this.#reference.commands.slice(this.#snapshotAfter)) await writer.attempt(bytes);
+    const late = await readLate();
+    if (late.equals(content)) return;
+    const other = new Instance(this.#subject, 7);
+    await other.restore(late, this.#snapshotAfter);
+    const mixed = await this.#findDifference(original, other);
+    if (mixed === null) return;
+    fail(
+      'snapshot-late',
+      `${this.#snapshotLabel} includes changes from later commands if it is read late (${mixed}). Copy the state in snapshot() itself, before any chunk is read`,
+    );
+  }
+
+  async checkRestoreReplacesState(original: Instance, content: Uint8Array): Promise<void> {
+    const used = await this.runInstance(8);
+    // Run the queries first, because `restore` must also discard cached query results.
+    for (const query of this.#queries) await used.query(query);
+    await used.restore(content, this.#snapshotAfter);
+    const kept = await this.#findDifference(original, used);
+    if (kept !== null) {
+      fail('restore-keeps', `restore() keeps part of the previous state: ${kept}`);
+    }
+  }
+
+  async #findDifference(original: Instance, restored: Instance): Promise<string | null> {
+    const state = await findStateDifference(this.#subject, [original, restored], this.#queries);
+    return state ?? this.#checkRemainingCommands(restored);
+  }
+
+  /**
+   * Applies the commands after the snapshot and describes the first difference from the reference run.
+   * Returns null if there is none.
+   */
+  async #checkRemainingCommands(instance: Instance): Promise<string | null> {
+    const differs = await firstDifference(this.#subject, instance, this.#reference, this.#snapshotAfter);
+    if (differs !== null) return differs;
+    this.#last ??= this.runInstance(1);
+    const answer = await findQueryDifference(this.#subject, [await this.#last, instance], this.#queries);
+    return answer === null ? null : `${answer} differs at the end`;
+  }
+
+  #differingField(one: Instance, other: Instance, toText?: (value: unknown) => string): string | null {
+    return firstChangedKey(
+      this.#subject.stateOf(one.machine, toText),
+      this.#subject.stateOf(other.machine, toText),
+    );
+  }
+
+  #ignoreDifferingFields(one: Instance, other: Instance): void {
+    let field = this.#differingField(one, other);
+    while (field !== null && this.#subject.ignoreField(field)) field = this.#differingField(one, other);
+  }
+
+  #describeBothValues(field: string, original: Instance, fresh: Instance): string {
+    const [was, is] = [original, fresh].map(({ machine }) =>
+      abbreviate(this.#subject.stateOf(machine).get(field)),
+    );
+    return `: it was ${was}, but is now ${is}. If these are equivalent, use the \`state\` option to select what must be equal`;
+  }
+}
+
+const SHORT = 120;
+
+const abbreviate = (text = 'nothing'): string => (text.length <= SHORT ? text : `${text.slice(0, SHORT)}…`);

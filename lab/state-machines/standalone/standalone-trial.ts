@@ -1,0 +1,317 @@
+import { COMMAND_BYTES_MAX } from '../../../src/node/options.ts';
+import { fail } from '../fault.ts';
+import { firstChangedKey } from '../instance/external-state.ts';
+import { Instance, type NondeterministicCall, type Outcome } from '../instance/instance.ts';
+import { createModelCheck } from '../instance/model.ts';
+import { printBriefly, printInOrder, printResult } from '../instance/print.ts';
+import {
+  describeCommand,
+  findQueryDifference,
+  firstDifference,
+  type Reference,
+} from '../instance/reference.ts';
+import type { Subject } from '../instance/subject.ts';
+import { scramble } from './scramble.ts';
+import { checkSnapshots } from './snapshot-checks.ts';
+
+/** One test case for a state machine that runs standalone, without a cluster. */
+export interface Trial {
+  readonly commands: readonly unknown[];
+  /** The number of commands after which a snapshot is taken. */
+  readonly snapshotAfter: number;
+  readonly queries: readonly unknown[];
+}
+
+/**
+ * Tests a state machine without a cluster. Several instances apply the same commands under different
+ * conditions: normally, at a different time, after a restore from a snapshot, and with callers that mutate
+ * the results. All instances must agree. Each run takes a fraction of a millisecond, and most state machine
+ * bugs show up here, isolated from any cluster behaviour.
+ *
+ * @throws FaultFound for the first bug found. The checks are ordered so that causes are reported before their
+ *   symptoms.
+ */
+export async function runStandaloneTrial(
+  subject: Subject,
+  { commands, snapshotAfter, queries }: Trial,
+): Promise<void> {
+  const encoded = commands.map((command) => encode(subject, command));
+  const reference = await runReference(subject, encoded);
+  await checkTimers(subject, reference);
+  checkResultsAreStable(reference);
+  await checkNoSideEffects(subject, reference);
+  await checkDeterminism(subject, reference);
+  if (queries.length > 0) await checkQueries(subject, reference, queries);
+  await checkRefusalsAreAtomic(subject, reference, queries);
+  await checkQueryDeterminism(subject, reference, queries);
+  await checkResultsAreNotShared(subject, reference, queries);
+  const { machine } = reference.instance;
+  if (machine.snapshot !== undefined && machine.restore !== undefined) {
+    await checkSnapshots(subject, reference, { snapshotAfter, queries });
+  }
+}
+
+function encode(subject: Subject, command: unknown): Uint8Array {
+  try {
+    const bytes = subject.codec.encode(command);
+    if (bytes.length <= COMMAND_BYTES_MAX) return bytes;
+    throw new Error(`it is ${bytes.length} bytes long, but a replica accepts at most ${COMMAND_BYTES_MAX}`);
+  } catch (error) {
+    const why = error instanceof Error ? error.message : String(error);
+    fail('command-refused', `${printBriefly(command)} cannot be proposed: ${why}`);
+  }
+}
+
+async function runReference(subject: Subject, commands: readonly Uint8Array[]): Promise<Reference> {
+  const life = new Instance(subject, 1);
+  const checkAgainstModel = createModelCheck(subject);
+  const outcomes: Outcome[] = [];
+  for (const bytes of commands) {
+    const before = commands.slice(0, outcomes.length);
+    const outcome = await applyOr(life, bytes, async (error) => {
+      const field = await findPartialChange(subject, before, bytes);
+      const partialHint =
+        field === null ? '' : ` after it had changed ${field}, which leaves the command partly applied`;
+      fail('throws', `apply(${describeCommand(subject, bytes)}) threw ${String(error)}${partialHint}`);
+    });
+    outcomes.push(outcome);
+    checkAgainstModel(bytes, outcome.text);
+    const broken =
+      outcomes.length === commands.length
+        ? checkInvariantIsReadOnly(subject, life)
+        : subject.checkInvariant(life.machine);
+    if (broken === null) continue;
+    const field = outcome.kind === 'refusal' ? await findPartialChange(subject, before, bytes) : null;
+    if (field !== null) failPartialChange(subject, bytes, field);
+    fail('invariant', `${broken}, after ${describeCommand(subject, bytes)}`);
+  }
+  return { commands, outcomes, instance: life, state: subject.stateOf(life.machine) };
+}
+
+/**
+ * Evaluates the invariant, and throws if doing so mutates the state machine. Such an invariant would make a
+ * correct state machine appear buggy.
+ */
+function checkInvariantIsReadOnly(subject: Subject, { machine }: Instance): string | null {
+  const before = subject.stateOf(machine, printInOrder);
+  const broken = subject.checkInvariant(machine);
+  const field = firstChangedKey(before, subject.stateOf(machine, printInOrder));
+  if (field === null) return broken;
+  throw new TypeError(`invariant: the function changes ${field} of the state machine, but must only read it`);
+}
+
+/**
+ * Checks that timers set by `apply` do not change the state, because they fire at a different time on each
+ * replica.
+ */
+async function checkTimers(subject: Subject, { instance, state }: Reference): Promise<void> {
+  for (const { where, run } of instance.timers) {
+    await run();
+    const field = firstChangedKey(state, subject.stateOf(instance.machine));
+    if (field === null) continue;
+    fail(
+      'waits',
+      `apply() sets a timer, at ${where}, which changes ${field} later, at a different time on each replica`,
+    );
+  }
+}
+
+async function applyOr(
+  life: Instance,
+  bytes: Uint8Array,
+  onError: (error: unknown) => Promise<never>,
+): Promise<Outcome> {
+  try {
+    return await life.apply(bytes);
+  } catch (error) {
+    if (error instanceof Error && error.name === 'FaultFound') throw error;
+    return onError(error);
+  }
+}
+
+/**
+ * Returns the field that a refused or throwing command changed before it failed, or null if no change is
+ * visible.
+ */
+async function findPartialChange(
+  subject: Subject,
+  before: readonly Uint8Array[],
+  failing: Uint8Array,
+): Promise<string | null> {
+  const life = new Instance(subject, 1);
+  for (const bytes of before) await life.attempt(bytes);
+  const state = subject.stateOf(life.machine);
+  await life.attempt(failing);
+  return firstChangedKey(state, subject.stateOf(life.machine));
+}
+
+function failPartialChange(subject: Subject, bytes: Uint8Array | undefined, what: string): never {
+  fail(
+    'half-done',
+    `apply(${describeCommand(subject, bytes)}) was refused after it had already changed ${what}: validate the command before changing any state`,
+  );
+}
+
+/** Checks that results returned by `apply` were not mutated by later commands. */
+function checkResultsAreStable({ outcomes }: Reference): void {
+  for (const { kind, text, value } of outcomes) {
+    if (kind === 'result' && printResult(value) !== text) {
+      fail(
+        'shared-result',
+        `apply() returned ${text}, which changed to ${printResult(value)} as later commands were applied, because it is part of the state. Return a copy`,
+      );
+    }
+  }
+}
+
+/**
+ * Checks that a second instance, with a different clock and random seed, produces the same results and state.
+ */
+async function checkDeterminism(subject: Subject, reference: Reference): Promise<void> {
+  const again = new Instance(subject, 2);
+  const differs = await firstDifference(subject, again, reference, 0);
+  const field = differs === null ? firstChangedKey(reference.state, subject.stateOf(again.machine)) : null;
+  if (differs !== null) failNondeterministic(reference.instance, again, differs);
+  if (field !== null) failNondeterministic(reference.instance, again, describeDivergence(field));
+}
+
+/**
+ * Checks that two instances with different clocks and random seeds give the same query results, which covers
+ * private state. Earlier checks have established that queries do not change the state.
+ */
+async function checkQueryDeterminism(
+  subject: Subject,
+  { commands }: Reference,
+  queries: readonly unknown[],
+): Promise<void> {
+  const [one, again] = [new Instance(subject, 1), new Instance(subject, 2)];
+  for (const bytes of commands) for (const life of [one, again]) await life.attempt(bytes);
+  const answer = await findQueryDifference(subject, [one, again], queries);
+  if (answer !== null) failNondeterministic(one, again, describeDivergence(answer));
+}
+
+const describeDivergence = (what: string): string =>
+  `after the same commands ${what} differs between two state machines`;
+
+function failNondeterministic(one: Instance, other: Instance, what: string): never {
+  const use = one.callInApply ?? other.callInApply;
+  if (use !== null) {
+    fail(
+      'time-or-chance',
+      `${what}. apply() ${describeUse(use)}; have the proposer put that value into the command`,
+    );
+  }
+  const { callInSetup: made } = one;
+  const creationHint =
+    made === null
+      ? ''
+      : `; or on ${made.what}, which is called when the state machine is created, at ${made.where}`;
+  const outside = 'external state that the first run changed, or on randomness that cannot be reproduced';
+  fail('not-repeatable', `${what}. apply() depends on ${outside}${creationHint}`);
+}
+
+const describeUse = ({ what, where }: NondeterministicCall): string => `calls ${what}, at ${where}`;
+
+async function checkNoSideEffects(subject: Subject, { commands }: Reference): Promise<void> {
+  const { externalState } = subject;
+  const life = new Instance(subject, 3);
+  // The reference run has already filled any cache, so a change during this run is a repeated side effect.
+  const before = externalState.capture();
+  // Ignore the outcomes here; later checks compare them.
+  for (const bytes of commands) await life.attempt(bytes);
+  const changedValue = firstChangedKey(before, externalState.capture());
+  if (changedValue === null) return;
+  fail(
+    'effect-outside',
+    `apply() changes \`${changedValue}\`, which is outside the state machine, and changes it again each time the same commands are applied`,
+  );
+}
+
+/**
+ * Checks that refused commands change nothing: an instance that skips them must behave identically. A second
+ * run skips only the first refused command, because later ones may mask its effect.
+ */
+async function checkRefusalsAreAtomic(
+  subject: Subject,
+  reference: Reference,
+  queries: readonly unknown[],
+): Promise<void> {
+  const { commands, outcomes } = reference;
+  const refused = [...outcomes.keys()].filter((at) => outcomes[at]?.kind === 'refusal');
+  const [first] = refused;
+  if (first === undefined) return;
+  const withRefused = new Instance(subject, 1);
+  for (const bytes of commands) await withRefused.attempt(bytes);
+  for (const skipped of refused.length === 1 ? [refused] : [refused, [first]]) {
+    const life = new Instance(subject, 1);
+    const differs = await firstDifference(subject, life, reference, 0, new Set(skipped));
+    const field = firstChangedKey(reference.state, subject.stateOf(life.machine));
+    const answer = await findQueryDifference(subject, [withRefused, life], queries);
+    if (differs !== null || field !== null || answer !== null) {
+      failPartialChange(subject, commands[first], field ?? answer ?? 'something');
+    }
+  }
+}
+
+async function checkQueries(
+  subject: Subject,
+  reference: Reference,
+  queries: readonly unknown[],
+): Promise<void> {
+  const [life, unqueried] = [new Instance(subject, 1), new Instance(subject, 1)];
+  const answers: Outcome[] = [];
+  for (const bytes of reference.commands) {
+    await unqueried.attempt(bytes);
+    for (const query of queries) answers.push(await life.query(query));
+    const outcome = await life.attempt(bytes);
+    const expected = reference.outcomes[answers.length / queries.length - 1];
+    if (outcome.text !== expected?.text) {
+      fail(
+        'query-changes',
+        `apply(${describeCommand(subject, bytes)}) returned ${outcome.text} after queries, but ${expected?.text} without them`,
+      );
+    }
+  }
+  const field = firstChangedKey(reference.state, subject.stateOf(life.machine));
+  if (field !== null) {
+    fail(
+      'query-changes',
+      `query() changes ${field}. If that is only a cache, exclude it with the \`state\` option`,
+    );
+  }
+  const answer = await findQueryDifference(subject, [unqueried, life], queries);
+  if (answer !== null) fail('query-changes', `${answer} depends on whether queries were made before`);
+  const late = answers.find(({ kind, text, value }) => kind === 'result' && printResult(value) !== text);
+  if (late === undefined) return;
+  fail(
+    'shared-result',
+    `query() returned ${late.text}, which changed to ${printResult(late.value)} as later commands were applied, because it is part of the state. Return a copy`,
+  );
+}
+
+/** Checks that a caller can mutate the results of `apply` and `query` without affecting the state machine. */
+async function checkResultsAreNotShared(
+  subject: Subject,
+  reference: Reference,
+  queries: readonly unknown[],
+): Promise<void> {
+  for (const call of queries.length === 0 ? ['apply()'] : ['apply()', 'query()']) {
+    const life = new Instance(subject, 1);
+    const undo: (() => void)[] = [];
+    let isSame = true;
+    for (const [at, bytes] of reference.commands.entries()) {
+      const outcome = await life.attempt(bytes);
+      isSame &&= outcome.text === reference.outcomes[at]?.text;
+      if (call === 'apply()') scramble(outcome.value, undo);
+      else for (const query of queries) scramble((await life.query(query)).value, undo);
+    }
+    isSame &&= firstChangedKey(reference.state, subject.stateOf(life.machine)) === null;
+    // Undo the mutations, because a result may be an object that the rest of the program shares.
+    for (const again of undo.reverse()) again();
+    if (isSame) continue;
+    fail(
+      'shared-result',
+      `mutating the result of ${call} changes the later behaviour of that replica, because the state machine still uses the returned object. Return a copy`,
+    );
+  }
+}

@@ -1,0 +1,186 @@
+import fc from 'fast-check';
+import { type ClusterOutcome, runClusterTrial } from './cluster/cluster-trial.ts';
+import { type ClusterSearch, generateTrial, shrinkTrial } from './cluster/search-clusters.ts';
+import { describeClusterFailure, describeStandaloneFailure } from './describe-failure.ts';
+import { interceptTimeAndRandomness } from './instance/environment.ts';
+import { Instance } from './instance/instance.ts';
+import { Subject } from './instance/subject.ts';
+import type { AnyStateMachine, UnderFaultsOptions, UnderFaultsReport } from './options.ts';
+import { faultFamilies } from './options.ts';
+import { realNow } from './real-clock.ts';
+import { clusterReplay, parseReplay } from './replay.ts';
+import {
+  faultOf,
+  firstTrial,
+  type StandaloneSearch,
+  searchStandalone,
+} from './standalone/search-standalone.ts';
+import { StateMachineAtFault } from './state-machine-at-fault.ts';
+import { validateOptions } from './validate-options.ts';
+
+const TIME_MS = 4_000;
+const SEQUENCES = 200;
+/**
+ * The `_UNTIL` constants are the deadlines of the phases, as fractions of the time budget. The time after the
+ * cluster phase is reserved for shrinking a failure.
+ */
+const STANDALONE_UNTIL = 0.3;
+/**
+ * The first cluster stops its clients and faults at this deadline and is checked as far as it got, however
+ * slow the host or the user's code is.
+ */
+const FIRST_CLUSTER_UNTIL = 0.6;
+const CLUSTERS_UNTIL = 0.8;
+const SHRINK_UNTIL = 0.95;
+/** The number of client queries to reuse when a cluster failure is retried on a standalone state machine. */
+const QUERIES_REPLAYED = 5;
+
+/**
+ * Tests a state machine in two phases. It first runs standalone on random command sequences, which exposes
+ * most bugs within milliseconds. It then runs as the replicated state machine of simulated clusters whose
+ * replicas crash, pause, are partitioned and lose their disks. A failure is shrunk to the smallest case
+ * found.
+ *
+ * @returns Statistics of the test, if it finds no bug.
+ * @throws StateMachineAtFault if it finds a bug.
+ */
+export async function underFaults<Machine extends AnyStateMachine>(
+  options: UnderFaultsOptions<Machine>,
+): Promise<UnderFaultsReport> {
+  const restoreGlobals = interceptTimeAndRandomness();
+  try {
+    return await new Trials(options as unknown as UnderFaultsOptions<AnyStateMachine>).run();
+  } finally {
+    restoreGlobals();
+  }
+}
+
+class Trials {
+  readonly #options: UnderFaultsOptions<AnyStateMachine>;
+  readonly #beganAt = realNow();
+  readonly #subject: Subject;
+  readonly #standalone: StandaloneSearch;
+  readonly #clusters: ClusterSearch;
+  readonly #seed: number;
+  readonly #tried = { sequences: 0, clusters: 0, commands: 0, faults: 0 };
+
+  constructor(options: UnderFaultsOptions<AnyStateMachine>) {
+    validateOptions(options);
+    this.#options = options;
+    this.#subject = new Subject(options);
+    const [one, other] = [new Instance(this.#subject, 1), new Instance(this.#subject, 2)];
+    this.#subject.compareNewInstances(one.machine, other.machine);
+    const { commands, queries, replicas = 3, faults = faultFamilies, scenario = null } = options;
+    const noArguments = one.machine.query.length === 0 ? fc.constant(undefined) : null;
+    this.#standalone = {
+      subject: this.#subject,
+      commands: commands as unknown as fc.Arbitrary<unknown>,
+      queries: (queries ?? noArguments) as unknown as fc.Arbitrary<unknown> | null,
+    };
+    this.#clusters = { ...this.#standalone, replicas, families: faults, scenario };
+    this.#seed = options.seed ?? Math.floor(Math.random() * SEEDS);
+  }
+
+  async run(): Promise<UnderFaultsReport> {
+    const replay = parseReplay(this.#options.replay);
+    if (replay?.kind === 'alone') await this.#searchStandalone(replay.seed, replay.path);
+    else if (replay?.kind === 'cluster') await this.#runCluster(replay.seed, replay.endsAfterMs);
+    else {
+      await this.#searchStandalone(this.#seed);
+      await this.#searchClusters();
+    }
+    return { seed: this.#seed, ...this.#tried };
+  }
+
+  async #searchStandalone(seed: number, path?: string): Promise<void> {
+    const first = firstTrial(this.#standalone, seed);
+    // The first trial ignores the time budget, because a test that ran no standalone trial proves nothing.
+    const fault = path === undefined ? await faultOf(this.#subject, first) : null;
+    const { found: smallest, sequences } = await searchStandalone(this.#standalone, {
+      seed,
+      runsMax: SEQUENCES,
+      timeMs: this.#remainingMs(path === undefined ? STANDALONE_UNTIL : SHRINK_UNTIL),
+      examples: [first],
+      ...(path === undefined ? {} : { path }),
+    });
+    this.#tried.sequences += Math.max(1, sequences);
+    const unshrunk = fault === null ? null : { fault, trial: first, seed, path: FIRST_PATH, shrinks: 0 };
+    const found = smallest ?? unshrunk;
+    if (found === null) return;
+    const text = describeStandaloneFailure(found, this.#tried, `alone:${found.seed}:${found.path}`);
+    throw new StateMachineAtFault(text, found.fault.kind);
+  }
+
+  async #searchClusters(): Promise<void> {
+    const { runs = Number.POSITIVE_INFINITY } = this.#options;
+    let longestMs = 0;
+    // Always run at least one cluster, however busy the host is, because a test without one proves nothing.
+    while (
+      this.#tried.clusters < runs &&
+      (this.#tried.clusters === 0 || this.#remainingMs(CLUSTERS_UNTIL) > 0)
+    ) {
+      const beganAt = realNow();
+      await this.#runCluster((this.#seed + this.#tried.clusters) % SEEDS);
+      longestMs = Math.max(longestMs, realNow() - beganAt);
+      if (this.#remainingMs(CLUSTERS_UNTIL) < longestMs) break;
+    }
+  }
+
+  async #runCluster(seed: number, endsAfterMs: number | null = null): Promise<void> {
+    const isReplay = this.#options.replay !== undefined;
+    const isFirst = this.#tried.clusters === 0;
+    const outcome = await runClusterTrial(
+      this.#subject,
+      { ...generateTrial(this.#clusters, seed), endsAfterMs },
+      {
+        mayContinue: () => isReplay || !isFirst || this.#remainingMs(FIRST_CLUSTER_UNTIL) > 0,
+        hasTimeLeft: () => isFirst || this.#remainingMs(SHRINK_UNTIL) > 0,
+      },
+    );
+    if (outcome.isAborted) return;
+    this.#tried.clusters += 1;
+    this.#tried.commands += outcome.commands.length;
+    this.#tried.faults += outcome.injections.length;
+    if (outcome.fault !== null) await this.#shrinkAndThrow(outcome);
+  }
+
+  /** Shrinks a cluster failure and throws it. A reproduction without a cluster is preferred if one exists. */
+  async #shrinkAndThrow(first: ClusterOutcome): Promise<never> {
+    const { commands } = first;
+    const sentQueries = first.trial.steps.filter(({ kind }) => kind === 'query').map(({ value }) => value);
+    const queries = sentQueries.slice(0, QUERIES_REPLAYED);
+    const snapshotPositions = [commands.length, Math.floor(commands.length / 2)];
+    const { found } = await searchStandalone(this.#standalone, {
+      seed: first.trial.seed,
+      runsMax: snapshotPositions.length,
+      timeMs: this.#remainingMs(SHRINK_UNTIL) / 2,
+      examples: snapshotPositions.map((snapshotAfter) => ({ commands, snapshotAfter, queries })),
+    });
+    if (found !== null) {
+      // The commands came from a cluster run, so the replay string must refer to that run.
+      const text = describeStandaloneFailure(
+        found,
+        this.#tried,
+        clusterReplay(first.trial.seed, first.trial.endsAfterMs),
+      );
+      throw new StateMachineAtFault(text, found.fault.kind);
+    }
+    const smallest = await shrinkTrial(this.#subject, first, () => this.#remainingMs(SHRINK_UNTIL) > 0);
+    throw new StateMachineAtFault(
+      describeClusterFailure(smallest, this.#tried),
+      first.fault?.kind ?? 'stopped',
+    );
+  }
+
+  /**
+   * Returns the milliseconds left until this fraction of the time budget is used up, or 0 if it already is.
+   */
+  #remainingMs(share: number): number {
+    const { timeMs = TIME_MS } = this.#options;
+    return Math.max(0, Math.floor(this.#beganAt + timeMs * share - realNow()));
+  }
+}
+
+const SEEDS = 2 ** 31;
+/** The fast-check counterexample path of the first example. */
+const FIRST_PATH = '0';

@@ -1,0 +1,67 @@
+import { InvalidOptions } from '../../src/common/errors.ts';
+import { didYouMean } from '../scenario/did-you-mean.ts';
+import { type AnyStateMachine, faultFamilies, type UnderFaultsOptions } from './options.ts';
+
+interface Expected {
+  readonly what: string;
+  readonly isValid: (value: unknown) => boolean;
+  readonly isRequired?: boolean;
+}
+
+const aFunction = { what: 'a function', isValid: (value: unknown) => typeof value === 'function' };
+const anArbitrary = {
+  what: 'a fast-check arbitrary',
+  isValid: (value: unknown) => typeof (value as { generate?: unknown } | null)?.generate === 'function',
+};
+const anObject = {
+  what: 'an object',
+  isValid: (value: unknown) => typeof value === 'object' && value !== null,
+};
+const integer = (min: number, max = Number.MAX_SAFE_INTEGER): Expected => ({
+  what: `an integer from ${min}${max === Number.MAX_SAFE_INTEGER ? '' : ` to ${max}`}`,
+  isValid: (value) => Number.isSafeInteger(value) && Number(value) >= min && Number(value) <= max,
+});
+
+const options: Readonly<Record<keyof UnderFaultsOptions<AnyStateMachine>, Expected>> = {
+  stateMachine: { ...aFunction, isRequired: true },
+  commands: { ...anArbitrary, isRequired: true },
+  invariant: aFunction,
+  queries: anArbitrary,
+  model: aFunction,
+  codec: anObject,
+  state: aFunction,
+  timeMs: integer(1),
+  runs: integer(0),
+  seed: integer(0),
+  replicas: integer(1, 9),
+  faults: {
+    what: `a list of ${faultFamilies.join(', ')}`,
+    isValid: (value) =>
+      Array.isArray(value) && value.every((one) => faultFamilies.some((family) => family === one)),
+  },
+  scenario: { ...anObject, what: 'a scenario returned by parseScenario' },
+  replay: { what: 'a string', isValid: (value) => typeof value === 'string' },
+};
+
+/**
+ * Validates the options of `underFaults`.
+ *
+ * @throws InvalidOptions listing every problem found.
+ */
+export function validateOptions(given: unknown): void {
+  if (typeof given !== 'object' || given === null) {
+    throw new InvalidOptions(['expected an object with at least `stateMachine` and `commands`']);
+  }
+  const values = new Map(Object.entries(given));
+  const problems = Object.entries(options).flatMap(([name, { what, isValid, isRequired = false }]) => {
+    const value = values.get(name);
+    const isAccepted = value === undefined ? !isRequired : isValid(value);
+    return isAccepted ? [] : [`${name}: expected ${what}`];
+  });
+  for (const name of values.keys()) {
+    if (Object.hasOwn(options, name)) continue;
+    const suggestion = didYouMean(name, Object.keys(options));
+    problems.push(`${name} is not an option${suggestion === null ? '' : `; did you mean ${suggestion}?`}`);
+  }
+  if (problems.length > 0) throw new InvalidOptions(problems);
+}

@@ -1,0 +1,67 @@
+import { Closed, OutcomeUnknown, TransferFailed } from '../../src/common/errors.ts';
+import type { NodeId } from '../../src/raft/identity.ts';
+import type { Index } from '../../src/raft/log/entry.ts';
+import type { Configuration } from '../../src/raft/membership/configuration.ts';
+import type { ResolvedChange } from '../faults/world.ts';
+import type { Machine } from './machine.ts';
+
+/**
+ * Requests a membership change from one replica, over a connection that breaks if the replica dies. Returns
+ * null if the replica is down.
+ *
+ * @param incarnationOf - Returns the incarnation for an id that is ambiguous on its own, and undefined for
+ *   any other id.
+ */
+export function requestMembershipChange(
+  machine: Machine,
+  change: ResolvedChange,
+  timeoutMs: number,
+  incarnationOf: (id: NodeId) => string | undefined = () => undefined,
+): Promise<Configuration> | null {
+  const named = (id: NodeId) => ({ id, incarnation: incarnationOf(id) });
+  const { add, addLearners, promote, demote, remove, replace, update = [] } = change;
+  return machine.call((node) =>
+    node.changeMembership(
+      {
+        add: [
+          ...add.map((id) => ({ ...named(id), role: 'voter' as const })),
+          ...addLearners.map((id) => ({ ...named(id), role: 'learner' as const })),
+        ],
+        promote,
+        demote,
+        remove,
+        replace: replace.map(({ id, by }) => ({ id, by: named(by) })),
+        update,
+      },
+      { timeoutMs },
+    ),
+  );
+}
+
+/** Returns the configuration and commit index that a replica reports in its status, or null if it is down. */
+export function localConfiguration(
+  machine: Machine,
+): { readonly configuration: Configuration; readonly commitIndex: Index } | null {
+  return machine.node?.status() ?? null;
+}
+
+/**
+ * Returns the replica's configuration if the replica knows it to be committed and no change is in progress.
+ * Returns null otherwise.
+ */
+export function settledConfiguration(machine: Pick<Machine, 'node'>): Configuration | null {
+  const status = machine.node?.status();
+  if (status === undefined || status.configuration.outgoing.length > 0) return null;
+  // A configuration id is the `index.term` of its log entry.
+  return Number.parseInt(status.configuration.id, 10) <= status.commitIndex ? status.configuration : null;
+}
+
+/** Asks a replica to transfer leadership. Ignores the documented failures, and rethrows any other error. */
+export async function requestLeadershipTransfer(machine: Machine, to: NodeId): Promise<void> {
+  try {
+    await machine.call((node) => node.transferLeadership(to));
+  } catch (error) {
+    const isExpected = [TransferFailed, Closed, OutcomeUnknown].some((expected) => error instanceof expected);
+    if (!isExpected) throw error;
+  }
+}

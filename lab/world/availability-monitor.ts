@@ -1,0 +1,177 @@
+import type { Violation } from '../checkers/checker.ts';
+import { LeadershipBounds } from '../checkers/liveness/leadership-bounds.ts';
+import { findOverloadNotRefused } from '../checkers/liveness/overload-refused.ts';
+import { recoveryAfter, unansweredSince } from '../checkers/liveness/recovery.ts';
+import {
+  findUnserved,
+  findUnstableLeadership,
+  isServiceExpected,
+  ServiceObligations,
+} from '../checkers/liveness/service-obligations.ts';
+import { findUnsettled } from '../checkers/liveness/settling.ts';
+import { longestOutage } from '../workload/availability.ts';
+import {
+  hasExternalClients,
+  isExternal,
+  machinesOfClients,
+  noticesWithinMs,
+} from '../workload/external-clients.ts';
+import type { Operation } from '../workload/history.ts';
+import { allAgree, describeMembers } from './agreement.ts';
+import type { GroupUnderTest } from './group-under-test.ts';
+import { findHealthyQuorum } from './healthy-quorum.ts';
+import type { FiredStep } from './timeline.ts';
+
+/** The timing of a run's faults, which is the same for all groups. */
+export interface FaultTimes {
+  /** The times at which a fault started or ended. */
+  readonly changedAtMs: readonly number[];
+  /** When the remaining faults were healed at the end of the timeline. */
+  readonly untilMs: number;
+  readonly nowMs: number;
+}
+
+/** Checks that one group serves its clients, both during faults and after them. */
+export class AvailabilityMonitor {
+  readonly #group: GroupUnderTest;
+  readonly #obligations = new ServiceObligations();
+  readonly #owesService: boolean;
+  readonly #bounds: LeadershipBounds;
+
+  constructor(
+    group: GroupUnderTest,
+    schedule: (delayMs: number, label: string, callback: () => void) => void,
+  ) {
+    this.#group = group;
+    this.#owesService = isServiceExpected(group.scenario);
+    const found = (violation: Violation): void => group.found(violation);
+    this.#bounds = new LeadershipBounds(group.replicas, group.scenario.expect, schedule, found);
+  }
+
+  onInject(fired: FiredStep): void {
+    this.#bounds.onInject(fired);
+  }
+
+  /** Records whether a healthy quorum exists now, if the scenario requires service during faults. */
+  sampleQuorum(nowMs: number): void {
+    const { replicas, scenario } = this.#group;
+    if (!this.#owesService) return;
+    const clientMachines = machinesOfClients(scenario.workload, replicas.machineIds);
+    this.#obligations.recordQuorum(nowMs, findHealthyQuorum(replicas, clientMachines));
+  }
+
+  /** Returns null if the group has a leader, and otherwise a message that says it has none. */
+  whyNoLeader(): string | null {
+    const { replicas, scenario } = this.#group;
+    if (replicas.leader() !== null) return null;
+    // An election takes four disk operations in sequence: the candidate writes and syncs its vote, then each
+    // voter does.
+    const votesMs = 4 * scenario.disk.latency.fromMs;
+    const { fromMs, toMs } = scenario.cluster.electionTimeout;
+    return votesMs < fromMs
+      ? 'no leader was elected'
+      : `no leader was elected (the disks take ${votesMs} ms to persist the votes of an election, but the election timeout is ${fromMs} to ${toMs} ms)`;
+  }
+
+  /**
+   * Returns null if clients were served again within the recovery bound, and otherwise the reason. Clients
+   * may keep running long after the bound, but later acknowledgements do not count.
+   */
+  whyNotRecovered(sinceMs: number): string | null {
+    const recovery = recoveryAfter(this.#operations, sinceMs);
+    const [lost] = this.#unservedClientsSince(sinceMs);
+    const { recoveryWithinMs } = this.#group.scenario.expect;
+    if (recovery !== null && recovery.durationMs <= recoveryWithinMs && lost === undefined) return null;
+    const who = lost === undefined ? 'no operation' : `no operation of external client ${lost}`;
+    return `${who} called after the last fault (${sinceMs} ms) was acknowledged`;
+  }
+
+  /**
+   * Returns null if all members have the same log and applied index, and otherwise a description of each
+   * member.
+   */
+  whyNotConverged(): string | null {
+    const { replicas } = this.#group;
+    return allAgree(replicas) ? null : `the members did not converge: ${describeMembers(replicas)}`;
+  }
+
+  /**
+   * Reports a `recovery-within` violation: the condition described by `what` was not resolved in `withinMs`.
+   */
+  reportTimeout(what: string, withinMs: number, atMs: number): void {
+    const message = `${what} within ${withinMs} ms`;
+    this.#group.found({ checker: 'recovery-within', message, atMs, withinMs });
+  }
+
+  /** Runs the availability checks that need the complete history. */
+  runFinalChecks(faultTimes: FaultTimes): void {
+    const violation =
+      this.#findUnavailable(faultTimes) ??
+      this.#findUnserved(faultTimes) ??
+      this.#findUnsettled(faultTimes) ??
+      this.#findOverloadNotRefused(faultTimes);
+    if (violation !== null) this.#group.found(violation);
+  }
+
+  get #operations(): readonly Operation[] {
+    return this.#group.clients.history.operations;
+  }
+
+  /**
+   * Returns the external clients that have not been served since the faults healed. Each reconnects on its
+   * own, so one client's recovery does not imply another's.
+   */
+  #unservedClientsSince(healedAtMs: number): number[] {
+    const { workload } = this.#group.scenario;
+    if (!hasExternalClients(workload)) return [];
+    return unansweredSince(this.#operations, healedAtMs).filter((client) => isExternal(client, workload));
+  }
+
+  #findUnavailable({ nowMs }: FaultTimes): Violation | null {
+    const bound = this.#group.scenario.expect.unavailableAtMostMs;
+    const outage = longestOutage(this.#operations, nowMs);
+    if (bound === null || outage === null || outage.durationMs <= bound) return null;
+    const message =
+      `clients waited ${outage.durationMs} ms with nothing acknowledged, from ${outage.fromMs} ms ` +
+      `to ${outage.toMs} ms; at most ${bound} ms were allowed`;
+    return { checker: 'unavailable-at-most', message, atMs: outage.toMs, withinMs: bound };
+  }
+
+  #findUnserved({ changedAtMs, untilMs }: FaultTimes): Violation | null {
+    const { scenario, replicas } = this.#group;
+    if (!this.#owesService) return null;
+    const { cluster, workload } = scenario;
+    const bounds = { electionTimeoutMs: cluster.electionTimeout.toMs, clientTimeoutMs: workload.timeoutMs };
+    const { leaderships, machineIds } = replicas;
+    const areExternal = machinesOfClients(workload, machineIds).length > 0;
+    // At under one operation per second, clients are idle for longer than they wait, so their waits do not
+    // measure an outage.
+    const wait =
+      workload.operationsPerSecond < 1
+        ? null
+        : this.#obligations.longestWait(this.#operations, changedAtMs, untilMs);
+    return (
+      findUnserved(wait, { ...bounds, noticesWithinMs: areExternal ? noticesWithinMs : 0 }) ??
+      findUnstableLeadership(this.#obligations, leaderships, changedAtMs, { ...bounds, untilMs })
+    );
+  }
+
+  #findUnsettled({ changedAtMs, untilMs }: FaultTimes): Violation | null {
+    const { scenario, replicas } = this.#group;
+    const { expect, cluster } = scenario;
+    if (expect.settlesWithinMs === null) return null;
+    const faultTimes = {
+      changedAtMs,
+      leaderships: replicas.leaderships,
+      operations: this.#operations,
+      untilMs,
+    };
+    const bounds = { withinMs: expect.settlesWithinMs, unservedAtMostMs: cluster.electionTimeout.toMs };
+    return findUnsettled(faultTimes, bounds);
+  }
+
+  #findOverloadNotRefused({ nowMs }: FaultTimes): Violation | null {
+    const { scenario, clients } = this.#group;
+    return scenario.expect.overloadRefused ? findOverloadNotRefused(clients.overloadOperations, nowMs) : null;
+  }
+}

@@ -1,0 +1,27 @@
+import { type ClientOptions, connect } from '../../src/client/index.ts';
+import type { GroupId, NodeId } from '../../src/raft/identity.ts';
+import { idsUpTo } from '../scenario/checks/membership-checks.ts';
+import type { Scenario } from '../scenario/scenario.ts';
+import type { ExternalClient } from '../workload/external-clients.ts';
+import type { KvResult } from '../workload/history.ts';
+import type { KvCommand, KvQuery } from '../workload/kv.ts';
+
+type Options = ClientOptions<KvCommand, KvResult, KvQuery, KvResult>;
+
+/**
+ * Creates a production client (`kontiki/client`) that initially knows only the members that bootstrap the
+ * cluster.
+ */
+export function externalClient(
+  { cluster, workload }: Scenario,
+  addressOf: (member: NodeId) => string,
+  platform: Options['platform'],
+  group?: GroupId,
+): ExternalClient {
+  return connect<KvCommand, KvResult, KvQuery, KvResult>({
+    members: idsUpTo(cluster.replicas).map((id) => ({ id, address: addressOf(id) })),
+    readConsistency: workload.reads,
+    group,
+    platform,
+  });
+}

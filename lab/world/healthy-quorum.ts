@@ -1,0 +1,72 @@
+import type { NodeId } from '../../src/raft/identity.ts';
+import type { Configuration, Member } from '../../src/raft/membership/configuration.ts';
+import { identityKey, isQuorum } from '../checkers/raft/quorums.ts';
+
+/** The health of a cluster's members and links, as seen by an outside observer. */
+export interface ClusterHealth {
+  /**
+   * The configurations that members may currently be using, oldest first. Only the first can be known to be
+   * committed. Empty until the first leader is elected.
+   */
+  readonly configurations: readonly Configuration[];
+  /**
+   * Whether this exact member (id and incarnation) is running at its listed address, with no fault active on
+   * its process, disk, clocks or state machine.
+   */
+  isHealthy(member: Member): boolean;
+  /**
+   * Whether replica `one` would use the member's current address, according to the configuration in its own
+   * log.
+   */
+  knowsAddressOf(one: NodeId, member: Member): boolean;
+  /**
+   * Whether the leader's state machine is slow or hung. Such a leader may wait ten election timeouts before
+   * it transfers leadership.
+   */
+  readonly leaderAppliesSlowly: boolean;
+  /** Whether messages pass in both directions between the two machines, with low latency and little loss. */
+  areConnected(one: NodeId, other: NodeId): boolean;
+}
+
+/**
+ * Looks for a quorum of healthy, fully connected members, which should be able to commit and serve clients on
+ * its own. Returns a description of the quorum followed by all healthy members, or null if none was found.
+ *
+ * The search is greedy, so it can miss a quorum in a network with many partitions. A quorum is also rejected
+ * if it is smaller than the number of learners cut off from it: clients may try all of those learners first,
+ * and wait at each.
+ *
+ * @param clientMachines - The machines whose links the clients share, if any. At least one must reach every
+ *   member of the quorum.
+ */
+export function findHealthyQuorum(
+  cluster: ClusterHealth,
+  clientMachines: readonly NodeId[] = [],
+): string | null {
+  const { configurations } = cluster;
+  const latest = configurations.at(-1);
+  if (latest === undefined || cluster.leaderAppliesSlowly) return null;
+  const { voters, outgoing } = latest;
+  const members = new Map([...voters, ...outgoing].map((member) => [identityKey(member), member]));
+  const healthy = [...members.values()].filter((member) => cluster.isHealthy(member));
+  // A replica that missed a member's change of address still uses the old address.
+  const canCommunicate = (one: Member, other: Member): boolean =>
+    cluster.areConnected(one.id, other.id) &&
+    cluster.knowsAddressOf(one.id, other) &&
+    cluster.knowsAddressOf(other.id, one);
+  for (const first of healthy) {
+    const group = [first];
+    for (const one of healthy) {
+      if (one !== first && group.every((member) => canCommunicate(member, one))) group.push(one);
+    }
+    const identities = new Set(group.map(identityKey));
+    if (!configurations.every((configuration) => isQuorum(configuration, identities))) continue;
+    const isReached = (clientMachine: NodeId): boolean =>
+      group.every(({ id }) => id === clientMachine || cluster.areConnected(clientMachine, id));
+    if (clientMachines.length > 0 && !clientMachines.some(isReached)) continue;
+    const isConnected = ({ id }: Member): boolean => group.some((one) => cluster.areConnected(one.id, id));
+    if (latest.learners.filter((learner) => !isConnected(learner)).length > group.length) continue;
+    return `${group.map(identityKey).join(' ')} of ${healthy.map(identityKey).join(' ')}`;
+  }
+  return null;
+}

@@ -1,0 +1,302 @@
+import { type ICreateToxicBody, type Proxy as Proxied, type Toxic, Toxiproxy } from 'toxiproxy-node-client';
+import type { NodeId } from '../../../../src/raft/identity.ts';
+import type { Link, LinkDegradation } from '../../../faults/world.ts';
+import type { DurationRange, NetworkSpec } from '../../../scenario/scenario.ts';
+import type { Links } from '../../cluster.ts';
+import type { SimulatedRandom } from '../../simulated/engine/random.ts';
+import { rangeUs } from '../../simulated/machine.ts';
+import type { Routes } from '../ipc/messages.ts';
+import { SandboxUnavailable } from '../sandbox-unavailable.ts';
+
+export interface ProxiedLinksOptions {
+  /** The URL of a Toxiproxy API. */
+  readonly url: string;
+  /** The prefix for proxy names, which keeps them unique on a shared server. */
+  readonly prefix: string;
+  /** Called before each proxy is created. */
+  readonly beforeCreate: (name: string, url: string) => void;
+  readonly network: NetworkSpec;
+  readonly random: SimulatedRandom;
+  readonly schedule: (delayMs: number, label: string, callback: () => void) => void;
+  /** Called when a Toxiproxy request fails. */
+  readonly failed: (error: unknown) => void;
+}
+
+/** A delay that is longer than any run. */
+const FOREVER_MS = 24 * 60 * 60 * 1000;
+
+/** A proxy as the Toxiproxy API reports it. */
+interface ProxyStatus {
+  readonly enabled: boolean;
+  readonly toxics: readonly unknown[];
+}
+
+type WantedToxic = Pick<ICreateToxicBody<object>, 'type' | 'stream' | 'attributes'>;
+
+/** One direction between two machines, with a proxy for each address that the receiver has ever had. */
+interface ProxiedLink {
+  readonly from: NodeId;
+  readonly to: NodeId;
+  readonly proxies: {
+    readonly proxy: Proxied;
+    readonly toxics: Map<string, { toxic: Toxic<object>; is: string }>;
+  }[];
+  cuts: number;
+  flaps: number;
+  degradations: { readonly degradation: LinkDegradation }[];
+  /**
+   * Resolves when all queued changes have been applied to the link's proxies. Changes are applied one at a
+   * time.
+   */
+  settled: Promise<void>;
+}
+
+/**
+ * Routes every directed link through its own Toxiproxy proxy. A partition silently discards traffic in both
+ * directions of the link's connections, as a real one does. Refusing the connection instead would alert the
+ * sender immediately.
+ */
+export class ProxiedLinks implements Links {
+  readonly #options: ProxiedLinksOptions;
+  readonly #url: string;
+  readonly #server: Toxiproxy;
+  readonly #links = new Map<string, ProxiedLink>();
+  readonly #addresses = new Map<NodeId, string[]>();
+  /** Machines whose peers must not see their connections close. */
+  readonly #hidden = new Set<NodeId>();
+
+  constructor(options: ProxiedLinksOptions) {
+    this.#options = options;
+    // The Toxiproxy client appends paths to this URL, so it must not end in a slash.
+    this.#url = new URL(options.url).origin;
+    this.#server = new Toxiproxy(this.#url);
+  }
+
+  /** Creates proxies through which the machines in `from` reach `machine` at this additional address. */
+  async serve(machine: NodeId, address: string, from: readonly NodeId[]): Promise<void> {
+    const addresses = this.#addresses.get(machine) ?? [];
+    this.#addresses.set(machine, [...addresses, address]);
+    for (const one of from) {
+      if (one === machine) continue;
+      const link = this.#link({ from: one, to: machine });
+      const name = `${this.#options.prefix}${one}-${machine}-${addresses.length}`;
+      this.#options.beforeCreate(name, this.#url);
+      const wanted = { name, listen: '127.0.0.1:0', upstream: address };
+      const proxy = await this.#server.createProxy(wanted).catch((error: unknown) => {
+        throw this.#sandboxError(error);
+      });
+      link.proxies.push({ proxy, toxics: new Map() });
+      this.#settle(link);
+    }
+    await this.settled();
+  }
+
+  /** Returns the proxy routes from one machine to all the others. */
+  routesOf(machine: NodeId): Routes {
+    // A machine reaches itself directly, including at its earlier addresses.
+    const routes = Object.fromEntries(
+      (this.#addresses.get(machine) ?? []).map((address) => [address, address]),
+    );
+    for (const { from, proxies } of this.#links.values()) {
+      if (from === machine) for (const { proxy } of proxies) routes[proxy.upstream] = proxy.listen;
+    }
+    return routes;
+  }
+
+  /** Resolves once all requested changes have been applied to the proxies. */
+  async settled(): Promise<void> {
+    await Promise.all([...this.#links.values()].map((link) => link.settled));
+  }
+
+  /**
+   * Verifies that the server still responds and that no other client has changed the proxies. Calls `failed`
+   * otherwise.
+   */
+  async confirm(): Promise<void> {
+    await this.settled();
+    const pending = [...this.#links.values()].map((link) => ({ link, settled: link.settled }));
+    try {
+      const url = `${this.#url}/proxies`;
+      const { data } = await this.#server.getApi().get<Record<string, ProxyStatus>>(url);
+      // Faults may still be running. Skip links that changed during the request, because the server may
+      // report either state.
+      const proxies = pending.flatMap(({ link, settled }) => (link.settled === settled ? link.proxies : []));
+      for (const { proxy, toxics } of proxies) {
+        const status = data[proxy.name];
+        if (status?.enabled !== true || status.toxics.length !== toxics.size)
+          throw new Error(`the proxy ${proxy.name} was changed unexpectedly`);
+      }
+    } catch (error) {
+      this.#options.failed(this.#sandboxError(error));
+    }
+  }
+
+  async close(): Promise<void> {
+    await this.settled();
+    const proxies = [...this.#links.values()].flatMap((link) => link.proxies);
+    await Promise.allSettled(proxies.map(({ proxy }) => proxy.remove()));
+  }
+
+  cut(links: readonly Link[]): () => void {
+    return this.#change(links, (link, by) => {
+      link.cuts += by;
+    });
+  }
+
+  flap(links: readonly Link[], turn: DurationRange): () => void {
+    const { random, schedule } = this.#options;
+    const end = this.#change(links, (link, by) => {
+      link.flaps += by;
+    });
+    let heal: (() => void) | null = null;
+    let isOver = false;
+    const next = (): void => {
+      if (isOver) return;
+      if (heal === null) heal = this.cut(links);
+      else {
+        heal();
+        heal = null;
+      }
+      schedule(random.duration(rangeUs(turn)) / 1000, 'links flap', next);
+    };
+    next();
+    return () => {
+      isOver = true;
+      heal?.();
+      end();
+    };
+  }
+
+  degrade(links: readonly Link[], degradation: LinkDegradation): () => void {
+    const one = { degradation };
+    return this.#change(links, (link, by) => {
+      link.degradations =
+        by > 0 ? [...link.degradations, one] : link.degradations.filter((other) => other !== one);
+    });
+  }
+
+  /**
+   * Sets whether peers are prevented from seeing this machine's connections close, as happens after a power
+   * loss. Existing connections then stay open on the peer's side, even if a new process is already listening.
+   * Resolves once the change is in effect.
+   */
+  async hideDisconnects(machine: NodeId, isHidden: boolean): Promise<void> {
+    if (this.#hidden.has(machine) === isHidden) return;
+    if (isHidden) this.#hidden.add(machine);
+    else this.#hidden.delete(machine);
+    const links = [...this.#links.values()].filter(({ from, to }) => from === machine || to === machine);
+    for (const link of links) this.#settle(link);
+    await Promise.all(links.map(({ settled }) => settled));
+  }
+
+  isHealthy(link: Link, latencyMaxMs: number): boolean {
+    const state = this.#link(link);
+    const { latency, bytesPerSecond } = this.#qualityOf(state);
+    return state.cuts === 0 && state.flaps === 0 && bytesPerSecond === null && latency.toMs <= latencyMaxMs;
+  }
+
+  /**
+   * Applies a change to the links, and returns a function that reverts it. Calling that function again has no
+   * effect.
+   */
+  #change(links: readonly Link[], make: (link: ProxiedLink, by: 1 | -1) => void): () => void {
+    const all = links.map((link) => this.#link(link));
+    const by = (sign: 1 | -1): void => {
+      for (const link of all) {
+        make(link, sign);
+        this.#settle(link);
+      }
+    };
+    by(1);
+    let isOver = false;
+    return () => {
+      if (!isOver) by(-1);
+      isOver = true;
+    };
+  }
+
+  #link({ from, to }: Link): ProxiedLink {
+    const key = `${from} ${to}`;
+    let link = this.#links.get(key);
+    if (link === undefined) {
+      link = { from, to, proxies: [], cuts: 0, flaps: 0, degradations: [], settled: Promise.resolve() };
+      this.#links.set(key, link);
+    }
+    return link;
+  }
+
+  /** Returns the link's effective latency and bandwidth. For each, the latest fault that sets it wins. */
+  #qualityOf({ degradations }: ProxiedLink): { latency: DurationRange; bytesPerSecond: number | null } {
+    const { network } = this.#options;
+    const latency = degradations.findLast(({ degradation }) => degradation.latency !== null)?.degradation
+      .latency;
+    const limited = degradations.findLast(
+      ({ degradation }) => (degradation.bytesPerSecond ?? null) !== null,
+    )?.degradation;
+    return {
+      latency: latency ?? network.latency,
+      bytesPerSecond: limited?.bytesPerSecond ?? network.bytesPerSecond ?? null,
+    };
+  }
+
+  #toxicsOf(link: ProxiedLink): Map<string, WantedToxic> {
+    const { latency, bytesPerSecond } = this.#qualityOf(link);
+    const { fromMs, toMs } = latency;
+    const toxics = new Map<string, WantedToxic>();
+    if (toMs >= 1) {
+      const attributes = {
+        latency: Math.round((fromMs + toMs) / 2),
+        jitter: Math.round((toMs - fromMs) / 2),
+      };
+      toxics.set('latency', { type: 'latency', stream: 'upstream', attributes });
+    }
+    if (bytesPerSecond !== null) {
+      const attributes = { rate: Math.max(1, Math.round(bytesPerSecond / 1000)) };
+      toxics.set('bandwidth', { type: 'bandwidth', stream: 'upstream', attributes });
+    }
+    for (const [machine, stream] of [
+      [link.from, 'upstream'],
+      [link.to, 'downstream'],
+    ] as const) {
+      if (!this.#hidden.has(machine)) continue;
+      toxics.set(`silence-${stream}`, { type: 'slow_close', stream, attributes: { delay: FOREVER_MS } });
+    }
+    if (link.cuts > 0) {
+      for (const stream of ['upstream', 'downstream'] as const) {
+        toxics.set(`cut-${stream}`, { type: 'timeout', stream, attributes: { timeout: 0 } });
+      }
+    }
+    return toxics;
+  }
+
+  #settle(link: ProxiedLink): void {
+    link.settled = link.settled
+      .then(() => this.#apply(link))
+      .catch((error: unknown) => this.#options.failed(this.#sandboxError(error)));
+  }
+
+  #sandboxError(error: unknown): SandboxUnavailable {
+    const why = error instanceof Error ? error.message : String(error);
+    return new SandboxUnavailable(
+      `the Toxiproxy at ${this.#url} did not work as the run requires (${why}): check that it is still running and that ` +
+        'no other client resets it',
+      error,
+    );
+  }
+
+  async #apply(link: ProxiedLink): Promise<void> {
+    const wanted = this.#toxicsOf(link);
+    for (const { proxy, toxics } of link.proxies) {
+      for (const [name, { toxic, is }] of [...toxics]) {
+        if (JSON.stringify(wanted.get(name)) === is) continue;
+        toxics.delete(name);
+        await toxic.remove();
+      }
+      for (const [name, what] of wanted) {
+        if (toxics.has(name)) continue;
+        const toxic = await proxy.addToxic<object>({ name, toxicity: 1, ...what });
+        toxics.set(name, { toxic, is: JSON.stringify(what) });
+      }
+    }
+  }
+}

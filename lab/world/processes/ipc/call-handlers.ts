@@ -1,0 +1,42 @@
+import type { RaftNode } from '../../../../src/node/raft-node.ts';
+import type { SessionToken } from '../../../../src/node/sessions/session-token.ts';
+import type { KvResult } from '../../../workload/history.ts';
+import type { KvCommand, KvQuery } from '../../../workload/kv.ts';
+import type { WriteOptions } from '../../../workload/kv-clients.ts';
+import type { ReplicaMessage, RunnerMessage } from './messages.ts';
+import { serializeError } from './serialized-error.ts';
+
+type Node = RaftNode<KvCommand, KvResult, KvQuery, KvResult>;
+
+/** The methods that the runner can call on a replica over IPC. Arguments and results are plain data. */
+export const callHandlers = {
+  propose: (node: Node, command: KvCommand, options: WriteOptions) => node.propose(command, options),
+  read: (node: Node, query: KvQuery, options: Parameters<Node['read']>[1]) => node.read(query, options),
+  openSession: async (node: Node, options: WriteOptions) => (await node.session(options)).token,
+  proposeInSession: async (node: Node, resume: SessionToken, command: KvCommand, options: WriteOptions) =>
+    (await node.session({ resume })).propose(command, options),
+  retryInSession: async (node: Node, resume: SessionToken, command: KvCommand, options: WriteOptions) =>
+    (await node.session({ resume })).retry(command, options),
+  changeMembership: (node: Node, ...asked: Parameters<Node['changeMembership']>) =>
+    node.changeMembership(...asked),
+  transferLeadership: (node: Node, ...asked: Parameters<Node['transferLeadership']>) =>
+    node.transferLeadership(...asked),
+};
+
+export type CallHandlers = typeof callHandlers;
+
+/**
+ * Runs one call and builds the response. The response includes the replica's status, so that the runner's
+ * copy of the status is as recent as the result.
+ */
+export async function handleCall(
+  node: Node,
+  { id, method, args }: Extract<RunnerMessage, { kind: 'call' }>,
+): Promise<ReplicaMessage> {
+  const asked = callHandlers[method] as (node: Node, ...args: readonly unknown[]) => Promise<unknown>;
+  const outcome = await asked(node, ...args).then(
+    (result) => ({ result }),
+    (error: unknown) => ({ error: serializeError(error) }),
+  );
+  return { kind: 'answer', id, outcome, status: node.status() };
+}

@@ -1,0 +1,97 @@
+import type { NodeStatus } from '../../../../src/node/observing/status.ts';
+import type { NodeId } from '../../../../src/raft/identity.ts';
+import type { BootstrapMember } from '../../../../src/raft/message.ts';
+import type { Scenario } from '../../../scenario/scenario.ts';
+import type { RecordedObservation } from '../recording/observation-record.ts';
+import type { SerializedError } from './serialized-error.ts';
+
+/** The settings with which one replica process is started. */
+export interface ReplicaSetup {
+  readonly id: NodeId;
+  /** The directory of the Kontiki build that the replica runs. */
+  readonly build: string;
+  readonly scenario: Scenario;
+  readonly flags:
+    | { readonly bootstrap: { readonly members: readonly BootstrapMember[] } }
+    | { readonly join: { readonly seeds: readonly BootstrapMember[] } };
+  /** The address that the replica listens on and advertises. */
+  readonly address: string;
+  readonly routes: Routes;
+  /** The seed and stream name for the process's random number generator. */
+  readonly random: { readonly seed: number; readonly stream: string };
+  /** The start of the run, on the monotonic clock that all processes on the host share. */
+  readonly startedAtNs: bigint;
+  readonly paths: {
+    readonly storage: string;
+    readonly record: string;
+    readonly log: string;
+    readonly clock: string;
+    /** The directory of the undo log for simulated power loss. Null if the scenario has no power loss. */
+    readonly undo: string | null;
+  };
+}
+
+/** Maps each replica address to the proxy through which this machine reaches it. */
+export type Routes = Readonly<Record<string, string>>;
+
+export type FaultName =
+  | 'failDisk'
+  | 'hangDisk'
+  | 'slowDisk'
+  | 'fillDisk'
+  | 'hangStateMachine'
+  | 'slowStateMachine'
+  | 'failStateMachine';
+
+export type CalledMethod =
+  | 'propose'
+  | 'read'
+  | 'openSession'
+  | 'proposeInSession'
+  | 'retryInSession'
+  | 'changeMembership'
+  | 'transferLeadership';
+
+export interface FaultRequest {
+  readonly id: number;
+  readonly fault: FaultName;
+  readonly args: readonly unknown[];
+}
+
+/** A message from the runner to a replica process. */
+export type RunnerMessage =
+  | { readonly kind: 'begin'; readonly setup: ReplicaSetup; readonly faults: readonly FaultRequest[] }
+  | {
+      readonly kind: 'call';
+      readonly id: number;
+      readonly method: CalledMethod;
+      readonly args: readonly unknown[];
+    }
+  | ({ readonly kind: 'trouble' } & FaultRequest)
+  | { readonly kind: 'heal'; readonly id: number }
+  /** The machine's clock has jumped or changed its rate. */
+  | { readonly kind: 'clock-changed' }
+  | { readonly kind: 'routes'; readonly routes: Routes }
+  /** The run is over: the process must run its final checks and record any violation. */
+  | { readonly kind: 'judge' }
+  | { readonly kind: 'close' };
+
+/** A message from a replica process to the runner. */
+export type ReplicaMessage =
+  /** The program has started, after using this much CPU time. */
+  | { readonly kind: 'begun'; readonly cpuMs: number }
+  | { readonly kind: 'opened'; readonly status: NodeStatus }
+  | { readonly kind: 'refused'; readonly error: SerializedError }
+  | { readonly kind: 'status'; readonly status: NodeStatus }
+  | { readonly kind: 'seen'; readonly observation: RecordedObservation; readonly status: NodeStatus | null }
+  | {
+      readonly kind: 'answer';
+      readonly id: number;
+      readonly status: NodeStatus;
+      readonly outcome: { readonly result: unknown } | { readonly error: SerializedError };
+    }
+  | { readonly kind: 'judged' }
+  /** An injected disk fault made one operation fail. */
+  | { readonly kind: 'struck'; readonly id: number }
+  /** The replica tried to reach an address that has no proxy, which would have bypassed the partitions. */
+  | { readonly kind: 'no-route'; readonly address: string };

@@ -1,0 +1,31 @@
+import type { Observation } from '../../../../src/node/observing/observation.ts';
+
+/**
+ * Selects the observations that the runner needs immediately to inject faults. All others are read from the
+ * record after the run.
+ */
+export class UrgentFilter {
+  #lastStep = '';
+
+  isUrgent(observation: Observation): boolean {
+    switch (observation.kind) {
+      case 'opened':
+      case 'write-failed':
+      case 'stopped':
+      case 'snapshot-stored':
+      case 'restored':
+        return true;
+      case 'raft-event':
+        return observation.event.kind !== 'commit-advanced' && observation.event.kind !== 'message-dropped';
+      case 'step': {
+        const { role, hardState, configurations } = observation.state;
+        const step = `${role} ${hardState.term} ${configurations.at(-1)?.configuration.id}`;
+        if (step === this.#lastStep) return false;
+        this.#lastStep = step;
+        return true;
+      }
+      default:
+        return false;
+    }
+  }
+}

@@ -1,0 +1,154 @@
+import type { NodeId } from '../../../../src/raft/identity.ts';
+import type { Checker, Violation, WorldObservation } from '../../../checkers/checker.ts';
+import { CheckerSet } from '../../../checkers/checker-set.ts';
+import type { StateDigest } from '../../../checkers/raft/replica-equality.ts';
+import { clusterCheckers } from '../../../checkers/scenario-checkers.ts';
+import type { Scenario } from '../../../scenario/scenario.ts';
+import type { History } from '../../../workload/history.ts';
+import type { ResourceSample } from '../../results/run-result.ts';
+import { StepTrace } from '../../results/step-trace.ts';
+import { fromRecorded } from './observation-record.ts';
+import type { RunLog, RunLogEntry } from './run-log.ts';
+import { type SchedulingDelay, totalDelayWithin } from './scheduling-delay.ts';
+
+const TRACE_LINES = 60;
+/**
+ * A missed deadline is inconclusive if the host delayed a process for more than this fraction of the time
+ * limit.
+ */
+const DELAYED_FRACTION_MAX = 0.2;
+
+export interface RunCheckerOptions {
+  readonly log: RunLog;
+  readonly scenario: Scenario;
+  readonly history: History;
+  /** Checkers to run in addition to the standard ones. */
+  readonly checkers: readonly Checker[];
+  /** The checkers that run inside each replica's process. They are used here only to list their results. */
+  readonly perReplica: readonly Checker[];
+  /** Whether a fault had paused the machine's process at any time during this interval. */
+  readonly wasPaused: (machine: NodeId, interval: SchedulingDelay) => boolean;
+}
+
+/** Replays the records of a run's processes through the checkers, after the processes have exited. */
+export class RunChecker {
+  /** Periodic samples of each process's resource use. */
+  readonly resources: ResourceSample[] = [];
+  readonly #log: RunLog;
+  readonly #wasPaused: RunCheckerOptions['wasPaused'];
+  readonly #trace = new StepTrace(TRACE_LINES);
+  readonly #checkers: CheckerSet;
+  readonly #digests = new Map<NodeId, StateDigest>();
+  readonly #delays = new Map<string, SchedulingDelay[]>();
+  readonly #perReplica: readonly Checker[];
+  /** The first violation that a replica's own checkers found. */
+  #foundByReplica: Violation | null = null;
+  #events = 0;
+  #isRead = false;
+
+  constructor({ log, scenario, history, checkers, perReplica, wasPaused }: RunCheckerOptions) {
+    this.#log = log;
+    this.#perReplica = perReplica;
+    this.#wasPaused = wasPaused;
+    const digestOf = (machine: NodeId): StateDigest | null => this.#digests.get(machine) ?? null;
+    this.#checkers = new CheckerSet([...clusterCheckers(scenario, history, digestOf), ...checkers]);
+  }
+
+  get results(): ReturnType<CheckerSet['results']> {
+    const found = this.#foundByReplica?.checker;
+    const perReplica = this.#perReplica.map(({ name, property }) => ({
+      name,
+      property,
+      passed: name !== found,
+    }));
+    return [...this.#checkers.results(), ...perReplica];
+  }
+
+  /** The last trace lines before the violation. */
+  get steps(): readonly string[] {
+    return this.#trace.lines();
+  }
+
+  /** The number of log records read so far. */
+  get events(): number {
+    return this.#events;
+  }
+
+  note(atMs: number, line: string): void {
+    this.#trace.note(atMs, line);
+  }
+
+  /** Records that the host did not schedule this process during the given interval. */
+  recordDelay(process: string, withheld: SchedulingDelay): void {
+    const all = this.#delays.get(process) ?? [];
+    this.#delays.set(process, [...all, withheld]);
+  }
+
+  /**
+   * Checks the entire log and returns the first violation, or null if there is none. Later calls return null.
+   */
+  read(): Violation | null {
+    if (this.#isRead) return null;
+    this.#isRead = true;
+    for (const logged of this.#log.read()) {
+      this.#events += 1;
+      const violation = this.#check(logged);
+      if (violation !== null) return violation;
+    }
+    return null;
+  }
+
+  finish(atMs: number): Violation | null {
+    return this.#checkers.finish(atMs);
+  }
+
+  /**
+   * Marks a missed deadline as undecided if the host was too busy to run one of the processes during the time
+   * limit.
+   */
+  discountIfDelayed(violation: Violation): Violation {
+    const { withinMs, atMs, message } = violation;
+    if (withinMs === undefined) return violation;
+    for (const [process, all] of this.#delays) {
+      const ms = totalDelayWithin(all, { fromMs: atMs - withinMs, toMs: atMs });
+      if (ms <= DELAYED_FRACTION_MAX * withinMs) continue;
+      const why = `the host did not schedule the process of ${process} for ${Math.round(ms)} ms of that time`;
+      return { ...violation, message: `${message}; ${why}`, undecided: true, withheld: true };
+    }
+    return violation;
+  }
+
+  #check(logged: RunLogEntry): Violation | null {
+    if (logged.by === 'runner') {
+      logged.notify();
+      return null;
+    }
+    if (logged.by === 'world') return this.#observe(logged.observation);
+    const { machine, record, atMs } = logged;
+    switch (record.kind) {
+      case 'found':
+        this.#foundByReplica ??= record.violation;
+        return record.violation;
+      case 'resources': {
+        const { kind: _, ...sample } = record;
+        this.resources.push({ replica: machine, ...sample });
+        return null;
+      }
+      case 'late': {
+        const withheld = { fromMs: record.fromMs, toMs: record.atMs };
+        if (!this.#wasPaused(machine, withheld)) this.recordDelay(machine, withheld);
+        return null;
+      }
+      case 'seen': {
+        if (record.digest !== undefined) this.#digests.set(machine, record.digest);
+        const observation = fromRecorded(record.observation);
+        return this.#observe({ atMs, replica: machine, kind: 'replica', observation });
+      }
+    }
+  }
+
+  #observe(observation: WorldObservation): Violation | null {
+    this.#trace.observe(observation);
+    return this.#checkers.observe(observation);
+  }
+}

@@ -1,0 +1,79 @@
+import { closeSync, openSync } from 'node:fs';
+import type { NodeId } from '../../../../src/raft/identity.ts';
+import { endsProcess, type WorldObservation } from '../../../checkers/checker.ts';
+import { type RunRecord, readRunRecord } from './run-record.ts';
+
+/** One timestamped entry in the merged log of a run. */
+export type RunLogEntry =
+  | { readonly atMs: number; readonly by: 'process'; readonly machine: NodeId; readonly record: RunRecord }
+  | { readonly atMs: number; readonly by: 'world'; readonly observation: WorldObservation }
+  | { readonly atMs: number; readonly by: 'runner'; readonly notify: () => void };
+
+/** One part of a machine's history: the record file of a process, or the event that ended a process. */
+type Section = { readonly file: string } | { readonly observation: WorldObservation };
+
+/** Merges the record files of all processes and the runner's own events into one log, ordered by time. */
+export class RunLog {
+  readonly #sections = new Map<NodeId, Section[]>();
+  /** The runner's events that did not end a process, in order. */
+  readonly #otherEntries: RunLogEntry[] = [];
+
+  /** Registers the file to which this machine's next process writes its records. */
+  addRecordFile(machine: NodeId, file: string): void {
+    // Create the file now, because a process that is killed immediately never creates it.
+    closeSync(openSync(file, 'a'));
+    this.#sectionsOf(machine).push({ file });
+  }
+
+  addMachineEvent(observation: WorldObservation): void {
+    if (endsProcess(observation)) this.#sectionsOf(observation.replica).push({ observation });
+    else this.#otherEntries.push({ atMs: observation.atMs, by: 'world', observation });
+  }
+
+  /** Adds an entry whose callback the checker runs when its replay reaches `atMs`. */
+  notify(atMs: number, notify: () => void): void {
+    this.#otherEntries.push({ atMs, by: 'runner', notify });
+  }
+
+  /** Yields all entries, ordered by the clock that the processes share. */
+  *read(): Generator<RunLogEntry> {
+    const sources = [...this.#sections].map(([machine, sections]) => inOrder(machine, sections));
+    const heads = [this.#otherEntries.values(), ...sources].flatMap((source) => {
+      const { value } = source.next();
+      return value === undefined ? [] : [{ source, next: value as RunLogEntry }];
+    });
+    while (true) {
+      const [first] = heads.toSorted((a, b) => a.next.atMs - b.next.atMs);
+      if (first === undefined) return;
+      yield first.next;
+      const { value } = first.source.next();
+      if (value === undefined) heads.splice(heads.indexOf(first), 1);
+      else first.next = value as RunLogEntry;
+    }
+  }
+
+  #sectionsOf(machine: NodeId): Section[] {
+    const sections = this.#sections.get(machine) ?? [];
+    this.#sections.set(machine, sections);
+    return sections;
+  }
+}
+
+/**
+ * Yields one machine's entries with non-decreasing times. A killed process can run a moment longer, so its
+ * last records are ordered before its death even if the runner's timestamp for the kill is earlier.
+ */
+function* inOrder(machine: NodeId, sections: readonly Section[]): Generator<RunLogEntry> {
+  let atMs = 0;
+  for (const section of sections) {
+    if ('observation' in section) {
+      atMs = Math.max(atMs, section.observation.atMs);
+      yield { atMs, by: 'world', observation: { ...section.observation, atMs } };
+      continue;
+    }
+    for (const record of readRunRecord(section.file)) {
+      atMs = Math.max(atMs, record.atMs);
+      yield { atMs, by: 'process', machine, record };
+    }
+  }
+}

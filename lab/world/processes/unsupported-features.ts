@@ -1,0 +1,34 @@
+import type { Scenario } from '../../scenario/scenario.ts';
+import { hasExternalClients } from '../../workload/external-clients.ts';
+
+/** The lowest bandwidth limit that Toxiproxy supports, because it counts in kB per second. */
+const MIN_BYTES_PER_SECOND = 1000;
+
+/** Lists the features of a scenario that cannot be reproduced on real processes, with one phrase for each. */
+export function notExpressed({ cluster, network, timeline, workload }: Scenario): string[] {
+  const faults = timeline.map(({ fault }) => fault);
+  const links = [network, ...faults.filter((fault) => fault.kind === 'network')];
+  const isLevel = cluster.backend === 'level';
+  const features = {
+    'several groups per process: each process runs only the first group': (cluster.groups ?? 1) > 1,
+    'lost messages: TCP retransmits them': links.some(({ lossPerMille }) => (lossPerMille ?? 0) > 0),
+    'duplicated messages: TCP discards the duplicates': links.some(
+      ({ duplicatePerMille }) => (duplicatePerMille ?? 0) > 0,
+    ),
+    'bandwidth below 1 kB per second: such links get 1 kB per second': links.some(
+      ({ bytesPerSecond }) => (bytesPerSecond ?? MIN_BYTES_PER_SECOND) < MIN_BYTES_PER_SECOND,
+    ),
+    'connections of external clients that break just before a response':
+      hasExternalClients(workload) && workload.lostAnswersPerMille > 0,
+    'torn writes on power loss: unsynced writes are lost completely': faults.some(
+      (fault) => !isLevel && fault.kind === 'crash' && fault.power,
+    ),
+    'power loss with LevelDB: its unsynced writes survive in the page cache': faults.some(
+      (fault) => isLevel && fault.kind === 'crash' && fault.power,
+    ),
+    'failing, hanging, full or slow disks with LevelDB: it accesses the file system directly': faults.some(
+      (fault) => isLevel && fault.kind === 'disk' && fault.how !== 'rots',
+    ),
+  };
+  return Object.entries(features).flatMap(([what, isUsed]) => (isUsed ? [what] : []));
+}

@@ -1,0 +1,86 @@
+import type { NodeId } from '../../../src/raft/identity.ts';
+import type { ReportedViolation } from '../../checkers/public-types.ts';
+import type { Latencies } from '../../workload/latencies.ts';
+
+/** The result of running one scenario with one seed. It can be serialized as JSON. */
+export interface RunResult {
+  readonly scenario: string;
+  readonly file: string;
+  readonly seed: number;
+  /**
+   * The verdict. It is `undecided` if a checker could not decide, or if a busy machine may have caused the
+   * failure.
+   */
+  readonly verdict: 'passed' | 'undecided' | 'violated';
+  /** Set if the run used real processes, and absent for a simulated run. */
+  readonly world?: 'processes';
+  /**
+   * The features of the scenario that could not be reproduced on real processes, each described in a phrase.
+   */
+  readonly notExpressed?: readonly string[];
+  /** The command that repeats the run. If absent, `kontiki run` with the file and seed repeats it. */
+  readonly again?: string;
+  /**
+   * The folder that holds the logs, history and data directories of the run, or null if they were not kept.
+   */
+  readonly kept?: string | null;
+  /**
+   * The SHA-256 of all events of the run in order, in hex. Empty on real processes, where runs are not
+   * deterministic.
+   */
+  readonly digest: string;
+  readonly events: number;
+  readonly virtualMs: number;
+  readonly wallMs: number;
+  readonly injections: readonly Injection[];
+  /** Every observed election of a leader, in order. */
+  readonly leaders: readonly { readonly atMs: number; readonly replica: NodeId; readonly term: number }[];
+  readonly operations: {
+    readonly attempted: number;
+    readonly acknowledged: number;
+    readonly failed: number;
+    readonly unknown: number;
+  };
+  readonly latencies: Latencies;
+  readonly longestUnavailableMs: number;
+  readonly checkers: readonly {
+    readonly name: string;
+    readonly property: string;
+    readonly passed: boolean;
+  }[];
+  readonly violation: ReportedViolation | null;
+  /** Periodic samples of each replica process's resource use. Absent for a simulated run. */
+  readonly resources?: readonly ResourceSample[];
+  /**
+   * A sentence describing the anomaly that the scenario expected and demonstrated, such as a stale read. Null
+   * for ordinary scenarios.
+   */
+  readonly shown: string | null;
+  /** The last steps before the violation, one line each, oldest first. Empty if the run passed. */
+  readonly trace: readonly string[];
+}
+
+export interface ResourceSample {
+  readonly atMs: number;
+  readonly replica: NodeId;
+  /** Resident memory. */
+  readonly memoryBytes: number;
+  /** The number of open files and sockets. */
+  readonly descriptors: number;
+  readonly diskBytes: number;
+}
+
+/** A fault as it was actually injected. */
+export interface Injection {
+  readonly atMs: number;
+  /**
+   * The step's `at` in the scenario, measured from the election of the first leader. Absent in results from
+   * older versions.
+   */
+  readonly writtenAtMs?: number;
+  /** When the fault was healed. Null if it ended by itself, or was still active at the end of the run. */
+  readonly healedAtMs: number | null;
+  /** A short description, for example `partition: n2 cut off from n1, n3`. */
+  readonly what: string;
+  readonly on: readonly NodeId[];
+}

@@ -1,0 +1,48 @@
+import type { WorldObservation } from '../../checkers/checker.ts';
+import { describeObservation } from './describe-observation.ts';
+
+type Step = { readonly atMs: number; readonly line: string } | WorldObservation;
+
+/**
+ * Keeps the last steps of a run, to print with a violation. Steps are formatted only on demand, because
+ * nearly every run passes.
+ */
+export class StepTrace {
+  readonly #kept: number;
+  #older: Step[] = [];
+  #newer: Step[] = [];
+
+  /** @param kept - The maximum number of lines to show. */
+  constructor(kept: number) {
+    this.#kept = kept;
+  }
+
+  observe(observation: WorldObservation): void {
+    // Skip state observations: they refer to a live object that keeps changing, and the other observations
+    // show what led to that state.
+    if (observation.kind === 'replica' && observation.observation.kind === 'step') return;
+    this.#add(observation);
+  }
+
+  note(atMs: number, line: string): void {
+    this.#add({ atMs, line });
+  }
+
+  /** Returns the kept steps, oldest first, each with its time. */
+  lines(): string[] {
+    return [...this.#older, ...this.#newer]
+      .slice(-this.#kept)
+      .map((step) => `${step.atMs.toFixed(3)} ms  ${'line' in step ? step.line : describeObservation(step)}`);
+  }
+
+  /**
+   * Appends a step. Two buffers take turns and the older is dropped as a whole, which avoids shifting an
+   * array on every step.
+   */
+  #add(step: Step): void {
+    this.#newer.push(step);
+    if (this.#newer.length < this.#kept) return;
+    this.#older = this.#newer;
+    this.#newer = [];
+  }
+}

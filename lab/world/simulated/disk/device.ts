@@ -1,0 +1,304 @@
+import type { DiskSpace } from '../../../../src/platform/disk.ts';
+import { Holds } from '../../holds.ts';
+import type { ScheduledEvent } from '../engine/event-queue.ts';
+import type { SimulatedProcess } from '../engine/process.ts';
+import { checkRange, type RangeUs, type SimulatedRandom } from '../engine/random.ts';
+import type { Simulation } from '../engine/simulation.ts';
+
+export interface DeviceLatency {
+  /** The latency of reads, opens and lookups. */
+  readonly read: RangeUs;
+  /** The latency of writes and of directory changes (create, rename, remove). */
+  readonly write: RangeUs;
+  readonly sync: RangeUs;
+}
+
+export const defaultDeviceLatency: DeviceLatency = {
+  read: { fromUs: 20, toUs: 100 },
+  write: { fromUs: 20, toUs: 100 },
+  sync: { fromUs: 200, toUs: 1_000 },
+};
+
+/** The kinds of device operation. `name` covers creating, renaming and removing. */
+export type DeviceOperationKind = 'read' | 'write' | 'sync' | 'name';
+
+/**
+ * Why an operation did not complete: an injected fault failed it, or its process was killed while it was in
+ * flight.
+ */
+export type Interruption = 'failed' | 'killed';
+
+export const READ: readonly DeviceOperationKind[] = ['read'];
+export const WRITE: readonly DeviceOperationKind[] = ['write'];
+export const SYNC: readonly DeviceOperationKind[] = ['sync'];
+export const NAME: readonly DeviceOperationKind[] = ['name'];
+export const SYNCED_WRITE: readonly DeviceOperationKind[] = ['write', 'sync'];
+
+export interface DeviceOperation<T> {
+  /**
+   * The kinds of work involved. Their latencies add up, and a fault for any of these kinds fails the
+   * operation.
+   */
+  readonly kinds: readonly DeviceOperationKind[];
+  readonly label: string;
+  /** Performs the operation, at the moment it completes. If this throws, the operation's promise rejects. */
+  apply(): T;
+  /** Applies a random partial effect when the operation does not complete. */
+  interrupt?(by: Interruption, random: SimulatedRandom): void;
+  /** Creates the error for an injected fault. Default: an error like Node's file system errors. */
+  failure?(code: string): Error;
+}
+
+/**
+ * The storage device of one simulated machine. Every file and database operation passes through it, takes
+ * virtual time, and can be failed by an injected fault. Concurrent operations complete in any order.
+ */
+export class SimulatedDevice {
+  readonly simulation: Simulation;
+  /** The name of the machine. */
+  readonly name: string;
+  /** The random stream that decides what crashes and faults leave behind. Latencies use a separate stream. */
+  readonly random: SimulatedRandom;
+  readonly #latencyRandom: SimulatedRandom;
+  #latency: DeviceLatency;
+  #slowdowns: { readonly latency: DeviceLatency }[] = [];
+  readonly #inFlight = new Set<InFlightOperation>();
+  #faults: { readonly kind: DeviceOperationKind; readonly code: string; times: number }[] = [];
+  readonly #stalls = new Holds(() => {
+    for (const one of this.#inFlight) {
+      if (one.event === null) one.event = this.simulation.schedule(0, one.label, one.finish);
+    }
+  });
+  #failed = 0;
+  readonly #usages: (() => number)[] = [];
+  /** The capacity limits of the active faults. The smallest applies. */
+  #capacities: { readonly bytes: number }[] = [];
+
+  constructor(options: {
+    readonly simulation: Simulation;
+    readonly name: string;
+    readonly random: SimulatedRandom;
+    readonly latency?: DeviceLatency;
+  }) {
+    this.simulation = options.simulation;
+    this.name = options.name;
+    this.random = options.random.stream('outcome');
+    this.#latencyRandom = options.random.stream('latency');
+    this.#latency = checkLatency(options.latency ?? defaultDeviceLatency);
+  }
+
+  /** Sets the base latency of new operations, which applies while no slowdown is active. */
+  setLatency(latency: DeviceLatency): void {
+    this.#latency = checkLatency(latency);
+  }
+
+  /**
+   * Overrides the latency of operations that start before the returned function is called. If overrides
+   * overlap, the latest wins.
+   */
+  slow(latency: DeviceLatency): () => void {
+    const slowdown = { latency: checkLatency(latency) };
+    this.#slowdowns.push(slowdown);
+    return () => {
+      this.#slowdowns = this.#slowdowns.filter((other) => other !== slowdown);
+    };
+  }
+
+  /**
+   * Fails the next `times` operations of this kind with `code`, such as `EIO` (the default) or `ENOSPC`. A
+   * failed write may be partly applied, and after a failed sync it is unknown what is durable. Faults
+   * accumulate. The returned function cancels the failures that have not happened yet.
+   *
+   * @throws RangeError if `times` is not a positive integer.
+   */
+  failNext(kind: DeviceOperationKind, times: number, code = 'EIO'): () => void {
+    if (!Number.isSafeInteger(times) || times < 1) {
+      throw new RangeError(`the number of operations to fail must be an integer, 1 or more, got ${times}`);
+    }
+    const fault = { kind, code, times };
+    this.#faults.push(fault);
+    return () => {
+      this.#faults = this.#faults.filter((other) => other !== fault);
+    };
+  }
+
+  /** Registers a function that returns how many bytes one user of this device (files or databases) stores. */
+  registerUsage(bytes: () => number): void {
+    this.#usages.push(bytes);
+  }
+
+  /** Leaves only `bytesLeft` bytes free until the returned function is called. Deleting data frees space. */
+  fill(bytesLeft: number): () => void {
+    const capacity = { bytes: this.#used() + bytesLeft };
+    this.#capacities.push(capacity);
+    return () => {
+      this.#capacities = this.#capacities.filter((other) => other !== capacity);
+    };
+  }
+
+  /** The number of free bytes. */
+  get freeBytes(): number {
+    return this.space.freeBytes;
+  }
+
+  get space(): DiskSpace {
+    if (this.#capacities.length === 0) return unlimitedSpace;
+    const totalBytes = Math.min(...this.#capacities.map(({ bytes }) => bytes));
+    return { freeBytes: Math.max(0, totalBytes - this.#used()), totalBytes };
+  }
+
+  /**
+   * Whether this many more bytes fit. A false result is counted as a failed operation, so the caller must
+   * fail.
+   */
+  fits(bytes: number): boolean {
+    if (bytes <= this.freeBytes) return true;
+    this.#failed += 1;
+    return false;
+  }
+
+  /** Whether no fault is active or pending on the device. */
+  get isHealthy(): boolean {
+    const faultLists = [this.#slowdowns, this.#faults, this.#capacities];
+    return !this.#stalls.held && faultLists.every(({ length }) => length === 0);
+  }
+
+  /**
+   * The number of operations that faults have failed so far, including those that failed for lack of space.
+   */
+  get failedOperations(): number {
+    return this.#failed;
+  }
+
+  /** Hangs every operation, including those in flight, until the returned function is called. */
+  stall(): () => void {
+    return this.#stalls.take();
+  }
+
+  /**
+   * Starts an operation. The result is delivered through the process, so it is delayed while the process is
+   * paused and never arrives if the process dies.
+   */
+  submit<T>(process: SimulatedProcess, operation: DeviceOperation<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      if (!process.alive) return;
+      const code = this.#takeFault(operation.kinds);
+      const one: InFlightOperation = {
+        process,
+        label: operation.label,
+        event: null,
+        finish: () => {
+          one.event = null;
+          if (this.#stalls.held) return;
+          this.#inFlight.delete(one);
+          const settle =
+            code === null ? attempt(operation, resolve, reject) : this.#fail(operation, code, reject);
+          process.deliver(operation.label, 'input', settle);
+        },
+        interrupt: () => operation.interrupt?.('killed', this.random),
+      };
+      this.#inFlight.add(one);
+      one.event = this.simulation.schedule(this.#sampleLatency(operation.kinds), operation.label, one.finish);
+    });
+  }
+
+  /**
+   * Interrupts a dead process's in-flight operations. Each is applied immediately: completely, partly or not
+   * at all.
+   */
+  abandon(process: SimulatedProcess): void {
+    for (const one of [...this.#inFlight]) {
+      if (one.process !== process) continue;
+      this.#inFlight.delete(one);
+      if (one.event !== null) this.simulation.cancel(one.event);
+      one.interrupt();
+    }
+  }
+
+  #used(): number {
+    return this.#usages.reduce((sum, bytes) => sum + bytes(), 0);
+  }
+
+  #fail<T>(operation: DeviceOperation<T>, code: string, reject: (error: Error) => void): () => void {
+    this.#failed += 1;
+    operation.interrupt?.('failed', this.random);
+    const error = operation.failure?.(code) ?? deviceError(code, operation.label);
+    return () => reject(error);
+  }
+
+  #sampleLatency(kinds: readonly DeviceOperationKind[]): number {
+    const latency = this.#slowdowns.at(-1)?.latency ?? this.#latency;
+    let latencyUs = 0;
+    for (const kind of kinds) {
+      latencyUs += this.#latencyRandom.duration(kind === 'name' ? latency.write : latency[kind]);
+    }
+    return latencyUs;
+  }
+
+  /**
+   * Consumes one failure from the oldest pending fault for these kinds, and returns its error code. Returns
+   * null if there is no such fault.
+   */
+  #takeFault(kinds: readonly DeviceOperationKind[]): string | null {
+    if (this.#faults.length === 0) return null;
+    const fault = this.#faults.find((one) => kinds.includes(one.kind));
+    if (fault === undefined) return null;
+    fault.times -= 1;
+    if (fault.times === 0) this.#faults = this.#faults.filter((other) => other !== fault);
+    return fault.code;
+  }
+}
+
+const unlimitedSpace: DiskSpace = {
+  freeBytes: Number.POSITIVE_INFINITY,
+  totalBytes: Number.POSITIVE_INFINITY,
+};
+
+interface InFlightOperation {
+  readonly process: SimulatedProcess;
+  readonly label: string;
+  /** The completion event. Null while the operation is hung on a stalled device. */
+  event: ScheduledEvent | null;
+  readonly finish: () => void;
+  readonly interrupt: () => void;
+}
+
+function attempt<T>(
+  operation: DeviceOperation<T>,
+  resolve: (value: T) => void,
+  reject: (error: unknown) => void,
+): () => void {
+  try {
+    const value = operation.apply();
+    return () => resolve(value);
+  } catch (error) {
+    return () => reject(error);
+  }
+}
+
+/** Creates an error with the same shape as Node's file system errors. */
+export function deviceError(code: string, what: string): NodeJS.ErrnoException {
+  const meaning = MEANINGS[code] ?? 'input/output failure';
+  return Object.assign(new Error(`${code}: ${meaning}, ${what}`), { code });
+}
+
+const MEANINGS: Readonly<Record<string, string>> = {
+  EBADF: 'bad file descriptor',
+  EBUSY: 'resource busy or locked',
+  EEXIST: 'file already exists',
+  EINVAL: 'invalid argument',
+  EIO: 'i/o error',
+  EISDIR: 'illegal operation on a directory',
+  ELOCKED: 'directory is locked',
+  ENOENT: 'no such file or directory',
+  ENOSPC: 'no space left on device',
+  ENOTDIR: 'not a directory',
+  ENOTEMPTY: 'directory not empty',
+};
+
+function checkLatency(latency: DeviceLatency): DeviceLatency {
+  checkRange(latency.read, 'the latency of reads');
+  checkRange(latency.write, 'the latency of writes');
+  checkRange(latency.sync, 'the latency of syncs');
+  return latency;
+}

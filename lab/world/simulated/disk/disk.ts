@@ -1,0 +1,242 @@
+import type { DirectoryLock, Disk } from '../../../../src/platform/disk.ts';
+import type { SimulatedProcess } from '../engine/process.ts';
+import type { SimulatedRandom } from '../engine/random.ts';
+import { deviceError, NAME, READ, type SimulatedDevice, SYNC } from './device.ts';
+import { openFile, readOnlyFile } from './disk-file.ts';
+import { FileTree, normalizePath, type TreeCopy } from './file-tree.ts';
+
+/**
+ * The file system of one simulated machine, which outlives the machine's processes. It gives the guarantees
+ * of the `Disk` interface and otherwise behaves as badly as a file system may: on power loss, unsynced names
+ * and bytes are kept, lost or torn, and concurrent operations complete in any order.
+ */
+export class SimulatedDisk {
+  readonly #device: SimulatedDevice;
+  readonly #tree = new FileTree();
+  readonly #locks = new Map<string, SimulatedProcess>();
+  readonly #processes = new Set<SimulatedProcess>();
+  /** Called on every rename, so that simulated databases can move with their directory. */
+  onRename: (from: string, to: string) => void = () => {};
+
+  constructor(device: SimulatedDevice) {
+    this.#device = device;
+    device.registerUsage(() => this.size);
+  }
+
+  /** Returns the `Disk` interface for one process. */
+  door(process: SimulatedProcess): Disk {
+    this.#processes.add(process);
+    process.onKill(() => this.#onProcessDeath(process));
+    const device = this.#device;
+    const tree = this.#tree;
+    const label = (operation: string, path: string): string => `${process.name} ${operation} '${path}'`;
+    const change = (operation: string, path: string, apply: () => void): Promise<void> =>
+      device.submit(process, {
+        kinds: NAME,
+        label: label(operation, path),
+        apply,
+        interrupt: (_by, random) => {
+          if (random.chance(500)) ignoringRefusal(apply);
+        },
+      });
+    return {
+      open: (given, options = {}) => {
+        const path = normalizePath(given);
+        return device.submit(process, {
+          kinds: options.create === true ? NAME : READ,
+          label: label('open', path),
+          apply: () => {
+            const exists = tree.has(path);
+            if (exists && options.exclusive === true) throw deviceError('EEXIST', `open '${path}'`);
+            const content = exists || options.create !== true ? tree.file(path) : tree.create(path);
+            content.maybeEvict(device.random);
+            const file = openFile(device, process, path, content);
+            return options.readOnly === true ? readOnlyFile(file, path) : file;
+          },
+          interrupt: (_by, random) => {
+            if (options.create === true && random.chance(500)) ignoringRefusal(() => tree.create(path));
+          },
+        });
+      },
+      list: (given) => {
+        const path = normalizePath(given);
+        return device.submit(process, {
+          kinds: READ,
+          label: label('list', path),
+          apply: () => tree.list(path),
+        });
+      },
+      makeDirectory: (given) => {
+        const path = normalizePath(given);
+        return change('mkdir', path, () => tree.makeFolder(path));
+      },
+      rename: (givenFrom, givenTo) => {
+        const from = normalizePath(givenFrom);
+        const to = normalizePath(givenTo);
+        return change('rename', `${from}' -> '${to}`, () => {
+          tree.rename(from, to);
+          this.onRename(from, to);
+        });
+      },
+      remove: (given) => {
+        const path = normalizePath(given);
+        return change('remove', path, () => tree.remove(path));
+      },
+      removeDirectory: (given) => {
+        const path = normalizePath(given);
+        return change('rmdir', path, () => tree.removeFolder(path));
+      },
+      syncDirectory: (given) => {
+        const path = normalizePath(given);
+        // The sync does not cover changes made after the call, even if they complete before the sync does.
+        const upToChange = tree.lastChange;
+        return device.submit(process, {
+          kinds: SYNC,
+          label: label('sync', path),
+          apply: () => tree.sync(tree.folder(path), upToChange),
+        });
+      },
+      space: (given) => {
+        const path = normalizePath(given);
+        // The kernel answers this from memory, so it takes no device time and injected failures do not apply.
+        return device.submit(process, { kinds: [], label: label('statfs', path), apply: () => device.space });
+      },
+      lock: (given) => {
+        const path = normalizePath(given);
+        return device.submit(process, {
+          kinds: READ,
+          label: label('lock', path),
+          apply: () => this.#lock(process, path),
+        });
+      },
+    };
+  }
+
+  /**
+   * Applies the effects of a crash, after every process has died. Without `power`, the page cache survives,
+   * and so does every completed write. With it, unsynced changes are kept, lost or torn.
+   *
+   * @throws Error if a process that uses this disk is still alive.
+   */
+  crash(options: { readonly power: boolean }): void {
+    this.#requireDead();
+    if (options.power) this.#tree.losePower(this.#device.random);
+  }
+
+  /**
+   * Erases everything, as if the disk had been replaced with a new one.
+   *
+   * @throws Error if a process that uses this disk is still alive.
+   */
+  wipe(): void {
+    this.#requireDead();
+    this.#tree.clear();
+  }
+
+  /** Returns a point-in-time copy of all files, as a program would read them. */
+  copy(): TreeCopy {
+    return this.#tree.copy();
+  }
+
+  /**
+   * Replaces the disk's contents with the given copy.
+   *
+   * @throws Error if a process that uses this disk is still alive.
+   */
+  replace(copy: TreeCopy): void {
+    this.#requireDead();
+    this.#tree.replace(copy);
+  }
+
+  /** The total size of all files, in bytes. */
+  get size(): number {
+    return this.#tree.size;
+  }
+
+  /**
+   * Returns the bytes of a file as a program would read them now.
+   *
+   * @throws ENOENT, EISDIR.
+   */
+  inspect(path: string): Uint8Array {
+    const content = this.#tree.file(normalizePath(path));
+    return content.read(0, content.size);
+  }
+
+  /**
+   * Flips the bits given by `xor` in one byte of a file, as a failing disk does.
+   *
+   * @throws ENOENT, RangeError.
+   */
+  damage(path: string, offset: number, xor: number): void {
+    this.#tree.file(normalizePath(path)).damage(offset, xor);
+  }
+
+  /**
+   * Causes bit rot at `places` durable locations, chosen uniformly among the bytes of the selected files.
+   * With `'all'`, every byte is corrupted.
+   *
+   * @returns the number of locations damaged.
+   */
+  rot(of: (path: string) => boolean, places: number | 'all', random: SimulatedRandom): number {
+    const files = this.#tree.durableFiles().filter(([path]) => of(path));
+    if (places === 'all') {
+      return files.reduce((sum, [, content]) => sum + content.rotAll(), 0);
+    }
+    const bytes = files.reduce((sum, [, { durableSize }]) => sum + durableSize, 0);
+    let damagedCount = 0;
+    for (let count = 0; count < places && bytes > 0; count += 1) {
+      let offset = random.integer(0, bytes);
+      const file = files.find(([, { durableSize }]) => {
+        if (offset < durableSize) return true;
+        offset -= durableSize;
+        return false;
+      });
+      if (file?.[1].rot(offset, random)) damagedCount += 1;
+    }
+    return damagedCount;
+  }
+
+  #requireDead(): void {
+    const [living] = this.#processes;
+    if (living !== undefined) throw new Error(`process ${living.name} is still alive: kill it first`);
+  }
+
+  #lock(process: SimulatedProcess, path: string): DirectoryLock {
+    this.#tree.folder(path);
+    const holder = this.#locks.get(path);
+    if (holder !== undefined) throw deviceError('ELOCKED', `lock '${path}' (held by ${holder.name})`);
+    if (!process.alive) throw deviceError('ELOCKED', `lock '${path}' (by a dead process)`);
+    this.#locks.set(path, process);
+    let held = true;
+    return {
+      // The kernel keeps locks in memory, so an injected disk failure cannot prevent a release.
+      release: () =>
+        this.#device.submit(process, {
+          kinds: [],
+          label: `${process.name} release '${path}'`,
+          apply: () => {
+            if (held) this.#locks.delete(path);
+            held = false;
+          },
+        }),
+    };
+  }
+
+  #onProcessDeath(process: SimulatedProcess): void {
+    this.#device.abandon(process);
+    for (const [path, holder] of [...this.#locks]) {
+      if (holder === process) this.#locks.delete(path);
+    }
+    this.#processes.delete(process);
+  }
+}
+
+/** Applies an interrupted change, and ignores the error if the change would have failed anyway. */
+function ignoringRefusal(change: () => void): void {
+  try {
+    change();
+  } catch {
+    // The change was invalid, and the tree is unchanged.
+  }
+}

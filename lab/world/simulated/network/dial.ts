@@ -1,0 +1,175 @@
+import { dialTiming } from '../../../../src/client/options.ts';
+import type { Clock, TimerHandle } from '../../../../src/platform/clock.ts';
+import type { NodeId } from '../../../../src/raft/identity.ts';
+import { type ConnectResult, connectPair } from '../../../../src/transport/channel-pair.ts';
+import type {
+  ClientChannel,
+  ClientHello,
+  Dial,
+  DialledChannel,
+  DialledReplica,
+  DialOwner,
+} from '../../../../src/transport/client-channel.ts';
+import { type Activity, KeepAlive } from '../../../../src/transport/tcp/keep-alive.ts';
+import type { SimulatedProcess } from '../engine/process.ts';
+import type { SimulatedRandom } from '../engine/random.ts';
+import type { Endpoint, SimulatedNetwork } from './network.ts';
+import { SimulatedStream } from './stream.ts';
+
+/** An external client (one that is not a cluster member) on a simulated network. */
+export interface DiallingClient {
+  readonly network: SimulatedNetwork;
+  readonly process: SimulatedProcess;
+  readonly clock: Clock;
+  /** The machine whose network links the client shares, so that both are affected by the same partitions. */
+  readonly sharesLinksOf: NodeId;
+  readonly random: SimulatedRandom;
+  /**
+   * The probability, per thousand, that a connection breaks just before a message reaches the client. An
+   * integer from 0 to 1000.
+   */
+  readonly breaksPerMille: number;
+}
+
+/**
+ * Creates a `Dial` that connects to the endpoints of `simulatedTransport`, as the client's default dial does
+ * over TCP.
+ */
+export function simulatedDial(client: DiallingClient): Dial {
+  const use = { sends: 0 };
+  return (to, hello, owner) => new SimulatedConnection(client, use, { to, hello, owner });
+}
+
+interface Call {
+  readonly to: DialledReplica;
+  readonly hello: ClientHello;
+  readonly owner: DialOwner;
+}
+
+class SimulatedConnection implements DialledChannel {
+  readonly #client: DiallingClient;
+  readonly #call: Call;
+  readonly #up: SimulatedStream;
+  readonly #down: SimulatedStream;
+  readonly #channel: ClientChannel;
+  readonly #keepAlive: KeepAlive;
+  readonly #timer: TimerHandle;
+  /**
+   * The server that this connection reached. Null until the first data arrives, and undefined if no server
+   * was listening.
+   */
+  #server: Endpoint['server'] | null = null;
+
+  constructor(client: DiallingClient, use: Activity, call: Call) {
+    this.#client = client;
+    this.#call = call;
+    const { network, process, clock, sharesLinksOf } = client;
+    const { address } = call.to;
+    const machine = network.endpoint(address)?.machine ?? address;
+    const { name } = process;
+    this.#up = new SimulatedStream(network, { from: sharesLinksOf, to: machine }, `${name} -> ${machine}`);
+    this.#down = new SimulatedStream(network, { from: machine, to: sharesLinksOf }, `${machine} -> ${name}`);
+    this.#keepAlive = new KeepAlive(
+      {
+        queuedBytes: 0,
+        flushedBytes: 0,
+        write: (frame) => this.#sendKeepAlive(frame),
+        destroy: (reason) => this.close(reason),
+      },
+      { clock, keepAliveMs: dialTiming.keepAliveMs },
+      use,
+    );
+    const { handshakeTimeoutMs } = dialTiming;
+    this.#timer = clock.setTimer(handshakeTimeoutMs, () =>
+      this.close(`no answer within ${handshakeTimeoutMs} ms`),
+    );
+    this.#channel = connectPair(
+      this.#watched(call.owner),
+      {
+        toReplica: (deliver, message = NOTHING) => this.#up.send(message, () => this.#atReplica(deliver)),
+        toClient: (deliver, message = NOTHING) => this.#down.send(message, () => this.#atClient(deliver)),
+      },
+      () => this.#reach(),
+    );
+  }
+
+  get queuedBytes(): number {
+    return this.#channel.queuedBytes;
+  }
+
+  send(message: Uint8Array): void {
+    this.#keepAlive.noteSent();
+    this.#channel.send(message);
+  }
+
+  expectNews(): void {
+    this.#keepAlive.noteSent();
+  }
+
+  close(reason: string): void {
+    this.#channel.close(reason);
+  }
+
+  #watched(owner: DialOwner): DialOwner {
+    const { clock, random, breaksPerMille } = this.#client;
+    return {
+      opened: (welcome) => {
+        clock.clearTimer(this.#timer);
+        this.#keepAlive.start();
+        owner.opened(welcome);
+      },
+      receive: (message) => {
+        this.#keepAlive.noteReceived();
+        if (random.chance(breaksPerMille)) this.close('the connection broke');
+        else owner.receive(message);
+      },
+      closed: (reason) => {
+        clock.clearTimer(this.#timer);
+        this.#keepAlive.stop();
+        owner.closed(reason);
+      },
+    };
+  }
+
+  #sendKeepAlive(frame: Uint8Array): void {
+    const onReply = (): void => this.#atClient(() => this.#keepAlive.noteReceived());
+    this.#up.send(frame, () => this.#atReplica(() => this.#down.send(frame, onReply)));
+  }
+
+  /**
+   * Delivers data to the replica. The first delivery determines which server, if any, the connection has
+   * reached.
+   */
+  #atReplica(deliver: () => void): void {
+    if (this.#server === null) {
+      const endpoint = this.#client.network.endpoint(this.#call.to.address);
+      this.#server = endpoint?.listening === true ? endpoint.server : undefined;
+    }
+    // If no process is listening, the operating system itself refuses the connection.
+    if (this.#server === undefined) deliver();
+    else this.#server.process.deliver(`${this.#server.process.name} receive`, 'input', deliver);
+  }
+
+  #atClient(deliver: () => void): void {
+    const { process } = this.#client;
+    process.deliver(`${process.name} receive`, 'input', deliver);
+  }
+
+  #reach(): ConnectResult {
+    const { id, address } = this.#call.to;
+    const server = this.#server;
+    if (!server) return `no replica is listening at ${address}`;
+    const reached = server.reachedBy(this.#call.hello.group);
+    if (typeof reached === 'string') return reached;
+    if (reached.welcome.id !== id)
+      return `expected ${id} at this address, but ${reached.welcome.id} answered`;
+    // The operating system closes a dead process's connections, unless the machine has lost power.
+    server.process.onKill((power) => {
+      const end = (): void => this.#atClient(() => this.close(`the process at ${address} exited`));
+      if (!power) this.#down.send(NOTHING, end);
+    });
+    return reached;
+  }
+}
+
+const NOTHING = new Uint8Array(0);

@@ -1,0 +1,351 @@
+import type { GroupId, NodeId } from '../../../../src/raft/identity.ts';
+import type { Envelope } from '../../../../src/raft/message.ts';
+import type { ConnectResult } from '../../../../src/transport/channel-pair.ts';
+import type { TransportIdentity } from '../../../../src/transport/contract.ts';
+import type { Lane } from '../../../../src/transport/lane.ts';
+import { decodeEnvelope, encodeEnvelope } from '../../../../src/transport/wire.ts';
+import type { SimulatedProcess } from '../engine/process.ts';
+import { checkRange, type RangeUs, type SimulatedRandom } from '../engine/random.ts';
+import type { Simulation } from '../engine/simulation.ts';
+
+/** Converts messages to bytes and back. `decode` throws if the bytes are not a valid envelope. */
+export interface EnvelopeCodec {
+  encode(envelope: Envelope): Uint8Array;
+  decode(bytes: Uint8Array): Envelope;
+}
+
+/** The behaviour of one direction of a link between two replicas. */
+export interface LinkQuality {
+  /** The latency is sampled separately for each message, so a wide range reorders messages. */
+  readonly latency: RangeUs;
+  /** The loss probability per thousand. This and `duplicatePerMille` are integers from 0 to 1000. */
+  readonly lossPerMille: number;
+  readonly duplicatePerMille: number;
+  /**
+   * The bandwidth limit. Frames queue behind each other, and are dropped when the queue is full. Null or
+   * undefined means no limit.
+   */
+  readonly bytesPerSecond?: number | null;
+}
+
+/** One direction of the link between two machines. */
+export interface Link {
+  readonly from: NodeId;
+  readonly to: NodeId;
+}
+
+/** The source machine and destination address of a frame. */
+export interface Route {
+  /** The sending machine. */
+  readonly from: NodeId;
+  readonly address: string;
+}
+
+export interface NetworkStats {
+  readonly sent: number;
+  readonly delivered: number;
+  readonly lost: number;
+  readonly duplicated: number;
+  /** Frames dropped because the link was partitioned when they were sent or while they were in flight. */
+  readonly cut: number;
+  /** Frames dropped because no live process was listening at the address. */
+  readonly unanswered: number;
+}
+
+/** The receiver of the messages sent to one address. */
+export interface Endpoint {
+  /** The name of the endpoint's machine, by which faults refer to it regardless of its address. */
+  readonly machine: NodeId;
+  /** The current identity of the endpoint, or null if it has none yet. */
+  readonly identity: TransportIdentity | null;
+  /** False once the endpoint is closed or its process has died. */
+  readonly listening: boolean;
+  /** Whether this endpoint is trying to reach a peer with this id at this address. */
+  isDialing(id: NodeId, address: string): boolean;
+  arrive(frame: Uint8Array): void;
+  /** Accepts connections from external clients. If omitted, the endpoint accepts none. */
+  readonly server?: {
+    readonly process: SimulatedProcess;
+    reachedBy(group: GroupId): ConnectResult;
+  };
+}
+
+/**
+ * The simulated links between all replicas. Frames are bytes, so the receiver shares no memory with the
+ * sender. Any string is a valid address. Faults apply to links between machines, and an address that has
+ * never had a listener is treated as a machine of that name. Messages in flight outlive their sender, and go
+ * to the process that is listening at the address when they arrive.
+ */
+export class SimulatedNetwork {
+  readonly simulation: Simulation;
+  readonly codec: EnvelopeCodec;
+  readonly #random: SimulatedRandom;
+  readonly #quality: LinkQuality;
+  readonly #endpoints = new Map<string, Endpoint>();
+  /** The state of each link, by sender and then by receiver. */
+  readonly #links = new Map<NodeId, Map<NodeId, LinkState>>();
+  readonly #stats = { sent: 0, delivered: 0, lost: 0, duplicated: 0, cut: 0, unanswered: 0 };
+
+  /** @throws RangeError if a link setting is out of range. */
+  constructor(options: {
+    readonly simulation: Simulation;
+    readonly random: SimulatedRandom;
+    /** Default: the production wire codec. */
+    readonly codec?: EnvelopeCodec;
+    readonly quality: LinkQuality;
+  }) {
+    this.simulation = options.simulation;
+    this.codec = options.codec ?? wireCodec;
+    this.#random = options.random;
+    this.#quality = checkQuality(options.quality);
+  }
+
+  /**
+   * Partitions these links until the returned function is called. Messages already in flight on them are
+   * dropped too.
+   */
+  cut(links: readonly Link[]): () => void {
+    const states = links.map((link) => this.#link(link));
+    for (const state of states) state.cuts += 1;
+    return once(() => {
+      for (const state of states) state.cuts -= 1;
+    });
+  }
+
+  /**
+   * Alternately partitions and heals the links, for a random duration each time, until the returned function
+   * is called.
+   */
+  flap(links: readonly Link[], turnUs: RangeUs): () => void {
+    const states = links.map((link) => this.#link(link));
+    for (const state of states) state.flaps += 1;
+    let heal: (() => void) | null = null;
+    let isOver = false;
+    const turn = (): void => {
+      if (isOver) return;
+      if (heal === null) heal = this.cut(links);
+      else {
+        heal();
+        heal = null;
+      }
+      this.simulation.schedule(this.#random.duration(turnUs), 'links flap', turn);
+    };
+    turn();
+    return once(() => {
+      isOver = true;
+      heal?.();
+      for (const state of states) state.flaps -= 1;
+    });
+  }
+
+  /**
+   * Overrides the given settings of these links until the returned function is called. Other settings are
+   * unchanged. If overrides overlap, the latest wins.
+   *
+   * @throws RangeError if a link setting is out of range.
+   */
+  override(links: readonly Link[], quality: Partial<LinkQuality>): () => void {
+    const change: Override = { quality };
+    checkQuality({ ...this.#quality, ...quality });
+    const states = links.map((link) => this.#link(link));
+    const settle = (state: LinkState): void => {
+      state.quality = Object.assign({}, this.#quality, ...state.overrides.map((one) => one.quality));
+    };
+    for (const state of states) {
+      state.overrides.push(change);
+      settle(state);
+    }
+    return once(() => {
+      for (const state of states) {
+        state.overrides = state.overrides.filter((other) => other !== change);
+        settle(state);
+      }
+    });
+  }
+
+  isCut(link: Link): boolean {
+    return this.#link(link).cuts > 0;
+  }
+
+  /** Whether the link delivers nearly all messages, within the given latency. */
+  isHealthy(link: Link, latencyMaxUs: number): boolean {
+    const { cuts, flaps, quality } = this.#link(link);
+    const { latency, lossPerMille, bytesPerSecond = null } = quality;
+    const isUnrestricted = cuts === 0 && flaps === 0 && bytesPerSecond === null;
+    return isUnrestricted && lossPerMille <= LOSS_PER_MILLE_MAX && latency.toUs <= latencyMaxUs;
+  }
+
+  stats(): NetworkStats {
+    return { ...this.#stats };
+  }
+
+  endpoint(address: string): Endpoint | undefined {
+    return this.#endpoints.get(address);
+  }
+
+  /**
+   * Returns the identity that would answer a connection to this address, or null if none would. A connection
+   * needs both directions. Faults apply to machines, so a partitioned peer cannot be reached at any of its
+   * addresses.
+   */
+  identityAt({ from, address }: Route): TransportIdentity | null {
+    const endpoint = this.#endpoints.get(address);
+    return endpoint !== undefined && this.#connects(from, endpoint) ? endpoint.identity : null;
+  }
+
+  /**
+   * Returns the identities of the endpoints that are dialling this id at this address and can connect to its
+   * machine.
+   */
+  callersOf(id: NodeId, { from, address }: Route): TransportIdentity[] {
+    const callers = [...this.#endpoints.values()].filter(
+      (endpoint) => endpoint.isDialing(id, address) && this.#connects(from, endpoint),
+    );
+    return callers.flatMap(({ identity }) => identity ?? []);
+  }
+
+  /** Registers an endpoint at an address, replacing any previous one. */
+  listen(address: string, endpoint: Endpoint): void {
+    this.#endpoints.set(address, endpoint);
+  }
+
+  /** Sends one frame. The caller must not modify the bytes afterwards. */
+  transmit({ from, address }: Route, frame: Uint8Array, lane: Lane = 'data'): void {
+    const state = this.#link({ from, to: this.#endpoints.get(address)?.machine ?? address });
+    this.#stats.sent += 1;
+    this.simulation.recordBytes(frame);
+    const { lossPerMille, duplicatePerMille } = state.quality;
+    const lost = this.#random.chance(lossPerMille);
+    const duplicated = this.#random.chance(duplicatePerMille);
+    if (state.cuts > 0) this.#stats.cut += 1;
+    else if (lost) this.#stats.lost += 1;
+    else {
+      this.#scheduleDelivery(state, address, frame, lane);
+      if (duplicated) {
+        this.#stats.duplicated += 1;
+        this.#scheduleDelivery(state, address, frame, lane);
+      }
+    }
+  }
+
+  /** Samples the transit time of one segment of a stream. Returns null if the segment is lost. */
+  transitUs(link: Link, bytes: number): number | null {
+    const state = this.#link(link);
+    const isLost = this.#random.chance(state.quality.lossPerMille);
+    const latencyUs = this.#random.duration(state.quality.latency);
+    const leavesUs = isLost || state.cuts > 0 ? null : this.#queue(state, bytes, 'data');
+    return leavesUs === null ? null : leavesUs + latencyUs;
+  }
+
+  /**
+   * Queues a frame behind earlier frames, and returns the time until it has been sent completely. Returns
+   * null if the queue is full.
+   */
+  #queue(state: LinkState, bytes: number, lane: Lane): number | null {
+    const bytesPerSecond = state.quality.bytesPerSecond ?? null;
+    if (bytesPerSecond === null) return 0;
+    const { nowUs } = this.simulation;
+    const waitsUs = Math.max(0, state.freeAtUs[lane] - nowUs);
+    if (waitsUs > 0 && (waitsUs / 1_000_000) * bytesPerSecond + bytes > QUEUE_BYTES_MAX) return null;
+    const leavesUs = waitsUs + Math.ceil((bytes * 1_000_000) / bytesPerSecond);
+    state.freeAtUs[lane] = nowUs + leavesUs;
+    return leavesUs;
+  }
+
+  #scheduleDelivery(state: LinkState, address: string, frame: Uint8Array, lane: Lane): void {
+    const latencyUs = this.#random.duration(state.quality.latency);
+    const leavesUs = this.#queue(state, frame.length, lane);
+    if (leavesUs === null) {
+      this.#stats.lost += 1;
+      return;
+    }
+    this.simulation.schedule(leavesUs + latencyUs, state.label, () => {
+      if (state.cuts > 0) {
+        this.#stats.cut += 1;
+        return;
+      }
+      const endpoint = this.#endpoints.get(address);
+      if (endpoint?.listening !== true) {
+        this.#stats.unanswered += 1;
+        return;
+      }
+      this.#stats.delivered += 1;
+      endpoint.arrive(frame);
+    });
+  }
+
+  #connects(from: NodeId, { machine, listening }: Endpoint): boolean {
+    return listening && !this.isCut({ from, to: machine }) && !this.isCut({ from: machine, to: from });
+  }
+
+  #link({ from, to }: Link): LinkState {
+    let outgoing = this.#links.get(from);
+    if (outgoing === undefined) {
+      outgoing = new Map();
+      this.#links.set(from, outgoing);
+    }
+    let state = outgoing.get(to);
+    if (state === undefined) {
+      state = {
+        label: `${from} -> ${to}`,
+        cuts: 0,
+        flaps: 0,
+        overrides: [],
+        quality: this.#quality,
+        freeAtUs: { data: 0, urgent: 0 },
+      };
+      outgoing.set(to, state);
+    }
+    return state;
+  }
+}
+
+/** Above this loss rate a link is unhealthy, and the cluster is not required to serve clients over it. */
+const LOSS_PER_MILLE_MAX = 100;
+/** The size limit of a link's send queue, equal to the TCP transport's `queueBytesMax`. */
+const QUEUE_BYTES_MAX = 16 * 1024 * 1024;
+
+const wireCodec: EnvelopeCodec = {
+  encode: (envelope) => encodeEnvelope(envelope),
+  decode: decodeEnvelope,
+};
+
+interface LinkState {
+  readonly label: string;
+  /** The number of active partitions of this link. Each overlapping fault counts once. */
+  cuts: number;
+  /** The number of active faults that make this link flap. */
+  flaps: number;
+  overrides: Override[];
+  quality: LinkQuality;
+  /**
+   * For each lane (the data and the priority connection), the time at which its last queued frame has been
+   * sent.
+   */
+  readonly freeAtUs: Record<Lane, number>;
+}
+
+interface Override {
+  readonly quality: Partial<LinkQuality>;
+}
+
+function once(release: () => void): () => void {
+  let released = false;
+  return () => {
+    if (released) return;
+    released = true;
+    release();
+  };
+}
+
+function checkQuality(quality: LinkQuality): LinkQuality {
+  checkRange(quality.latency, "a link's latency");
+  for (const perMille of [quality.lossPerMille, quality.duplicatePerMille]) {
+    if (!Number.isSafeInteger(perMille) || perMille < 0 || perMille > 1000) {
+      throw new RangeError(
+        `a link's probabilities must be integers from 0 to 1000 (per mille), got ${perMille}`,
+      );
+    }
+  }
+  return quality;
+}

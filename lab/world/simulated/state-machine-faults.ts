@@ -1,0 +1,101 @@
+import type { StateMachine } from '../../../src/node/state-machine.ts';
+import { Holds } from '../holds.ts';
+import type { RangeUs, SimulatedRandom } from './engine/random.ts';
+
+/** The process in which a state machine runs. */
+export interface ApplyingProcess {
+  readonly name: string;
+  schedule(delayUs: number, label: string, kind: 'timer', callback: () => void): unknown;
+}
+
+/** Injects faults into the state machines on one machine. The faults persist across process restarts. */
+export class StateMachineFaults {
+  readonly #random: SimulatedRandom;
+  readonly #latency: RangeUs;
+  #slowdowns: { readonly latency: RangeUs }[] = [];
+  #pendingThrows = 0;
+  #thrown = 0;
+  #waiting: (() => void)[] = [];
+  readonly #hangs = new Holds(() => {
+    for (const resume of this.#waiting.splice(0)) resume();
+  });
+
+  /** @param latency - The time to apply each command while no slowdown is active. */
+  constructor(random: SimulatedRandom, latency: RangeUs) {
+    this.#random = random;
+    this.#latency = latency;
+  }
+
+  /** The number of commands that have been made to throw. */
+  get thrown(): number {
+    return this.#thrown;
+  }
+
+  get isHealthy(): boolean {
+    return !this.#hangs.held && this.#slowdowns.length === 0 && this.#pendingThrows === 0;
+  }
+
+  /**
+   * Makes each command take this long until the returned function is called. If slowdowns overlap, the latest
+   * wins.
+   */
+  slow(latency: RangeUs): () => void {
+    const slowdown = { latency };
+    this.#slowdowns.push(slowdown);
+    return () => {
+      this.#slowdowns = this.#slowdowns.filter((other) => other !== slowdown);
+    };
+  }
+
+  /** Blocks every command until the returned function is called. */
+  hang(): () => void {
+    return this.#hangs.take();
+  }
+
+  /**
+   * Makes the next `times` commands throw. Each throw stops the replica, so each happens after a separate
+   * restart.
+   */
+  throwNext(times: number): void {
+    this.#pendingThrows += times;
+  }
+
+  /** Wraps a state machine so that the active faults apply before each command. */
+  wrap<Command, Result, Query, Answer>(
+    inner: StateMachine<Command, Result, Query, Answer>,
+    process: ApplyingProcess,
+  ): StateMachine<Command, Result, Query, Answer> {
+    return {
+      apply: (command, meta) => {
+        const wait = this.#beforeApply(process);
+        return wait === null ? inner.apply(command, meta) : wait.then(() => inner.apply(command, meta));
+      },
+      query: (query) => inner.query(query),
+      ...(inner.snapshot === undefined ? {} : { snapshot: () => inner.snapshot?.() ?? [] }),
+      ...(inner.restore === undefined ? {} : { restore: (chunks) => inner.restore?.(chunks) }),
+    };
+  }
+
+  /**
+   * Applies the active faults to one command. Returns a promise to wait for, or null if the command can be
+   * applied immediately.
+   */
+  #beforeApply(process: ApplyingProcess): Promise<void> | null {
+    if (this.#pendingThrows > 0) {
+      this.#pendingThrows -= 1;
+      this.#thrown += 1;
+      throw new Error('the lab makes this state machine throw');
+    }
+    const label = `${process.name} applies`;
+    const latency = this.#slowdowns.at(-1)?.latency ?? this.#latency;
+    if (this.#hangs.held) {
+      return new Promise((resolve) => {
+        this.#waiting.push(() => process.schedule(0, label, 'timer', resolve));
+      });
+    }
+    if (latency.toUs === 0) return null;
+    return new Promise((resolve) => {
+      process.schedule(this.#random.duration(latency), label, 'timer', resolve);
+    });
+  }
+}

@@ -1,0 +1,134 @@
+import type { RequestOutcome } from '../common/client-protocol/client-answer.ts';
+import { errorOf } from '../common/client-protocol/client-failure.ts';
+import type { ClientRequest } from '../common/client-protocol/client-request.ts';
+import { Closed, type KontikiError, NotLeader, OutcomeUnknown, Overloaded } from '../common/errors.ts';
+import { AwaitingCaller } from '../common/requests/caller.ts';
+import { Request, type RequestLimits, type RequestOwner } from '../common/requests/request.ts';
+import type { Timers } from '../common/requests/shared-timer.ts';
+import type { Outcome, ResponseHandler } from './replica-link.ts';
+
+/** Any outcome that a replica can report for a request, except a failure. */
+export type DeliveredOutcome = Exclude<RequestOutcome, { readonly kind: 'failed' }>;
+
+/** The parts of a client call that the dispatcher uses. */
+export interface DispatchedCall extends ResponseHandler {
+  readonly request: Pick<Request<unknown>, 'settled' | 'inLog'>;
+  readonly timeoutMs: number;
+  readonly begunAt: number;
+  nextRequest(): ClientRequest;
+  end(error: KontikiError): void;
+}
+
+export interface CallDispatcher {
+  readonly timers: Timers;
+  readonly whyNoLeader: string;
+  /** True once the client is closing. Failed attempts are then not retried. */
+  readonly isClosing: boolean;
+  now(): number;
+  retry(call: DispatchedCall, failures: number): void;
+  /** Removes a settled call from the calls that are waiting for a replica. */
+  remove(call: DispatchedCall): void;
+}
+
+/**
+ * One client call, retried until an attempt gives a final result or the call times out. Use it only for
+ * idempotent operations. All attempts share one promise and one timer, because those are the most expensive
+ * parts of a call.
+ */
+export abstract class ClientCall<Value> implements DispatchedCall, RequestOwner<Value> {
+  /** The call's timeout and settlement state. Here `request.inLog` means that an attempt is in flight. */
+  readonly request: Request<Value>;
+  readonly timeoutMs: number;
+  readonly begunAt: number;
+  /** True if a failed attempt may nevertheless have taken effect. */
+  protected outcomeUnknown = false;
+  readonly #dispatcher: CallDispatcher;
+  readonly #caller = new AwaitingCaller<Value>();
+  readonly #onEnded: () => void;
+  #failures = 0;
+  #lastFailure: KontikiError | null = null;
+
+  constructor(dispatcher: CallDispatcher, limits: RequestLimits, onEnded: () => void) {
+    this.#dispatcher = dispatcher;
+    this.timeoutMs = limits.timeoutMs;
+    this.begunAt = dispatcher.now();
+    this.#onEnded = onEnded;
+    this.request = new Request<Value>(dispatcher.timers, limits, this);
+  }
+
+  get promise(): Promise<Value> {
+    return this.#caller.promise;
+  }
+
+  /** Returns the request to send in the next attempt. */
+  abstract nextRequest(): ClientRequest;
+
+  /** Fails the call with this error, without further attempts. */
+  abstract end(error: KontikiError): void;
+
+  onOutcome(outcome: Outcome): void {
+    if (this.request.settled) return;
+    this.request.inLog = false;
+    try {
+      if (outcome.kind === 'lost') this.#onAttemptFailed(new OutcomeUnknown(outcome.why));
+      else if (outcome.kind === 'failed') this.#onAttemptFailed(errorOf(outcome.failure));
+      else this.onDelivered(outcome);
+    } catch (error) {
+      this.request.fail(error);
+    }
+  }
+
+  giveUp(isSent: boolean, why: string, cause: unknown): KontikiError {
+    return this.timeoutOrAbortError(isSent, isSent ? why : `${why}; ${this.whyWaiting()}`, cause);
+  }
+
+  onSucceeded(value: Value): void {
+    this.#release();
+    this.#caller.resolve(value);
+  }
+
+  onFailed(error: unknown): void {
+    this.#release();
+    this.#caller.reject(error);
+  }
+
+  /** Handles a replica's answer. If this method throws, the call rejects with that error. */
+  protected abstract onDelivered(outcome: DeliveredOutcome): void;
+
+  /** Creates the error for a call that timed out or was aborted. */
+  protected abstract timeoutOrAbortError(isSent: boolean, why: string, cause: unknown): KontikiError;
+
+  protected onSettled(): void {}
+
+  /** Explains why no attempt is in flight, for the timeout or abort error. */
+  protected whyWaiting(): string {
+    const { whyNoLeader } = this.#dispatcher;
+    return this.#lastFailure === null
+      ? whyNoLeader
+      : `${whyNoLeader}; the last attempt failed: ${this.#lastFailure.message}`;
+  }
+
+  #release(): void {
+    this.#dispatcher.remove(this);
+    this.onSettled();
+    this.#onEnded();
+  }
+
+  #onAttemptFailed(error: KontikiError): void {
+    this.outcomeUnknown ||= !error.outcomeKnown;
+    this.#lastFailure = error;
+    this.#failures += 1;
+    if (this.#dispatcher.isClosing || !isRetryable(error, this.outcomeUnknown)) this.end(error);
+    else this.#dispatcher.retry(this, this.#failures);
+  }
+}
+
+/**
+ * Returns whether to retry after this error. `Overloaded` is normally passed to the caller, which can back
+ * off. It is retried only if an earlier attempt may have taken effect, because that outcome must be
+ * determined.
+ */
+function isRetryable(error: KontikiError, outcomeUnknown: boolean): boolean {
+  if (error instanceof Overloaded) return outcomeUnknown;
+  return error instanceof NotLeader || error instanceof Closed || error instanceof OutcomeUnknown;
+}

@@ -1,0 +1,162 @@
+import { Closed, ProposalDropped, ReadFailed } from '../common/errors.ts';
+import { AwaitedRequest } from '../common/requests/awaited-request.ts';
+import type { GiveUp, RequestLimits } from '../common/requests/request.ts';
+import { SharedTimer } from '../common/requests/shared-timer.ts';
+import type { Clock, TimerHandle } from '../platform/clock.ts';
+import type { Random } from '../platform/random.ts';
+import type { BootstrapMember } from '../raft/message.ts';
+import type { CallDispatcher, DispatchedCall } from './client-call.ts';
+import { ClusterView } from './cluster-view.ts';
+import type { LinkSettings, ReplicaLink } from './replica-link.ts';
+
+/**
+ * Sends each attempt of a client call to a replica that can serve it, as soon as one is reachable, and
+ * schedules retries.
+ */
+export class Dispatcher implements CallDispatcher {
+  readonly timers: SharedTimer;
+  isClosing = false;
+  readonly #clock: Clock;
+  readonly #random: Random;
+  readonly #cluster: ClusterView;
+  /** The calls for which no suitable replica is reachable at the moment. */
+  readonly #waiting = new Set<DispatchedCall>();
+  readonly #waitingForLeader = new Set<AwaitedRequest<BootstrapMember>>();
+  /** The link most recently chosen for requests that need the leader. */
+  #leader: ReplicaLink | null = null;
+  /**
+   * Links previously used to reach the leader, each with the timer after which its unanswered requests count
+   * as lost.
+   */
+  readonly #deposed = new Map<ReplicaLink, TimerHandle>();
+
+  /** @param requestTimeoutMs - The default timeout. Calls with this timeout share one timer. */
+  constructor(members: readonly BootstrapMember[], settings: LinkSettings, requestTimeoutMs: number) {
+    this.#clock = settings.clock;
+    this.#random = settings.random;
+    this.timers = new SharedTimer(settings.clock, requestTimeoutMs);
+    this.#cluster = new ClusterView(members, settings, () => this.#onChange());
+  }
+
+  now(): number {
+    return this.#clock.now();
+  }
+
+  /**
+   * Sends an attempt of the call, or queues the call until a suitable replica is reachable.
+   *
+   * @param timeoutMs - The timeout sent to the replica. A first attempt sends the call's full timeout,
+   *   because requests with equal timeouts can share a timer on the replica.
+   */
+  dispatch(call: DispatchedCall, timeoutMs = call.timeoutMs): void {
+    const request = call.nextRequest();
+    const isLocal = request.kind === 'read' && request.consistency === 'local';
+    const link = isLocal ? this.#cluster.anyLink : this.#cluster.routeToLeader;
+    if (link === null) {
+      this.#waiting.add(call);
+      this.#cluster.expectNews();
+      return;
+    }
+    this.remove(call);
+    call.request.inLog = true;
+    const tooLarge = link.send(request, Math.min(Math.ceil(timeoutMs), Number.MAX_SAFE_INTEGER), call);
+    if (tooLarge !== null) call.end(new ProposalDropped(`the request was not sent: ${tooLarge}`));
+  }
+
+  /**
+   * Dispatches a call that waited for space in the session window. Short waits are common, so after a wait of
+   * under a tenth of the timeout the full timeout is still sent, and the call can share a timer on the
+   * replica.
+   */
+  dispatchAfterWait(call: DispatchedCall): void {
+    if (this.now() - call.begunAt < call.timeoutMs / 10) this.dispatch(call);
+    else this.#dispatchWithRemainingTime(call);
+  }
+
+  retry(call: DispatchedCall, failures: number): void {
+    this.afterBackoff(failures, () => {
+      if (this.isClosing) call.end(new Closed(null, 'client'));
+      else if (!call.request.settled) this.#dispatchWithRemainingTime(call);
+    });
+  }
+
+  /**
+   * Calls back after an exponential backoff with random jitter, so that calls that failed together do not
+   * retry together.
+   */
+  afterBackoff(failures: number, callback: () => void): void {
+    this.#clock.setTimer(this.#random.integer(1, 2 + Math.min(BACKOFF_MS_MAX, 2 ** failures)), callback);
+  }
+
+  remove(call: DispatchedCall): void {
+    if (this.#waiting.size > 0) this.#waiting.delete(call);
+  }
+
+  /**
+   * Resolves once a leader is known.
+   *
+   * @throws ReadFailed on timeout or abort, or Closed if the client is closed.
+   */
+  waitForLeader(limits: RequestLimits): Promise<BootstrapMember> {
+    const { leader } = this.#cluster;
+    if (leader !== null) return Promise.resolve(leader);
+    const request = new AwaitedRequest<BootstrapMember>(this.#clock, limits, this.#noLeader, () =>
+      this.#waitingForLeader.delete(request),
+    );
+    this.#waitingForLeader.add(request);
+    return request.promise;
+  }
+
+  /** Describes the known leader and the state of each link, for the error of a call that timed out. */
+  get whyNoLeader(): string {
+    return this.#cluster.whyNoLeader;
+  }
+
+  close(): void {
+    for (const call of [...this.#waiting]) call.end(new Closed(null, 'client'));
+    for (const request of [...this.#waitingForLeader]) request.fail(new Closed(null, 'client'));
+    for (const timer of this.#deposed.values()) this.#clock.clearTimer(timer);
+    this.#cluster.close();
+    this.timers.stop();
+  }
+
+  /**
+   * Dispatches a call with only its remaining time, so that the replica drops the request when the caller
+   * times out.
+   */
+  #dispatchWithRemainingTime(call: DispatchedCall): void {
+    this.dispatch(call, Math.max(1, call.begunAt + call.timeoutMs - this.now()));
+  }
+
+  #onChange(): void {
+    const { leader, routeToLeader } = this.#cluster;
+    if (leader !== null) for (const request of [...this.#waitingForLeader]) request.succeed(leader);
+    if (routeToLeader !== null && routeToLeader !== this.#leader)
+      this.#onDeposed(this.#leader, routeToLeader);
+    for (const call of [...this.#waiting]) if (this.#waiting.has(call)) this.#dispatchWithRemainingTime(call);
+  }
+
+  /**
+   * Switches to a new route to the leader, and gives the old link a short grace period. A leader that
+   * transferred leadership soon answers the requests in its log. A leader that is cut off may never answer,
+   * and its requests must then be retried on the new link.
+   */
+  #onDeposed(former: ReplicaLink | null, next: ReplicaLink): void {
+    this.#leader = next;
+    const pendingTimer = this.#deposed.get(next);
+    if (pendingTimer !== undefined) this.#clock.clearTimer(pendingTimer);
+    this.#deposed.delete(next);
+    if (former === null) return;
+    const timer = this.#clock.setTimer(FORMER_LEADER_GRACE_MS, () => {
+      this.#deposed.delete(former);
+      former.abandonRequests(`the client switched to ${next.id} before an answer arrived`);
+    });
+    this.#deposed.set(former, timer);
+  }
+
+  readonly #noLeader: GiveUp = (_isSent, why, cause) =>
+    new ReadFailed(`no leader was found: ${why}; ${this.#cluster.whyNoLeader}`, { cause });
+}
+
+const FORMER_LEADER_GRACE_MS = 250;
+const BACKOFF_MS_MAX = 100;

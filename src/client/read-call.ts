@@ -1,0 +1,45 @@
+import type { ClientRequest } from '../common/client-protocol/client-request.ts';
+import { type KontikiError, OutcomeUnknown, ReadFailed } from '../common/errors.ts';
+import type { RequestLimits } from '../common/requests/request.ts';
+import { type CallDispatcher, ClientCall, type DeliveredOutcome } from './client-call.ts';
+
+export interface ReadCallContext<Answer> {
+  readonly dispatcher: CallDispatcher;
+  answerOf(outcome: DeliveredOutcome): Answer;
+  onEnded(): void;
+}
+
+/**
+ * A client call that does not change the state machine: a read, or opening or closing a session. It never
+ * fails with `OutcomeUnknown`; a lost attempt is reported as `ReadFailed`.
+ */
+export class ReadCall<Answer> extends ClientCall<Answer> {
+  readonly #context: ReadCallContext<Answer>;
+  readonly #clientRequest: ClientRequest;
+
+  constructor(context: ReadCallContext<Answer>, clientRequest: ClientRequest, limits: RequestLimits) {
+    super(context.dispatcher, limits, context.onEnded);
+    this.#context = context;
+    this.#clientRequest = clientRequest;
+  }
+
+  nextRequest(): ClientRequest {
+    return this.#clientRequest;
+  }
+
+  end(error: KontikiError): void {
+    this.request.fail(
+      error instanceof OutcomeUnknown ? this.timeoutOrAbortError(true, error.message, error) : error,
+    );
+  }
+
+  protected onDelivered(outcome: DeliveredOutcome): void {
+    this.request.succeed(this.#context.answerOf(outcome));
+  }
+
+  protected timeoutOrAbortError(isSent: boolean, why: string, cause: unknown): KontikiError {
+    const summary =
+      isSent || this.outcomeUnknown ? 'no answer was received' : 'no replica could serve the request';
+    return new ReadFailed(`${summary}: ${why}`, { cause });
+  }
+}

@@ -1,0 +1,89 @@
+import { MalformedFrame } from '../../transport/errors.ts';
+import type { HeaderReader } from '../../transport/wire/header-reader.ts';
+import type { HeaderWriter } from '../../transport/wire/header-writer.ts';
+import {
+  Closed,
+  InvalidOptions,
+  KontikiError,
+  NotLeader,
+  OutcomeUnknown,
+  Overloaded,
+  type OverloadReason,
+  ProposalDropped,
+  ReadFailed,
+  TooStale,
+} from '../errors.ts';
+
+/** The serializable form of the error with which a replica failed a client's request. */
+export interface Failure {
+  readonly code: string;
+  readonly message: string;
+  /** For `Overloaded`, the limit that was reached. Otherwise empty. */
+  readonly reason: string;
+  /** For `TooStale`, the proven staleness bound in milliseconds. Otherwise, or if no bound is known, null. */
+  readonly provenMs: number | null;
+}
+
+/** Factories for the errors that can be sent to a client, keyed by error code. */
+const errorFactories: ReadonlyMap<string, (failure: Failure) => KontikiError> = new Map([
+  [new NotLeader(null).code, () => new NotLeader(null)],
+  [new Closed().code, () => new Closed()],
+  [new ProposalDropped('').code, ({ message }) => new ProposalDropped(message)],
+  [new OutcomeUnknown('').code, ({ message }) => new OutcomeUnknown(message)],
+  [new ReadFailed('').code, ({ message }) => new ReadFailed(message)],
+  [new InvalidOptions([]).code, ({ message }) => new InvalidOptions([message])],
+  [new TooStale(0, null).code, ({ provenMs }) => new TooStale(0, provenMs)],
+  [
+    new Overloaded('queued-bytes', '').code,
+    ({ reason, message }) => new Overloaded(reason as OverloadReason, message),
+  ],
+] as [string, (failure: Failure) => KontikiError][]);
+
+/** Returns whether the error can be sent to a client with its class preserved. */
+export function isSerializableError(error: unknown): error is KontikiError {
+  return error instanceof KontikiError && errorFactories.has(error.code);
+}
+
+/**
+ * Converts an error for sending to a client. An error of any unsupported class is sent as `OutcomeUnknown`.
+ */
+export function failureOf(error: unknown): Failure {
+  const isKnown = isSerializableError(error);
+  return {
+    code: isKnown ? error.code : new OutcomeUnknown('').code,
+    message: error instanceof Error ? error.message : String(error),
+    reason: error instanceof Overloaded ? error.reason : '',
+    provenMs: error instanceof TooStale ? error.provenMs : null,
+  };
+}
+
+/** Recreates the replica's error on the client. */
+export function errorOf(failure: Failure): KontikiError {
+  const error = errorFactories.get(failure.code)?.(failure) ?? new ReadFailed(failure.message);
+  // Some constructors build their own message from data that is not transmitted, so restore the original
+  // message.
+  error.message = failure.message;
+  return error;
+}
+
+export function writeFailure(
+  { code, message, reason, provenMs }: Failure,
+  writer: HeaderWriter,
+): HeaderWriter {
+  writer
+    .checkedText(code)
+    .checkedText(message.slice(0, MESSAGE_CHARACTERS_MAX).toWellFormed())
+    .checkedText(reason);
+  return provenMs === null ? writer.nullValue() : writer.duration('provenMs', provenMs);
+}
+
+export function readFailure(reader: HeaderReader): Failure {
+  const code = reader.text('code');
+  if (!errorFactories.has(code))
+    throw new MalformedFrame(`unknown error code ${JSON.stringify(code)} in a failure answer`);
+  const message = reader.unicode('message');
+  const reason = reader.text('reason');
+  return { code, message, reason, provenMs: reader.skipNull() ? null : reader.duration('provenMs') };
+}
+
+const MESSAGE_CHARACTERS_MAX = 4096;

@@ -1,0 +1,131 @@
+import { MalformedFrame } from '../../transport/errors.ts';
+import { HeaderReader } from '../../transport/wire/header-reader.ts';
+import { HeaderWriter } from '../../transport/wire/header-writer.ts';
+import type { ReadConsistency } from '../requests/read-options.ts';
+import type { SessionId } from '../sessions/session-record.ts';
+
+/** A request from a client to a replica. */
+export type ClientRequest =
+  | { readonly kind: 'open-session' }
+  | { readonly kind: 'close-session'; readonly session: SessionId }
+  | {
+      readonly kind: 'command';
+      readonly session: SessionId;
+      readonly sequence: number;
+      readonly lowestUnanswered: number;
+      /** The command, encoded with the command codec. */
+      readonly command: Uint8Array;
+    }
+  | {
+      readonly kind: 'read';
+      /** The consistency level, or null for the node's `readConsistency`. */
+      readonly consistency: ReadConsistency | null;
+      readonly maxStalenessMs: number | null;
+      /** The query, encoded with the query codec. */
+      readonly query: Uint8Array;
+    };
+
+export interface RequestHead {
+  /** The request id. The client chooses it, and the answer repeats it. */
+  readonly id: number;
+  /** How long the client waits for the answer, in milliseconds. */
+  readonly timeoutMs: number;
+}
+
+/**
+ * Encodes a request as a MessagePack array with fixed positions, followed by the bytes of the command or
+ * query.
+ */
+export function encodeClientRequest({ id, timeoutMs }: RequestHead, request: ClientRequest): Uint8Array {
+  const writer = new HeaderWriter()
+    .integer('id', id)
+    .integer('timeoutMs', timeoutMs, 1)
+    .checkedText(request.kind);
+  switch (request.kind) {
+    case 'open-session':
+      return writer.pack();
+    case 'close-session':
+      return writeSession(writer, request.session).pack();
+    case 'command':
+      return writeSession(writer, request.session)
+        .integer('sequence', request.sequence, 1)
+        .integer('lowestUnanswered', request.lowestUnanswered, 1)
+        .pack([request.command]);
+    case 'read': {
+      const { consistency, maxStalenessMs, query } = request;
+      if (consistency === null) writer.nullValue();
+      else writer.checkedText(consistency);
+      if (maxStalenessMs === null) writer.nullValue();
+      else writer.duration('maxStalenessMs', maxStalenessMs);
+      return writer.pack([query]);
+    }
+  }
+}
+
+/**
+ * Decodes a message from a client.
+ *
+ * @throws MalformedFrame, and no other error, if the message is invalid.
+ */
+export function decodeClientRequest(message: Uint8Array): { head: RequestHead; request: ClientRequest } {
+  const reader = new HeaderReader(message);
+  const count = reader.arrayLength('request');
+  const head = { id: reader.integer('id'), timeoutMs: reader.integer('timeoutMs', 1) };
+  const kind = reader.text('kind');
+  if (count !== FIELD_COUNTS.get(kind)) {
+    throw new MalformedFrame(`invalid request: kind ${JSON.stringify(kind)} with ${count} fields`);
+  }
+  const request = readRequest(reader, kind, message);
+  const isComplete =
+    request.kind === 'command' || request.kind === 'read' || reader.position === message.length;
+  if (!isComplete)
+    throw new MalformedFrame(`${message.length - reader.position} unexpected bytes follow the request`);
+  return { head, request };
+}
+
+function readRequest(reader: HeaderReader, kind: string, message: Uint8Array): ClientRequest {
+  switch (kind) {
+    case 'open-session':
+      return { kind };
+    case 'close-session':
+      return { kind, session: readSession(reader) };
+    case 'command': {
+      const session = readSession(reader);
+      const sequence = reader.integer('sequence', 1);
+      const lowestUnanswered = reader.integer('lowestUnanswered', 1);
+      if (lowestUnanswered > sequence) {
+        throw new MalformedFrame(
+          `the lowest unanswered sequence number, ${lowestUnanswered}, is above the command's own, ${sequence}`,
+        );
+      }
+      return { kind, session, sequence, lowestUnanswered, command: message.subarray(reader.position) };
+    }
+    default: {
+      const consistency = reader.skipNull() ? null : readConsistency(reader);
+      const maxStalenessMs = reader.skipNull() ? null : reader.duration('maxStalenessMs');
+      return { kind: 'read', consistency, maxStalenessMs, query: message.subarray(reader.position) };
+    }
+  }
+}
+
+/** The number of fields in each kind of request, including the id, the timeout and the kind. */
+const FIELD_COUNTS: ReadonlyMap<string, number> = new Map([
+  ['open-session', 3],
+  ['close-session', 5],
+  ['command', 7],
+  ['read', 5],
+]);
+
+function writeSession(writer: HeaderWriter, { index, salt }: SessionId): HeaderWriter {
+  return writer.integer('session', index, 1).hexId('salt', salt);
+}
+
+function readSession(reader: HeaderReader): SessionId {
+  return { index: reader.integer('session', 1), salt: reader.hexId('salt') };
+}
+
+function readConsistency(reader: HeaderReader): ReadConsistency {
+  const text = reader.text('consistency');
+  if (text === 'linearizable' || text === 'lease' || text === 'local') return text;
+  throw new MalformedFrame(`unknown consistency ${JSON.stringify(text)}`);
+}

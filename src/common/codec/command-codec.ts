@@ -1,0 +1,112 @@
+import { Packr, Unpackr } from 'msgpackr';
+import type { CommandCodec } from '../../node/state-machine.ts';
+import { bufferOf } from '../../platform/buffer-of.ts';
+import { formatValue } from '../../raft/option-validation.ts';
+import { hasCircularReference } from './circular-reference.ts';
+import { logMemory } from './log-memory.ts';
+import { checkPacked } from './packed-check.ts';
+import { unpackedBytes, ValuePacker } from './value-packer.ts';
+
+/**
+ * Returns the default codec, which uses MessagePack. A value either decodes to an equal value, or `encode`
+ * throws `ValueRefused`.
+ *
+ * Supported values:
+ *
+ * - strings, numbers, bigints, booleans, null and undefined;
+ * - dates, buffers and typed arrays;
+ * - regular expressions whose syntax every supported Node version can parse;
+ * - built-in errors, without their stack;
+ * - plain objects, arrays and sets of these.
+ */
+export function msgpackCodec<Command>(): CommandCodec<Command> {
+  return codecWith(new ValuePacker());
+}
+
+/** Returns the default codec for the commands of one log. Small encoded commands share buffers. */
+export function logCodec<Command>(): CommandCodec<Command> {
+  return codecWith(new ValuePacker(logMemory()));
+}
+
+/**
+ * Encodes a value that the default codec refuses, as the first release did: lossily, with msgpackr
+ * substituting plain data where it can.
+ *
+ * @throws if the value is circular, or cannot be encoded or decoded even with loss.
+ */
+export function packLossy(value: unknown): Uint8Array {
+  if (hasCircularReference(value)) throw new RangeError('the value contains a circular reference');
+  const bytes = Uint8Array.prototype.slice.call(lossyPackr.pack(value));
+  lossyPackr.unpack(bytes);
+  return bytes;
+}
+
+const lossyPackr = new Packr({ useRecords: false, moreTypes: true, copyBuffers: true });
+
+function codecWith<Value>(packer: ValuePacker): CommandCodec<Value> {
+  // Copy buffers when decoding. Otherwise a decoded value would alias bytes that remain in the log or in a
+  // session's cached results, and a caller that modified the value would corrupt them.
+  const unpackr = new Unpackr({ useRecords: false, copyBuffers: true });
+  return {
+    encode: (value) => packer.pack(value),
+    decode: (bytes) => (unpackedBytes(bytes) ?? unpack(unpackr, bytes)) as Value,
+  };
+}
+
+/**
+ * Decodes small values through one reused scratch buffer. msgpackr does setup work for every buffer that it
+ * has not seen before, which takes longer than decoding a small value.
+ */
+function unpack(unpackr: Unpackr, bytes: Uint8Array): unknown {
+  if (bytes.length > scratchBuffer.length) return unpackr.unpack(bufferOf(bytes));
+  scratchBuffer.set(bytes);
+  return unpackr.unpack(scratchBuffer, bytes.length);
+}
+
+const scratchBuffer = Buffer.alloc(4096);
+
+/**
+ * Returns the default codec for bytes received from another process. Its `decode` validates the bytes first,
+ * and throws a RangeError if they are not a value that this codec could have encoded.
+ */
+export function untrustedMsgpackCodec<Value>(): CommandCodec<Value> {
+  // The encoded bytes are sent and released quickly, so they can use Node's shared buffer pool.
+  const codec = codecWith<Value>(new ValuePacker(Buffer.allocUnsafe));
+  return {
+    encode: codec.encode,
+    decode: (bytes) => {
+      checkPacked(bytes);
+      return codec.decode(bytes);
+    },
+  };
+}
+
+/**
+ * Wraps a user-supplied codec for use by a node.
+ *
+ * The result of `encode` is type-checked and copied, because it may be a view of memory that the user keeps
+ * modifying.
+ *
+ * `decode` always receives a `Buffer`. Otherwise the type would differ between the leader, which encoded the
+ * bytes, and replicas that read them from the transport or disk, and `bytes.toString()` would return text on
+ * one and a list of numbers on another. The buffer is a private copy, so user code can modify it or transfer
+ * it to a worker without affecting the log.
+ *
+ * @param option - The name of the option that supplied the codec, for error messages.
+ */
+export function userCodec<Value>(
+  option: 'codec' | 'resultCodec' | 'queryCodec' | 'answerCodec',
+  codec: CommandCodec<Value>,
+): CommandCodec<Value> {
+  return {
+    encode(value) {
+      const bytes: unknown = codec.encode(value);
+      if (bytes instanceof Uint8Array) return new Uint8Array(bytes);
+      const found = typeof bytes === 'string' ? 'a string' : formatValue(bytes);
+      throw new TypeError(
+        `${option}.encode returned ${found}; it must return bytes, such as Buffer.from(text)`,
+      );
+    },
+    decode: (bytes) => codec.decode(bufferOf(new Uint8Array(bytes))),
+  };
+}

@@ -1,0 +1,361 @@
+import { Buffer } from 'node:buffer';
+import { types } from 'node:util';
+import { formatValue } from '../../raft/option-validation.ts';
+import { type Allocate, ByteWriter, type SizeTags } from '../../transport/wire/byte-writer.ts';
+import { ValueRefused } from '../errors.ts';
+import { hasCircularReference } from './circular-reference.ts';
+
+/**
+ * Encodes a value as MessagePack with msgpackr's extensions, or refuses it. It accepts only values that every
+ * Kontiki release decodes unchanged, on every supported Node version, with or without msgpackr's native
+ * addon. Every replica must decode what one replica encoded, and an undecodable entry would stop them all,
+ * again after every restart.
+ *
+ * Three things are not preserved: a null prototype, the shared identity of an object that is referenced
+ * twice, and the stack of an error.
+ */
+export class ValuePacker {
+  readonly #writer: ByteWriter;
+  /** The path from the root value to the part being encoded, with one key per level. */
+  readonly #keys: (string | number)[] = [];
+  #isPacking = false;
+
+  /** @param allocate - Allocates the output buffers. By default each value gets a separate buffer. */
+  constructor(allocate?: Allocate) {
+    this.#writer = new ByteWriter(allocate);
+  }
+
+  /**
+   * Encodes a value. Equal values produce equal bytes, provided that their keys are in the same order.
+   *
+   * @throws ValueRefused if the value would not decode unchanged.
+   */
+  pack(value: unknown): Buffer {
+    // A getter in the value may call `pack` re-entrantly.
+    if (this.#isPacking) return new ValuePacker().pack(value);
+    this.#isPacking = true;
+    try {
+      this.#pack(value, 0);
+      return this.#writer.copy();
+    } finally {
+      this.#writer.clear();
+      this.#isPacking = false;
+    }
+  }
+
+  #pack(value: unknown, depth: number): void {
+    switch (typeof value) {
+      case 'string':
+        this.#text(value, depth);
+        break;
+      case 'number':
+        this.#number(value);
+        break;
+      case 'boolean':
+        this.#writer.uint8(value ? 0xc3 : 0xc2);
+        break;
+      case 'undefined':
+        this.#typePrefix(0);
+        break;
+      case 'bigint':
+        this.#bigint(value);
+        break;
+      case 'object':
+        if (value === null) this.#writer.uint8(0xc0);
+        else this.#object(value, depth);
+        break;
+      default:
+        this.#refuse(depth, `is a ${typeof value}`, 'Pass only data');
+    }
+  }
+
+  #text(text: string, depth: number): void {
+    if (text.startsWith('\uFEFF') && Buffer.byteLength(text) > 64) {
+      // Without its native addon, msgpackr drops the byte order mark when it decodes a string of this length.
+      this.#refuse(depth, 'is a string that begins with a byte order mark', 'Pass bytes or text.slice(1)');
+    }
+    // Lone surrogates are common, because programs truncate user input in the middle of an emoji. Replace
+    // them with U+FFFD, as any UTF-8 encoder does, instead of refusing the value.
+    this.#writer.text(text.isWellFormed() ? text : text.toWellFormed());
+  }
+
+  #number(value: number): void {
+    if (Object.is(value, -0)) this.#writer.taggedFloat64(0xcb, value);
+    else this.#writer.number(value);
+  }
+
+  #bigint(value: bigint): void {
+    const isSigned = BigInt.asIntN(64, value) === value;
+    if (isSigned || BigInt.asUintN(64, value) === value) {
+      this.#writer.uint8(isSigned ? 0xd3 : 0xcf);
+      this.#writer.bytes(twosComplement(value, 1));
+      return;
+    }
+    let words = Math.ceil((value < 0 ? -value : value).toString(16).length / 16);
+    if (BigInt.asIntN(64 * words, value) !== value) words += 1;
+    this.#extension(0x42, twosComplement(value, words));
+  }
+
+  #object(value: object, depth: number): void {
+    if (depth === CYCLE_CHECK_DEPTH && hasCircularReference(value))
+      this.#refuse(depth, 'contains a circular reference', 'Remove the cycle');
+    if (depth === DEPTH_MAX) {
+      // The thread that decodes the value may have a smaller stack than this one.
+      this.#refuse(depth, `is nested more than ${DEPTH_MAX} levels deep`, 'Reduce the nesting');
+    }
+    const prototype: object | null = Object.getPrototypeOf(value);
+    if (prototype === Object.prototype || prototype === null) this.#properties(value, depth);
+    else if (prototype === Array.prototype && Array.isArray(value)) this.#array(value, depth);
+    else if (prototype === Buffer.prototype) {
+      this.#writer.sized(BYTES, (value as Buffer).length);
+      this.#writer.bytes(value as Buffer);
+    } else if (prototype === Uint8Array.prototype && ArrayBuffer.isView(value))
+      this.#binary(value as Uint8Array, 1);
+    else this.#instance(value, depth, prototype);
+  }
+
+  #properties(value: object, depth: number): void {
+    const keys = Object.keys(value);
+    if (keys.length <= 0xffff) this.#writer.tagged16(0xde, keys.length);
+    else this.#writer.tagged32(0xdf, keys.length);
+    if (!staysDistinct(keys)) {
+      this.#refuse(
+        depth,
+        'has keys that differ only in lone surrogates',
+        'Split strings at character boundaries',
+      );
+    }
+    for (const key of keys) {
+      this.#keys[depth] = key;
+      if (key === '__proto__') this.#refuse(depth + 1, 'would set a prototype', 'Rename the key');
+      this.#text(key, depth + 1);
+      this.#pack((value as Record<string, unknown>)[key], depth + 1);
+    }
+    for (const symbol of Object.getOwnPropertySymbols(value)) {
+      if (!Object.prototype.propertyIsEnumerable.call(value, symbol)) continue;
+      this.#refuse(depth, `has the key ${String(symbol)}`, 'Use a string key');
+    }
+  }
+
+  #array(values: readonly unknown[], depth: number): void {
+    const { length } = values;
+    const keys = Object.keys(values);
+    // `Object.keys` lists array indexes first and in order, so checking the count and the last key is enough.
+    if (keys.length !== length || (length > 0 && keys[length - 1] !== String(length - 1))) {
+      this.#refuse(depth, 'is an array with holes or extra properties', 'Convert it with Array.from()');
+    }
+    this.#writer.array(length);
+    for (let at = 0; at < length; at += 1) {
+      this.#keys[depth] = at;
+      this.#pack(values[at], depth + 1);
+    }
+  }
+
+  /**
+   * Encodes the other built-in types. They are recognized by constructor name, so that values from another
+   * realm also work (`node:vm`, and test runners that use it).
+   */
+  #instance(value: object, depth: number, prototype: object): void {
+    const type: string = prototype.constructor?.name ?? '';
+    const binary = BINARY_TYPES.get(type);
+    if (type === 'Object' && Object.getPrototypeOf(prototype) === null) this.#properties(value, depth);
+    else if (type === 'Array' && Array.isArray(value)) this.#array(value, depth);
+    else if (binary !== undefined && (ArrayBuffer.isView(value) || types.isArrayBuffer(value))) {
+      this.#binary(bytesOf(value), binary);
+    } else if (Object.keys(value).length > 0) this.#refuseInstance(value, depth, type);
+    else if (type === 'Date' && types.isDate(value)) this.#date(value);
+    else if (type === 'Set' && types.isSet(value)) this.#set([...value], depth);
+    else if (type === 'RegExp' && types.isRegExp(value) && value.lastIndex === 0) {
+      this.#regExp(value, depth);
+    } else if (ERROR_TYPES.includes(type) && types.isNativeError(value)) {
+      this.#typePrefix(0x65);
+      this.#array([type, value.message, value.cause], depth);
+    } else this.#refuseInstance(value, depth, type);
+  }
+
+  #set(members: readonly unknown[], depth: number): void {
+    if (!staysDistinct(members.filter((member) => typeof member === 'string'))) {
+      this.#refuse(
+        depth,
+        'has members that differ only in lone surrogates',
+        'Split strings at character boundaries',
+      );
+    }
+    this.#typePrefix(0x73);
+    this.#array(members, depth);
+  }
+
+  #regExp({ source, flags }: RegExp, depth: number): void {
+    if (NEWER_SYNTAX.test(source)) {
+      this.#refuse(
+        depth,
+        'is a regular expression that older Node versions cannot parse',
+        'Pass its source as a string',
+      );
+    }
+    if (!source.isWellFormed()) {
+      // Replacing the lone surrogate with U+FFFD would change what the pattern matches, or make it invalid
+      // and stop every replica that decodes it.
+      this.#refuse(depth, 'is a regular expression with a lone surrogate', 'Escape it, as in /\\uD800/');
+    }
+    this.#typePrefix(0x78);
+    this.#array([source, flags], depth);
+  }
+
+  #binary(bytes: Uint8Array, type: number): void {
+    this.#writer.sized(EXTENSION, 1 + bytes.length);
+    this.#writer.tagged8(0x74, type);
+    this.#writer.bytes(bytes);
+  }
+
+  /** Writes a MessagePack timestamp: seconds since 1970 plus nanoseconds, in 4, 8 or 12 bytes. */
+  #date(date: Date): void {
+    const seconds = Math.floor(date.getTime() / 1000);
+    const nanoseconds = (date.getTime() - 1000 * seconds) * 1_000_000;
+    let bytes: Buffer;
+    if (Number.isNaN(seconds)) bytes = Buffer.of(0xff);
+    else if (seconds < 0 || seconds > 0xffffffff) {
+      bytes = Buffer.alloc(12);
+      bytes.writeUInt32BE(nanoseconds);
+      bytes.writeBigInt64BE(BigInt(seconds), 4);
+    } else if (nanoseconds === 0) {
+      bytes = Buffer.alloc(4);
+      bytes.writeUInt32BE(seconds);
+    } else {
+      bytes = Buffer.alloc(8);
+      bytes.writeUInt32BE(4 * nanoseconds);
+      bytes.writeUInt32BE(seconds, 4);
+    }
+    this.#extension(0xff, bytes);
+  }
+
+  /** Writes an extension that marks the type of the value that follows it. */
+  #typePrefix(type: number): void {
+    this.#writer.tagged16(0xd4, type << 8);
+  }
+
+  #extension(type: number, bytes: Uint8Array): void {
+    const fixed = FIXED_LENGTHS.indexOf(bytes.length);
+    if (fixed >= 0) this.#writer.uint8(0xd4 + fixed);
+    else this.#writer.sized(EXTENSION, bytes.length);
+    this.#writer.uint8(type);
+    this.#writer.bytes(bytes);
+  }
+
+  #refuseInstance(value: object, depth: number, type: string): never {
+    if (types.isPromise(value)) this.#refuse(depth, 'is a promise', 'Await it first');
+    if (types.isMap(value)) this.#refuse(depth, 'is a Map', 'Pass an object or an array of its entries');
+    const problem = type === '' ? 'is not a plain object' : `is an instance of ${type}`;
+    this.#refuse(depth, problem, 'Pass its data as a plain object');
+  }
+
+  #refuse(depth: number, problem: string, advice: string): never {
+    throw new ValueRefused(formatPath(this.#keys.slice(0, depth)), problem, advice);
+  }
+}
+
+/**
+ * A fast path for decoding a top-level `Uint8Array`, which many commands are. Returns null for any other
+ * value. msgpackr returns the same result, but copies the bytes twice.
+ */
+export function unpackedBytes(packed: Uint8Array): Uint8Array | null {
+  const headerLength = EXTENSION_HEADER_LENGTHS.get(packed[0] ?? 0);
+  const length = headerLength === undefined ? null : lengthOfBytes(packed, headerLength);
+  if (headerLength === undefined || length === null) return null;
+  // Allocating and then copying is about 25% faster than the copying constructor.
+  const bytes = new Uint8Array(length);
+  bytes.set(new Uint8Array(packed.buffer, packed.byteOffset + headerLength + 2, length));
+  return bytes;
+}
+
+/**
+ * Returns the length of the `Uint8Array` encoded after the extension header, or null if the input is not
+ * exactly one plain `Uint8Array`.
+ */
+function lengthOfBytes(packed: Uint8Array, headerLength: number): number | null {
+  if (packed[headerLength] !== 0x74 || packed[headerLength + 1] !== 1) return null;
+  let length = 0;
+  for (let at = 1; at < headerLength; at += 1) length = length * 256 + (packed[at] ?? 0);
+  return packed.length === headerLength + 1 + length ? length - 1 : null;
+}
+
+/** Returns whether these bytes are exactly what `ValuePacker` writes for a plain `Uint8Array`. */
+export function isPackedBytes(packed: Uint8Array): boolean {
+  const headerLength = EXTENSION_HEADER_LENGTHS.get(packed[0] ?? 0);
+  const length = headerLength === undefined ? null : lengthOfBytes(packed, headerLength);
+  // Require the shortest header that fits. The encoded length includes one extra byte for the array type.
+  return length !== null && headerLength === (length < 0xff ? 2 : length < 0xffff ? 3 : 5);
+}
+
+/**
+ * Returns whether the keys remain distinct once lone surrogates are replaced. If two keys collided, one would
+ * be lost along with its value.
+ */
+function staysDistinct(keys: readonly string[]): boolean {
+  if (keys.every((key) => key.isWellFormed())) return true;
+  return new Set(keys.map((key) => key.toWellFormed())).size === keys.length;
+}
+
+function bytesOf(value: ArrayBufferView | ArrayBuffer): Uint8Array {
+  return ArrayBuffer.isView(value)
+    ? new Uint8Array(value.buffer, value.byteOffset, value.byteLength)
+    : new Uint8Array(value);
+}
+
+function twosComplement(value: bigint, words: number): Buffer {
+  const digits = BigInt.asUintN(64 * words, value).toString(16);
+  return Buffer.from(digits.padStart(16 * words, '0'), 'hex');
+}
+
+/** Formats a key path in JavaScript syntax, such as `.items[3].at`. */
+function formatPath(keys: readonly (string | number)[]): string {
+  const steps = keys.slice(0, KEYS_SHOWN).map((key) => {
+    if (typeof key === 'number') return `[${key}]`;
+    return /^[\p{ID_Start}$_][\p{ID_Continue}$]*$/u.test(key) ? `.${key}` : `[${formatValue(key)}]`;
+  });
+  return `${steps.join('')}${keys.length > KEYS_SHOWN ? '...' : ''}`;
+}
+
+/** The nesting limit. Encoding and decoding both use at least one stack frame per level. */
+const DEPTH_MAX = 1000;
+const CYCLE_CHECK_DEPTH = 16;
+const BYTES: SizeTags = { in8: 0xc4, in16: 0xc5, in32: 0xc6 };
+const EXTENSION: SizeTags = { in8: 0xc7, in16: 0xc8, in32: 0xc9 };
+/** Maps the tag of an extension to the number of header bytes before its type byte. */
+const EXTENSION_HEADER_LENGTHS: ReadonlyMap<number, number> = new Map([
+  [EXTENSION.in8, 2],
+  [EXTENSION.in16, 3],
+  [EXTENSION.in32, 5],
+]);
+/**
+ * Matches RegExp syntax that the oldest supported Node version lacks: modifiers such as `(?i:x)`, and
+ * duplicate group names.
+ */
+const NEWER_SYNTAX = /(?<!\\)\(\?(?!:)[ims]*-?[ims]*:|\(\?<([^<=!>]+)>[\s\S]*\(\?<\1>/;
+/** The payload lengths that have a MessagePack fixext tag, in tag order from 0xd4. */
+const FIXED_LENGTHS = [1, 2, 4, 8, 16];
+const BINARY_TYPES: ReadonlyMap<string, number> = new Map([
+  ['Int8Array', 0],
+  ['Uint8Array', 1],
+  ['Uint8ClampedArray', 2],
+  ['Int16Array', 3],
+  ['Uint16Array', 4],
+  ['Int32Array', 5],
+  ['Uint32Array', 6],
+  ['Float32Array', 7],
+  ['Float64Array', 8],
+  ['BigInt64Array', 9],
+  ['BigUint64Array', 10],
+  ['ArrayBuffer', 16],
+  ['DataView', 17],
+]);
+const ERROR_TYPES = [
+  'Error',
+  'EvalError',
+  'RangeError',
+  'ReferenceError',
+  'SyntaxError',
+  'TypeError',
+  'URIError',
+];
+const KEYS_SHOWN = 10;

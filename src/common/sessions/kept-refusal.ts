@@ -1,0 +1,30 @@
+import { msgpackCodec } from '../codec/command-codec.ts';
+import { CommandRefused } from '../errors.ts';
+
+const codec = msgpackCodec<readonly [message: string, details: unknown]>();
+
+/**
+ * Encodes a state machine's refusal so that the session can store it for retries.
+ *
+ * @throws ValueRefused if its details cannot be encoded.
+ */
+export function encodeRefusal({ message, details }: CommandRefused): Uint8Array {
+  return codec.encode([message, details]);
+}
+
+/**
+ * Encodes only the message of a refusal that cannot be encoded in full. Leading byte order marks are removed,
+ * because the codec refuses them.
+ */
+export function encodeBareRefusal({ message }: CommandRefused): Uint8Array {
+  return codec.encode([String(message).replace(/^\uFEFF+/, ''), undefined]);
+}
+
+/**
+ * Decodes a stored refusal for a retry. It equals the original except that it is always a plain
+ * `CommandRefused`, even if the state machine threw a subclass.
+ */
+export function decodeRefusal(bytes: Uint8Array): CommandRefused {
+  const [message, details] = codec.decode(bytes);
+  return new CommandRefused(message, details);
+}

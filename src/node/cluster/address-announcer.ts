@@ -1,0 +1,150 @@
+import type { Clock, TimerHandle } from '../../platform/clock.ts';
+import type { MemberId } from '../../raft/identity.ts';
+import type { Configuration, Metadata } from '../../raft/membership/configuration.ts';
+import { currentConfiguration } from '../../raft/membership/membership.ts';
+import type { JoinRequest } from '../../raft/message.ts';
+import type { RaftState } from '../../raft/state.ts';
+import { configuredAddress, type OwnAddress, type ProbeResult } from './own-address.ts';
+
+export interface AddressAnnouncerSettings {
+  readonly clock: Clock;
+  readonly metadata: Metadata;
+  readonly ownAddress: OwnAddress;
+}
+
+export interface AddressAnnouncerActions {
+  send(to: MemberId, message: JoinRequest): void;
+  /** Called when this replica is the leader and its configuration lists it at an outdated address. */
+  moved(address: string): void;
+}
+
+/**
+ * Announces this replica's address to peers that cannot know it. The announcement is a `JoinRequest`, which
+ * every release understands. There are two cases:
+ *
+ * - A leader announces itself to members that do not respond. A member that was down while the others moved
+ *   or were replaced receives the leader's messages but has no address to reply to, and only the leader can
+ *   supply one.
+ * - A member that was started at a new address, and is not reachable at the one in the configuration,
+ *   announces itself to the leader, which corrects the configuration. Nodes that arrive later without an
+ *   up-to-date list rely on the configuration alone.
+ */
+export class AddressAnnouncer {
+  readonly #state: RaftState;
+  readonly #settings: AddressAnnouncerSettings;
+  readonly #actions: AddressAnnouncerActions;
+  /**
+   * This replica's address in the configuration at startup. If the configuration changes it later, that
+   * change is newer than the startup options and takes precedence.
+   */
+  readonly #addressAtStart: string | null;
+  #configuration: Configuration | null = null;
+  #hasMoved = false;
+  /** True while a probe of the configured address is running or the next one is scheduled. */
+  #isProbing = false;
+  /**
+   * A configured address at which a probe reached this replica. It is not corrected during this boot, because
+   * a later probe may fail on a brief DNS outage.
+   */
+  #confirmedAddress: string | null = null;
+  /**
+   * A configured address at which a probe failed to reach this replica, while the address from the startup
+   * options worked.
+   */
+  #staleAddress: string | null = null;
+  #timer: TimerHandle | null = null;
+  #probeTimer: TimerHandle | null = null;
+  #stopped = false;
+
+  constructor(state: RaftState, settings: AddressAnnouncerSettings, actions: AddressAnnouncerActions) {
+    this.#state = state;
+    this.#settings = settings;
+    this.#actions = actions;
+    this.#addressAtStart = configuredAddress(state);
+  }
+
+  /** Schedules an announcement if one is needed. Called after every drain of the core's effects. */
+  afterDrain(): void {
+    const configuration = currentConfiguration(this.#state);
+    if (configuration !== this.#configuration) {
+      this.#configuration = configuration;
+      this.#hasMoved = this.#isConfiguredAddressStale();
+      this.#probeAddresses();
+    }
+    if (this.#timer !== null || this.#stopped || !this.#needsAnnouncement()) return;
+    const { electionTimeoutMinMs } = this.#state.options;
+    this.#timer = this.#settings.clock.setTimer(electionTimeoutMinMs, () => this.#announce());
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    for (const timer of [this.#timer, this.#probeTimer]) {
+      if (timer !== null) this.#settings.clock.clearTimer(timer);
+    }
+    this.#timer = null;
+    this.#probeTimer = null;
+  }
+
+  /**
+   * Periodically probes which address reaches this replica, for as long as the configuration and the startup
+   * options disagree.
+   */
+  #probeAddresses(): void {
+    const { ownAddress, clock } = this.#settings;
+    const conflicting = ownAddress.conflicting(this.#state);
+    if (this.#isProbing || this.#stopped || conflicting === null) return;
+    this.#isProbing = true;
+    const onProbed = (result: ProbeResult): void => {
+      if (this.#stopped) return;
+      if (result === 'configured') this.#confirmedAddress = conflicting;
+      this.#staleAddress = result === 'given' && this.#confirmedAddress !== conflicting ? conflicting : null;
+      this.#hasMoved = this.#isConfiguredAddressStale();
+      this.#probeTimer = clock.setTimer(PROBE_INTERVAL_MS, () => {
+        this.#isProbing = false;
+        this.#probeAddresses();
+      });
+      this.afterDrain();
+    };
+    const isConfirmed = this.#confirmedAddress === conflicting && this.#state.leader !== null;
+    if (isConfirmed) onProbed('configured');
+    else ownAddress.probe(this.#state).then(onProbed, () => onProbed('unknown'));
+  }
+
+  #announce(): void {
+    this.#timer = null;
+    const { role, leader, progress, log } = this.#state;
+    const { ownAddress, metadata } = this.#settings;
+    const address = ownAddress.in(this.#state);
+    if (address === null || !this.#needsAnnouncement()) return;
+    const request: JoinRequest = { kind: 'JoinRequest', address, metadata, lastLogIndex: log.lastIndex };
+    if (role === 'leader') {
+      for (const one of progress) if (this.#isUnresponsive(one)) this.#actions.send(one.member, request);
+      if (this.#hasMoved) this.#actions.moved(address);
+    } else if (leader !== null) this.#actions.send(leader, request);
+    this.afterDrain();
+  }
+
+  #needsAnnouncement(): boolean {
+    const { role, leader, progress } = this.#state;
+    if (role === 'leader') return this.#hasMoved || progress.some((one) => this.#isUnresponsive(one));
+    return this.#hasMoved && leader !== null;
+  }
+
+  #isUnresponsive({ contactAt }: RaftState['progress'][number]): boolean {
+    const { now, options } = this.#state;
+    return contactAt === null || now - contactAt > options.electionTimeoutMinMs;
+  }
+
+  /**
+   * Whether the address in the configuration must be corrected. Only an address that the operator specified
+   * counts, because a listening address can differ from the name by which peers reach the same socket.
+   */
+  #isConfiguredAddressStale(): boolean {
+    const { specified } = this.#settings.ownAddress;
+    const configured = configuredAddress(this.#state);
+    if (specified === null || configured === null || configured !== this.#addressAtStart) return false;
+    return specified !== configured && configured === this.#staleAddress;
+  }
+}
+
+const PROBE_INTERVAL_MS = 10_000;

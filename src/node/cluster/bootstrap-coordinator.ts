@@ -1,0 +1,176 @@
+import type { Clock, TimerHandle } from '../../platform/clock.ts';
+import type { Incarnation, NodeId, ReplicaId } from '../../raft/identity.ts';
+import type { Configuration, Member, Metadata } from '../../raft/membership/configuration.ts';
+import { MEMBER_BYTES_MAX, memberBytes } from '../../raft/membership/membership-plan.ts';
+import type { BootstrapAnswer, BootstrapMember, Envelope, Message } from '../../raft/message.ts';
+import type { KnownBy } from './existing-cluster-detector.ts';
+
+const QUERY_INTERVAL_MS = 200;
+/**
+ * How long a member's report of an empty log stays valid. A member with a cluster id and an empty log sends
+ * several join requests in this time.
+ */
+const EMPTY_LOG_REPORT_VALID_MS = 1_000;
+
+/** The reasons why a cluster cannot be bootstrapped yet. */
+export interface BootstrapWaiting {
+  /** The members that have not responded. Empty if another replica coordinates the bootstrap. */
+  readonly unanswered: readonly NodeId[];
+  /** The members that already belong to a cluster or are configured to join one. */
+  readonly notEmpty: readonly NodeId[];
+  /** This replica's own bootstrap list. */
+  readonly members: readonly BootstrapMember[];
+  /**
+   * The members that were given a different bootstrap list, with that list. Bootstrap waits until all lists
+   * are the same.
+   */
+  readonly differing: readonly DifferingList[];
+  /**
+   * Members of an existing cluster that lists a server with this replica's id. This means that the replica
+   * lost its disk, so it asks to join that cluster. Absent if no cluster is known to list it.
+   */
+  readonly knownBy?: readonly KnownBy[];
+}
+
+export interface DifferingList {
+  readonly id: NodeId;
+  readonly members: readonly BootstrapMember[];
+}
+
+/** Whether both lists have the same members at the same addresses in the same order. */
+export function sameList(a: readonly BootstrapMember[], b: readonly BootstrapMember[]): boolean {
+  return (
+    a.length === b.length &&
+    a.every(({ id, address }, position) => id === b[position]?.id && address === b[position]?.address)
+  );
+}
+
+/**
+ * Bootstraps a cluster on the first member of the bootstrap list. The coordinator queries the others until
+ * *every one* has answered that it is empty and has the same list, and only then creates the cluster. A
+ * majority is not enough: a member that does not respond may hold the cluster to which this (wiped) disk once
+ * belonged, and two clusters would run under the same options. The lists must match, or two coordinators
+ * could each count the same members. Because nodes that no list names may have joined since, the coordinator
+ * also waits to see whether an existing cluster lists it (`ExistingClusterDetector`).
+ *
+ * A coordinator can lose its disk after the others have adopted its cluster id but before they have any
+ * entries. That cluster has committed nothing, because a committed entry is on a majority of the list and so
+ * on some member other than the coordinator. Once every other member is empty or reports an empty log, those
+ * that adopted the id are released from it. Each takes a new incarnation and can take part in a new
+ * bootstrap. The lost cluster can never commit anything afterwards, even if the coordinator's disk turns up
+ * again, because the member identities in its only configuration never send another message.
+ */
+export class BootstrapCoordinator {
+  readonly #members: readonly BootstrapMember[];
+  readonly #self: ReplicaId & { readonly metadata: Metadata };
+  /** The metadata that the other members sent, keyed by incarnation. */
+  readonly #metadata = new Map<Incarnation, Metadata>();
+  readonly #clock: Clock;
+  readonly #actions: BootstrapCoordinatorActions;
+  readonly #empty = new Map<NodeId, Incarnation>();
+  readonly #notEmpty = new Set<NodeId>();
+  /** The time at which each member last reported that it has a cluster id but an empty log. */
+  readonly #emptyLogReportedAt = new Map<NodeId, number>();
+  #timer: TimerHandle | null = null;
+
+  constructor(
+    members: readonly BootstrapMember[],
+    self: ReplicaId & { readonly metadata: Metadata },
+    clock: Clock,
+    actions: BootstrapCoordinatorActions,
+  ) {
+    this.#members = members;
+    this.#self = self;
+    this.#clock = clock;
+    this.#actions = actions;
+  }
+
+  start(): void {
+    if (this.#bootstrapIfAllAgree()) return;
+    this.#actions.changed();
+    for (const { id } of this.#others()) {
+      if (!this.#empty.has(id)) this.#actions.send(id, { kind: 'BootstrapQuery', members: this.#members });
+    }
+    this.#timer = this.#clock.setTimer(QUERY_INTERVAL_MS, () => this.start());
+  }
+
+  stop(): void {
+    if (this.#timer !== null) this.#clock.clearTimer(this.#timer);
+    this.#timer = null;
+  }
+
+  onAnswer(envelope: Envelope, { empty, otherMembers }: BootstrapAnswer): void {
+    const { id, incarnation } = envelope.from;
+    if (this.#timer === null || !this.#others().some((member) => member.id === id)) return;
+    this.#empty.delete(id);
+    this.#notEmpty.delete(id);
+    if (!empty) this.#notEmpty.add(id);
+    else if (otherMembers === null) this.#empty.set(id, incarnation);
+    if (this.#bootstrapIfAllAgree()) this.stop();
+  }
+
+  /**
+   * Records a member's metadata, which arrives just before its `BootstrapAnswer`. If the message is lost,
+   * `MetadataAnnouncer` supplies the metadata once there is a leader.
+   */
+  onMetadata({ from, message }: Envelope): void {
+    if (message.kind !== 'JoinRequest' || !this.#others().some(({ id }) => id === from.id)) return;
+    this.#metadata.set(from.incarnation, message.metadata);
+  }
+
+  onEmptyLog(replica: ReplicaId): void {
+    const now = this.#clock.now();
+    this.#emptyLogReportedAt.set(replica.id, now);
+    const hasNoData = ({ id }: BootstrapMember): boolean =>
+      this.#empty.has(id) ||
+      now - (this.#emptyLogReportedAt.get(id) ?? Number.NEGATIVE_INFINITY) <= EMPTY_LOG_REPORT_VALID_MS;
+    const others = this.#others();
+    if (others.some(({ id }) => id === replica.id) && others.every(hasNoData)) this.#actions.release(replica);
+  }
+
+  /**
+   * Returns the members that have not responded and those that responded that they are not empty. A member
+   * with a different list counts as having responded.
+   */
+  waitingFor(differing: readonly DifferingList[]): Pick<BootstrapWaiting, 'unanswered' | 'notEmpty'> {
+    const others = this.#others().map(({ id }) => id);
+    const answered = (id: NodeId): boolean =>
+      this.#empty.has(id) || this.#notEmpty.has(id) || differing.some((list) => list.id === id);
+    return {
+      unanswered: others.filter((id) => !answered(id)),
+      notEmpty: others.filter((id) => this.#notEmpty.has(id)),
+    };
+  }
+
+  #bootstrapIfAllAgree(): boolean {
+    if (!this.#actions.mayBootstrap() || this.#others().some(({ id }) => !this.#empty.has(id))) return false;
+    const voters = this.#members.map(({ id, address }): Member => {
+      const isSelf = id === this.#self.id;
+      const incarnation = isSelf ? this.#self.incarnation : (this.#empty.get(id) ?? '');
+      const metadata = (isSelf ? this.#self.metadata : this.#metadata.get(incarnation)) ?? {};
+      const includeMetadata =
+        Object.keys(metadata).length > 0 && memberBytes({ address, metadata }) <= MEMBER_BYTES_MAX;
+      return { id, address, incarnation, ...(includeMetadata ? { metadata } : {}) };
+    });
+    this.#actions.bootstrap({ id: '1.1', voters, outgoing: [], learners: [], retired: [] });
+    return true;
+  }
+
+  #others(): BootstrapMember[] {
+    return this.#members.filter(({ id }) => id !== this.#self.id);
+  }
+}
+
+export interface BootstrapCoordinatorActions {
+  send(to: NodeId, message: Message): void;
+  bootstrap(configuration: Configuration): void;
+  /**
+   * False while any member has a different list, and until it is certain that no existing cluster lists this
+   * replica.
+   */
+  mayBootstrap(): boolean;
+  /** Instructs a replica with an empty log to give up the cluster id that it adopted. */
+  release(replica: ReplicaId): void;
+  /** Called when the reasons for waiting may have changed. */
+  changed(): void;
+}

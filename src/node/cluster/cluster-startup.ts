@@ -1,0 +1,434 @@
+import type { Clock } from '../../platform/clock.ts';
+import type { Random } from '../../platform/random.ts';
+import { isRaftMessage } from '../../raft/admission.ts';
+import { envelopeOf } from '../../raft/context.ts';
+import { type ClusterId, type GroupId, type NodeId, sameMember } from '../../raft/identity.ts';
+import type { Configuration, Metadata } from '../../raft/membership/configuration.ts';
+import { currentConfiguration } from '../../raft/membership/membership.ts';
+import type { MembershipChange } from '../../raft/membership/membership-change.ts';
+import type {
+  BootstrapMember,
+  BootstrapQuery,
+  Envelope,
+  JoinAnswer,
+  JoinOutcome,
+  JoinRequest,
+  Message,
+} from '../../raft/message.ts';
+import type { RaftOptions } from '../../raft/options.ts';
+import { bootOf } from '../../raft/replication/boots.ts';
+import type { PutAside } from '../../storage/contract.ts';
+import type { Peer, Transport } from '../../transport/contract.ts';
+import type { Boot } from '../boot.ts';
+import { AddressAnnouncer } from './address-announcer.ts';
+import type { BootstrapWaiting } from './bootstrap-coordinator.ts';
+import { Bootstrapping } from './bootstrapping.ts';
+import { isCreatedBy, newClusterId } from './cluster-id.ts';
+import { Joining } from './joining.ts';
+import { MetadataAnnouncer } from './metadata-announcer.ts';
+import type { OwnAddress } from './own-address.ts';
+
+export interface ClusterStartupSettings {
+  readonly group: GroupId;
+  readonly bootstrap: readonly BootstrapMember[] | null;
+  /**
+   * Seed addresses of an existing cluster. If null, this replica bootstraps a cluster or waits to be
+   * contacted by one.
+   */
+  readonly join: readonly BootstrapMember[] | null;
+  readonly ownAddress: OwnAddress;
+  readonly metadata: Metadata;
+  readonly transport: Pick<Transport, 'setIdentity' | 'callers' | 'callsAgainWithinMs'>;
+  readonly raft: RaftOptions;
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
+/** The callbacks that the replica's event loop provides to `ClusterStartup`. */
+export interface ClusterStartupActions {
+  input(feedCore: (now: number) => void): void;
+  send(envelope: Envelope): void;
+  waiting(waiting: BootstrapWaiting): void;
+  joining(from: NodeId, answer: JoinAnswer): void;
+  retired(): void;
+  bootRolledBack(): void;
+  removed(): void;
+  /** Called once if the previous storage was quarantined and the replica has not been readmitted yet. */
+  putAside(quarantine: PutAside): void;
+  /**
+   * Schedules a pass of the replica's loop at the end of this event-loop turn, because there is a new peer to
+   * contact or an event to emit.
+   */
+  wake(): void;
+  storageFailed(error: unknown): void;
+}
+
+/** A peer (`by`) that sent this replica a message for a group (`name`) that it does not serve. */
+export interface OtherGroup {
+  readonly by: NodeId;
+  readonly name: GroupId;
+}
+
+export interface LastJoinAnswer {
+  readonly from: NodeId;
+  readonly answer: JoinOutcome;
+}
+
+const CONTACTS_MAX = 32;
+
+/**
+ * Gets a replica into a cluster in one of three ways: it bootstraps one as the first member of its list,
+ * adopts the cluster that contacts it, or asks to join. The replica bootstraps or adopts at most once. From
+ * the moment it starts to, it no longer reports itself as empty; otherwise two bootstrapping nodes could each
+ * count the other as a member.
+ */
+export class ClusterStartup {
+  readonly #boot: Boot;
+  readonly #settings: ClusterStartupSettings;
+  readonly #actions: ClusterStartupActions;
+  readonly #joining: Joining;
+  readonly #addressAnnouncer: AddressAnnouncer;
+  readonly #metadataAnnouncer: MetadataAnnouncer;
+  readonly #bootstrapping: Bootstrapping;
+  #answer: LastJoinAnswer | null = null;
+  #lastWaitingJson = '';
+  /**
+   * Peers that sent their own address and must get responses there, although no local configuration lists
+   * that address. Before the first configuration these are bootstrap coordinators, at the addresses in their
+   * own lists. After that, only the leader is kept.
+   */
+  #contacts: readonly Peer[] = [];
+  #hints: readonly Peer[] = [];
+  #begun = false;
+  #invitedAt: number | null = null;
+  #quarantineReported = false;
+  #otherGroup: OtherGroup | null = null;
+  #stopped = false;
+
+  constructor(boot: Boot, settings: ClusterStartupSettings, actions: ClusterStartupActions) {
+    this.#boot = boot;
+    this.#settings = settings;
+    this.#actions = actions;
+    this.#joining = new Joining(
+      boot.core.state,
+      {
+        clock: settings.clock,
+        metadata: settings.metadata,
+        seeds: (settings.join ?? settings.bootstrap ?? []).filter(({ id }) => id !== boot.self.id),
+        address: () => settings.ownAddress.in(boot.core.state),
+      },
+      {
+        send: (to, message) => this.#send({ id: to, incarnation: null }, message),
+        answered: (from, answer) => {
+          if (answer.answer !== 'ask-leader') this.#answer = { from, answer: answer.answer };
+          actions.joining(from, answer);
+        },
+        retired: () => actions.retired(),
+        bootRolledBack: () => actions.bootRolledBack(),
+        removed: () => actions.removed(),
+        hintsChanged: () => this.#setHints(),
+      },
+    );
+    this.#bootstrapping = new Bootstrapping(
+      { self: boot.self, listed: settings.bootstrap, ...settings },
+      {
+        send: (to, message) => this.#send(to, message),
+        mayParticipate: () => this.#mayParticipate(),
+        bootstrap: (configuration) => this.#bootstrap(configuration),
+        changed: () => actions.wake(),
+      },
+    );
+    this.#addressAnnouncer = new AddressAnnouncer(boot.core.state, settings, {
+      send: (to, message) => this.#send(to, message),
+      moved: (address) =>
+        actions.input((now) => boot.core.proposeMembership(now, this.#movedTo(address), null)),
+    });
+    const { clock, metadata } = settings;
+    this.#metadataAnnouncer = new MetadataAnnouncer(boot.core.state, clock, metadata, {
+      send: (to, message) => this.#send(to, message),
+      proposeMetadata: () => {
+        const { id, incarnation } = boot.self;
+        const change = { update: [{ id, incarnation, metadata }] };
+        actions.input((now) => boot.core.proposeMembership(now, change, null, true));
+      },
+    });
+  }
+
+  /**
+   * The reasons why bootstrap is blocked, or null if this replica is not waiting for bootstrap or knows of no
+   * reason.
+   */
+  get waiting(): BootstrapWaiting | null {
+    return this.#bootstrapping.waiting;
+  }
+
+  /** A leader's latest answer to this replica's join request, or null if there has been none. */
+  get answer(): LastJoinAnswer | null {
+    return this.#answer;
+  }
+
+  /** The latest peer that sent a message for another group, or null if there is none. */
+  get otherGroup(): OtherGroup | null {
+    return this.#otherGroup;
+  }
+
+  /** How long this replica has had a cluster id but an empty log, or 0 if that is not the case. */
+  get invitedForMs(): number {
+    return this.#invitedAt === null ? 0 : this.#settings.clock.now() - this.#invitedAt;
+  }
+
+  /**
+   * The peers that this replica must reach besides the configured members. The same array is returned until
+   * the list changes.
+   */
+  get hints(): readonly Peer[] {
+    return this.#hints;
+  }
+
+  start(): void {
+    this.#joining.afterDrain();
+    // The cluster id may be durable although the first entry is not.
+    const mayBootstrap = this.#settings.join === null && !this.#isReplacement() && this.#logIsEmpty();
+    // A replica that adopted a cluster's id needs the other members to confirm that the cluster never got
+    // started. If it is alone in the list, there are none to ask.
+    const canVerify = !this.#wasInvited() || (this.#settings.bootstrap ?? []).length > 1;
+    if (mayBootstrap && canVerify) this.#bootstrapping.start();
+    else if (!this.#hasNoCluster()) this.#bootstrapping.stop();
+  }
+
+  /** Advances bootstrap, joining and announcements. Called after every drain of the core's effects. */
+  afterDrain(): void {
+    if (!this.#quarantineReported) this.#reportQuarantine();
+    // The replica was admitted after all, to the cluster whose id it had stored before the restart.
+    if (this.#bootstrapping.isCoordinating && !this.#logIsEmpty()) this.#bootstrapping.stop();
+    this.#trackInvitation();
+    this.#reportWaitingIfChanged();
+    this.#pruneContacts();
+    this.#joining.afterDrain();
+    this.#addressAnnouncer.afterDrain();
+    this.#metadataAnnouncer.afterDrain();
+  }
+
+  /**
+   * Stops all activity when the storage closes. Unfinished steps are abandoned and resume after the next
+   * open.
+   */
+  stop(): void {
+    this.#stopped = true;
+    this.#bootstrapping.stop();
+    this.#joining.stop();
+    this.#addressAnnouncer.stop();
+    this.#metadataAnnouncer.stop();
+  }
+
+  /**
+   * @returns True if the envelope concerned bootstrap or joining and has been handled, so the core must not
+   *   see it.
+   */
+  receive(envelope: Envelope): boolean {
+    const { message, from, group } = envelope;
+    if (group !== this.#settings.group) this.#otherGroup = { by: from.id, name: group };
+    else if (this.#otherGroup?.by === from.id) this.#otherGroup = null;
+    switch (message.kind) {
+      case 'BootstrapQuery':
+        this.#onQuery(envelope, message);
+        return true;
+      case 'BootstrapAnswer':
+        this.#bootstrapping.onAnswer(envelope, message);
+        return true;
+      case 'JoinAnswer':
+        this.#joining.onAnswer(envelope, message);
+        return true;
+      case 'JoinRequest':
+        return this.#onJoinRequest(envelope, message);
+      default:
+        if (envelope.clusterId === null || !this.#hasNoCluster()) return false;
+        if (!this.#isInvitation(envelope)) {
+          this.#bootstrapping.observe(envelope);
+          return false;
+        }
+        this.#adopt(envelope.clusterId);
+        return true;
+    }
+  }
+
+  #reportQuarantine(): void {
+    const { putAside } = this.#boot.instance.identity;
+    if (putAside !== undefined && this.#logIsEmpty()) this.#actions.putAside(putAside);
+    this.#quarantineReported = true;
+  }
+
+  #trackInvitation(): void {
+    const isInvited = this.#boot.core.state.clusterId !== null && this.#logIsEmpty();
+    if (!isInvited) this.#invitedAt = null;
+    else this.#invitedAt ??= this.#settings.clock.now();
+  }
+
+  #onQuery(envelope: Envelope, query: BootstrapQuery): void {
+    const { id, incarnation } = envelope.from;
+    const address = query.members.find((member) => member.id === id)?.address;
+    if (address !== undefined && !this.#hasConfiguration()) this.#recordContact({ id, incarnation, address });
+    this.#bootstrapping.onQuery(envelope, query);
+  }
+
+  /** @returns True if the request was handled here, false if the core must decide on it. */
+  #onJoinRequest(envelope: Envelope, { address, lastLogIndex }: JoinRequest): boolean {
+    const { from, clusterId } = envelope;
+    const { state } = this.#boot.core;
+    const contact: Peer = { id: from.id, incarnation: from.incarnation, address };
+    if (state.clusterId === null || this.#logIsEmpty()) {
+      // A replica without data admits no other node. Instead it asks to join the cluster of a sender that has
+      // data.
+      this.#bootstrapping.observe(envelope);
+      if (clusterId !== null && lastLogIndex > 0) this.#joining.addSeed(contact);
+      return true;
+    }
+    // The current leader announces its address when it gets no responses. Only the known boot of that leader
+    // is trusted: any other sender with a member's identity may be a copy, and a copy that gets responses
+    // could win votes.
+    const isLeader = state.leader !== null && sameMember(state.leader, from) && clusterId === state.clusterId;
+    if (!isLeader || bootOf(state, from) !== from.boot) return false;
+    this.#recordContact(contact);
+    return true;
+  }
+
+  /**
+   * Whether this replica replaces a member whose durable state was lost. The entries that the member
+   * acknowledged are now only on other disks or in quarantine. A replacement must neither bootstrap a cluster
+   * nor count as an empty member in a bootstrap. Otherwise a cluster whose members were all damaged at once
+   * would come back up empty.
+   */
+  #isReplacement(): boolean {
+    return this.#boot.instance.identity.putAside !== undefined;
+  }
+
+  /**
+   * Whether the stored cluster id was created by another node, or by this one under the first release, whose
+   * ids do not identify their creator.
+   */
+  #wasInvited(): boolean {
+    const { clusterId, self } = this.#boot.core.state;
+    return clusterId !== null && !isCreatedBy(self.incarnation, clusterId);
+  }
+
+  /**
+   * Whether this replica may take part in a bootstrap. One that was configured with `join` never does,
+   * because the operator wants it to wait for an existing cluster.
+   */
+  #mayParticipate(): boolean {
+    return this.#settings.join === null && !this.#isReplacement() && !this.#begun && this.#hasNoCluster();
+  }
+
+  /**
+   * Whether the envelope shows that a cluster lists this replica. Only a sender whose configuration has this
+   * exact incarnation can address a Raft message to it, so such a message can be trusted.
+   */
+  #isInvitation(envelope: Envelope): boolean {
+    return (
+      envelope.group === this.#settings.group &&
+      envelope.to.incarnation === this.#boot.self.incarnation &&
+      isRaftMessage(envelope.message)
+    );
+  }
+
+  #bootstrap(configuration: Configuration): void {
+    this.#begun = true;
+    this.#bootstrapping.stop();
+    if (this.#wasInvited()) {
+      // A cluster may exist under the adopted id after all. The replica therefore takes a new incarnation,
+      // which has no cluster id, and bootstraps as that server.
+      this.#actions.bootRolledBack();
+      return;
+    }
+    const { core, instance } = this.#boot;
+    const known = core.state.clusterId;
+    const clusterId = known ?? newClusterId(this.#boot.self.incarnation, this.#settings.random);
+    // Persist the cluster id first, because without it entry 1 would belong to no cluster.
+    const adopted = known === null ? instance.adoptCluster(clusterId) : Promise.resolve();
+    this.#enter(adopted, clusterId, (now) => {
+      core.adoptCluster(now, clusterId);
+      core.bootstrap(now, clusterId, configuration);
+    });
+  }
+
+  /**
+   * Stores the id of the cluster that contacted this replica. Messages that arrive before the id is durable
+   * are dropped, and Raft resends them.
+   */
+  #adopt(clusterId: ClusterId): void {
+    if (this.#begun) return;
+    this.#begun = true;
+    this.#bootstrapping.stop();
+    const { core, instance } = this.#boot;
+    this.#enter(instance.adoptCluster(clusterId), clusterId, (now) => core.adoptCluster(now, clusterId));
+  }
+
+  #enter(durable: Promise<void>, clusterId: ClusterId, feedCore: (now: number) => void): void {
+    durable.then(
+      () => {
+        if (this.#stopped) return;
+        this.#settings.transport.setIdentity({ ...this.#boot.self, clusterId });
+        this.#actions.input(feedCore);
+      },
+      (error: unknown) => this.#actions.storageFailed(error),
+    );
+  }
+
+  #send(to: Envelope['to'], message: Message): void {
+    this.#actions.send(envelopeOf(this.#boot.core.state, to, message));
+  }
+
+  #recordContact(contact: Peer): void {
+    const { id, incarnation, address } = contact;
+    const known = this.#contacts.find((one) => one.id === id);
+    if (known?.incarnation === incarnation && known.address === address) return;
+    const others = this.#contacts.filter((one) => one.id !== id);
+    this.#contacts = [...others, contact].slice(-CONTACTS_MAX);
+    this.#setHints();
+  }
+
+  #pruneContacts(): void {
+    const { state } = this.#boot.core;
+    if (this.#contacts.length === 0 || !this.#hasConfiguration()) return;
+    const { leader } = state;
+    const isLeader = ({ id, incarnation }: Peer): boolean =>
+      id === leader?.id && incarnation === leader.incarnation;
+    if (this.#contacts.every(isLeader)) return;
+    this.#contacts = this.#contacts.filter(isLeader);
+    this.#setHints();
+  }
+
+  #movedTo(address: string): MembershipChange {
+    const { id, incarnation } = this.#boot.self;
+    return { update: [{ id, incarnation, address }] };
+  }
+
+  #setHints(): void {
+    this.#hints = [...this.#joining.hints, ...this.#contacts];
+    this.#actions.wake();
+  }
+
+  /**
+   * Reports the bootstrap's waiting state if it has changed. Call this only from the replica's loop, which
+   * first runs after the caller of `open` could attach listeners.
+   */
+  #reportWaitingIfChanged(): void {
+    const { waiting } = this;
+    const text = waiting === null ? '' : JSON.stringify(waiting);
+    if (waiting !== null && text !== this.#lastWaitingJson) this.#actions.waiting(waiting);
+    this.#lastWaitingJson = text;
+  }
+
+  #hasConfiguration(): boolean {
+    return currentConfiguration(this.#boot.core.state).voters.length > 0;
+  }
+
+  #hasNoCluster(): boolean {
+    return this.#boot.core.state.clusterId === null && this.#logIsEmpty();
+  }
+
+  #logIsEmpty(): boolean {
+    const { log, hardState } = this.#boot.core.state;
+    return log.lastIndex === 0 && log.floorIndex === 0 && hardState.term === 0;
+  }
+}

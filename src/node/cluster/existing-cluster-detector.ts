@@ -1,0 +1,116 @@
+import type { Clock } from '../../platform/clock.ts';
+import { type ClusterId, type NodeId, type ReplicaId, sameMember } from '../../raft/identity.ts';
+import type { Envelope, Message } from '../../raft/message.ts';
+import type { RaftOptions } from '../../raft/options.ts';
+import type { Transport } from '../../transport/contract.ts';
+
+/** A member of an existing cluster that lists a server with this replica's id. */
+export interface KnownBy {
+  readonly id: NodeId;
+  readonly clusterId: ClusterId;
+}
+
+type CallerSource = Pick<Transport, 'callers' | 'callsAgainWithinMs'>;
+
+/** The kinds of message that a node sends only to members of its configuration. */
+const memberOnlyKinds: readonly Message['kind'][] = [
+  'RequestPreVote',
+  'RequestVote',
+  'AppendEntries',
+  'Heartbeat',
+  'InstallSnapshot',
+  'TimeoutNow',
+];
+
+/**
+ * Whether the message shows that its sender has an empty log. A `BootstrapQuery` does: a coordinator that was
+ * killed after persisting the cluster id, but before the first entry, sends its queries again.
+ */
+export function reportsEmptyLog(message: Message): boolean {
+  return message.kind === 'BootstrapQuery' || (message.kind === 'JoinRequest' && message.lastLogIndex === 0);
+}
+
+/**
+ * Detects whether an existing cluster lists a replica that has no data. The options cannot reveal this,
+ * because a first start and a restart on a wiped disk use the same ones. However, any node that lists the
+ * replica's id keeps trying to connect to it. The replica therefore waits for as long as a peer can take to
+ * reconnect. It takes no part in a bootstrap before then, or once any cluster is known to list it.
+ *
+ * A peer that made contact and then disappeared may come back with all of the cluster's data, so it is
+ * remembered for as long as this process runs. A peer that only connected, and sent no message, is dropped
+ * once another server without a cluster has taken its id. That peer's data is gone, and if it had any, it or
+ * its leader would have sent this replica a message within an election timeout.
+ */
+export class ExistingClusterDetector {
+  readonly #transport: CallerSource;
+  readonly #clock: Clock;
+  readonly #waitUntil: number;
+  readonly #known = new Map<NodeId, KnownPeer>();
+  readonly #emptyPeers = new Map<NodeId, ReplicaId>();
+
+  constructor(transport: CallerSource, clock: Clock, { electionTimeoutMaxMs }: RaftOptions) {
+    this.#transport = transport;
+    this.#clock = clock;
+    // If the transport does not report incoming connections, wait for messages instead. A node without a
+    // leader campaigns within this time, and a leader sends more often.
+    const messageWithinMs = transport.callers === undefined ? 2 * electionTimeoutMaxMs : 0;
+    this.#waitUntil = clock.now() + (transport.callsAgainWithinMs ?? 0) + messageWithinMs;
+  }
+
+  /**
+   * The cluster members found so far that list this replica. Incoming connections count as of the last
+   * `isUnknown()` call.
+   */
+  get knownBy(): readonly KnownBy[] {
+    return [...this.#known].map(([id, { clusterId }]) => ({ id, clusterId }));
+  }
+
+  /**
+   * Whether no cluster is known to list this replica, and any cluster that does has had time to make contact.
+   */
+  isUnknown(): boolean {
+    for (const caller of this.#transport.callers?.() ?? []) {
+      if (caller.clusterId === null) this.#removeCaller(caller);
+      else this.#record(caller, caller.clusterId, false);
+    }
+    return this.#known.size === 0 && this.#clock.now() >= this.#waitUntil;
+  }
+
+  /**
+   * Records what a message reveals about its sender. A sender with a cluster id but an empty log does not
+   * count, because it knows this replica only from its operator's list.
+   */
+  observe({ from, clusterId, message }: Envelope): void {
+    if (clusterId === null) this.#removeCaller(from);
+    else if (reportsEmptyLog(message)) {
+      this.#emptyPeers.set(from.id, from);
+      this.#known.delete(from.id);
+    } else if (message.kind === 'JoinRequest' || memberOnlyKinds.includes(message.kind)) {
+      this.#emptyPeers.delete(from.id);
+      this.#record(from, clusterId, true);
+    }
+  }
+
+  #record(member: ReplicaId, clusterId: ClusterId, sentMessage: boolean): void {
+    const emptyPeer = this.#emptyPeers.get(member.id);
+    if (emptyPeer !== undefined && sameMember(emptyPeer, member)) return;
+    const sentBefore = this.#known.get(member.id)?.sentMessage === true;
+    this.#known.set(member.id, { clusterId, member, sentMessage: sentMessage || sentBefore });
+  }
+
+  #removeCaller(successor: ReplicaId): void {
+    const known = this.#known.get(successor.id);
+    if (known?.sentMessage === false && !sameMember(known.member, successor))
+      this.#known.delete(successor.id);
+  }
+}
+
+interface KnownPeer {
+  readonly clusterId: ClusterId;
+  readonly member: ReplicaId;
+  /**
+   * True if the peer sent a message that only a cluster member sends. False if it has only opened a
+   * connection.
+   */
+  readonly sentMessage: boolean;
+}

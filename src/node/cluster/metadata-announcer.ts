@@ -1,0 +1,91 @@
+import type { Clock, TimerHandle } from '../../platform/clock.ts';
+import { type MemberId, sameMember } from '../../raft/identity.ts';
+import type { Configuration, Member, Metadata } from '../../raft/membership/configuration.ts';
+import { members } from '../../raft/membership/configuration.ts';
+import { currentConfiguration } from '../../raft/membership/membership.ts';
+import type { JoinRequest } from '../../raft/message.ts';
+import type { RaftState } from '../../raft/state.ts';
+
+/** The interval between repeated announcements. A leader of an earlier release ignores them. */
+const RETRY_INTERVAL_MS = 10_000;
+
+export interface MetadataAnnouncerActions {
+  send(to: MemberId, message: JoinRequest): void;
+  /** Called when this replica is the leader and the configuration lacks its own metadata. */
+  proposeMetadata(): void;
+}
+
+/**
+ * Ensures that the configuration contains the metadata that this replica was started with. The bootstrap
+ * coordinator collects metadata from all members, but earlier releases did not, and a restored cluster starts
+ * with only ids and addresses. In those cases the replica sends its metadata to the leader in a
+ * `JoinRequest`, which every release understands. Existing metadata is never overwritten, because there is no
+ * way to know whether it or the startup options are newer, and an operator can change it.
+ */
+export class MetadataAnnouncer {
+  readonly #state: RaftState;
+  readonly #clock: Clock;
+  readonly #metadata: Metadata;
+  readonly #actions: MetadataAnnouncerActions;
+  #configuration: Configuration | null = null;
+  /** This replica's record in the configuration if that record has no metadata, otherwise null. */
+  #memberWithoutMetadata: Member | null = null;
+  #timer: TimerHandle | null = null;
+  #stopped = false;
+
+  constructor(state: RaftState, clock: Clock, metadata: Metadata, actions: MetadataAnnouncerActions) {
+    this.#state = state;
+    this.#clock = clock;
+    this.#metadata = metadata;
+    this.#actions = actions;
+    this.#stopped = Object.keys(metadata).length === 0;
+  }
+
+  /**
+   * Schedules an announcement if the configuration lacks this replica's metadata. Called after every drain of
+   * the core's effects.
+   */
+  afterDrain(): void {
+    if (this.#stopped) return;
+    const configuration = currentConfiguration(this.#state);
+    if (configuration !== this.#configuration) {
+      this.#configuration = configuration;
+      const local = members(configuration).find((member) => sameMember(member, this.#state.self));
+      this.#memberWithoutMetadata = local !== undefined && local.metadata === undefined ? local : null;
+      // The leader makes one change at a time, so when several replicas announce together, all but one must
+      // retry. Each new configuration restarts the timer.
+      this.#clearTimer();
+    }
+    if (this.#memberWithoutMetadata === null || this.#state.leader === null || this.#timer !== null) return;
+    this.#announceAfter(this.#state.options.electionTimeoutMinMs);
+  }
+
+  stop(): void {
+    this.#stopped = true;
+    this.#clearTimer();
+  }
+
+  #clearTimer(): void {
+    if (this.#timer !== null) this.#clock.clearTimer(this.#timer);
+    this.#timer = null;
+  }
+
+  #announceAfter(delayMs: number): void {
+    this.#timer = this.#clock.setTimer(delayMs, () => {
+      this.#timer = null;
+      this.#announce();
+    });
+  }
+
+  #announce(): void {
+    const { role, leader, log } = this.#state;
+    if (this.#memberWithoutMetadata === null || leader === null) return;
+    // Send the address that is already in the configuration, so that the leader does not take the request for
+    // an address change.
+    const { address } = this.#memberWithoutMetadata;
+    const metadata = this.#metadata;
+    if (role === 'leader') this.#actions.proposeMetadata();
+    else this.#actions.send(leader, { kind: 'JoinRequest', address, metadata, lastLogIndex: log.lastIndex });
+    this.#announceAfter(RETRY_INTERVAL_MS);
+  }
+}

@@ -1,0 +1,160 @@
+import type { Context } from './context.ts';
+import { armElectionTimer } from './election/election-timer.ts';
+import { isStalled } from './election/stall.ts';
+import { type NodeId, sameMember } from './identity.ts';
+import type { Index, Term } from './log/entry.ts';
+import { isJoint, isMember, membersWithId } from './membership/configuration.ts';
+import { currentConfiguration } from './membership/membership.ts';
+import { isQuorum } from './membership/quorum.ts';
+import type { Progress } from './replication/progress.ts';
+import type { RaftState } from './state.ts';
+
+/**
+ * An idle group can quiesce: the leader stops sending heartbeats, and the followers stop their election
+ * timers. In the meantime the host confirms to the followers that the leader's process is alive and still
+ * quiescent, and confirms the same about the followers to the leader (host/quiescence-coordinator.ts).
+ *
+ * Safety does not depend on those confirmations:
+ *
+ * - A quiescent follower refuses to vote, as if it were receiving heartbeats continuously.
+ * - A quiescent leader lets its lease expire, and then needs a heartbeat round before it grants a read, as
+ *   usual.
+ *
+ * Any new work ends quiescence, because `takeEffects()` checks the state itself instead of relying on each
+ * input to wake the group. Inputs that depend on which peers are reachable wake the group first, since a
+ * quiescent leader's contact information is out of date. Time spent quiescent does not count towards timeouts
+ * (time.ts).
+ *
+ * This type is the log position at which a replica is idle. Replicas quiesce together only at the same
+ * position.
+ */
+export interface IdleState {
+  readonly term: Term;
+  /** The index of the last log entry, which is committed, durable and applied. */
+  readonly index: Index;
+}
+
+/** Returns the position at which the replica is idle, or null if it has work to do or knows no leader. */
+export function idleStateOf(state: RaftState): IdleState | null {
+  const { log, commitIndex, appliedIndex, durable, hardState, role } = state;
+  const { lastIndex: index } = log;
+  if (commitIndex !== index || appliedIndex !== index || durable.index !== index) return null;
+  const isBusy =
+    state.reads.length > 0 ||
+    state.writes.length > 0 ||
+    state.unissued !== null ||
+    state.receiving !== null ||
+    state.failed ||
+    hardState.missing !== undefined ||
+    isStalled(state);
+  if (isBusy) return null;
+  const hasIdleLeader =
+    role === 'leader' ? isLeaderIdle(state) : role === 'follower' && state.leader !== null;
+  return hasIdleLeader ? { term: hardState.term, index } : null;
+}
+
+export function isSameIdleState(one: IdleState | null | undefined, other: IdleState): boolean {
+  return one?.term === other.term && one.index === other.index;
+}
+
+/**
+ * Returns whether freshness proofs are lacking only because of quiescence. None are produced while a group is
+ * quiescent, or for a few heartbeats after it wakes, although the host confirmed until recently that the
+ * group was idle.
+ */
+export function isFreshnessSuspended({ rests, wokeAt, now, freshness, options }: RaftState): boolean {
+  if (rests || wokeAt === null) return rests;
+  const provenAt = freshness.proven?.at ?? Number.NEGATIVE_INFINITY;
+  return provenAt < wokeAt && now - wokeAt < options.electionTimeoutMinMs;
+}
+
+function isLeaderIdle(state: RaftState): boolean {
+  const { self, change, leadershipTransfer, newcomers } = state;
+  const configuration = currentConfiguration(state);
+  const isBusy =
+    change !== null ||
+    leadershipTransfer !== null ||
+    // Heartbeats are needed to notify removed peers and then stop tracking them.
+    state.progress.some(({ departing }) => departing !== null) ||
+    isJoint(configuration) ||
+    // A member whose disk was wiped is waiting to replace its old incarnation, once that has been silent long
+    // enough (newcomers.ts).
+    configuration.learners.some(({ id }) => membersWithId(configuration, id).length > 1) ||
+    newcomers.some(({ isSilent, member }) => !isSilent && !isMember(configuration, member));
+  if (isBusy) return false;
+  const present = peersInContact(state);
+  return (
+    present.every((one) => one.matchIndex === state.log.lastIndex && !one.nearlyFull) &&
+    isQuorum(
+      configuration,
+      (voter) => sameMember(voter, self) || present.some(({ member }) => sameMember(member, voter)),
+    )
+  );
+}
+
+/**
+ * Returns the peers that are in recent contact with the leader. A peer that is unreachable when the group
+ * quiesces campaigns when it returns, which wakes the leader.
+ */
+export function peersInContact(state: RaftState): Progress[] {
+  const since = state.now - state.options.electionTimeoutMinMs;
+  return state.progress.filter(({ contactAt }) => contactAt !== null && contactAt > since);
+}
+
+/**
+ * Stops the heartbeat, quorum and election timers if the replica is idle. A leader calls this once all
+ * reachable peers are quiescent.
+ */
+export function quiesce(state: RaftState): void {
+  if (state.rests || idleStateOf(state) === null) return;
+  state.rests = true;
+  state.timers.heartbeat = null;
+  state.timers.quorum = null;
+  state.timers.election = null;
+}
+
+/**
+ * Makes a follower quiescent if it follows `leader` and is idle at the same log position.
+ *
+ * @returns Whether the follower is now quiescent.
+ */
+export function quiesceUnder(state: RaftState, leader: NodeId, leaderState: IdleState): boolean {
+  const followsLeader = state.role === 'follower' && state.leader?.id === leader;
+  if (!followsLeader || !isSameIdleState(idleStateOf(state), leaderState)) return false;
+  quiesce(state);
+  return true;
+}
+
+/** Wakes a quiescent replica that has work to do. Runs in every `takeEffects()` call. */
+export function wakeIfBusy(context: Context): void {
+  if (context.state.rests && idleStateOf(context.state) === null) wake(context, 0);
+}
+
+/**
+ * Ends quiescence and restarts the timers. The host was confirming that the other replicas are alive, so the
+ * quiescent period does not count as lost contact.
+ *
+ * @param noContactMs - The time since the last confirmation, which does count as lost contact.
+ */
+export function wake(context: Context, noContactMs: number): void {
+  const { state } = context;
+  if (!state.rests) return;
+  const { timers, now, options } = state;
+  state.rests = false;
+  state.wokeAt = now;
+  if (state.role === 'leader') {
+    timers.heartbeat = now;
+    if (options.checkQuorum) timers.quorum = now + options.electionTimeoutMinMs;
+    return;
+  }
+  armElectionTimer(context);
+  if (state.leader === null) return;
+  // Never move this time backwards: the follower may have given a vote hold-off in response to a later
+  // heartbeat.
+  state.leaderHeardAt = Math.max(state.leaderHeardAt ?? Number.NEGATIVE_INFINITY, now - noContactMs);
+  // Wait at least one heartbeat interval. The other followers wake within that time, and refuse to vote until
+  // they have.
+  const soonest = now + options.heartbeatIntervalMs;
+  if (timers.election !== null)
+    timers.election = Math.max(soonest, timers.election - (now - state.leaderHeardAt));
+}

@@ -1,0 +1,65 @@
+import type { Context } from '../context.ts';
+import { send } from '../context.ts';
+import { ownVoteIsMissing, requestVotes } from '../election/election.ts';
+import { acknowledgeableIndex, isVoteDurable } from '../log/durability-rules.ts';
+import { stampNow } from '../reads/freshness.ts';
+import type { RaftState } from '../state.ts';
+
+/**
+ * Sends the vote requests, votes and acknowledgements whose state has become durable; see log/durability-rules.ts for
+ * the rules. Runs in every `takeEffects()` call.
+ */
+export function sendDurableResponses(context: Context): void {
+  const { state } = context;
+  if (ownVoteIsMissing(state) && isVoteDurable(state)) requestVotes(context);
+  if (state.owed.vote !== null && isVoteDurable(state)) {
+    const { term } = state.hardState;
+    send(context, state.owed.vote.candidate, { kind: 'VoteResponse', term, granted: true });
+    state.owed.vote = null;
+  }
+  if (state.owed.acknowledgement !== null) acknowledge(context);
+}
+
+/** Sends the leader at most one response, which covers all appends and heartbeats received so far. */
+function acknowledge(context: Context): void {
+  const { state } = context;
+  const { acknowledgement } = state.owed;
+  const matchIndex = acknowledgeableIndex(state);
+  if (acknowledgement === null || matchIndex === null) return;
+  const { leader, round, saidMatchIndex, appendOwed } = acknowledgement;
+  const { verifiedIndex } = state;
+  const { term } = state.hardState;
+  // Acknowledge an append with no new entries immediately, and any other append as its entries become
+  // durable.
+  const shouldAcknowledgeAppend = matchIndex > saidMatchIndex || (appendOwed && matchIndex === verifiedIndex);
+  if (round > 0) {
+    send(context, leader, {
+      kind: 'HeartbeatResponse',
+      term,
+      round,
+      matchIndex,
+      verifiedIndex,
+      promiseMs: promiseMs(state),
+      stamp: stampNow(state),
+      ...(state.stall.diskNearlyFull ? { nearlyFull: true } : {}),
+    });
+    acknowledgement.round = 0;
+  } else if (shouldAcknowledgeAppend) {
+    send(context, leader, {
+      kind: 'AppendEntriesResponse',
+      accepted: true,
+      term,
+      matchIndex,
+      verifiedIndex,
+    });
+  }
+  if (matchIndex > saidMatchIndex) acknowledgement.saidMatchIndex = matchIndex;
+  if (matchIndex === verifiedIndex) acknowledgement.appendOwed = false;
+}
+
+/** Returns the remaining vote hold-off: how much longer `handleRequestVote` will ignore other candidates. */
+function promiseMs(state: RaftState): number {
+  if (!state.options.checkQuorum || state.leaderHeardAt === null) return 0;
+  const left = state.leaderHeardAt + state.options.electionTimeoutMinMs - state.now;
+  return left > 0 ? left : 0;
+}

@@ -1,0 +1,101 @@
+import { deepStrictEqual, match, notStrictEqual, rejects, strictEqual } from 'node:assert/strict';
+import type { StorageIdentity } from '../contract.ts';
+import { StorageRefused } from '../errors.ts';
+import type { InPlace, Place } from './case-context.ts';
+import {
+  bytesOf,
+  commands,
+  configuration,
+  contentOf,
+  hardStateWithTerm,
+  sameEntries,
+  Writer,
+} from './requests.ts';
+
+const groups = ['a', 'b', '.'];
+
+/** Adopts a cluster id, and writes a log, a compaction point and a snapshot for each of several groups. */
+async function fill(context: Place): Promise<StorageIdentity> {
+  const instance = await context.open();
+  await instance.adoptCluster('00000000000000aa');
+  for (const group of groups) {
+    const writer = new Writer(await instance.openLog(group));
+    await writer.write({ ...hardStateWithTerm(2), entries: commands(1, 6, 2) });
+    await instance.snapshots(group).write({ index: 4, term: 2, configuration }, [Buffer.from('state')]);
+    await writer.write({ floor: { index: 3, term: 2, configuration } });
+  }
+  return instance.identity;
+}
+
+/** Conformance cases for the `forget` option, which wipes a storage only if it has the given incarnation. */
+export function wipeCases(defineCase: InPlace): void {
+  defineCase('lists every group that has data, if it implements `groups`', async (context) => {
+    await fill(context);
+    const listed = (await context.reopen()).groups;
+    if (listed !== undefined) deepStrictEqual(listed.toSorted(), groups.toSorted());
+  });
+
+  defineCase('is wiped and gets a new incarnation when `forget` names its incarnation', async (context) => {
+    const old = await fill(context);
+    const instance = await context.reopen({ forget: old.incarnation });
+    const { identity } = instance;
+    match(identity.incarnation, /^[0-9a-f]{16}$/);
+    notStrictEqual(identity.incarnation, old.incarnation);
+    deepStrictEqual([identity.id, identity.boot, identity.clusterId], ['n1', 1, null]);
+    for (const group of groups) {
+      const writer = new Writer(await instance.openLog(group));
+      deepStrictEqual(writer.log.recovered, {
+        hardState: { term: 0, votedFor: null },
+        floor: { index: 0, term: 0, configuration: null },
+        lastIndex: 0,
+        runs: [],
+        configurations: [],
+        damage: null,
+      });
+      strictEqual(await instance.snapshots(group).latest(), null);
+      await writer.write({ ...hardStateWithTerm(1), entries: commands(1, 2, 1) });
+      await instance.snapshots(group).write({ index: 1, term: 1, configuration }, [Buffer.from('new')]);
+    }
+    await instance.adoptCluster('00000000000000bb');
+
+    // Passing the old incarnation to `forget` again must not wipe the new storage.
+    const reopened = await context.reopen({ forget: old.incarnation });
+    deepStrictEqual(reopened.identity, { ...identity, boot: 2, clusterId: '00000000000000bb' });
+    for (const group of groups) {
+      const log = await reopened.openLog(group);
+      sameEntries(await contentOf(log, log.recovered.lastIndex), commands(1, 2, 1));
+      const meta = await reopened.snapshots(group).latest();
+      strictEqual(meta === null ? '' : (await bytesOf(reopened.snapshots(group), meta)).toString(), 'new');
+    }
+  });
+
+  defineCase('keeps its data when `forget` names a different incarnation', async (context) => {
+    const old = await fill(context);
+    const instance = await context.reopen({ forget: '0000000000000000' });
+    deepStrictEqual(instance.identity, { ...old, boot: 2 });
+    const log = await instance.openLog('a');
+    sameEntries(await contentOf(log, log.recovered.lastIndex), commands(4, 6, 2));
+  });
+
+  defineCase('accepts `forget` before it exists and before it holds any data', async (context) => {
+    const first = (await context.open({ forget: '0000000000000000' })).identity;
+    deepStrictEqual([first.boot, first.clusterId], [1, null]);
+    const second = (await context.reopen({ forget: first.incarnation })).identity;
+    notStrictEqual(second.incarnation, first.incarnation);
+    deepStrictEqual([second.boot, second.clusterId], [1, null]);
+    deepStrictEqual((await context.reopen()).identity, { ...second, boot: 2 });
+  });
+
+  defineCase(
+    'refuses to open for another replica or cluster, and is not wiped by their `forget`',
+    async (context) => {
+      const old = await fill(context);
+      await (await context.reopen()).close();
+      const forget = old.incarnation;
+      const isRefused = (error: unknown): boolean => error instanceof StorageRefused;
+      await rejects(context.storage().open({ id: 'n2', forget }), isRefused);
+      await rejects(context.storage().open({ id: 'n1', forget, clusterId: '00000000000000bb' }), isRefused);
+      deepStrictEqual((await context.open()).identity, { ...old, boot: 3 });
+    },
+  );
+}

@@ -1,0 +1,75 @@
+import type { Compressor, Work } from '../../../platform/work.ts';
+import type { GroupId } from '../../../raft/identity.ts';
+import type { CompressBody } from './block.ts';
+import type { CodecName } from './block-header.ts';
+
+/** Bodies smaller than this are stored uncompressed. See docs/decisions/0011 for the measurements. */
+const COMPRESS_FROM_BYTES = 1024;
+/**
+ * After a body fails to shrink, compression is skipped for a multiple of its size: 4, then 16, then at most
+ * 64 times.
+ */
+const SKIP_FACTOR_MAX = 64;
+const SKIP_FACTOR_STEP = 4;
+
+/**
+ * The compression backoff state of one group. It is kept per group because a group's commands tend to be
+ * similar.
+ */
+interface Backoff {
+  /** The number of bytes still to store uncompressed before the next attempt. */
+  skipBytes: number;
+  /** The backoff multiplier of the last attempt. Reset to 1 after a body compresses well. */
+  skipFactor: number;
+}
+
+/**
+ * Decides which block bodies of a shard are compressed. A body that does not shrink by at least an eighth is
+ * stored uncompressed, and its group then skips compression with exponential backoff. For incompressible
+ * data, only about 1/64 of the bytes go through the compressor.
+ */
+export class Compression {
+  readonly #codec: CodecName;
+  readonly #compressor: Compressor | null;
+  readonly #backoffs = new Map<GroupId, Backoff>();
+
+  /** @throws Error if the platform does not provide the codec. */
+  constructor(codec: CodecName, work: Work) {
+    this.#codec = codec;
+    this.#compressor = codec === 'none' ? null : work[codec];
+    if (codec !== 'none' && this.#compressor === null)
+      throw new Error(`the ${codec} codec is not available on this platform`);
+  }
+
+  /** Returns the compression function for a group, or null if compression is disabled. */
+  of(group: GroupId): CompressBody | null {
+    const compressor = this.#compressor;
+    return compressor === null ? null : (raw) => this.#compress(group, compressor, raw);
+  }
+
+  async #compress(group: GroupId, compressor: Compressor, raw: Buffer): ReturnType<CompressBody> {
+    if (raw.length < COMPRESS_FROM_BYTES) return null;
+    const backoff = this.#backoffOf(group);
+    if (backoff.skipBytes > 0) {
+      backoff.skipBytes -= raw.length;
+      return null;
+    }
+    const body = await compressor.compress(raw);
+    if (body.length * 8 <= raw.length * 7) {
+      backoff.skipFactor = 1;
+      return { codec: this.#codec, body };
+    }
+    backoff.skipFactor = Math.min(SKIP_FACTOR_MAX, backoff.skipFactor * SKIP_FACTOR_STEP);
+    backoff.skipBytes = backoff.skipFactor * raw.length;
+    return null;
+  }
+
+  #backoffOf(group: GroupId): Backoff {
+    let backoff = this.#backoffs.get(group);
+    if (backoff === undefined) {
+      backoff = { skipBytes: 0, skipFactor: 1 };
+      this.#backoffs.set(group, backoff);
+    }
+    return backoff;
+  }
+}

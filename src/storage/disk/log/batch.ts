@@ -1,0 +1,141 @@
+import type { HardState } from '../../../raft/effect.ts';
+import type { Entry, Index } from '../../../raft/log/entry.ts';
+import { entryBytes } from '../../../raft/log/entry-size.ts';
+import type { LogFloor, WriteRequest } from '../../contract.ts';
+import { type BlockAllocator, type PackedBody, packCompressed, packPlain } from '../format/block.ts';
+import type { Compression } from '../format/compression.ts';
+import type { GroupLog } from './group-log.ts';
+
+/** The approximate size limit of one commit, so that a long queue does not turn into one long sync. */
+const COMMIT_BYTES = 256 * 1024;
+
+export interface PendingWrite {
+  readonly log: GroupLog;
+  readonly request: WriteRequest;
+  readonly resolve: () => void;
+  readonly reject: (error: Error) => void;
+}
+
+/**
+ * The writes of one group that will become one block. Writes that neither append nor truncate produce no
+ * block.
+ */
+export interface Draft {
+  readonly log: GroupLog;
+  /**
+   * The index from which the block replaces the log. null while no write in the draft appends or truncates.
+   */
+  firstIndex: Index | null;
+  readonly entries: Entry[];
+  hardState: HardState | null;
+  /** The encoded entries, or null until the draft is packed. */
+  body: PackedBody | null;
+}
+
+/** A set of pending writes that will be made durable together by one commit (group commit). */
+export class Batch {
+  readonly writes: PendingWrite[] = [];
+  readonly drafts: Draft[] = [];
+  /** The new compaction point, if the batch's only write sets one. */
+  floor: { readonly log: GroupLog; readonly to: LogFloor } | null = null;
+  /** Resolves when the asynchronous work started by `pack` is done. null if `pack` finished synchronously. */
+  packing: Promise<unknown> | null = null;
+  /**
+   * The drafts after the first, by log. Created lazily, because a storage with one log has only one draft.
+   */
+  #laterDrafts: Map<GroupLog, Draft> | null = null;
+  #bytes = 0;
+  #isClosed = false;
+
+  /** True if no more writes can be added to the batch. */
+  get isFull(): boolean {
+    return this.floor !== null || this.#bytes >= COMMIT_BYTES;
+  }
+
+  /**
+   * Whether a write can join this batch, which must not be empty.
+   *
+   * A truncation cannot follow entries of the same log, because they would form one block. A hard state
+   * cannot either: it is saved before the blocks of its commit, and recovery must not find it without the
+   * writes that preceded it. A write that sets a compaction point always gets its own batch.
+   */
+  accepts({ log, request }: PendingWrite): boolean {
+    const { hardState, cutFrom, floor } = request;
+    if (this.isFull || floor !== undefined) return false;
+    const mustStartBlock = cutFrom !== undefined || hardState !== undefined;
+    return !mustStartBlock || (this.#draftOf(log)?.firstIndex ?? null) === null;
+  }
+
+  add(write: PendingWrite): void {
+    const { log, request } = write;
+    const { cutFrom, entries, hardState, floor } = request;
+    this.writes.push(write);
+    const draft = this.#draftOf(log) ?? this.#beginDraft(log);
+    draft.firstIndex ??= cutFrom ?? entries[0]?.index ?? null;
+    for (const entry of entries) {
+      draft.entries.push(entry);
+      this.#bytes += entryBytes(entry);
+    }
+    if (hardState !== undefined) draft.hardState = hardState;
+    if (floor !== undefined) this.floor = { log, to: floor };
+  }
+
+  /**
+   * Encodes and compresses the drafts, once. No write may be added afterwards. An error here fails the
+   * commit.
+   */
+  pack(compression: Compression, allocate?: BlockAllocator): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
+    for (const draft of this.drafts) {
+      if (draft.firstIndex === null) continue;
+      const body = pack(draft, compression, allocate);
+      if (body instanceof Promise) this.#waitFor(draft, body);
+      else draft.body = body;
+    }
+  }
+
+  /** Resolves all writes of the batch. Call it once the commit is durable. */
+  readonly resolve = (): void => {
+    for (const { resolve } of this.writes) resolve();
+  };
+
+  #waitFor(draft: Draft, body: Promise<PackedBody>): void {
+    const packed = body.then((ready) => {
+      draft.body = ready;
+    });
+    this.packing = Promise.all([this.packing, packed]);
+    // Avoid an unhandled rejection: if the commit never runs, nothing awaits this promise.
+    this.packing.catch(() => {});
+  }
+
+  #draftOf(log: GroupLog): Draft | undefined {
+    const first = this.drafts[0];
+    return first?.log === log ? first : this.#laterDrafts?.get(log);
+  }
+
+  #beginDraft(log: GroupLog): Draft {
+    const draft: Draft = { log, firstIndex: null, entries: [], hardState: null, body: null };
+    if (this.drafts.length > 0) {
+      this.#laterDrafts ??= new Map();
+      this.#laterDrafts.set(log, draft);
+    }
+    this.drafts.push(draft);
+    return draft;
+  }
+}
+
+/** Encodes the entries of one block. Returns a promise if compression is enabled or encoding fails. */
+export function pack(
+  { log, entries }: { readonly log: GroupLog; readonly entries: readonly Entry[] },
+  compression: Compression,
+  allocate?: BlockAllocator,
+): PackedBody | Promise<PackedBody> {
+  const compress = compression.of(log.group);
+  if (compress !== null) return packCompressed(log.group, entries, compress);
+  try {
+    return packPlain(log.group, entries, allocate);
+  } catch (error) {
+    return Promise.reject(error);
+  }
+}

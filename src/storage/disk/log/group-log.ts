@@ -1,0 +1,307 @@
+import type { Work } from '../../../platform/work.ts';
+import type { HardState } from '../../../raft/effect.ts';
+import type { GroupId } from '../../../raft/identity.ts';
+import type { Entry, Index, Term } from '../../../raft/log/entry.ts';
+import { entryBytes } from '../../../raft/log/entry-size.ts';
+import type { LogFloor, LogHole, LogStorage, RecoveredLog, WriteRequest } from '../../contract.ts';
+import { EntriesGone, type StorageFailed } from '../../errors.ts';
+import { mistakeIn } from '../../validate-write.ts';
+import type { Backend } from '../backends/backend.ts';
+import type { LogEnd } from '../format/block-header.ts';
+import { isHole, type LiveBlock, type LiveBlocks } from './live-blocks.ts';
+import { readAhead } from './read-ahead.ts';
+import { checkBlock, entriesOf, type StoredBlock } from './stored-block.ts';
+import { TermRuns } from './term-runs.ts';
+
+/**
+ * Describes the open record: the first block written after a log is opened, before anything is acknowledged.
+ * Its number is above every number seen so far, and it voids the blocks that recovery discarded. Without it a
+ * discarded block's number could be reused, and a later scan could not distinguish the two blocks.
+ */
+export interface OpenRecord {
+  readonly cutFrom: Index;
+  readonly voidFrom: number;
+}
+
+/** The operations that a log needs from its shard. */
+export interface LogShard {
+  readonly backend: Backend;
+  readonly work: Work;
+  /** The initial value of the storage's block checksums. */
+  readonly seed: number;
+  submit(log: GroupLog, request: WriteRequest): Promise<void>;
+  submitRepair(log: GroupLog, entries: readonly Entry[]): Promise<RecoveredLog | null>;
+  /** The error that poisoned the storage, or null while it is healthy. */
+  readonly failure: StorageFailed | null;
+  fail(what: string, cause: unknown): StorageFailed;
+  /** True if several groups share the storage. A failed read then fails only the affected log. */
+  readonly isShared: boolean;
+  /** Creates a `StorageFailed` error without poisoning the storage. */
+  failureOf(what: string, cause: unknown): StorageFailed;
+}
+
+/**
+ * The log of one group in an open storage. The shard's writer updates its public fields as writes become
+ * durable.
+ */
+export class GroupLog implements LogStorage {
+  readonly group: GroupId;
+  readonly recovered: RecoveredLog;
+  /** Names the shard and group in messages for an operator. */
+  readonly label: string;
+  readonly blocks: LiveBlocks<StoredBlock>;
+  /**
+   * False while the log starts at a snapshot instead of at the floor (compaction point) stored on disk.
+   * Writing the next floor makes it true again.
+   */
+  isFloorOnDisk: boolean;
+  readonly #shard: LogShard;
+  /**
+   * The log's terms, up to the first missing entry, as they will be once all submitted writes are done.
+   * `#queuedHardState` is the matching hard state.
+   */
+  #queued: TermRuns;
+  #queuedHardState: HardState;
+  /** Whether entries will still be missing once all submitted writes are done. */
+  #isQueuedDamaged: boolean;
+  /**
+   * The open record that still has to be written, or null once it is. A damaged log is left unchanged on disk
+   * until its first write.
+   */
+  openRecord: OpenRecord | null;
+  /** The end of the log as of the last submitted block, even if that entry is missing. */
+  end: LogEnd;
+  hardState: HardState;
+  floor: LogFloor;
+  nextNumber: number;
+  durableNumber: number;
+  /** The blocks that turned out to be unreadable since the log was opened. */
+  readonly damaged = new Set<StoredBlock>();
+  /** The error that failed this log but not the rest of the storage, or null if there is none. */
+  #ownFailure: StorageFailed | null = null;
+  #resolveFailed: (failure: StorageFailed) => void = () => {};
+  readonly failed = new Promise<StorageFailed>((resolve) => {
+    this.#resolveFailed = resolve;
+  });
+  /** The most recently submitted operation. Operations finish in order, so it finishes last. */
+  #last: Promise<unknown> = Promise.resolve();
+
+  constructor(
+    shard: LogShard,
+    group: GroupId,
+    opened: {
+      readonly recovered: RecoveredLog;
+      readonly label: string;
+      readonly blocks: LiveBlocks<StoredBlock>;
+      readonly end: LogEnd;
+      readonly nextNumber: number;
+      readonly openRecord: OpenRecord | null;
+      readonly isFloorOnDisk: boolean;
+    },
+  ) {
+    this.#shard = shard;
+    this.group = group;
+    this.recovered = opened.recovered;
+    this.label = opened.label;
+    this.blocks = opened.blocks;
+    this.openRecord = opened.openRecord;
+    this.isFloorOnDisk = opened.isFloorOnDisk;
+    this.hardState = opened.recovered.hardState;
+    this.floor = opened.recovered.floor;
+    this.end = opened.end;
+    this.nextNumber = opened.nextNumber;
+    this.durableNumber = opened.nextNumber - 1;
+    this.#queued = TermRuns.of(opened.recovered);
+    this.#queuedHardState = opened.recovered.hardState;
+    this.#isQueuedDamaged = opened.recovered.damage !== null;
+  }
+
+  /** The error that failed this log or the whole storage, or null while both are healthy. */
+  get failure(): StorageFailed | null {
+    return this.#shard.failure ?? this.#ownFailure;
+  }
+
+  get isFailedAlone(): boolean {
+    return this.#ownFailure !== null && this.#shard.failure === null;
+  }
+
+  /**
+   * Whether the log's entries may be moved to newer files. A failed or damaged log is left as it was found.
+   */
+  get isMovable(): boolean {
+    const isUntouchedDamage = this.openRecord !== null && this.recovered.damage !== null;
+    return this.failure === null && this.isFloorOnDisk && !isUntouchedDamage && this.holes().length === 0;
+  }
+
+  write(request: WriteRequest): Promise<void> {
+    if (this.#ownFailure !== null) return Promise.reject(this.#ownFailure);
+    const queued = this.#queued;
+    const problem =
+      this.#validateDamageIsRecorded(request) ??
+      mistakeIn(request, {
+        ownTerm: this.#queuedHardState.term,
+        floorIndex: queued.floorIndex,
+        lastIndex: queued.lastIndex,
+        termAt: (index) => queued.termAt(index),
+      });
+    if (problem !== null) return Promise.reject(this.#shard.fail(problem, undefined));
+    const { hardState, cutFrom, entries, floor } = request;
+    if (this.#endsDamage(request)) this.#isQueuedDamaged = false;
+    if (hardState !== undefined) this.#queuedHardState = hardState;
+    if (cutFrom !== undefined) queued.cutFrom(cutFrom);
+    for (const entry of entries) queued.append(entry);
+    if (floor !== undefined) this.#queued = queued.withFloor(floor);
+    return this.track(this.#shard.submit(this, request));
+  }
+
+  repair(entries: readonly Entry[]): Promise<RecoveredLog | null> {
+    if (this.#ownFailure !== null) return Promise.reject(this.#ownFailure);
+    return this.track(this.#shard.submitRepair(this, entries));
+  }
+
+  /** Registers `work` as the log's latest operation, so that `idle` waits for it. */
+  track<T>(work: Promise<T>): Promise<T> {
+    this.#last = work;
+    return work;
+  }
+
+  /** Resolves once every operation submitted so far is durable or rejected. */
+  async idle(): Promise<void> {
+    await this.#last.catch(() => {});
+  }
+
+  /**
+   * Updates the queued state after a repair has become durable. Writes submitted in the meantime are still
+   * pending.
+   */
+  onRepaired(recovered: RecoveredLog): void {
+    if (!this.#isQueuedDamaged) return;
+    const { floorIndex: index, floorTerm: term } = this.#queued;
+    this.#queued = TermRuns.of(recovered).withFloor({ index, term });
+    this.#isQueuedDamaged = recovered.damage !== null;
+  }
+
+  /**
+   * Returns the holes in the log. A log whose tail was lost has none, because everything from its first
+   * missing entry on must be written again.
+   */
+  holes(): LogHole[] {
+    if (this.openRecord !== null && this.openRecord.cutFrom <= this.end.index) return [];
+    return this.blocks.gaps({ floorIndex: this.floor.index, lastIndex: this.end.index }).filter(isHole);
+  }
+
+  async read({ from, to, bytesMax }: { from: Index; to: Index; bytesMax: number }): Promise<Entry[]> {
+    const entries: Entry[] = [];
+    let bytes = 0;
+    let prefetched: ReadonlyMap<StoredBlock, Buffer> | null = null;
+    for (let index = from; index <= to; ) {
+      let block = this.#blockOf(index);
+      if (block !== null && (prefetched === null || (prefetched.size > 0 && !prefetched.has(block.block)))) {
+        const range = { from: index, to, bytesMax: bytesMax - bytes };
+        prefetched = await readAhead((at) => this.#blockOf(at), range, this.#shard.backend);
+        // Look the block up again: it may have been removed or moved during the read.
+        block = this.#blockOf(index);
+      }
+      if (block === null) {
+        if (entries.length > 0) return entries;
+        throw this.failure ?? new EntriesGone(`group ${this.group} holds no durable entry ${index}`);
+      }
+      const found = await this.#entriesOf(block, index, prefetched?.get(block.block));
+      if (found === null) {
+        if (entries.length > 0) return entries;
+        // The entry may have moved to another block, so look it up again.
+        continue;
+      }
+      for (const entry of found) {
+        if (entry.index < index) continue;
+        if (entry.index > to || entry.index > block.lastIndex) break;
+        bytes += entryBytes(entry);
+        if (entries.length > 0 && bytes > bytesMax) return entries;
+        entries.push(entry);
+      }
+      index = block.lastIndex + 1;
+    }
+    return entries;
+  }
+
+  termAt(index: Index): Term | null {
+    if (index <= this.floor.index) return index === this.floor.index ? this.floor.term : null;
+    return this.blocks.termAt(index);
+  }
+
+  /**
+   * Verifies a block for the scrub without decoding it.
+   *
+   * @returns false if the log or storage has already failed, or fails now because the block is corrupt.
+   */
+  async check({ block, firstIndex, lastIndex }: LiveBlock<StoredBlock>): Promise<boolean> {
+    // The block's first entries may be compacted and its last ones truncated, so pick an index that should
+    // still be live.
+    const index = Math.min(Math.max(firstIndex, this.floor.index + 1), lastIndex);
+    if (this.#blockOf(index)?.block !== block) return this.failure === null;
+    return this.#readUnlessRemoved(block, index, () => checkBlock(block, this.#shard)).then(
+      () => true,
+      () => false,
+    );
+  }
+
+  /**
+   * Rejects a write to a damaged log unless the hard state records that entries are missing. That record must
+   * be durable before entries after the damage are overwritten.
+   */
+  #validateDamageIsRecorded({ hardState }: WriteRequest): string | null {
+    if (!this.#isQueuedDamaged || (hardState ?? this.#queuedHardState).missing !== undefined) return null;
+    return 'a write to a damaged log needs a hard state that records the missing entries';
+  }
+
+  /**
+   * Whether a write ends the damaged state, by starting at or before the first hole or by replacing the log.
+   * If the tail was lost, any write does.
+   */
+  #endsDamage({ cutFrom, entries, floor }: WriteRequest): boolean {
+    if (this.recovered.damage?.end === null) return true;
+    if (entries.length > 0 || cutFrom !== undefined) return true;
+    // A compaction point that the log does not contain replaces the whole log, including its holes.
+    return floor !== undefined && this.#queued.termAt(floor.index) !== floor.term;
+  }
+
+  #blockOf(index: Index): LiveBlock<StoredBlock> | null {
+    return index > this.floor.index ? this.blocks.find(index) : null;
+  }
+
+  /**
+   * Reads a block's entries. Returns null if the block was removed during the read, in which case a read
+   * error does not indicate damage.
+   */
+  #entriesOf(
+    { block }: LiveBlock<StoredBlock>,
+    index: Index,
+    prefetched: Buffer | undefined,
+  ): Promise<Entry[] | null> {
+    return this.#readUnlessRemoved(block, index, () => entriesOf(block, this.#shard, prefetched));
+  }
+
+  /**
+   * Runs a read of `block`, and fails the log or storage if it throws. Returns null instead if the block no
+   * longer holds `index`, because the entry was compacted, truncated or moved in the meantime.
+   */
+  async #readUnlessRemoved<T>(block: StoredBlock, index: Index, body: () => Promise<T>): Promise<T | null> {
+    const { header } = block;
+    if (this.failure !== null) throw this.failure;
+    try {
+      return await body();
+    } catch (cause) {
+      if (this.#blockOf(index)?.block.header.number !== header.number) return null;
+      const last = header.firstIndex + header.entryCount - 1;
+      const what = `${this.label}: block ${header.number}, entries ${header.firstIndex} to ${last}, cannot be read`;
+      throw this.#shard.isShared ? this.#failAlone(block, what, cause) : this.#shard.fail(what, cause);
+    }
+  }
+
+  #failAlone(block: StoredBlock, what: string, cause: unknown): StorageFailed {
+    this.damaged.add(block);
+    this.#ownFailure ??= this.#shard.failureOf(what, cause);
+    this.#resolveFailed(this.#ownFailure);
+    return this.#ownFailure;
+  }
+}

@@ -1,0 +1,297 @@
+import type { Index, Term, TermRun } from '../../../raft/log/entry.ts';
+import type { LogHole, LogPosition } from '../../contract.ts';
+import type { BlockHeader } from '../format/block-header.ts';
+
+/** The header fields that determine which log entries a block provides. */
+export type ReplayedHeader = Pick<
+  BlockHeader,
+  'number' | 'firstIndex' | 'entryCount' | 'runs' | 'predecessor' | 'repairs'
+>;
+
+/**
+ * A piece of a block: its entries `firstIndex` .. `lastIndex` inclusive, which are or may be part of the log.
+ */
+export interface LiveBlock<B extends { readonly header: ReplayedHeader }> {
+  readonly block: B;
+  readonly firstIndex: Index;
+  readonly lastIndex: Index;
+  /** The last epoch in which these entries were certainly part of the log. See `LiveBlocks`. */
+  readonly epoch: number;
+}
+
+/** A range of entries that no block provides. `anchor` is null if no known term identifies them. */
+export interface Gap {
+  readonly from: Index;
+  readonly to: Index;
+  readonly anchor: LogPosition | null;
+}
+
+export function isHole(gap: Gap): gap is Gap & LogHole {
+  return gap.anchor !== null;
+}
+
+/** Returns the index just before the first gap, or the last index of the log if there is no gap. */
+export function lastBefore(gaps: readonly { readonly from: Index }[], end: { readonly index: Index }): Index {
+  const [first] = gaps;
+  return first === undefined ? end.index : first.from - 1;
+}
+
+/**
+ * Maps the entries of a log to the blocks that hold them, as a list of block pieces in index order.
+ *
+ * Lost blocks may have truncated the log to an unknown depth. Every piece from before a loss therefore
+ * becomes uncertain, and a new *epoch* starts. However, the next block records the last entry of the log it
+ * was appended to, and later blocks add entries of that log. By Log Matching (paper 5.3), two logs with an
+ * entry of the same index and term agree up to it, and all entries of one term come from one leader, which
+ * only appends. So if an uncertain entry has the same term as the next known entry above it, it is part of
+ * the log, and so is everything before it in its epoch.
+ */
+export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
+  #pieces: LiveBlock<B>[] = [];
+  #epoch = 0;
+  /**
+   * The entries of the current epoch whose index and term are known although no block provides them, in
+   * order.
+   */
+  #knownPositions: LogPosition[] = [];
+  /** An entry known to be committed, which is therefore in the log whatever happens to the blocks. */
+  #committed: LogPosition | null;
+  /** True if some piece is uncertain and no entry above it is known. */
+  #isUnanchored = false;
+  #hasUncertainPieces = false;
+
+  /** @param committed - An entry that is certainly in the log, even if no block provides it. */
+  constructor(committed: LogPosition | null = null) {
+    this.#committed = committed;
+  }
+
+  /** Applies a normal block: truncates the log at the block's first index, then appends its entries. */
+  add(block: B): void {
+    const { firstIndex, entryCount } = block.header;
+    const hasTruncated = this.cutFrom(firstIndex);
+    if (entryCount > 0) {
+      this.#pieces.push({ block, firstIndex, lastIndex: firstIndex + entryCount - 1, epoch: this.#epoch });
+    }
+    if (this.#hasUncertainPieces && (hasTruncated || this.#isUnanchored)) this.#resolveUncertainPieces();
+  }
+
+  /**
+   * Applies a repair block: its entries replace any pieces in their range, and the rest of the log is
+   * unchanged.
+   */
+  fill(block: B): void {
+    const { firstIndex, entryCount } = block.header;
+    const lastIndex = firstIndex + entryCount - 1;
+    const from = this.#positionOf((piece) => piece.lastIndex >= firstIndex);
+    const to = this.#positionOf((piece) => piece.firstIndex > lastIndex);
+    const [lowest, highest] = [this.#pieces[from], this.#pieces[to - 1]];
+    const replacement: LiveBlock<B>[] = [{ block, firstIndex, lastIndex, epoch: this.#epoch }];
+    // Only the first and last overlapping pieces, which may be the same one, can extend beyond the repair.
+    if (lowest !== undefined && lowest.firstIndex < firstIndex) {
+      replacement.unshift({ ...lowest, lastIndex: firstIndex - 1 });
+    }
+    if (highest !== undefined && highest.lastIndex > lastIndex) {
+      replacement.push({ ...highest, firstIndex: lastIndex + 1 });
+    }
+    this.#pieces.splice(from, to - from, ...replacement);
+    if (this.#hasUncertainPieces) this.#resolveUncertainPieces();
+  }
+
+  /** Truncates the log from `index` on, and returns whether anything was removed. */
+  cutFrom(index: Index): boolean {
+    let hasTruncated = (this.#knownPositions.at(-1)?.index ?? 0) >= index;
+    if (hasTruncated)
+      this.#knownPositions = this.#knownPositions.filter((position) => position.index < index);
+    let last = this.#pieces.at(-1);
+    while (last !== undefined && last.firstIndex >= index) {
+      hasTruncated = true;
+      this.#pieces.pop();
+      last = this.#pieces.at(-1);
+    }
+    if (last !== undefined && last.lastIndex >= index) {
+      hasTruncated = true;
+      this.#pieces[this.#pieces.length - 1] = { ...last, lastIndex: index - 1 };
+    }
+    return hasTruncated;
+  }
+
+  /**
+   * Records that blocks are missing at this point of the replay. After them the log ended at `end`; term 0
+   * means that the term is unknown.
+   */
+  noteLostBlocks(end: LogPosition): void {
+    this.#epoch += 1;
+    this.#knownPositions = [];
+    this.cutFrom(end.index + 1);
+    this.notePosition(end);
+  }
+
+  /** Records that the log contains an entry with this index and term, even if no block provides it. */
+  notePosition({ index, term }: LogPosition): void {
+    if (term > 0) this.#knownPositions.push({ index, term });
+    this.#resolveUncertainPieces();
+  }
+
+  /**
+   * Removes a block that has become unreadable. Its entries become a hole, and the log still ends at `end`.
+   */
+  drop(block: B, end: LogPosition): void {
+    const isLast = this.#pieces.at(-1)?.block === block;
+    this.#pieces = this.#pieces.filter((piece) => piece.block !== block);
+    if (isLast) this.notePosition(end);
+  }
+
+  /**
+   * Records that `entry` is committed. Used when the snapshot that replaced the log up to that entry is lost.
+   */
+  commit(entry: LogPosition): void {
+    this.#committed = entry;
+  }
+
+  /** Returns the piece that holds an entry, or null if there is none or it is uncertain. */
+  find(index: Index): LiveBlock<B> | null {
+    let low = 0;
+    let high = this.#pieces.length - 1;
+    while (low <= high) {
+      const middle = (low + high) >> 1;
+      const piece = this.#pieces[middle];
+      if (piece === undefined) break;
+      if (index < piece.firstIndex) high = middle - 1;
+      else if (index > piece.lastIndex) low = middle + 1;
+      else return piece.epoch === this.#epoch ? piece : null;
+    }
+    return null;
+  }
+
+  /** Returns the term of an entry that a block provides, or null otherwise. */
+  termAt(index: Index): Term | null {
+    const piece = this.find(index);
+    return piece === null ? null : termIn(piece, index);
+  }
+
+  /** Like `termAt`, but also covers missing entries whose term is known. */
+  knownTermAt(index: Index): Term | null {
+    return this.termAt(index) ?? this.#known().find((position) => position.index === index)?.term ?? null;
+  }
+
+  /** Returns the pieces that are certainly part of the log, in index order. */
+  held(): LiveBlock<B>[] {
+    return this.#pieces.filter(({ epoch }) => epoch === this.#epoch);
+  }
+
+  /**
+   * Returns the ranges missing between the compaction point and the log's last entry. Only the last range can
+   * lack an anchor.
+   */
+  gaps({ floorIndex, lastIndex }: { readonly floorIndex: Index; readonly lastIndex: Index }): Gap[] {
+    const gaps: Gap[] = [];
+    const positions = new Map(this.#known().map((position) => [position.index, position]));
+    let next = floorIndex + 1;
+    for (const piece of this.held()) {
+      if (piece.firstIndex > next) {
+        const after = { index: piece.firstIndex, term: termIn(piece, piece.firstIndex) };
+        const to = piece.firstIndex - 1;
+        gaps.push({ from: next, to, anchor: positions.get(to) ?? after });
+      }
+      next = Math.max(next, piece.lastIndex + 1);
+    }
+    if (next <= lastIndex) gaps.push({ from: next, to: lastIndex, anchor: positions.get(lastIndex) ?? null });
+    return gaps;
+  }
+
+  /**
+   * Returns the term runs of the entries after `floorIndex` up to `lastIndex`, all of which must be present.
+   */
+  runs({ floorIndex, lastIndex }: { readonly floorIndex: Index; readonly lastIndex: Index }): TermRun[] {
+    const runs: TermRun[] = [];
+    for (const piece of this.held()) {
+      for (const [position, run] of piece.block.header.runs.entries()) {
+        const end = (piece.block.header.runs[position + 1]?.firstIndex ?? piece.lastIndex + 1) - 1;
+        const firstIndex = Math.max(run.firstIndex, piece.firstIndex, floorIndex + 1);
+        if (firstIndex > Math.min(end, piece.lastIndex, lastIndex)) continue;
+        if (runs.at(-1)?.term !== run.term) runs.push({ term: run.term, firstIndex });
+      }
+    }
+    return runs;
+  }
+
+  /**
+   * Drops the pieces whose entries all lie at or below the compaction point.
+   *
+   * @returns the lowest block number still needed. It need not be that of the first piece, because a repair
+   *   block has a high number but low indexes.
+   */
+  dropThrough(floorIndex: Index, nextNumber: number): number {
+    this.#pieces = this.#pieces.filter(({ lastIndex }) => lastIndex > floorIndex);
+    let lowest = nextNumber;
+    for (const { block } of this.#pieces) lowest = Math.min(lowest, block.header.number);
+    return lowest;
+  }
+
+  clear(): void {
+    this.#pieces = [];
+    this.#knownPositions = [];
+    this.#committed = null;
+    this.#hasUncertainPieces = false;
+  }
+
+  /** Returns the entries whose terms are known without a block, in order. */
+  #known(): LogPosition[] {
+    const committed = this.#committed;
+    if (committed === null) return [...this.#knownPositions];
+    const isBefore = ({ index }: LogPosition): boolean => index < committed.index;
+    const isAfter = ({ index }: LogPosition): boolean => index > committed.index;
+    return [...this.#knownPositions.filter(isBefore), committed, ...this.#knownPositions.filter(isAfter)];
+  }
+
+  /** Returns the position of the first piece that matches, or the number of pieces if none does. */
+  #positionOf(predicate: (piece: LiveBlock<B>) => boolean): number {
+    const position = this.#pieces.findIndex(predicate);
+    return position === -1 ? this.#pieces.length : position;
+  }
+
+  /**
+   * Confirms uncertain pieces, from the highest index down. Confirming one piece also confirms all lower
+   * pieces of its epoch.
+   */
+  #resolveUncertainPieces(): void {
+    if (this.#epoch === 0) return;
+    const confirmedEpochs = new Set([this.#epoch]);
+    const positions = this.#known();
+    const settled: LiveBlock<B>[] = [];
+    let above: Term | null = null;
+    this.#hasUncertainPieces = false;
+    this.#isUnanchored = false;
+    for (const piece of this.#pieces.toReversed()) {
+      while ((positions.at(-1)?.index ?? 0) >= piece.lastIndex) above = positions.pop()?.term ?? above;
+      const upTo: Index | null = confirmedEpochs.has(piece.epoch)
+        ? piece.lastIndex
+        : lastOfTerm(piece, above);
+      if (upTo === null || upTo < piece.lastIndex) {
+        settled.push(upTo === null ? piece : { ...piece, firstIndex: upTo + 1 });
+        this.#hasUncertainPieces = true;
+        if (above === null) this.#isUnanchored = true;
+      }
+      if (upTo === null) continue;
+      confirmedEpochs.add(piece.epoch);
+      settled.push({ ...piece, lastIndex: upTo, epoch: this.#epoch });
+      above = termIn(piece, piece.firstIndex);
+    }
+    this.#pieces = settled.reverse();
+  }
+}
+
+function termIn(piece: LiveBlock<{ readonly header: ReplayedHeader }>, index: Index): Term {
+  let term: Term = 0;
+  for (const run of piece.block.header.runs) if (run.firstIndex <= index) term = run.term;
+  return term;
+}
+
+function lastOfTerm(piece: LiveBlock<{ readonly header: ReplayedHeader }>, term: Term | null): Index | null {
+  const { runs } = piece.block.header;
+  const position = runs.findIndex((run) => run.term === term);
+  const run = runs[position];
+  if (run === undefined) return null;
+  const end = Math.min((runs[position + 1]?.firstIndex ?? piece.lastIndex + 1) - 1, piece.lastIndex);
+  return end >= Math.max(run.firstIndex, piece.firstIndex) ? end : null;
+}

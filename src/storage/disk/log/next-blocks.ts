@@ -1,0 +1,54 @@
+import type { Index, Term } from '../../../raft/log/entry.ts';
+import { type BlockPosition, type SealedBlock, seal } from '../format/block.ts';
+import type { Draft } from './batch.ts';
+import type { GroupLog } from './group-log.ts';
+
+/** One block of a commit, together with the log it belongs to. */
+export interface NextBlock {
+  readonly log: GroupLog;
+  readonly block: SealedBlock;
+}
+
+/**
+ * Seals each packed draft as the next block of its log, and advances the log's end. Only the shard's writer
+ * may call this.
+ */
+export function sealDrafts(drafts: readonly Draft[], seed: number): NextBlock[] {
+  const sealed: NextBlock[] = [];
+  let commitOffset = 0;
+  for (const { log, firstIndex, entries, body } of drafts) {
+    if (firstIndex === null) continue;
+    if (body === null) throw new Error(`a block of group ${log.group} cannot be sealed before it is packed`);
+    const position = nextBlockPosition(log, { firstIndex, repairs: false, commitOffset });
+    const block = seal(position, body, seed);
+    const last = entries.at(-1);
+    const index = last?.index ?? firstIndex - 1;
+    log.nextNumber += 1;
+    log.end = { number: position.number, index, term: last?.term ?? termBefore(log, firstIndex) };
+    sealed.push({ log, block });
+    commitOffset += block.bytes.length;
+  }
+  return sealed;
+}
+
+/** Returns the header fields that position a log's next block. */
+export function nextBlockPosition(
+  log: GroupLog,
+  { firstIndex, repairs, commitOffset }: Pick<BlockPosition, 'firstIndex' | 'repairs' | 'commitOffset'>,
+): BlockPosition {
+  return {
+    group: log.group,
+    number: log.nextNumber,
+    firstIndex,
+    predecessor: log.end,
+    hardStateTerm: log.hardState.term,
+    durableNumber: log.durableNumber,
+    voidFrom: 0,
+    repairs,
+    commitOffset,
+  };
+}
+
+export function termBefore(log: GroupLog, index: Index): Term {
+  return log.termAt(index - 1) ?? 0;
+}

@@ -1,0 +1,138 @@
+import type { GroupId } from '../../../raft/identity.ts';
+import type { Entry, Index } from '../../../raft/log/entry.ts';
+import { entryBytes } from '../../../raft/log/entry-size.ts';
+import type { StorageFailed } from '../../errors.ts';
+import type { Backend } from '../backends/backend.ts';
+import type { GroupLog } from './group-log.ts';
+import { findStragglers, type Straggler } from './stragglers.ts';
+
+/**
+ * The number of bytes moved per commit. It matches the normal commit size, so that queued writes are not
+ * delayed for long.
+ */
+const MOVE_BYTES = 256 * 1024;
+
+/** Consecutive entries that are already part of a log, to be written as a repair block. */
+export interface Fill {
+  readonly log: GroupLog;
+  readonly entries: readonly Entry[];
+}
+
+/** The operations that `reclaimFiles` needs from a shard. */
+export interface ReclaimableShard {
+  readonly backend: Backend;
+  readonly failure: StorageFailed | null;
+  /** True once the shard is being closed. */
+  readonly isClosing: boolean;
+  /** Returns a group's log, or null if it has not been opened by this storage instance. */
+  logOf(group: GroupId): GroupLog | null;
+  /**
+   * Returns the number below which a group's blocks are obsolete, as far as is known without opening its log.
+   */
+  deadBelow(group: GroupId): number;
+  /** Queues `fill` to run exclusively: the shard writes nothing else until it finishes. */
+  submitFill<T>(fill: () => Promise<T>): Promise<T>;
+  writeOpenRecords(logs: readonly GroupLog[]): Promise<void>;
+  fill(fills: readonly Fill[]): Promise<void>;
+}
+
+/**
+ * Deletes old segment files that are kept alive by only a small amount of live data.
+ *
+ * All logs of a shard share files, and a file is deleted once no log needs anything in it. A log that is
+ * rarely written, and therefore rarely compacted, would pin every file it ever wrote to. So the entries it
+ * needs from those files are written again at the end of the shard as repair blocks, which put entries at
+ * their indexes without truncating the log.
+ *
+ * After that, any or all of the old blocks can be deleted without recording this on disk. Durable blocks with
+ * numbers above `upTo` then hold every entry after the floor (compaction point), and give the end of the log.
+ * Replay applies them last, so they override whatever remains of the old blocks. The gap in the block numbers
+ * before them looks the same as in any repaired log (see recover.ts).
+ */
+export async function reclaimFiles(shard: ReclaimableShard): Promise<void> {
+  const { backend } = shard;
+  if (shard.isClosing || shard.failure !== null) return;
+  const logOf = (group: GroupId): GroupLog | null => shard.logOf(group);
+  for (const group of new Set(backend.pinnedFiles().flatMap(({ highest }) => [...highest.keys()]))) {
+    if (logOf(group) === null) await backend.dropBelow(group, shard.deadBelow(group));
+  }
+  let remaining = findStragglers(backend.pinnedFiles(), logOf);
+  while (remaining.length > 0 && !shard.isClosing && shard.failure === null) {
+    const moves = await nextMoves(remaining);
+    const moving = shard.submitFill(() => move(shard, moves));
+    for (const { log } of moves) log.track(moving);
+    const moved = await moving;
+    for (const [log, lowestNumber] of moved) await backend.dropBelow(log.group, lowestNumber);
+    remaining = remaining.filter(({ log }) => isMovable(shard, log) && !moved.has(log));
+  }
+}
+
+/** The next entries of one log to rewrite out of old files. */
+interface Move extends Straggler, Fill {}
+
+/** Reads the next entries to move, up to the size of one commit. */
+async function nextMoves(stragglers: readonly Straggler[]): Promise<Move[]> {
+  const moves: Move[] = [];
+  let remaining = MOVE_BYTES;
+  for (const { log, upTo } of stragglers) {
+    if (remaining <= 0) break;
+    const range = firstRange(log, upTo);
+    // Read errors are ignored: truncated or compacted entries need no moving, and an unreadable log has
+    // already failed.
+    const entries = range === null ? [] : await log.read({ ...range, bytesMax: remaining }).catch(() => []);
+    moves.push({ log, upTo, entries });
+    for (const entry of entries) remaining -= entryBytes(entry);
+  }
+  return moves;
+}
+
+/**
+ * @returns the logs that no longer need their old blocks, each with the lowest block number that it still
+ *   needs.
+ */
+async function move(shard: ReclaimableShard, moves: readonly Move[]): Promise<Map<GroupLog, number>> {
+  const movable = moves.filter(({ log }) => isMovable(shard, log));
+  for (const { log, upTo, entries } of movable) {
+    // The last block gives the end of the log even if it has no entries, so an open record must supersede it.
+    const isEndOld = entries.length === 0 && log.end.number <= upTo;
+    if (isEndOld) log.openRecord ??= { cutFrom: log.end.index + 1, voidFrom: log.nextNumber };
+  }
+  await shard.writeOpenRecords(movable.map(({ log }) => log));
+  const fills = movable.map((one) => ({ log: one.log, entries: entriesStillToMove(one) }));
+  await shard.fill(fills.filter(({ entries }) => entries.length > 0));
+  const moved = movable.filter(({ log, upTo }) => log.end.number > upTo && firstRange(log, upTo) === null);
+  return new Map(moved.map(({ log }) => [log, log.blocks.dropThrough(log.floor.index, log.end.number)]));
+}
+
+/**
+ * Returns the entries that still live in old blocks. Others may have been replaced or compacted since they
+ * were read.
+ */
+function entriesStillToMove({ log, upTo, entries }: Move): Entry[] {
+  return entries.filter(({ index }) => {
+    const piece = index > log.floor.index ? log.blocks.find(index) : null;
+    return piece !== null && piece.block.header.number <= upTo;
+  });
+}
+
+/**
+ * Whether the log's entries may still be moved. It may have been closed and reopened as a different object.
+ */
+function isMovable(shard: ReclaimableShard, log: GroupLog): boolean {
+  return shard.logOf(log.group) === log && log.isMovable;
+}
+
+/**
+ * Returns the first contiguous range of entries stored in blocks numbered up to `upTo`, or null if there is
+ * none.
+ */
+function firstRange(log: GroupLog, upTo: number): { readonly from: Index; readonly to: Index } | null {
+  let range: { readonly from: Index; readonly to: Index } | null = null;
+  for (const { block, firstIndex, lastIndex } of log.blocks.held()) {
+    const isOld = block.header.number <= upTo && lastIndex > log.floor.index;
+    if (isOld && range === null) range = { from: Math.max(firstIndex, log.floor.index + 1), to: lastIndex };
+    else if (isOld && range?.to === firstIndex - 1) range = { from: range.from, to: lastIndex };
+    else if (range !== null) break;
+  }
+  return range;
+}

@@ -1,0 +1,79 @@
+import type { Clock, TimerHandle } from '../../../platform/clock.ts';
+import type { GroupLog } from './group-log.ts';
+
+const STEP_MS = 1000;
+
+export interface ScrubPace {
+  /** The delay before the first scrub pass and between passes. 0 disables scrubbing. */
+  readonly intervalMs: number;
+  /** The average read rate. Each block is read in one piece, however large it is. */
+  readonly bytesPerSecond: number;
+}
+
+export const noScrub: ScrubPace = { intervalMs: 0, bytesPerSecond: 1024 };
+
+/**
+ * Periodically reads and verifies all blocks of the open logs in the background, so that corruption is found
+ * while other replicas still have the affected entries. Reads go through the operating system, so blocks
+ * served from the page cache are not verified on the disk itself.
+ */
+export class Scrub {
+  readonly #clock: Clock;
+  readonly #pace: ScrubPace;
+  readonly #logs: () => readonly GroupLog[];
+  #timer: TimerHandle | null = null;
+  /** Ends the current rate-limiting pause early. */
+  #resume: () => void = () => {};
+  #currentPass: Promise<void> = Promise.resolve();
+  #stopped = false;
+
+  constructor(clock: Clock, pace: ScrubPace, logs: () => readonly GroupLog[]) {
+    this.#clock = clock;
+    this.#pace = pace;
+    this.#logs = logs;
+  }
+
+  start(): void {
+    if (this.#stopped || this.#pace.intervalMs === 0) return;
+    this.#timer = this.#clock.setTimer(this.#pace.intervalMs, () => {
+      this.#currentPass = this.#pass().then(() => this.start());
+    });
+  }
+
+  /** Stops scrubbing. No read is in flight once the promise resolves. */
+  async stop(): Promise<void> {
+    this.#stopped = true;
+    if (this.#timer !== null) this.#clock.clearTimer(this.#timer);
+    this.#resume();
+    await this.#currentPass;
+  }
+
+  async #pass(): Promise<void> {
+    let budget = this.#pace.bytesPerSecond;
+    for (const log of this.#logs()) {
+      for (const piece of log.blocks.held()) {
+        if (this.#stopped) return;
+        // A corrupt block fails the storage, or only this log if the storage is shared. The next open reports
+        // the damage.
+        if (!(await log.check(piece))) {
+          if (log.isFailedAlone) break;
+          this.#stopped = true;
+          return;
+        }
+        budget -= piece.block.header.bodyLength;
+        while (budget <= 0 && !this.#stopped) {
+          await this.#pause();
+          budget += this.#pace.bytesPerSecond;
+        }
+      }
+    }
+  }
+
+  /** Waits for one rate-limiting step, after which the next second's byte budget is available. */
+  #pause(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#resume = resolve;
+      this.#timer = this.#clock.setTimer(STEP_MS, resolve);
+    });
+  }
+}

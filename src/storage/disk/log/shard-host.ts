@@ -1,0 +1,47 @@
+import type { Work } from '../../../platform/work.ts';
+import type { HardState } from '../../../raft/effect.ts';
+import type { GroupId } from '../../../raft/identity.ts';
+import type { Index } from '../../../raft/log/entry.ts';
+import type { StorageFailed } from '../../errors.ts';
+import type { CodecName } from '../format/block-header.ts';
+import type { FloorRecord } from '../metadata/floor-file.ts';
+import type { GroupLog } from './group-log.ts';
+
+/** The statistics of one commit, which is one append and one sync. */
+export interface Commit {
+  readonly blocks: number;
+  readonly bytes: number;
+  /** The size that the blocks would have without compression. */
+  readonly rawBytes: number;
+  readonly tookMs: number;
+}
+
+/** The operations that a shard needs from the storage instance that owns it. */
+export interface ShardHost {
+  readonly work: Work;
+  readonly codec: CodecName;
+  readonly seed: number;
+  readonly failure: StorageFailed | null;
+  fail(what: string, cause: unknown): StorageFailed;
+  readonly isShared: boolean;
+  failureOf(what: string, cause: unknown): StorageFailed;
+  saveHardState(group: GroupId, hardState: HardState): Promise<void>;
+  saveFloor(group: GroupId, floor: FloorRecord): Promise<void>;
+  dropSnapshotsBelow(group: GroupId, index: Index): Promise<void>;
+  advanceWatermark(group: GroupId, durableNumber: number): void;
+  /** Returns a group's log, or null if it has not been opened by this storage instance. */
+  logOf(group: GroupId): GroupLog | null;
+  /**
+   * Returns the number below which a group's blocks are obsolete, as far as is known without opening its log.
+   */
+  deadBelow(group: GroupId): number;
+  /**
+   * Announces the durability watermark that will be set if the current commit succeeds, so that it can be
+   * encoded early.
+   */
+  prepareWatermark(group: GroupId, durableNumber: number): void;
+  /** Returns the current time in milliseconds, for measuring `Commit.tookMs`. */
+  now(): number;
+  written(writes: number): void;
+  synced(commit: Commit): void;
+}

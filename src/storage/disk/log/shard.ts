@@ -1,0 +1,398 @@
+import type { Work } from '../../../platform/work.ts';
+import type { GroupId } from '../../../raft/identity.ts';
+import type { Entry, Index } from '../../../raft/log/entry.ts';
+import type { LogFloor, RecoveredLog, WriteRequest } from '../../contract.ts';
+import type { StorageFailed } from '../../errors.ts';
+import { validateRepair } from '../../validate-repair.ts';
+import type { Backend, BlockLocation } from '../backends/backend.ts';
+import { type SealedBlock, seal, sealPlain } from '../format/block.ts';
+import { Compression } from '../format/compression.ts';
+import type { FloorRecord } from '../metadata/floor-file.ts';
+import { describeHoles } from '../recovery/describe-verdict.ts';
+import { recoveredLog } from '../recovery/recovered-log.ts';
+import { Batch, type Draft, type PendingWrite, pack } from './batch.ts';
+import { CommitMemory } from './commit-memory.ts';
+import type { GroupLog, LogShard } from './group-log.ts';
+import { lastBefore } from './live-blocks.ts';
+import { type NextBlock, nextBlockPosition, sealDrafts, termBefore } from './next-blocks.ts';
+import { openRecordContent } from './open-record.ts';
+import { type Fill, type ReclaimableShard, reclaimFiles } from './reclaim-files.ts';
+import type { ShardHost } from './shard-host.ts';
+
+/**
+ * How many queued batches are encoded ahead of time. One is encoded while the previous one syncs; a second
+ * keeps another thread busy when encoding takes longer than syncing.
+ */
+const PACKED_AHEAD = 2;
+
+/**
+ * A queued job other than a batch of writes. It writes an open record, or repair blocks, which must not
+ * truncate later entries.
+ */
+interface PendingFill {
+  /** Runs the job, and returns a function that resolves its caller's promise. */
+  readonly run: () => Promise<() => void>;
+  readonly reject: (error: Error) => void;
+}
+
+/**
+ * The write queue of one shard, with a single writer and group commit. Writes that arrive while a commit is
+ * syncing form the next commit. Nothing is delayed on purpose, and a busy shard shares each sync among all
+ * writes that arrived in the meantime.
+ *
+ * A batch that can accept no more writes is encoded and compressed immediately. Its block headers depend on
+ * the preceding blocks, so they are written only when the batch reaches the front of the queue.
+ */
+export class Shard implements LogShard, ReclaimableShard {
+  readonly backend: Backend;
+  readonly #host: ShardHost;
+  readonly #compression: Compression;
+  /** The arena for the batch being committed. Batches encoded ahead of time allocate their own buffers. */
+  readonly #memory: CommitMemory | null;
+  /** The queued jobs in execution order. New writes may join the last one. */
+  #queue: (Batch | PendingFill)[] = [];
+  /** The number of writes in the commit that is in progress. */
+  #inFlight = 0;
+  #running: Promise<void> | null = null;
+  #compaction: Promise<void> = Promise.resolve();
+  #isReclaimScheduled = false;
+  isClosing = false;
+
+  constructor(backend: Backend, host: ShardHost) {
+    this.backend = backend;
+    this.#host = host;
+    this.#memory = backend.copiesBlocks ? new CommitMemory() : null;
+    this.#compression = new Compression(host.codec, host.work);
+  }
+
+  get work(): Work {
+    return this.#host.work;
+  }
+
+  get seed(): number {
+    return this.#host.seed;
+  }
+
+  get failure(): StorageFailed | null {
+    return this.#host.failure;
+  }
+
+  logOf(group: GroupId): GroupLog | null {
+    return this.#host.logOf(group);
+  }
+
+  deadBelow(group: GroupId): number {
+    return this.#host.deadBelow(group);
+  }
+
+  get isShared(): boolean {
+    return this.#host.isShared;
+  }
+
+  failureOf(what: string, cause: unknown): StorageFailed {
+    return this.#host.failureOf(what, cause);
+  }
+
+  get pending(): number {
+    return this.#queue.reduce((sum, job) => sum + requestsOf(job).length, this.#inFlight);
+  }
+
+  fail(what: string, cause: unknown): StorageFailed {
+    return this.#host.fail(what, cause);
+  }
+
+  submit(log: GroupLog, request: WriteRequest): Promise<void> {
+    const { failure } = this.#host;
+    if (failure !== null) return Promise.reject(failure);
+    return new Promise((resolve, reject) => {
+      this.#enqueue({ log, request, resolve, reject });
+      this.#running ??= this.#run();
+    });
+  }
+
+  submitRepair(log: GroupLog, entries: readonly Entry[]): Promise<RecoveredLog | null> {
+    return this.submitFill(() => this.#repair(log, entries));
+  }
+
+  submitFill<T>(fill: () => Promise<T>): Promise<T> {
+    const { failure } = this.#host;
+    if (failure !== null) return Promise.reject(failure);
+    return new Promise((resolve, reject) => {
+      const run = async (): Promise<() => void> => {
+        const result = await fill();
+        return () => resolve(result);
+      };
+      this.#queue.push({ run, reject });
+      this.#running ??= this.#run();
+    });
+  }
+
+  /** Writes the pending open records of the given logs with one append. Call it only from a queued job. */
+  async writeOpenRecords(logs: readonly GroupLog[]): Promise<void> {
+    const records: { readonly log: GroupLog; readonly cutFrom: Index; readonly block: SealedBlock }[] = [];
+    let commitOffset = 0;
+    for (const log of logs) {
+      const { openRecord } = log;
+      if (openRecord === null) continue;
+      const block = sealPlain(openRecordContent(log, openRecord, commitOffset), this.#host.seed);
+      records.push({ log, cutFrom: openRecord.cutFrom, block });
+      commitOffset += block.bytes.length;
+    }
+    if (records.length === 0) return;
+    try {
+      await this.backend.append(records.map(({ block }) => block));
+    } catch (cause) {
+      throw this.#host.fail('the open record could not be written', cause);
+    }
+    for (const { log, cutFrom, block } of records) {
+      const { number } = block.header;
+      log.openRecord = null;
+      log.nextNumber = number + 1;
+      log.durableNumber = number;
+      log.end =
+        cutFrom > log.end.index
+          ? { ...log.end, number }
+          : { number, index: cutFrom - 1, term: termBefore(log, cutFrom) };
+      this.#host.advanceWatermark(log.group, number);
+    }
+  }
+
+  /**
+   * Writes entries as repair blocks, which do not truncate the log. Each log's open record must already be
+   * written. Call it only from a queued job.
+   */
+  async fill(fills: readonly Fill[]): Promise<void> {
+    const sealed: NextBlock[] = [];
+    let commitOffset = 0;
+    for (const { log, entries } of fills) {
+      const body = await pack({ log, entries }, this.#compression);
+      const blockPosition = nextBlockPosition(log, {
+        firstIndex: entries[0]?.index ?? 0,
+        repairs: true,
+        commitOffset,
+      });
+      const block = seal(blockPosition, body, this.#host.seed);
+      log.nextNumber += 1;
+      log.end = { ...log.end, number: blockPosition.number };
+      sealed.push({ log, block });
+      commitOffset += block.bytes.length;
+    }
+    if (sealed.length > 0) await this.#append(sealed);
+  }
+
+  /**
+   * Deletes, in the background, the blocks and snapshots that a durable compaction point made obsolete. No
+   * write waits for this, because obsolete data is ignored anyway, and whatever a crash leaves is deleted at
+   * the next open.
+   */
+  compact(group: GroupId, { index, lowestNumber }: Pick<FloorRecord, 'index' | 'lowestNumber'>): void {
+    this.#compaction = this.#compaction.then(async () => {
+      if (this.#host.failure !== null) return;
+      try {
+        await this.#host.dropSnapshotsBelow(group, index);
+        await this.backend.dropBelow(group, lowestNumber);
+      } catch (cause) {
+        this.#host.fail('data made obsolete by a snapshot could not be deleted', cause);
+      }
+    });
+    this.#scheduleReclaim();
+  }
+
+  /**
+   * Resolves once all submitted writes are durable or rejected, and no deletion is running. It also stops
+   * file reclamation permanently.
+   */
+  async idle(): Promise<void> {
+    this.isClosing = true;
+    await this.#running;
+    await this.#compaction;
+  }
+
+  /**
+   * Rejects all queued jobs after the storage has been poisoned. The job in progress is settled by its own
+   * commit.
+   */
+  rejectQueued(failure: StorageFailed): void {
+    for (const job of this.#queue.splice(0)) for (const { reject } of requestsOf(job)) reject(failure);
+  }
+
+  /** Schedules file reclamation after all pending deletions, so that it runs once for several compactions. */
+  #scheduleReclaim(): void {
+    if (this.#isReclaimScheduled) return;
+    this.#isReclaimScheduled = true;
+    this.#compaction = this.#compaction.then(async () => {
+      this.#isReclaimScheduled = false;
+      await reclaimFiles(this).catch((cause: unknown) => {
+        this.#host.fail('mostly obsolete segment files could not be reclaimed', cause);
+      });
+    });
+  }
+
+  #enqueue(write: PendingWrite): void {
+    const last = this.#queue.at(-1);
+    if (last instanceof Batch && last.accepts(write)) {
+      last.add(write);
+      if (last.isFull) this.#packAhead();
+      return;
+    }
+    const batch = new Batch();
+    batch.add(write);
+    this.#queue.push(batch);
+    this.#packAhead();
+  }
+
+  #packAhead(): void {
+    const queue = this.#queue;
+    for (let position = 0; position < PACKED_AHEAD && position < queue.length; position += 1) {
+      const batch = queue[position];
+      if (!(batch instanceof Batch)) continue;
+      const isStillOpen = position === queue.length - 1 && !batch.isFull;
+      if (!isStillOpen) batch.pack(this.#compression);
+    }
+  }
+
+  /**
+   * The writer loop: runs each queued job, then resolves its promises. This function and those it awaits are
+   * kept small, because V8 saves all variables of an async function at each `await`, so rarely used code
+   * would slow every commit.
+   */
+  async #run(): Promise<void> {
+    // Yield once, so that all writes submitted in the same synchronous run share the first commit.
+    await null;
+    for (let job = this.#queue.shift(); job !== undefined; job = this.#queue.shift()) {
+      try {
+        const resolveJob = await this.#startJob(job);
+        this.#memory?.release();
+        // Resolve even if another shard has failed in the meantime, because this commit is durable.
+        this.#inFlight = 0;
+        resolveJob();
+      } catch (cause) {
+        this.#failJob(job, cause);
+      }
+    }
+    this.#running = null;
+  }
+
+  /** Starts a job. When it is done, the result is a function that resolves its callers' promises. */
+  #startJob(job: Batch | PendingFill): Promise<() => void> {
+    this.#inFlight = requestsOf(job).length;
+    if (job instanceof Batch) job.pack(this.#compression, this.#memory?.allocate);
+    this.#packAhead();
+    return job instanceof Batch ? this.#commit(job) : job.run();
+  }
+
+  #failJob(job: Batch | PendingFill, cause: unknown): void {
+    const failure = this.#host.fail('a write or sync failed, so what reached the disk is unknown', cause);
+    this.#inFlight = 0;
+    for (const { reject } of requestsOf(job)) reject(failure);
+  }
+
+  async #commit(batch: Batch): Promise<() => void> {
+    if (batch.drafts.some(hasPrerequisites)) await this.#writePrerequisites(batch.drafts);
+    if (batch.packing !== null) await batch.packing;
+    const sealed = sealDrafts(batch.drafts, this.#host.seed);
+    if (sealed.length > 0) await this.#append(sealed);
+    if (batch.floor !== null) await this.#moveFloor(batch.floor.log, batch.floor.to);
+    this.#host.written(batch.writes.length);
+    return batch.resolve;
+  }
+
+  async #writePrerequisites(drafts: readonly Draft[]): Promise<void> {
+    // A block is submitted only after the hard state of its term is durable. A block with a higher term than
+    // the hard state then proves that the hard state was lost, so recovery never has to guess a vote.
+    await Promise.all(
+      drafts.map(({ log, hardState }) => hardState && this.#host.saveHardState(log.group, hardState)),
+    );
+    for (const { log, hardState } of drafts) log.hardState = hardState ?? log.hardState;
+    await this.writeOpenRecords(drafts.map(({ log }) => log));
+  }
+
+  async #repair(log: GroupLog, entries: readonly Entry[]): Promise<RecoveredLog | null> {
+    const last = entries.at(-1)?.index ?? 0;
+    const hole = log.holes().find(({ from, to }) => from <= last && last <= to);
+    if (hole === undefined) return null;
+    const problem = validateRepair(entries, hole, log.termAt(hole.from - 1));
+    if (problem !== null) throw this.#host.fail(problem, undefined);
+    await this.writeOpenRecords([log]);
+    await this.fill([{ log, entries }]);
+    const recovered = await this.#currentStateOf(log);
+    log.onRepaired(recovered);
+    this.#host.written(1);
+    return recovered;
+  }
+
+  async #currentStateOf(log: GroupLog): Promise<RecoveredLog> {
+    const { hardState, floor, end } = log;
+    const holes = log.holes();
+    const report = `${log.label}: ${describeHoles(holes, { end, missing: [] })}`;
+    const damage = holes.length === 0 ? null : { holes, end: { index: end.index, term: end.term }, report };
+    const lastIndex = lastBefore(holes, end);
+    try {
+      return await recoveredLog(this, log.blocks, { hardState, floor, lastIndex, damage });
+    } catch (cause) {
+      throw this.#host.fail('a configuration of the repaired log cannot be read', cause);
+    }
+  }
+
+  #append(sealed: readonly NextBlock[]): Promise<void> {
+    const beganAt = this.#host.now();
+    const prepareWatermarks = (): void => {
+      for (const { log, block } of sealed) this.#host.prepareWatermark(log.group, block.header.number);
+    };
+    return this.backend
+      .append(sealed.map(blockOf), prepareWatermarks)
+      .then((locations) => this.#onDurable(sealed, locations, this.#host.now() - beganAt));
+  }
+
+  #onDurable(sealed: readonly NextBlock[], locations: readonly BlockLocation[], tookMs: number): void {
+    let bytes = 0;
+    let rawBytes = 0;
+    let position = 0;
+    for (const { log, block } of sealed) {
+      const location = locations[position];
+      position += 1;
+      if (location === undefined) throw new Error('the backend returned no location for a block');
+      const stored = { header: block.header, location };
+      if (block.header.repairs) log.blocks.fill(stored);
+      else log.blocks.add(stored);
+      log.durableNumber = block.header.number;
+      bytes += block.bytes.length;
+      rawBytes += block.bytes.length - block.header.bodyLength + block.header.rawLength;
+      this.#host.advanceWatermark(log.group, block.header.number);
+    }
+    this.#host.synced({ blocks: sealed.length, bytes, rawBytes, tookMs });
+  }
+
+  /**
+   * Advances a log's floor (compaction point). The floor is made durable before any block is deleted; until
+   * then the blocks below it are obsolete but harmless.
+   */
+  async #moveFloor(log: GroupLog, floor: LogFloor): Promise<void> {
+    const { index, term } = floor;
+    // A floor inside or after a hole replaces the whole log, because the caller did not know of any entry
+    // there.
+    const isWithin = index <= lastBefore(log.holes(), log.end);
+    const agrees = index === log.floor.index || (isWithin && log.termAt(index) === term);
+    if (!agrees) log.blocks.clear();
+    const needed = log.blocks.dropThrough(index, log.nextNumber);
+    // Keep the last block: if the log's last entries are missing, it is the only record of where the log
+    // ends.
+    const lowestNumber = agrees && log.end.index > index ? Math.min(needed, log.end.number) : needed;
+    const { durableNumber } = log;
+    await this.#host.saveFloor(log.group, { ...floor, lowestNumber, durableNumber });
+    log.floor = floor;
+    log.isFloorOnDisk = true;
+    if (log.end.index <= index || !agrees) log.end = { number: log.end.number, index, term };
+    this.compact(log.group, { index, lowestNumber });
+  }
+}
+
+const blockOf = ({ block }: NextBlock): SealedBlock => block;
+
+const hasPrerequisites = ({ log, hardState }: Draft): boolean =>
+  hardState !== null || log.openRecord !== null;
+
+/** Returns the requests that are waiting for a job. */
+function requestsOf(job: Batch | PendingFill): readonly { readonly reject: (error: Error) => void }[] {
+  return job instanceof Batch ? job.writes : [job];
+}

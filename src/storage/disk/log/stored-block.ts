@@ -1,0 +1,58 @@
+import type { Work } from '../../../platform/work.ts';
+import type { Entry } from '../../../raft/log/entry.ts';
+import type { Backend, BlockLocation } from '../backends/backend.ts';
+import { bodyIsIntact, isIntactBlock, readEntries } from '../format/block.ts';
+import type { BlockHeader } from '../format/block-header.ts';
+
+/** The header and location of a block that was intact when it was scanned or written. */
+export interface StoredBlock {
+  readonly header: BlockHeader;
+  readonly location: BlockLocation;
+}
+
+/**
+ * Reads, verifies and decodes a block's entries. The block may have been damaged since it was scanned or
+ * written.
+ *
+ * @param prefetched - The block's bytes, if they were already read together with other blocks.
+ * @throws Error if the block is unreadable, corrupt or undecodable. If it really is damaged, the next open
+ *   detects that too.
+ */
+export async function entriesOf(
+  block: StoredBlock,
+  { backend, work }: { readonly backend: Backend; readonly work: Work },
+  prefetched?: Buffer,
+): Promise<Entry[]> {
+  const isIntact = (found: Buffer): boolean => bodyIsIntact(block.header, found);
+  const bytes =
+    prefetched !== undefined && isIntact(prefetched) ? prefetched : await bytesOf(block, backend, isIntact);
+  return readEntries(block.header, bytes, work);
+}
+
+/**
+ * Verifies a block's header and body on disk.
+ *
+ * @throws Error if the block is unreadable or corrupt. The next open detects that too.
+ */
+export async function checkBlock(
+  block: StoredBlock,
+  { backend, seed }: { readonly backend: Backend; readonly seed: number },
+): Promise<void> {
+  await bytesOf(block, backend, (found) => isIntactBlock(block, found, seed));
+}
+
+async function bytesOf(
+  { location }: StoredBlock,
+  backend: Backend,
+  isIntact: (bytes: Buffer) => boolean,
+): Promise<Buffer> {
+  try {
+    const bytes = await backend.read(location);
+    if (isIntact(bytes)) return bytes;
+  } catch (error) {
+    await backend.flagDamaged(location);
+    throw error;
+  }
+  await backend.flagDamaged(location);
+  throw new Error('the block checksum does not match');
+}

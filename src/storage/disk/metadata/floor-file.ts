@@ -1,0 +1,43 @@
+import type { Disk } from '../../../platform/disk.ts';
+import type { GroupId } from '../../../raft/identity.ts';
+import type { LogFloor } from '../../contract.ts';
+import { readRecordFile, replaceRecordFile } from '../format/record.ts';
+
+/**
+ * A group's floor (compaction point) as stored on disk, with the range of its block numbers at the time of
+ * writing.
+ */
+export interface FloorRecord extends LogFloor {
+  /** The lowest number of a block that is still part of the log. */
+  readonly lowestNumber: number;
+  /** The highest number of a block that was durable. */
+  readonly durableNumber: number;
+}
+
+/**
+ * @returns null if the group has no floor (compaction point) file, and `damaged` if the file exists but is
+ *   invalid.
+ */
+export async function readFloor(
+  disk: Disk,
+  directory: string,
+  group: GroupId,
+  seed: number,
+): Promise<FloorRecord | null | 'damaged'> {
+  const record = await readRecordFile(disk, `${directory}/${nameOf(group)}`, seed);
+  if (record.kind === 'blank') return null;
+  return record.kind === 'invalid' ? 'damaged' : (record.value as FloorRecord);
+}
+
+export function writeFloor(
+  disk: Disk,
+  target: { readonly directory: string; readonly group: GroupId },
+  floor: FloorRecord,
+  seed: number,
+): Promise<void> {
+  return replaceRecordFile(disk, { directory: target.directory, name: nameOf(target.group) }, floor, seed);
+}
+
+function nameOf(group: GroupId): string {
+  return `floor-${group}`;
+}

@@ -1,0 +1,184 @@
+import type { Disk } from '../../../platform/disk.ts';
+import type { HardState } from '../../../raft/effect.ts';
+import type { GroupId } from '../../../raft/identity.ts';
+import type { DecodedRecord } from '../format/record.ts';
+import type { FoundHardState } from '../recovery/recover.ts';
+import { SlotFile } from './slot-file.ts';
+
+export const hardStateNames = ['hard-state-1', 'hard-state-2'] as const;
+
+interface Slot {
+  readonly group: GroupId;
+  readonly number: number;
+  readonly hardState: HardState;
+}
+
+type SlotContent = Slot | 'damaged' | null;
+
+/**
+ * Stores the term and vote of every group in two files. Each update is written and synced in one file, then
+ * in the other. A crash can tear at most one copy, and the other then holds what was acknowledged. If both
+ * copies are valid, the one with the higher sequence number wins.
+ *
+ * The parity of the sequence number selects the file that is written first, which is always the one written
+ * last in the previous update. Only that file can differ on disk from how it reads: its sync may have failed
+ * while the page cache still shows the new data. Writing it first leaves the reliable copy untouched until
+ * this one is durable too.
+ */
+export class HardStateFiles {
+  /** The two files, or null if both are lost, in which case nothing can be written. */
+  readonly #copies: readonly [SlotFile, SlotFile] | null;
+  readonly #slots: SlotContent[] = [];
+  /** The current sequence number of each slot. The next update uses one more. */
+  readonly #numbers: number[] = [];
+  #writing: Promise<void> = Promise.resolve();
+  /** The indexes of the slots that the next write will persist together. */
+  #waiting: number[] = [];
+
+  private constructor(copies: readonly [SlotFile, SlotFile] | null) {
+    this.#copies = copies;
+  }
+
+  /**
+   * Whether at least one of the two files exists. Both are created before the identity file, so an existing
+   * storage should have them.
+   */
+  static async exist(disk: Disk, directory: string): Promise<boolean> {
+    const names = await disk.list(directory);
+    return hardStateNames.some((name) => names.includes(name));
+  }
+
+  /**
+   * Opens both files, creating any that is missing, and changes no existing data. The caller must sync the
+   * directory.
+   */
+  static async open(disk: Disk, directory: string, seed: number): Promise<HardStateFiles> {
+    const first = await SlotFile.open(disk, `${directory}/${hardStateNames[0]}`, seed);
+    const second = await SlotFile.open(disk, `${directory}/${hardStateNames[1]}`, seed).catch(
+      async (error: unknown) => {
+        await first.file.close().catch(() => {});
+        throw error;
+      },
+    );
+    const files = new HardStateFiles([first.file, second.file]);
+    const [a, b] = [first.records, second.records];
+    for (let slotIndex = 0; slotIndex < Math.max(a.length, b.length); slotIndex += 1) {
+      const both = [contentOf(a[slotIndex]), contentOf(b[slotIndex])] as const;
+      files.#slots.push(newerCopy(both));
+      files.#numbers.push(resumeNumber(both));
+    }
+    return files;
+  }
+
+  /**
+   * Returns an instance for a storage that has lost both files. They are not recreated, and every group's
+   * vote counts as unknown.
+   */
+  static lost(): HardStateFiles {
+    const files = new HardStateFiles(null);
+    files.#slots.push('damaged');
+    return files;
+  }
+
+  /** The groups that have a readable hard state. */
+  get groups(): GroupId[] {
+    return this.#slots.flatMap((slot) => (isSlot(slot) ? [slot.group] : []));
+  }
+
+  /** True if no hard state was ever written, or none was ever acknowledged. */
+  get isEmpty(): boolean {
+    return this.#slots.every((slot) => slot === null);
+  }
+
+  /**
+   * Looks up a group's hard state. A slot damaged in both files could belong to any group without a readable
+   * slot, so all such groups report `damaged`.
+   */
+  find(group: GroupId): FoundHardState {
+    const slot = this.#slots[this.#slotIndexOf(group)];
+    if (isSlot(slot)) return { kind: 'found', hardState: slot.hardState };
+    return this.#slots.includes('damaged') ? { kind: 'damaged' } : { kind: 'none' };
+  }
+
+  /** Rewrites the loaded hard states durably to both files. Call it before relying on them. */
+  settle(): Promise<void> {
+    return this.#enqueue(this.groups.map((group) => this.#slotIndexOf(group)));
+  }
+
+  /**
+   * Writes a group's hard state, which is durable when the promise resolves. Updates submitted during another
+   * write share the next syncs.
+   */
+  write(group: GroupId, hardState: HardState): Promise<void> {
+    const slotIndex = this.#slotIndexOf(group);
+    this.#slots[slotIndex] = { group, number: 0, hardState };
+    this.#numbers[slotIndex] ??= 0;
+    return this.#enqueue([slotIndex]);
+  }
+
+  async close(): Promise<void> {
+    await this.#writing.catch(() => {});
+    await Promise.allSettled((this.#copies ?? []).map((copy) => copy.close()));
+  }
+
+  #enqueue(slotIndexes: readonly number[]): Promise<void> {
+    if (slotIndexes.length === 0) return Promise.resolve();
+    const isNext = this.#waiting.length === 0;
+    this.#waiting.push(...slotIndexes);
+    if (isNext) this.#writing = this.#writing.then(() => this.#writeBoth(this.#waiting.splice(0)));
+    return this.#writing;
+  }
+
+  async #writeBoth(slotIndexes: readonly number[]): Promise<void> {
+    const copies = this.#copies;
+    if (copies === null) throw new Error('both hard-state files are missing');
+    for (const slotIndex of slotIndexes) this.#numbers[slotIndex] = (this.#numbers[slotIndex] ?? 0) + 1;
+    for (const pass of [0, 1]) {
+      const touched = new Set<SlotFile>();
+      for (const slotIndex of slotIndexes) {
+        const slot = this.#slots[slotIndex];
+        const number = this.#numbers[slotIndex] ?? 0;
+        if (!isSlot(slot)) continue;
+        const copy = copies[(number + pass) % 2 === 1 ? 0 : 1];
+        await copy.write(slotIndex, { ...slot, number });
+        touched.add(copy);
+      }
+      for (const copy of touched) await copy.sync();
+    }
+  }
+
+  /** Returns the index of a group's slot, or the next free index if it has none. */
+  #slotIndexOf(group: GroupId): number {
+    const slotIndex = this.#slots.findIndex((slot) => isSlot(slot) && slot.group === group);
+    return slotIndex === -1 ? this.#slots.length : slotIndex;
+  }
+}
+
+function contentOf(record: DecodedRecord | undefined): SlotContent {
+  if (record === undefined || record.kind === 'blank') return null;
+  return record.kind === 'invalid' ? 'damaged' : (record.value as Slot);
+}
+
+function isSlot(content: SlotContent | undefined): content is Slot {
+  return content !== undefined && content !== null && content !== 'damaged';
+}
+
+function newerCopy([a, b]: readonly [SlotContent, SlotContent]): SlotContent {
+  if (isSlot(a)) return isSlot(b) && b.number > a.number ? b : a;
+  if (isSlot(b)) return b;
+  // The first update reaches the second file only after it is durable in the first. If the second is blank,
+  // it was never acknowledged.
+  return b === null ? null : 'damaged';
+}
+
+/**
+ * Chooses a slot's sequence number so that the next update starts with the file whose durability is
+ * uncertain. Odd numbers start with the first file.
+ */
+function resumeNumber([a, b]: readonly [SlotContent, SlotContent]): number {
+  const highest = Math.max(isSlot(a) ? a.number : 0, isSlot(b) ? b.number : 0);
+  if (isSlot(a) && isSlot(b) && a.number === b.number) return highest;
+  const isFirstUncertain = isSlot(a) ? isSlot(b) && a.number > b.number : true;
+  const next = highest + 1;
+  return (next % 2 === 1) === isFirstUncertain ? highest : highest + 1;
+}

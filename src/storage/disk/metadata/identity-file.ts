@@ -1,0 +1,63 @@
+import { crc32 } from '../../../platform/checksum.ts';
+import type { Disk } from '../../../platform/disk.ts';
+import type { ClusterId, Incarnation, NodeId } from '../../../raft/identity.ts';
+import { readRecordFile, replaceRecordFile } from '../format/record.ts';
+
+/** The on-disk format version. In version 1, configurations had no id and no list of retired incarnations. */
+export const FORMAT_VERSION = 2;
+const NAME = 'identity';
+/**
+ * The identity file uses a fixed checksum seed, because the seed of all other files is derived from its
+ * content.
+ */
+const SEED = 0;
+
+/**
+ * The content of the identity file, which says which replica a directory belongs to. The file is replaced
+ * atomically on every open.
+ */
+export interface IdentityRecord {
+  readonly format: number;
+  readonly id: NodeId;
+  readonly incarnation: Incarnation;
+  /**
+   * The boot number, incremented on every open. It is 0 while a previous incarnation's data is being wiped or
+   * quarantined.
+   */
+  readonly boot: number;
+  readonly clusterId: ClusterId | null;
+  readonly shards: number;
+  readonly backend: 'files' | 'level';
+  /** Present if this storage was started empty after its predecessor was quarantined (see quarantine.ts). */
+  readonly putAside?: {
+    /** The name of the subfolder that holds the quarantined data. */
+    readonly folder: string;
+    readonly why: string;
+    /** True once all of the old storage has been moved into the folder. */
+    readonly isMoved: boolean;
+  };
+}
+
+/**
+ * Derives the seed of a storage's checksums from its incarnation, so that files and blocks of another storage
+ * fail verification.
+ */
+export function seedOf(incarnation: Incarnation): number {
+  return crc32(Buffer.from(incarnation, 'latin1'));
+}
+
+export type FoundIdentity =
+  | { readonly kind: 'none' }
+  | { readonly kind: 'damaged' }
+  | { readonly kind: 'found'; readonly identity: IdentityRecord };
+
+export async function readIdentity(disk: Disk, directory: string, name = NAME): Promise<FoundIdentity> {
+  const record = await readRecordFile(disk, `${directory}/${name}`, SEED);
+  if (record.kind === 'blank') return { kind: 'none' };
+  if (record.kind === 'invalid') return { kind: 'damaged' };
+  return { kind: 'found', identity: record.value as IdentityRecord };
+}
+
+export function writeIdentity(disk: Disk, directory: string, identity: IdentityRecord): Promise<void> {
+  return replaceRecordFile(disk, { directory, name: NAME }, identity, SEED);
+}

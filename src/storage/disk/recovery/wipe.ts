@@ -1,0 +1,41 @@
+import type { Disk } from '../../../platform/disk.ts';
+import { makeBackend } from '../backends/make-backend.ts';
+import type { FileStorageSettings } from '../file-storage-settings.ts';
+import { type IdentityRecord, writeIdentity } from '../metadata/identity-file.ts';
+import { eraseShard } from './scan-shard.ts';
+
+/** Matches the metadata files next to the shard and snapshot folders, including their temporary names. */
+const METADATA_FILES = /^(hard-state-[12]|mark|floor-[^~]+~?)$/;
+const SNAPSHOTS = /^snapshots-/;
+
+/**
+ * Wipes a storage, leaving it as if newly created. The new identity is written first, with boot number 0. No
+ * opened storage has that number, so it marks all other files as left over from the old incarnation. A crash
+ * therefore leaves either the old storage intact, or one whose wipe is completed at the next open. If any old
+ * data were deleted first, the old incarnation could be reopened as if it had never voted.
+ *
+ * @param identity - The new identity, with boot number 0. An attempt interrupted by a crash may already have
+ *   written it. It is written again because an earlier process's rename may exist only in the page cache.
+ */
+export async function wipeStorage(settings: FileStorageSettings, identity: IdentityRecord): Promise<void> {
+  const { directory, platform, shards } = settings;
+  const { disk } = platform;
+  await writeIdentity(disk, directory, identity);
+  for (let number = 0; number < shards; number += 1) {
+    const folder = `${directory}/shard-${number}`;
+    await disk.makeDirectory(folder);
+    await eraseShard(makeBackend(settings, folder, 0), folder);
+  }
+  for (const name of await disk.list(directory)) {
+    if (SNAPSHOTS.test(name)) await removeFiles(disk, `${directory}/${name}`, /./);
+  }
+  await removeFiles(disk, directory, METADATA_FILES);
+}
+
+/**
+ * Deletes the matching files in a folder. The folder itself stays, since an empty one is equivalent to none.
+ */
+async function removeFiles(disk: Disk, folder: string, names: RegExp): Promise<void> {
+  for (const name of await disk.list(folder)) if (names.test(name)) await disk.remove(`${folder}/${name}`);
+  await disk.syncDirectory(folder);
+}

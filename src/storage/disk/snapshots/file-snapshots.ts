@@ -1,0 +1,44 @@
+import type { Incarnation } from '../../../raft/identity.ts';
+import type { Index } from '../../../raft/log/entry.ts';
+import { platformKey } from '../../../raft/option-validation.ts';
+import type { SnapshotStorage } from '../../contract.ts';
+import type { StorageFailed } from '../../errors.ts';
+import { seedOf } from '../metadata/identity-file.ts';
+import { nodeStoragePlatform, type StoragePlatform } from '../storage-platform.ts';
+import { SnapshotFiles } from './snapshot-files.ts';
+
+export interface FileSnapshotsOptions {
+  /** The directory for the snapshots of one group. It is created if it is missing. */
+  readonly directory: string;
+  /** The incarnation of the storage that owns the snapshots. Snapshots of other incarnations are ignored. */
+  readonly incarnation: Incarnation;
+  /** Returns the error to reject with once the storage has failed or is closed, and null until then. */
+  readonly failure: () => StorageFailed | null;
+  /** The disk interface to use. Defaults to the real file system. */
+  readonly platform?: Pick<StoragePlatform, 'disk'> | undefined;
+  /** @deprecated Use `platform`, which takes precedence. */
+  readonly doors?: Pick<StoragePlatform, 'disk'> | undefined;
+}
+
+/** The snapshots of one group, stored as files. */
+export interface FileSnapshots extends SnapshotStorage {
+  /**
+   * Deletes snapshots below the compaction point. Call it when a new floor is durable, and with the floor
+   * found when the log is opened.
+   */
+  dropBelow(floorIndex: Index): Promise<void>;
+  /**
+   * Resolves when no disk operation is in flight. Await it on close, once `failure` has started returning an
+   * error.
+   */
+  idle(): Promise<void>;
+}
+
+/**
+ * Creates the snapshot store that `fileStorage` uses, for a custom storage that only implements its own log.
+ */
+export function fileSnapshots(options: FileSnapshotsOptions): FileSnapshots {
+  const { directory, incarnation, failure } = options;
+  const { disk } = options[platformKey(options)] ?? nodeStoragePlatform();
+  return new SnapshotFiles(disk, { directory, seed: seedOf(incarnation), failure });
+}

@@ -1,0 +1,415 @@
+import { sha256 } from '../../../platform/digest.ts';
+import type { Disk, DiskFile } from '../../../platform/disk.ts';
+import type { Index } from '../../../raft/log/entry.ts';
+import { type SnapshotMeta, sameSnapshot } from '../../../raft/log/snapshot.ts';
+import type { LogPosition, SnapshotStorage } from '../../contract.ts';
+import { SnapshotDamaged, SnapshotMismatch, StorageFailed } from '../../errors.ts';
+import { type ExpectedContent, refuseLongerContent, refuseOtherContent } from '../../expected-content.ts';
+import { rangeWithin, type SnapshotRange } from '../../snapshot-range.ts';
+import { encodeRecord } from '../format/record.ts';
+import type { ContentChecksums } from './content-checksums.ts';
+import { checkSnapshot } from './snapshot-check.ts';
+import {
+  contentOffset,
+  isSnapshotName,
+  parseSnapshotName,
+  readSnapshotRecord,
+  type SnapshotPosition,
+  snapshotName,
+} from './snapshot-record.ts';
+
+const TEMP_SUFFIX = '.new';
+/**
+ * A snapshot is synced each time this many bytes are written, because one sync of gigabytes would delay the
+ * log's syncs.
+ */
+const SYNC_EVERY_BYTES = 32 * 1024 * 1024;
+
+/**
+ * Stores a group's snapshots, one file each. It retains the newest, the oldest at or above the compaction
+ * point, the one read most recently (which may be in transfer to a follower), and any that are held.
+ *
+ * A file has reserved space for the metadata record, followed by the content. The content is streamed to a
+ * temporary file, then the record with size and digest is written, the file is synced and renamed, and the
+ * folder is synced. Temporary files, and files that do not match their record or digest, are ignored.
+ *
+ * Range reads are verified only for snapshots that were fully verified since the storage was opened: the
+ * latest one, and those written since. For the others, the receiver checks the digest of the assembled
+ * content.
+ */
+export class SnapshotFiles implements SnapshotStorage {
+  readonly #disk: Disk;
+  readonly #directory: string;
+  readonly #seed: number;
+  readonly #failure: () => StorageFailed | null;
+  /** The newest snapshot known to be intact. */
+  #verified: SnapshotMeta | null = null;
+  /**
+   * The position, taken from the file name, of the newest damaged snapshot that is newer than the latest
+   * intact one.
+   */
+  #damagedAhead: LogPosition | null = null;
+  /** The per-piece checksums of the verified snapshots, by file name. */
+  readonly #sums = new Map<string, { readonly meta: SnapshotMeta; readonly sums: ContentChecksums }>();
+  /** The highest durable compaction point passed to `dropBelow`. */
+  #floor: Index = 0;
+  /** The file name of the most recently read snapshot. */
+  #lastRead: string | null = null;
+  readonly #held = new Set<{ readonly name: string }>();
+  /** The snapshot writes that have not resolved yet. Pruning does not delete their files. */
+  readonly #writes = new Set<{ readonly name: string }>();
+  #pruning: Promise<void> = Promise.resolve();
+  #folderIsDurable = false;
+  #cleared: Promise<void> | null = null;
+  #tempCount = 0;
+  /**
+   * The number of renames so far; `#durableRenames` counts the synced ones. It starts at 1 because an earlier
+   * process may have left an unsynced rename.
+   */
+  #renames = 1;
+  #durableRenames = 0;
+  readonly #inFlight = new Set<Promise<unknown>>();
+
+  /** `options.failure` returns the error to reject with once the storage has failed or is closed. */
+  constructor(
+    disk: Disk,
+    options: {
+      readonly directory: string;
+      /** The initial value of this storage's record checksums. */
+      readonly seed: number;
+      readonly failure: () => StorageFailed | null;
+    },
+  ) {
+    this.#disk = disk;
+    this.#directory = options.directory;
+    this.#seed = options.seed;
+    this.#failure = options.failure;
+  }
+
+  async latest(): Promise<SnapshotMeta | null> {
+    this.#damagedAhead = null;
+    if (!(await this.#prepare())) return null;
+    for (const name of (await this.#names()).reverse()) {
+      if (this.#verified !== null && snapshotName(this.#verified) === name) return this.#verified;
+      const meta = await this.#verify(name);
+      if (meta === 'changed') this.#damagedAhead ??= parseSnapshotName(name);
+      if (meta === 'missing' || meta === 'changed') continue;
+      this.#verified = meta;
+      return meta;
+    }
+    return null;
+  }
+
+  /**
+   * The position of a damaged snapshot newer than the one that `latest` last returned, or null if there is
+   * none.
+   */
+  get damagedAhead(): LogPosition | null {
+    return this.#damagedAhead;
+  }
+
+  async read(meta: SnapshotMeta, range: SnapshotRange): Promise<Uint8Array> {
+    const { offset, length } = rangeWithin(range, meta.size);
+    const name = snapshotName(meta);
+    // A held snapshot is retained anyway, so it does not take the "most recently read" slot.
+    if (![...this.#held].some((hold) => hold.name === name)) this.#lastRead = name;
+    const file = await this.#openIfThere(name);
+    if (file === null) throw new SnapshotMismatch(`${this.#path(name)} is no longer retained`);
+    return withFile(file, async () => {
+      if (!(await this.#isFileOf(file, meta))) {
+        throw new SnapshotMismatch(`${this.#path(name)} is not the snapshot with digest ${meta.digest}`);
+      }
+      return this.#readContent(file, meta, { offset, length });
+    });
+  }
+
+  async #readContent(file: DiskFile, meta: SnapshotMeta, range: SnapshotRange): Promise<Uint8Array> {
+    const { offset, length } = range;
+    const name = snapshotName(meta);
+    const known = this.#sums.get(name);
+    const sums = known !== undefined && sameSnapshot(known.meta, meta) ? known.sums : null;
+    const wider = length === 0 || sums === null ? range : sums.alignRange(range);
+    const bytes = await this.#step(`reading ${name}`, () =>
+      file.read(contentOffset(meta) + wider.offset, wider.length),
+    );
+    const first = offset - wider.offset;
+    const isComplete = bytes.length >= first + length;
+    const isIntact = sums === null || (bytes.length === wider.length && sums.match(wider.offset, bytes));
+    if (isComplete && isIntact) return bytes.subarray(first, first + length);
+    // Clear the cached verification, so that the next call to `latest` reads the whole snapshot again.
+    if (this.#verified !== null && sameSnapshot(this.#verified, meta)) this.#verified = null;
+    throw new SnapshotDamaged(
+      isComplete
+        ? `${this.#path(name)} was corrupted after it was written, in or near bytes ${offset} to ${offset + length} of its content`
+        : `${this.#path(name)} ends before byte ${offset + length} of its content`,
+    );
+  }
+
+  async hold(meta: SnapshotMeta): Promise<() => void> {
+    const hold = { name: snapshotName(meta) };
+    this.#held.add(hold);
+    const release = (): void => {
+      // Prune in the background. Files that cannot be deleted now are deleted by a later prune.
+      if (this.#held.delete(hold)) this.#prune().catch(() => {});
+    };
+    try {
+      // A prune that started before this hold may still delete the file. If the file exists afterwards, it
+      // will stay.
+      await this.#pruning.catch(() => {});
+      await this.read(meta, { offset: 0, length: 0 });
+    } catch (error) {
+      release();
+      throw error;
+    }
+    return release;
+  }
+
+  async write(
+    at: SnapshotPosition,
+    chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>,
+    expected?: ExpectedContent,
+  ): Promise<SnapshotMeta> {
+    const write = { name: snapshotName(at) };
+    this.#writes.add(write);
+    try {
+      const meta = await this.#write(write.name, { at, chunks, expected });
+      if (this.#verified !== null && snapshotName(this.#verified) >= write.name) return meta;
+      this.#verified = meta;
+      await this.#prune();
+      return meta;
+    } finally {
+      this.#writes.delete(write);
+    }
+  }
+
+  /** Deletes the snapshots below a newly durable compaction point, but never the only intact one. */
+  async dropBelow(index: Index): Promise<void> {
+    this.#floor = Math.max(this.#floor, index);
+    await this.#prune();
+  }
+
+  /**
+   * Resolves when the disk operations in flight have settled. No new ones start once the storage has failed.
+   */
+  async idle(): Promise<void> {
+    await Promise.allSettled([...this.#inFlight]);
+  }
+
+  /**
+   * Deletes the remains of interrupted writes, and syncs file names that an earlier process may have left
+   * only in the page cache, because a compaction point may come to rely on them.
+   *
+   * @returns whether the snapshot folder exists.
+   */
+  async #prepare(): Promise<boolean> {
+    if ((await this.#list()) === null) return false;
+    this.#cleared ??= this.#removeLeftovers();
+    try {
+      await this.#cleared;
+    } catch (error) {
+      this.#cleared = null;
+      throw error;
+    }
+    if (this.#durableRenames < this.#renames) await this.#syncNames();
+    return true;
+  }
+
+  async #makeFolder(): Promise<void> {
+    if (this.#folderIsDurable) return;
+    const parent = this.#directory.slice(0, this.#directory.lastIndexOf('/'));
+    await this.#step('creating the folder', async () => {
+      await this.#disk.makeDirectory(this.#directory);
+      await this.#disk.syncDirectory(parent);
+    });
+    this.#folderIsDurable = true;
+  }
+
+  async #removeLeftovers(): Promise<void> {
+    for (const name of (await this.#list()) ?? []) if (name.endsWith(TEMP_SUFFIX)) await this.#remove(name);
+  }
+
+  async #syncNames(): Promise<void> {
+    const renames = this.#renames;
+    await this.#step('syncing the folder', () => this.#disk.syncDirectory(this.#directory));
+    this.#durableRenames = Math.max(this.#durableRenames, renames);
+  }
+
+  async #write(name: string, content: NewContent): Promise<SnapshotMeta> {
+    await this.#makeFolder();
+    await this.#prepare();
+    this.#tempCount += 1;
+    const tempName = `${name}.${this.#tempCount}${TEMP_SUFFIX}`;
+    let meta: SnapshotMeta;
+    try {
+      const file = await this.#step(`opening ${tempName}`, () =>
+        this.#disk.open(this.#path(tempName), { create: true }),
+      );
+      meta = await withFile(file, () => this.#stream(file, content));
+      await this.#rename(tempName, name);
+    } catch (error) {
+      // If this fails, the temporary file is deleted at the next open.
+      await this.#remove(tempName).catch(() => {});
+      throw error;
+    }
+    await this.#syncNames();
+    const found = await this.#verify(name);
+    if (found === 'changed') {
+      throw new StorageFailed(`${this.#path(name)} does not read back as it was written`);
+    }
+    if (found === 'missing' || found.digest !== meta.digest) {
+      throw new SnapshotMismatch(
+        `${this.#path(name)} was removed right after it was written: the log was compacted beyond it, or another snapshot replaced it`,
+      );
+    }
+    return meta;
+  }
+
+  /** Deletes unneeded snapshots. Runs are serialized, because two could try to delete the same file. */
+  #prune(): Promise<void> {
+    this.#pruning = this.#pruning.catch(() => {}).then(() => this.#removeSuperfluous());
+    return this.#pruning;
+  }
+
+  /**
+   * Deletes the unneeded snapshots older than the newest verified one, which is durable. Nothing is deleted
+   * while the compaction point is beyond the verified snapshot, because a newer one must then exist.
+   */
+  async #removeSuperfluous(): Promise<void> {
+    // Use only the cached verification, to avoid reading a whole snapshot here.
+    const good = this.#verified;
+    if (good === null || good.index < this.#floor) return;
+    const newest = snapshotName(good);
+    const floor = snapshotName({ index: this.#floor, term: 0 });
+    const older = (await this.#names()).filter((name) => name < newest);
+    const kept = [older.find((name) => name >= floor), this.#lastRead];
+    for (const name of older) {
+      if (name >= floor && kept.includes(name)) continue;
+      const isNamed = (one: { readonly name: string }): boolean => one.name === name;
+      if ([...this.#held, ...this.#writes].some(isNamed)) continue;
+      await this.#remove(name);
+    }
+  }
+
+  async #stream(file: DiskFile, { at, chunks, expected }: NewContent): Promise<SnapshotMeta> {
+    const contentAt = contentOffset(at);
+    const digest = sha256();
+    let size = 0;
+    let unsynced = 0;
+    for await (const chunk of chunks) {
+      refuseLongerContent(size + chunk.length, expected);
+      await this.#step('writing a snapshot', () => file.write(contentAt + size, chunk));
+      digest.update(chunk);
+      size += chunk.length;
+      unsynced += chunk.length;
+      if (unsynced < SYNC_EVERY_BYTES) continue;
+      await this.#step('syncing a snapshot', () => file.sync());
+      unsynced = 0;
+    }
+    const { index, term, configuration } = at;
+    const meta: SnapshotMeta = { index, term, configuration, size, digest: digest.finish() };
+    refuseOtherContent(meta, expected);
+    await this.#step('syncing a snapshot', async () => {
+      await file.write(0, encodeRecord(meta, this.#seed));
+      await file.sync();
+    });
+    return meta;
+  }
+
+  #rename(tempName: string, name: string): Promise<void> {
+    return this.#step(`renaming ${tempName}`, () => {
+      this.#renames += 1;
+      if (this.#verified !== null && snapshotName(this.#verified) === name) this.#verified = null;
+      return this.#disk.rename(this.#path(tempName), this.#path(name));
+    });
+  }
+
+  /** Verifies a snapshot file in full. Returns `changed` if it is corrupt. */
+  async #verify(name: string): Promise<SnapshotMeta | 'missing' | 'changed'> {
+    const file = await this.#openIfThere(name);
+    if (file === null) return 'missing';
+    const checked = await withFile(file, () =>
+      checkSnapshot(name, this.#seed, (offset, length) =>
+        this.#step(`reading ${name}`, () => file.read(offset, length)),
+      ),
+    );
+    if (!checked.isIntact) return 'changed';
+    this.#sums.set(name, checked);
+    return checked.meta;
+  }
+
+  /** Whether an open file holds exactly this snapshot, and not a replacement with the same index and term. */
+  async #isFileOf(file: DiskFile, meta: SnapshotMeta): Promise<boolean> {
+    const known = this.#verified;
+    if (known !== null && sameSnapshot(known, meta)) return true;
+    const found = await this.#recordOf(file);
+    return found !== null && sameSnapshot(found, meta);
+  }
+
+  #recordOf(file: DiskFile): Promise<SnapshotMeta | null> {
+    return readSnapshotRecord(
+      (offset, length) => this.#step('reading a snapshot', () => file.read(offset, length)),
+      this.#seed,
+    );
+  }
+
+  #openIfThere(name: string): Promise<DiskFile | null> {
+    return this.#step(`opening ${name}`, () => this.#disk.open(this.#path(name)).catch(nullWhenMissing));
+  }
+
+  #remove(name: string): Promise<void> {
+    this.#sums.delete(name);
+    return this.#step(`removing ${name}`, () => this.#disk.remove(this.#path(name)));
+  }
+
+  /** Returns the names of the snapshot files in index order. */
+  async #names(): Promise<string[]> {
+    return ((await this.#list()) ?? []).filter((name) => isSnapshotName(name)).sort();
+  }
+
+  /** Lists the snapshot folder, or returns null if it does not exist. */
+  #list(): Promise<string[] | null> {
+    return this.#step('listing the folder', () => this.#disk.list(this.#directory).catch(nullWhenMissing));
+  }
+
+  /**
+   * Runs one disk operation and wraps its error in StorageFailed. Throws without running it once the storage
+   * has failed or is closed.
+   */
+  async #step<T>(what: string, operation: () => Promise<T>): Promise<T> {
+    const failure = this.#failure();
+    if (failure !== null) throw failure;
+    const step = operation();
+    this.#inFlight.add(step);
+    try {
+      return await step;
+    } catch (cause) {
+      const why = cause instanceof Error ? cause.message : String(cause);
+      throw new StorageFailed(`${this.#directory}: ${what} failed: ${why}`, { cause });
+    } finally {
+      this.#inFlight.delete(step);
+    }
+  }
+
+  #path(name: string): string {
+    return `${this.#directory}/${name}`;
+  }
+}
+
+interface NewContent {
+  readonly at: SnapshotPosition;
+  readonly chunks: AsyncIterable<Uint8Array> | Iterable<Uint8Array>;
+  readonly expected: ExpectedContent | undefined;
+}
+
+async function withFile<T>(file: DiskFile, body: () => Promise<T>): Promise<T> {
+  try {
+    return await body();
+  } finally {
+    await file.close();
+  }
+}
+
+function nullWhenMissing(error: { readonly code?: unknown }): null {
+  if (error.code === 'ENOENT') return null;
+  throw error;
+}

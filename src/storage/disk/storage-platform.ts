@@ -1,0 +1,33 @@
+import type { Clock } from '../../platform/clock.ts';
+import type { OpenDatabase } from '../../platform/database.ts';
+import type { Disk } from '../../platform/disk.ts';
+import { nodeClock } from '../../platform/node-clock.ts';
+import { nodeOpenDatabase } from '../../platform/node-database.ts';
+import { nodeDisk } from '../../platform/node-disk.ts';
+import { nodeRandom } from '../../platform/node-random.ts';
+import { nodeWork } from '../../platform/node-work.ts';
+import type { Random } from '../../platform/random.ts';
+import type { Work } from '../../platform/work.ts';
+
+/**
+ * The platform interfaces through which a file storage accesses time, randomness, disk, worker threads and
+ * LevelDB.
+ */
+export interface StoragePlatform {
+  readonly clock: Clock;
+  readonly random: Random;
+  readonly disk: Disk;
+  readonly work: Work;
+  readonly openDatabase: OpenDatabase;
+}
+
+/** Returns the real Node.js implementations of the storage's platform interfaces. */
+export function nodeStoragePlatform(): StoragePlatform {
+  return {
+    clock: nodeClock(),
+    random: nodeRandom(),
+    disk: nodeDisk(),
+    work: nodeWork(),
+    openDatabase: nodeOpenDatabase(),
+  };
+}

@@ -1,0 +1,126 @@
+import { crc32 } from '../../platform/checksum.ts';
+import type { ClusterId, GroupId, MemberId } from '../../raft/identity.ts';
+import { isVoter } from '../../raft/membership/configuration.ts';
+import type { LogPosition } from '../contract.ts';
+import { RecoveryRefused } from '../errors.ts';
+import { chooseSurvivor } from './choose-survivor.ts';
+import { lastOf } from './log-summary.ts';
+import type { NewMember } from './new-members.ts';
+import type { Held, Survivor } from './survivor.ts';
+
+/** A survivor whose identity and log are readable, so that a cluster can be recovered from it. */
+export type SoundSurvivor = Survivor & {
+  readonly identity: NonNullable<Survivor['identity']>;
+  readonly held: Held;
+};
+
+/** A report on what a recovery would do and which entries it may lose. */
+export interface RecoveryAccount {
+  readonly clusterId: ClusterId;
+  readonly group: GroupId;
+  /** All survivors, in the order in which they were passed. */
+  readonly survivors: readonly Survivor[];
+  /** The survivor whose log the new cluster starts with. */
+  readonly chosen: SoundSurvivor;
+  /** The position of the last entry that the new cluster will hold. */
+  readonly last: LogPosition;
+  /**
+   * The entries that other survivors hold but the chosen one does not. They will not be in the new cluster.
+   */
+  readonly leftOut: readonly { readonly by: Survivor; readonly from: number; readonly to: LogPosition }[];
+  /**
+   * True if the undamaged survivors form a quorum of the chosen survivor's configuration. They could then
+   * simply be restarted, with no data loss.
+   */
+  readonly isQuorum: boolean;
+  /** The number of voters in the chosen survivor's configuration, and how many of them survived undamaged. */
+  readonly voters: { readonly all: number; readonly surviving: number };
+  /**
+   * The phrase to pass as `confirm`, which proves that this exact report was read. It changes with the
+   * survivors and members.
+   */
+  readonly phrase: string;
+}
+
+/**
+ * Chooses a survivor and builds the recovery report.
+ *
+ * @throws RecoveryRefused (`damaged`, `several-groups`, `nothing-to-recover`).
+ */
+export function buildRecoveryReport(
+  clusterId: ClusterId,
+  survivors: readonly Survivor[],
+  members: readonly NewMember[],
+): RecoveryAccount {
+  const sound = survivors.filter(isSound);
+  if (sound.length === 0) {
+    throw new RecoveryRefused(
+      'damaged',
+      `every survivor is damaged:\n${survivors.map(({ damage }) => `- ${damage}`).join('\n')}`,
+    );
+  }
+  const { chosen: position, leftOut } = chooseSurvivor(sound.map(({ held }) => held.log));
+  const chosen = sound[position];
+  if (chosen === undefined) throw new Error(`there is no survivor ${position}`);
+  refuseOtherGroups(sound);
+  const last = lastOf(chosen.held.log);
+  if (last.index === 0) {
+    throw new RecoveryRefused(
+      'nothing-to-recover',
+      'the survivors hold no entries: bootstrap a new cluster instead',
+    );
+  }
+  const account = {
+    clusterId,
+    group: chosen.held.group,
+    survivors,
+    chosen,
+    last,
+    leftOut: leftOut.flatMap(({ by, ...entries }) => {
+      const survivor = sound[by];
+      return survivor === undefined ? [] : [{ by: survivor, ...entries }];
+    }),
+    ...quorumAmong(
+      sound.filter(({ damage }) => damage === null),
+      chosen.held,
+    ),
+  };
+  const checksum = crc32(Buffer.from(JSON.stringify([account, members]), 'utf8'));
+  const phrase = `lose-what-${chosen.identity.id}-lacks-${checksum.toString(16).padStart(8, '0')}`;
+  return { ...account, phrase };
+}
+
+function isSound(survivor: Survivor): survivor is SoundSurvivor {
+  return survivor.held !== null && survivor.identity !== null;
+}
+
+function refuseOtherGroups(survivors: readonly SoundSurvivor[]): void {
+  const [first] = survivors;
+  const other = survivors.find(({ held }) => held.group !== first?.held.group);
+  if (first === undefined || other === undefined) return;
+  throw new RecoveryRefused(
+    'several-groups',
+    `${first.directory} holds group ${first.held.group}, and ${other.directory} group ${other.held.group}; ` +
+      'pass directories of a single group',
+  );
+}
+
+function quorumAmong(
+  survivors: readonly SoundSurvivor[],
+  { configuration }: Held,
+): Pick<RecoveryAccount, 'isQuorum' | 'voters'> {
+  const hasSurvived = (member: MemberId): boolean =>
+    survivors.some(
+      ({ identity }) => identity.id === member.id && identity.incarnation === member.incarnation,
+    );
+  const { voters, outgoing } = configuration;
+  const isMajority = (set: readonly MemberId[]): boolean => 2 * set.filter(hasSurvived).length > set.length;
+  return {
+    isQuorum: isMajority(voters) && (outgoing.length === 0 || isMajority(outgoing)),
+    voters: {
+      all: voters.length,
+      surviving: survivors.filter(({ identity }) => isVoter({ ...configuration, outgoing: [] }, identity))
+        .length,
+    },
+  };
+}

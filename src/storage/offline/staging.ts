@@ -1,0 +1,115 @@
+import type { Disk } from '../../platform/disk.ts';
+import { parentOf } from '../disk/parent-of.ts';
+import { RecoveryRefused } from '../errors.ts';
+import { codeOf, namesIn, removeFolder } from './folder-tree.ts';
+
+const STAGING_SUFFIX = '.partial';
+
+/** The temporary folders in which a result is built before it is published. */
+export interface Staging {
+  /** The folder that is renamed to the target on success. */
+  readonly result: string;
+  /** A folder for temporary copies. It is always deleted afterwards. */
+  readonly scratch: string;
+}
+
+/**
+ * The result of `build`. If `publish` is false, the staged folder is discarded instead of becoming the
+ * target.
+ */
+export interface Built<T> {
+  readonly value: T;
+  readonly publish: boolean;
+}
+
+/**
+ * Creates a folder atomically. It is built next to the target and renamed into place once all its content is
+ * durable. If `build` or any earlier step fails, nothing is left behind. A killed process leaves only a
+ * `.partial` folder, on which no replica is started and which the next attempt reports.
+ *
+ * @throws RecoveryRefused (`target-exists`, `wrong-options`), and any error that `build` throws.
+ */
+export async function buildStaged<T>(
+  disk: Disk,
+  target: string,
+  build: (staging: Staging) => Promise<Built<T>>,
+): Promise<T> {
+  const out = withoutSlash(target);
+  const staging = `${out}${STAGING_SUFFIX}`;
+  await refuseWithoutFolder(disk, parentOf(out));
+  await refuseUnlessEmpty(disk, out, 'Choose a folder that does not exist yet.');
+  await refuseUnlessEmpty(
+    disk,
+    staging,
+    'It belongs to a run that was killed or is still in progress. Remove it if no run is in progress.',
+  );
+  const result = `${staging}/result`;
+  try {
+    await disk.makeDirectory(result);
+    const built = await build({ result, scratch: `${staging}/scratch` });
+    if (built.publish) await publish(disk, result, out);
+    return built.value;
+  } finally {
+    // If the cleanup fails, either an earlier disk error is already being thrown or the next run reports the
+    // leftover.
+    await removeDurably(disk, staging).catch(() => {});
+  }
+}
+
+/** Deletes a folder and syncs its parent, so that power loss cannot bring it back. */
+async function removeDurably(disk: Disk, folder: string): Promise<void> {
+  await removeFolder(disk, folder);
+  await disk.syncDirectory(parentOf(folder));
+}
+
+async function publish(disk: Disk, result: string, out: string): Promise<void> {
+  await rename(disk, result, out);
+  try {
+    await disk.syncDirectory(parentOf(out));
+  } catch (error) {
+    // The rename may not survive power loss, so remove the result rather than let it be relied on.
+    await removeDurably(disk, out).catch(() => {});
+    throw error;
+  }
+}
+
+async function rename(disk: Disk, from: string, to: string): Promise<void> {
+  try {
+    await disk.rename(from, to);
+  } catch (cause) {
+    if (codeOf(cause) !== 'EXDEV' && codeOf(cause) !== 'EBUSY') throw cause;
+    throw new RecoveryRefused(
+      'target-exists',
+      `${to} is a separate file system, so it cannot be replaced atomically. Choose a new folder inside it.`,
+      { cause },
+    );
+  }
+}
+
+async function refuseWithoutFolder(disk: Disk, folder: string): Promise<void> {
+  const names = await namesIn(disk, folder).catch((error: unknown) => {
+    if (codeOf(error) === 'ENOTDIR') return null;
+    throw error;
+  });
+  if (names !== null) return;
+  throw new RecoveryRefused('wrong-options', `out: the folder ${folder} does not exist; create it first`);
+}
+
+async function refuseUnlessEmpty(disk: Disk, folder: string, advice: string): Promise<void> {
+  let names: string[] | null;
+  try {
+    names = await namesIn(disk, folder);
+  } catch (cause) {
+    if (codeOf(cause) !== 'ENOTDIR') throw cause;
+    throw new RecoveryRefused('target-exists', `${folder} is a file. ${advice}`, { cause });
+  }
+  if (names === null || names.length === 0) return;
+  throw new RecoveryRefused(
+    'target-exists',
+    `${folder} already exists and is not empty (${names.slice(0, 3).join(', ')}). ${advice}`,
+  );
+}
+
+function withoutSlash(path: string): string {
+  return path.replace(/(?<=.)\/+$/, '');
+}

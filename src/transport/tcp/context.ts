@@ -1,0 +1,51 @@
+import type { GroupId, NodeId } from '../../raft/identity.ts';
+import type { Envelope } from '../../raft/message.ts';
+import type { AcceptClient } from '../client-channel.ts';
+import type { LocalEndpoint, TransportEvent, TransportIdentity } from '../contract.ts';
+import type { Counters } from '../counters.ts';
+import { encodeFrame } from '../frame.ts';
+import type { TcpSettings } from '../tcp-settings.ts';
+import { EventThrottle } from './event-throttle.ts';
+
+/** The state shared by all connections of one TCP endpoint. */
+export class TcpContext {
+  readonly settings: TcpSettings;
+  readonly counters: Counters;
+  /** The callback that accepts clients, for each group that serves them. */
+  readonly servedGroups: ReadonlyMap<GroupId, AcceptClient>;
+  /** The current local identity, which is sent in handshakes. */
+  identity: TransportIdentity;
+  readonly #local: LocalEndpoint;
+  readonly #throttle: EventThrottle;
+
+  constructor(
+    settings: TcpSettings,
+    counters: Counters,
+    local: LocalEndpoint,
+    servedGroups: ReadonlyMap<GroupId, AcceptClient>,
+  ) {
+    this.settings = settings;
+    this.counters = counters;
+    this.servedGroups = servedGroups;
+    this.identity = local.identity;
+    this.#local = local;
+    this.#throttle = new EventThrottle(settings.clock);
+  }
+
+  receive(envelope: Envelope): void {
+    this.#local.receive(envelope);
+  }
+
+  /** Emits an event, unless the same event was emitted recently. */
+  emit(event: TransportEvent): void {
+    if (this.#throttle.shouldEmit(event)) this.#local.observe(event);
+  }
+
+  /** Records a successful handshake with `peer`, in either direction. */
+  noteHandshake(peer: NodeId): void {
+    this.#throttle.reset(peer);
+  }
+}
+
+/** An empty frame, used as both the keep-alive ping and its reply. */
+export const keepAliveFrame: Uint8Array = encodeFrame(new Uint8Array(0));

@@ -1,0 +1,191 @@
+import type { Socket } from 'node:net';
+import type { Counters } from '../counters.ts';
+import { errorReason } from '../error-reason.ts';
+import { MalformedFrame } from '../errors.ts';
+import { FrameReader } from '../frame.ts';
+import { handshakeBytesMax } from '../handshake.ts';
+import { paceMinorGc } from './gc-pacing.ts';
+
+/** The callbacks for events on a `FramedSocket`. None is called after `onClosed`. */
+export interface SocketOwner {
+  /** May throw MalformedFrame. */
+  onFrame(body: Uint8Array): void;
+  /** Called when the incoming stream is invalid. The owner must destroy the connection. */
+  onMalformed(reason: string): void;
+  onClosed(reason: string): void;
+}
+
+/**
+ * Sends and receives frames over one TCP connection. Incoming frames are limited to the size of a handshake
+ * until `acceptBodiesUpTo` is called.
+ */
+export class FramedSocket {
+  readonly #socket: Socket;
+  readonly #reader = new FrameReader(handshakeBytesMax);
+  readonly #counters: Counters;
+  readonly #owner: SocketOwner;
+  /** Buffers waiting to be written, in order, starting at index `#head`. */
+  #queue: Uint8Array[] = [];
+  #head = 0;
+  #queueBytes = 0;
+  #writtenBytes = 0;
+  #flushDue = false;
+  #closed = false;
+  #closeReason = 'closed by the other side';
+
+  constructor(socket: Socket, counters: Counters, owner: SocketOwner) {
+    this.#socket = socket;
+    this.#counters = counters;
+    this.#owner = owner;
+    socket.on('data', (chunk: Uint8Array) => this.#read(chunk));
+    socket.on('error', (error) => {
+      this.#closeReason = errorReason(error);
+    });
+    socket.on('close', () => this.#finish());
+    socket.on('drain', () => this.#flush());
+  }
+
+  /** Bytes not yet passed to the operating system. */
+  get queuedBytes(): number {
+    return this.#queueBytes + this.#socket.writableLength;
+  }
+
+  /** Total bytes passed to the operating system. */
+  get flushedBytes(): number {
+    return this.#writtenBytes - this.queuedBytes;
+  }
+
+  acceptBodiesUpTo(bytes: number): void {
+    this.#reader.bodyBytesMax = bytes;
+  }
+
+  /**
+   * Queues a frame. Frames written in the same event-loop turn are flushed together. A large frame is flushed
+   * immediately, so that the receiver can start on it.
+   */
+  write(frame: Uint8Array): void {
+    if (this.#closed) return;
+    for (let at = 0; at < frame.length; at += BATCH_BYTES) {
+      this.#queue.push(frame.length <= BATCH_BYTES ? frame : frame.subarray(at, at + BATCH_BYTES));
+    }
+    this.#queueBytes += frame.length;
+    this.#writtenBytes += frame.length;
+    this.#counters.bytesSent += frame.length;
+    paceMinorGc(frame.length);
+    if (frame.length >= IMMEDIATE_FLUSH_BYTES) {
+      this.#flush();
+      return;
+    }
+    if (this.#flushDue) return;
+    this.#flushDue = true;
+    // Cheaper than `queueMicrotask`, which creates an async resource on every call.
+    settled.then(this.#onFlushDue);
+  }
+
+  readonly #onFlushDue = (): void => {
+    this.#flushDue = false;
+    this.#flush();
+  };
+
+  /**
+   * Writes a final frame and half-closes the socket. Incoming data is still read and ignored, because unread
+   * data could cause a TCP reset that discards the frame.
+   */
+  end(frame: Uint8Array): void {
+    if (this.#closed) return;
+    this.#counters.bytesSent += frame.length;
+    this.#socket.end(frame);
+  }
+
+  /**
+   * Closes the socket after the queued data is sent, or immediately if the other side is not reading it.
+   * Calls `onClosed` immediately in both cases.
+   */
+  destroySoon(reason: string): void {
+    this.#flush();
+    const isFlushed = this.#queueBytes === 0 && !this.#socket.writableNeedDrain;
+    this.#closeReason = reason;
+    this.#finish();
+    if (isFlushed) this.#socket.destroySoon();
+    else this.#socket.destroy();
+  }
+
+  /** Drops queued data, closes the socket and calls `onClosed` immediately. */
+  destroy(reason: string): void {
+    this.#closeReason = reason;
+    this.#finish();
+    this.#socket.destroy();
+  }
+
+  /**
+   * Writes the queue to the socket one batch at a time. `flushedBytes` then grows with each batch however
+   * much is queued, which lets the keep-alive check distinguish a slow link from a dead one.
+   */
+  #flush(): void {
+    if (this.#closed || this.#head === this.#queue.length) return;
+    // Do not cork for a single buffer (typically a lone command), so that it bypasses the stream's internal
+    // queue.
+    const shouldCork = this.#queue.length - this.#head > 1;
+    if (shouldCork) this.#socket.cork();
+    while (this.#head < this.#queue.length && !this.#batchInFlight()) {
+      const bytes = this.#queue[this.#head] ?? EMPTY;
+      this.#head += 1;
+      this.#queueBytes -= bytes.length;
+      this.#socket.write(bytes);
+    }
+    if (this.#head === this.#queue.length || this.#head >= WRITTEN_SLOTS_MAX) {
+      this.#queue = this.#queue.slice(this.#head);
+      this.#head = 0;
+    }
+    if (shouldCork) this.#socket.uncork();
+  }
+
+  /**
+   * Whether the socket is still writing a full batch. This requires `writableNeedDrain`, since otherwise no
+   * `drain` event would resume the flush.
+   */
+  #batchInFlight(): boolean {
+    return this.#socket.writableNeedDrain && this.#socket.writableLength >= BATCH_BYTES;
+  }
+
+  #finish(): void {
+    if (this.#closed) return;
+    this.#closed = true;
+    this.#queue = [];
+    this.#head = 0;
+    this.#queueBytes = 0;
+    this.#owner.onClosed(this.#closeReason);
+  }
+
+  #read(chunk: Uint8Array): void {
+    if (this.#closed) return;
+    this.#counters.bytesReceived += chunk.length;
+    paceMinorGc(COPIES_OF_RECEIVED * chunk.length);
+    try {
+      this.#reader.push(chunk);
+      for (let body = this.#reader.next(); body !== null; body = this.#reader.next()) {
+        this.#owner.onFrame(body);
+        if (this.#closed) return;
+      }
+    } catch (error) {
+      if (!(error instanceof MalformedFrame)) throw error;
+      this.#owner.onMalformed(error.reason);
+    }
+  }
+}
+
+const settled = Promise.resolve();
+const EMPTY = new Uint8Array(0);
+/**
+ * Frames of this size or more are flushed immediately, because producing that much data takes longer than a
+ * separate write.
+ */
+const IMMEDIATE_FLUSH_BYTES = 8 * 1024;
+/**
+ * Received data is allocated three times: when it is read, when a split frame is reassembled, and when it is
+ * passed to the state machine.
+ */
+const COPIES_OF_RECEIVED = 3;
+const BATCH_BYTES = 256 * 1024;
+/** The number of already-written slots at the front of the queue at which the queue is compacted. */
+const WRITTEN_SLOTS_MAX = 1024;

@@ -1,0 +1,228 @@
+import type { Socket } from 'node:net';
+import type { TimerHandle } from '../../platform/clock.ts';
+import type { ClusterId, NodeId, ReplicaId } from '../../raft/identity.ts';
+import { formatAddress } from '../address.ts';
+import type { ClientHello } from '../client-channel.ts';
+import {
+  decodeClientHello,
+  encodeClientRefusal,
+  encodeClientWelcome,
+  otherClientVersion,
+} from '../client-handshake.ts';
+import type { HandshakeRefusal, TransportIdentity } from '../contract.ts';
+import { countRefusal } from '../counters.ts';
+import { MalformedFrame } from '../errors.ts';
+import { encodeFrame } from '../frame.ts';
+import { checkHello, decodeHello, encodeRefusal, encodeWelcome, type Refusal } from '../handshake.ts';
+import type { Lane } from '../lane.ts';
+import { decodeEnvelope } from '../wire.ts';
+import { keepAliveFrame, type TcpContext } from './context.ts';
+import { FramedSocket } from './framed-socket.ts';
+import { messageHeadBytes } from './message-batch.ts';
+import { TcpServedClient } from './served-client.ts';
+
+/** The callbacks through which an accepted connection notifies its endpoint. */
+export interface InboundOwner {
+  /** Called when the handshake succeeds. Either `inbound.sender` or `inbound.client` is then set. */
+  onWelcomed(inbound: TcpInbound): void;
+  /** Returns a refusal message if the client limit has been reached, and otherwise null. */
+  clientsFull(): string | null;
+  onClosed(inbound: TcpInbound): void;
+}
+
+/**
+ * An accepted connection. A peer uses it only to send, and this side writes nothing after the handshake
+ * except keep-alive frames. If the hello comes from a client, the connection is served by a
+ * `TcpServedClient`.
+ */
+export class TcpInbound {
+  /** The peer that opened the connection. Null until the handshake succeeds. */
+  sender: ReplicaId | null = null;
+  /** The lane that the peer named in its hello. */
+  lane: Lane = 'data';
+  /** Set if the connection belongs to an accepted client. */
+  client: TcpServedClient | null = null;
+  /** The sender's identity in its latest message. The sender may have joined a cluster since it connected. */
+  #from: ReplicaId | null = null;
+  #clusterId: ClusterId | null = null;
+  readonly #context: TcpContext;
+  readonly #owner: InboundOwner;
+  readonly #socket: FramedSocket;
+  readonly #connection: Socket;
+  readonly #address: string;
+  #timer: TimerHandle | null;
+  #refused = false;
+
+  constructor(context: TcpContext, socket: Socket, owner: InboundOwner) {
+    this.#context = context;
+    this.#owner = owner;
+    this.#connection = socket;
+    this.#address = formatAddress({ host: socket.remoteAddress ?? 'unknown', port: socket.remotePort ?? 0 });
+    this.#socket = new FramedSocket(socket, context.counters, {
+      onFrame: (body) => this.#onFrame(body),
+      onMalformed: (reason) => this.#onMalformed(reason),
+      onClosed: (reason) => this.#onClosed(reason),
+    });
+    const { clock, handshakeTimeoutMs } = context.settings;
+    this.#timer = clock.setTimer(handshakeTimeoutMs, () => {
+      this.refuse('timeout', `no handshake within ${handshakeTimeoutMs} ms`);
+    });
+  }
+
+  /** The peer's latest identity. Null until the handshake succeeds. */
+  get caller(): TransportIdentity | null {
+    return this.#from === null ? null : { ...this.#from, clusterId: this.#clusterId };
+  }
+
+  /** Emits a `refused` event and closes the connection without sending a response. */
+  refuse(reason: HandshakeRefusal, message: string): void {
+    if (!this.#refused) this.#reportRefusal(null, reason, message);
+    this.destroy(message);
+  }
+
+  destroy(reason: string): void {
+    this.#socket.destroy(reason);
+  }
+
+  #onFrame(body: Uint8Array): void {
+    if (this.#refused) return;
+    if (this.client !== null) this.client.onFrame(body);
+    else if (this.sender === null) this.#onHello(body);
+    else if (body.length === 0) this.#answerPing();
+    else this.#onEnvelope(body, this.sender.id);
+  }
+
+  #onHello(body: Uint8Array): void {
+    const { identity, settings } = this.#context;
+    const client = decodeClientHello(body);
+    if (client !== null) {
+      this.#onClient(client);
+      return;
+    }
+    const hello = decodeHello(body);
+    const sender = 'sender' in hello ? hello.sender : null;
+    if ('lane' in hello) this.lane = hello.lane;
+    const refusal = checkHello(hello, identity) ?? this.#checkCertificate(sender);
+    if (refusal) {
+      this.#sendRefusal(sender?.id ?? null, refusal, encodeRefusal(refusal));
+      return;
+    }
+    this.#clearTimer();
+    this.sender = sender;
+    this.#from = sender;
+    this.#clusterId = sender?.clusterId ?? null;
+    if (sender !== null) this.#context.noteHandshake(sender.id);
+    this.#socket.acceptBodiesUpTo(settings.frameBytesMax);
+    this.#socket.write(encodeFrame(encodeWelcome(identity)));
+    // Unsolicited keep-alive frames advertise optional features, because older releases reject a welcome with
+    // extra fields. The first frame advertises lanes. An older peer treats it as one more keep-alive reply.
+    this.#socket.write(keepAliveFrame);
+    // The second frame advertises support for forwarded proposals, and the third for host heartbeats.
+    this.#socket.write(keepAliveFrame);
+    this.#socket.write(keepAliveFrame);
+    this.#owner.onWelcomed(this);
+  }
+
+  #onClient(hello: ClientHello | { readonly otherVersion: number }): void {
+    const served = 'group' in hello ? this.#serve(hello) : otherClientVersion(hello.otherVersion);
+    if ('reason' in served) {
+      this.#sendRefusal(null, served, encodeClientRefusal(served));
+      return;
+    }
+    this.#clearTimer();
+    this.client = served;
+    this.#socket.acceptBodiesUpTo(this.#context.settings.frameBytesMax);
+    this.#owner.onWelcomed(this);
+  }
+
+  #serve({ group }: ClientHello): TcpServedClient | Refusal {
+    const { identity, settings, servedGroups } = this.#context;
+    const problem = settings.tls?.verifyClient(this.#connection) ?? null;
+    if (problem !== null) return { reason: 'not-trusted', message: problem };
+    const accept = servedGroups.get(group);
+    if (accept === undefined) {
+      const message = `${identity.id} serves no clients of group ${group}: its node has to be opened with \`serveClients: true\``;
+      return { reason: 'not-served', message };
+    }
+    const full = this.#owner.clientsFull();
+    if (full !== null) return { reason: 'overloaded', message: full };
+    const messageBytesMax = settings.frameBytesMax - messageHeadBytes;
+    this.#socket.write(encodeFrame(encodeClientWelcome({ ...identity, messageBytesMax })));
+    return new TcpServedClient(this.#socket, accept);
+  }
+
+  /**
+   * Sends a refusal to the other side. The handshake timer keeps running, and closes the connection if the
+   * other side does not.
+   */
+  #sendRefusal(peer: NodeId | null, { reason, message }: Refusal, encoded: Uint8Array): void {
+    this.#reportRefusal(peer, reason, message);
+    this.#socket.end(encodeFrame(encoded));
+  }
+
+  #checkCertificate(sender: ReplicaId | null): Refusal | null {
+    const message =
+      sender === null
+        ? null
+        : (this.#context.settings.tls?.verifyMember(this.#connection, sender.id) ?? null);
+    return message === null ? null : { reason: 'not-trusted', message };
+  }
+
+  #answerPing(): void {
+    // Keep replies from piling up for a peer that pings but never reads.
+    if (this.#socket.queuedBytes > UNREAD_BYTES_MAX) this.destroy('the other side is not reading');
+    else this.#socket.write(keepAliveFrame);
+  }
+
+  #onEnvelope(body: Uint8Array, sender: NodeId): void {
+    const envelope = decodeEnvelope(body);
+    const { counters, identity } = this.#context;
+    // The handshake fixed the ids of sender and receiver, so an envelope with other ids is forged or
+    // misrouted. The incarnation is not checked, because a replica keeps its connections when it reopens its
+    // storage, which may give it a new incarnation.
+    if (envelope.from.id !== sender) {
+      throw new MalformedFrame(
+        `received an envelope from ${envelope.from.id} on the connection of ${sender}`,
+      );
+    }
+    if (envelope.to.id !== identity.id) {
+      throw new MalformedFrame(
+        `received an envelope for ${envelope.to.id} on a connection to ${identity.id}`,
+      );
+    }
+    counters.messagesReceived += 1;
+    this.#from = envelope.from;
+    this.#clusterId = envelope.clusterId;
+    this.#context.receive(envelope);
+  }
+
+  #onMalformed(reason: string): void {
+    if (this.sender === null && this.client === null) {
+      this.refuse('not-kontiki', `not a Kontiki handshake: ${reason}`);
+      return;
+    }
+    this.#context.counters.badFrames += 1;
+    const peer = this.sender?.id ?? null;
+    this.#context.emit({ kind: 'bad-frame', peer, address: this.#address, reason });
+    this.destroy(`bad frame: ${reason}`);
+  }
+
+  #reportRefusal(peer: NodeId | null, reason: HandshakeRefusal, message: string): void {
+    this.#refused = true;
+    countRefusal(this.#context.counters, reason);
+    this.#context.emit({ kind: 'refused', peer, address: this.#address, reason, message });
+  }
+
+  #onClosed(reason: string): void {
+    this.#clearTimer();
+    this.client?.onClosed(reason);
+    this.#owner.onClosed(this);
+  }
+
+  #clearTimer(): void {
+    if (this.#timer) this.#context.settings.clock.clearTimer(this.#timer);
+    this.#timer = null;
+  }
+}
+
+const UNREAD_BYTES_MAX = 64 * 1024;

@@ -1,0 +1,103 @@
+import type { Clock, TimerHandle } from '../../platform/clock.ts';
+import { keepAliveFrame } from './context.ts';
+import type { FramedSocket } from './framed-socket.ts';
+
+/** The part of a `FramedSocket` that the keep-alive check uses. */
+export type WatchedSocket = Pick<FramedSocket, 'queuedBytes' | 'flushedBytes' | 'write' | 'destroy'>;
+
+/** A count of sends, shared by connections that one owner uses together. */
+export interface Activity {
+  sends: number;
+}
+
+/**
+ * Pings the other side of a connection while the connection is in use, and closes it if no reply arrives. A
+ * machine that disappears does not close its sockets, and the local kernel would keep accepting data for it
+ * for minutes.
+ */
+export class KeepAlive {
+  readonly #socket: WatchedSocket;
+  readonly #settings: { readonly clock: Clock; readonly keepAliveMs: number };
+  readonly #activity: Activity;
+  /**
+   * The value of `sends` at the last tick. No ping is sent while it is unchanged, so an idle connection
+   * causes no traffic.
+   */
+  #sends: number;
+  #timer: TimerHandle | null = null;
+  #pings = 0;
+  #pongs = 0;
+  /** The number of pings sent since the last reply. */
+  #unanswered = 0;
+  /** The socket's `flushedBytes` at the last tick. */
+  #flushedBytes = 0;
+
+  /**
+   * @param activity - Shared by connections that can replace each other, so that all of them are pinged while
+   *   any of them is in use.
+   */
+  constructor(
+    socket: WatchedSocket,
+    settings: { readonly clock: Clock; readonly keepAliveMs: number },
+    activity: Activity = { sends: 0 },
+  ) {
+    this.#socket = socket;
+    this.#settings = settings;
+    this.#activity = activity;
+    this.#sends = activity.sends;
+  }
+
+  get hasPinged(): boolean {
+    return this.#pings > 0;
+  }
+
+  /**
+   * A lower bound on the number of keep-alive frames that the peer sent without being pinged. Each ping gets
+   * one reply, which may still be in flight.
+   */
+  get unsolicited(): number {
+    return this.#pongs - this.#pings;
+  }
+
+  start(): void {
+    const { clock, keepAliveMs } = this.#settings;
+    this.#timer = clock.setTimer(keepAliveMs, () => this.#tick());
+  }
+
+  noteSent(): void {
+    this.#activity.sends += 1;
+  }
+
+  noteReceived(): void {
+    this.#unanswered = 0;
+    this.#pongs += 1;
+  }
+
+  stop(): void {
+    if (this.#timer !== null) this.#settings.clock.clearTimer(this.#timer);
+    this.#timer = null;
+  }
+
+  #tick(): void {
+    const socket = this.#socket;
+    // Count ticks and not elapsed time, so that after a pause of this process the waiting replies are read
+    // before the connection times out. A send queue that is draining also shows that the peer is alive, even
+    // if the ping is still far back in it.
+    const moved = socket.queuedBytes > 0 && socket.flushedBytes > this.#flushedBytes;
+    if (moved) this.#unanswered = 0;
+    if (this.#unanswered >= SILENT_TICKS_MAX) {
+      socket.destroy(`no keep-alive reply for ${SILENT_TICKS_MAX * this.#settings.keepAliveMs} ms`);
+      return;
+    }
+    if (this.#activity.sends !== this.#sends || this.#unanswered > 0) {
+      this.#pings += 1;
+      this.#unanswered += 1;
+      socket.write(keepAliveFrame);
+    }
+    this.#sends = this.#activity.sends;
+    this.#flushedBytes = socket.flushedBytes;
+    this.start();
+  }
+}
+
+const SILENT_TICKS_MAX = 3;

@@ -1,0 +1,202 @@
+import type { TimerHandle } from '../../platform/clock.ts';
+import type { Incarnation, NodeId } from '../../raft/identity.ts';
+import type { Message } from '../../raft/message.ts';
+import { parseAddress } from '../address.ts';
+import { backoffMs } from '../backoff.ts';
+import type { Lane } from '../lane.ts';
+import type { TcpContext } from './context.ts';
+import { type CloseInfo, TcpOutbound } from './outbound.ts';
+
+/**
+ * The destination of a link: a replica id at an address. The incarnation is ignored. Two peers that differ
+ * only in incarnation are the same process before and after its storage was wiped, so one link serves both.
+ */
+export interface LinkTarget {
+  readonly id: NodeId;
+  readonly address: string;
+}
+
+/** The callbacks through which a link notifies its endpoint. A callback may close the link. */
+export interface LinkOwner {
+  onWelcomed(): void;
+  /** Called when a connection attempt fails. */
+  onFailed(): void;
+}
+
+/**
+ * The outbound connections to one peer. This side dials them and sends on them, and the peer sends on
+ * connections that it dials itself. Each direction therefore has one owner that decides when to reconnect,
+ * and two replicas that dial each other simultaneously need no tie-breaking rule.
+ *
+ * The data connection determines whether the link is up, and only it emits events. The urgent connection
+ * exists only while the data connection does. Otherwise a leader could stay in power through heartbeats while
+ * it is unable to replicate entries.
+ */
+export class TcpLink {
+  readonly peer: LinkTarget;
+  readonly #context: TcpContext;
+  readonly #owner: LinkOwner;
+  #data: TcpOutbound | null = null;
+  #urgent: TcpOutbound | null = null;
+  #closed = false;
+  /**
+   * The timer for the next attempt to open the data connection or, once that is ready, the urgent connection.
+   */
+  #timer: TimerHandle | null = null;
+  /** The number of failed attempts since the last successful handshake. */
+  #failures = 0;
+  /** The time at which the last attempt started. */
+  #dialledAt = 0;
+
+  /** Creates an idle link, which does not connect until `wake` is called. */
+  constructor(context: TcpContext, peer: LinkTarget, owner: LinkOwner) {
+    this.#context = context;
+    this.peer = peer;
+    this.#owner = owner;
+  }
+
+  get ready(): boolean {
+    return this.#data?.ready === true;
+  }
+
+  /** The peer's incarnation at the time of the current connection's handshake. Null while disconnected. */
+  get answeredBy(): Incarnation | null {
+    return this.#data?.answeredBy?.incarnation ?? null;
+  }
+
+  /**
+   * Whether the connected peer supports this kind of message. An older release closes the connection when it
+   * receives an unknown kind.
+   */
+  peerSupports({ kind }: Message, lane: Lane): boolean {
+    const connection = this.#connectionFor(lane);
+    if (kind === 'HostWord') return connection?.supportsHostHeartbeats === true;
+    const isForwarding = kind === 'ProposeRequest' || kind === 'ProposeAnswer';
+    return !isForwarding || connection?.supportsForwarding === true;
+  }
+
+  get queuedBytes(): number {
+    return (this.#data?.queuedBytes ?? 0) + (this.#urgent?.queuedBytes ?? 0);
+  }
+
+  /** The number of queued bytes that a new message on `lane` would wait behind. */
+  queuedBytesBefore(lane: Lane): number {
+    return this.#connectionFor(lane)?.queuedBytes ?? 0;
+  }
+
+  /** Sends a frame. Call it only when `ready` is true. */
+  send(frame: Uint8Array, lane: Lane): void {
+    this.#connectionFor(lane)?.send(frame);
+  }
+
+  /**
+   * Connects immediately, skipping any backoff, unless a connection is open or being opened. Called to start
+   * the link, and when the peer has connected to this side.
+   */
+  wake(): void {
+    if (this.#closed || this.#data) return;
+    this.#failures = 0;
+    this.#dial();
+  }
+
+  close(): void {
+    this.#closed = true;
+    this.#clearTimer();
+    this.#urgent?.close('closed by this side');
+    this.#data?.close('closed by this side');
+  }
+
+  #connectionFor(lane: Lane): TcpOutbound | null {
+    return lane === 'urgent' && this.#urgent?.ready ? this.#urgent : this.#data;
+  }
+
+  #dial(): void {
+    this.#clearTimer();
+    this.#dialledAt = this.#context.settings.clock.now();
+    const { id, address } = this.peer;
+    const parsed = parseAddress(address);
+    if (typeof parsed === 'string') {
+      this.#onEnded({ reason: parsed, wasReady: false, refusal: null, malformed: null });
+      return;
+    }
+    this.#data = new TcpOutbound(
+      this.#context,
+      { receiver: id, address: parsed, lane: 'data' },
+      {
+        onReady: () => this.#onReady(),
+        onUrgentLaneSupported: () => this.#dialUrgent(),
+        onEnded: (ending) => this.#onEnded(ending),
+      },
+    );
+  }
+
+  #onReady(): void {
+    this.#failures = 0;
+    this.#context.noteHandshake(this.peer.id);
+    this.#owner.onWelcomed();
+    this.#context.emit({ kind: 'connected', peer: this.peer.id });
+  }
+
+  /**
+   * Opens the urgent connection. It emits no events, because without it all messages use the data connection.
+   */
+  #dialUrgent(): void {
+    this.#clearTimer();
+    const { id, address } = this.peer;
+    const parsed = parseAddress(address);
+    if (typeof parsed === 'string' || this.#urgent || !this.ready) return;
+    this.#urgent = new TcpOutbound(
+      this.#context,
+      { receiver: id, address: parsed, lane: 'urgent' },
+      {
+        onReady: () => {},
+        onUrgentLaneSupported: () => {},
+        onEnded: () => {
+          this.#urgent = null;
+          if (!this.#closed && this.ready)
+            this.#schedule(this.#context.settings.reconnectToMs, () => this.#dialUrgent());
+        },
+      },
+    );
+  }
+
+  #onEnded({ reason, wasReady, refusal, malformed }: CloseInfo): void {
+    this.#data = null;
+    this.#urgent?.close('the data connection closed');
+    if (this.#closed) return;
+    // Schedule the retry before any callback runs, because a callback may close this link.
+    const pauseMs = backoffMs(this.#context.settings, this.#failures);
+    this.#failures += 1;
+    this.#schedule(Math.max(0, pauseMs - this.#waitedMs(wasReady)), () => this.#dial());
+    if (!wasReady) this.#owner.onFailed();
+    const { id, address } = this.peer;
+    if (refusal !== null) {
+      this.#context.emit({ kind: 'refused', peer: id, address, reason: refusal, message: reason });
+      return;
+    }
+    if (malformed !== null) {
+      this.#context.emit({ kind: 'bad-frame', peer: id, address, reason: malformed });
+    }
+    const message = wasReady ? reason : `cannot connect to ${address}: ${reason}`;
+    this.#context.emit({ kind: 'disconnected', peer: id, reason: message });
+  }
+
+  /**
+   * Returns the time to deduct from the backoff. An attempt that timed out has already waited, so a rebooted
+   * machine is found again as quickly as a restarted process.
+   */
+  #waitedMs(wasReady: boolean): number {
+    const { clock, handshakeTimeoutMs } = this.#context.settings;
+    return !wasReady && clock.now() - this.#dialledAt >= handshakeTimeoutMs ? handshakeTimeoutMs : 0;
+  }
+
+  #schedule(delayMs: number, callback: () => void): void {
+    this.#clearTimer();
+    this.#timer = this.#context.settings.clock.setTimer(delayMs, callback);
+  }
+
+  #clearTimer(): void {
+    if (this.#timer) this.#context.settings.clock.clearTimer(this.#timer);
+    this.#timer = null;
+  }
+}

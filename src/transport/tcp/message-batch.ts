@@ -1,0 +1,70 @@
+import { MalformedFrame } from '../errors.ts';
+import { frameHeadBytes, readUint32, sealFrame, writeUint32 } from '../frame.ts';
+import type { FramedSocket } from './framed-socket.ts';
+
+/** The size of the length prefix (uint32) before each message in a batch. */
+export const messageHeadBytes = 4;
+
+/**
+ * Combines the messages sent between a client and a replica in one event-loop turn into a single frame. Most
+ * of these messages are small, and cost less to send than a frame does.
+ */
+export class MessageBatch {
+  readonly #socket: FramedSocket;
+  #messages: Uint8Array[] = [];
+  #bytes = 0;
+
+  constructor(socket: FramedSocket) {
+    this.#socket = socket;
+  }
+
+  get queuedBytes(): number {
+    return this.#bytes + this.#socket.queuedBytes;
+  }
+
+  add(message: Uint8Array): void {
+    const bytes = messageHeadBytes + message.length;
+    // A large message gets its own frame, so that batching never makes a frame larger than the largest
+    // message needs.
+    if (this.#bytes + bytes > BATCH_BYTES_MAX) this.flush();
+    this.#messages.push(message);
+    this.#bytes += bytes;
+    // Flush after the promise callbacks already queued in this event-loop turn, which may add more messages.
+    if (this.#messages.length === 1) process.nextTick(() => this.flush());
+  }
+
+  flush(): void {
+    if (this.#messages.length === 0) return;
+    const frame = Buffer.allocUnsafe(frameHeadBytes + this.#bytes);
+    let at = frameHeadBytes;
+    for (const message of this.#messages) {
+      writeUint32(frame, at, message.length);
+      frame.set(message, at + messageHeadBytes);
+      at += messageHeadBytes + message.length;
+    }
+    this.#messages = [];
+    this.#bytes = 0;
+    sealFrame(frame);
+    this.#socket.write(frame);
+  }
+}
+
+/** The size limit of a batch. Every node accepts frames larger than this. */
+const BATCH_BYTES_MAX = 64 * 1024;
+
+/**
+ * Calls `receive` with each message in the body of a batch frame, in order.
+ *
+ * @throws MalformedFrame
+ */
+export function eachMessage(body: Uint8Array, receive: (message: Uint8Array) => void): void {
+  const { buffer, byteOffset } = body;
+  let at = 0;
+  while (at < body.length) {
+    const from = at + messageHeadBytes;
+    const to = from > body.length ? Number.POSITIVE_INFINITY : from + readUint32(body, at);
+    if (to > body.length) throw new MalformedFrame('a message extends past the end of its frame');
+    receive(new Uint8Array(buffer, byteOffset + from, to - from));
+    at = to;
+  }
+}

@@ -1,0 +1,178 @@
+import { connect } from 'node:net';
+import { TLSSocket } from 'node:tls';
+import type { TimerHandle } from '../../platform/clock.ts';
+import type { NodeId } from '../../raft/identity.ts';
+import type { Address } from '../address.ts';
+import type { HandshakeRefusal, TransportIdentity } from '../contract.ts';
+import { countRefusal } from '../counters.ts';
+import { MalformedFrame } from '../errors.ts';
+import { encodeFrame } from '../frame.ts';
+import { decodeWelcome, encodeHello, judgeAnswer } from '../handshake.ts';
+import type { Lane } from '../lane.ts';
+import type { TcpContext } from './context.ts';
+import { FramedSocket } from './framed-socket.ts';
+import { KeepAlive } from './keep-alive.ts';
+
+export interface OutboundRequest {
+  readonly receiver: NodeId;
+  readonly address: Address;
+  readonly lane: Lane;
+  /** The identity to send in the hello. Defaults to that of the local endpoint. */
+  readonly sender?: TransportIdentity;
+}
+
+/** Describes why a connection closed or could not be established. */
+export interface CloseInfo {
+  readonly reason: string;
+  readonly wasReady: boolean;
+  /** Set if the handshake was refused. `reason` then holds the message. */
+  readonly refusal: HandshakeRefusal | null;
+  /** Set if an invalid frame arrived after the handshake. */
+  readonly malformed: string | null;
+}
+
+export interface OutboundOwner {
+  onReady(): void;
+  /** Called after `onReady` if the peer supports a separate connection for urgent messages. */
+  onUrgentLaneSupported(): void;
+  /** The final callback. It also runs when this side closes the connection. */
+  onEnded(ending: CloseInfo): void;
+}
+
+/**
+ * One connection that this side dials and sends on. It ends when the socket closes, an invalid frame arrives,
+ * or the peer stops answering keep-alive pings.
+ */
+export class TcpOutbound {
+  readonly #context: TcpContext;
+  readonly #request: OutboundRequest;
+  readonly #owner: OutboundOwner;
+  readonly #socket: FramedSocket;
+  #sentHello = false;
+  #unsolicitedFrames = 0;
+  #answeredBy: TransportIdentity | null = null;
+  /** The timer for the handshake timeout. */
+  readonly #timer: TimerHandle;
+  readonly #keepAlive: KeepAlive;
+  #refusal: HandshakeRefusal | null = null;
+  #malformed: string | null = null;
+
+  constructor(context: TcpContext, request: OutboundRequest, owner: OutboundOwner) {
+    this.#context = context;
+    this.#request = request;
+    this.#owner = owner;
+    const { tls } = context.settings;
+    const socket =
+      tls?.dial(request.address, request.receiver) ??
+      connect({ ...request.address, noDelay: true, keepAlive: true });
+    this.#socket = new FramedSocket(socket, context.counters, {
+      onFrame: (body) => this.#onFrame(body),
+      onMalformed: (reason) => this.#onMalformed(reason),
+      onClosed: (reason) => this.#onClosed(reason),
+    });
+    socket.once(socket instanceof TLSSocket ? 'secureConnect' : 'connect', () => this.#sendHello());
+    this.#keepAlive = new KeepAlive(this.#socket, context.settings);
+    const { clock, handshakeTimeoutMs } = context.settings;
+    this.#timer = clock.setTimer(handshakeTimeoutMs, () => this.#onTimeout());
+  }
+
+  get ready(): boolean {
+    return this.#answeredBy !== null;
+  }
+
+  /** The identity in the peer's welcome. Null until the handshake succeeds. */
+  get answeredBy(): TransportIdentity | null {
+    return this.#answeredBy;
+  }
+
+  /**
+   * Whether the peer advertised support for forwarded proposals. A connection ends with the peer's process,
+   * so the result always describes the release that is running.
+   */
+  get supportsForwarding(): boolean {
+    return this.#unsolicitedFrames >= 2;
+  }
+
+  /** Whether the peer advertised support for host heartbeats. */
+  get supportsHostHeartbeats(): boolean {
+    return this.#unsolicitedFrames >= 3;
+  }
+
+  get queuedBytes(): number {
+    return this.#socket.queuedBytes;
+  }
+
+  /** Sends a frame. Call it only when `ready` is true. */
+  send(frame: Uint8Array): void {
+    this.#keepAlive.noteSent();
+    this.#socket.write(frame);
+  }
+
+  close(reason: string): void {
+    this.#socket.destroy(reason);
+  }
+
+  #sendHello(): void {
+    this.#sentHello = true;
+    const { receiver, lane, sender = this.#context.identity } = this.#request;
+    this.#socket.write(encodeFrame(encodeHello({ sender, receiver, lane })));
+  }
+
+  #onFrame(body: Uint8Array): void {
+    if (this.ready) {
+      if (body.length > 0)
+        throw new MalformedFrame(`expected a keep-alive frame, but received ${body.length} bytes`);
+      this.#keepAlive.noteReceived();
+      // A keep-alive frame that arrives before any ping advertises support for lanes (see `TcpInbound`).
+      if (!this.#keepAlive.hasPinged) this.#owner.onUrgentLaneSupported();
+      this.#unsolicitedFrames = Math.max(this.#unsolicitedFrames, this.#keepAlive.unsolicited);
+      return;
+    }
+    const refusal = judgeAnswer(body, this.#request.receiver, this.#context.identity);
+    if (refusal) this.#refused(refusal.reason, refusal.message);
+    else this.#onWelcome(decodeWelcome(body));
+  }
+
+  #onWelcome(identity: TransportIdentity): void {
+    this.#answeredBy = identity;
+    this.#context.settings.clock.clearTimer(this.#timer);
+    this.#keepAlive.start();
+    this.#owner.onReady();
+  }
+
+  #onTimeout(): void {
+    const { handshakeTimeoutMs } = this.#context.settings;
+    if (this.#sentHello) {
+      this.#refused('timeout', `no response to the handshake within ${handshakeTimeoutMs} ms`);
+    } else {
+      this.#socket.destroy(`no connection within ${handshakeTimeoutMs} ms`);
+    }
+  }
+
+  #onMalformed(reason: string): void {
+    if (!this.ready) {
+      this.#refused('not-kontiki', `the response is not a Kontiki handshake: ${reason}`);
+      return;
+    }
+    this.#context.counters.badFrames += 1;
+    this.#malformed = reason;
+    this.#socket.destroy(`bad frame: ${reason}`);
+  }
+
+  #refused(reason: HandshakeRefusal, message: string): void {
+    countRefusal(this.#context.counters, reason);
+    this.#refusal = reason;
+    this.#socket.destroy(message);
+  }
+
+  #onClosed(reason: string): void {
+    this.#context.settings.clock.clearTimer(this.#timer);
+    this.#keepAlive.stop();
+    this.#owner.onEnded({
+      reason,
+      wasReady: this.ready,
+      refusal: this.#refusal,
+      malformed: this.#malformed,
+    });
+  }
+}

@@ -1,0 +1,363 @@
+import { createServer, type Server, type Socket } from 'node:net';
+import type { GroupId } from '../../raft/identity.ts';
+import type { Envelope } from '../../raft/message.ts';
+import { formatAddress, isWildcard, parseAddress } from '../address.ts';
+import type { AcceptClient } from '../client-channel.ts';
+import type {
+  FoundBy,
+  LocalEndpoint,
+  Peer,
+  Transport,
+  TransportIdentity,
+  TransportStats,
+} from '../contract.ts';
+import { countRefusal, newCounters } from '../counters.ts';
+import { errorReason } from '../error-reason.ts';
+import { MalformedFrame, TransportFailed } from '../errors.ts';
+import { encodeFrame, frameHeadBytes, sealFrame } from '../frame.ts';
+import { encodeRefusal } from '../handshake.ts';
+import { type Lane, laneOf } from '../lane.ts';
+import { PeerTable } from '../peer-table.ts';
+import { type TcpSettings, type TcpTransportOptions, tcpSettings } from '../tcp-settings.ts';
+import { encodeInPieces } from '../wire.ts';
+import { TcpContext } from './context.ts';
+import { TcpInbound } from './inbound.ts';
+import type { LinkTarget, TcpLink } from './link.ts';
+import { TcpLinks } from './links.ts';
+import { TcpSelfProbe } from './self-probe.ts';
+import type { TlsLinks } from './tls.ts';
+
+/** A transport over TCP. */
+export interface TcpTransport extends Transport {
+  /**
+   * The `host:port` at which peers reach this endpoint. If port 0 was requested, the real port appears once
+   * the endpoint is open.
+   */
+  readonly address: string;
+}
+
+/**
+ * Creates a transport that sends messages as checksummed frames over TCP. The sender opens two connections to
+ * each peer, one of them for urgent messages such as heartbeats. Each connection starts with a handshake that
+ * carries the protocol version, cluster, sender and receiver. Without `tls` there is no encryption or
+ * authentication, so every host on the network must be trusted.
+ *
+ * @throws TransportFailed if the options are invalid. The message lists every problem.
+ */
+export function tcpTransport(options: TcpTransportOptions): TcpTransport {
+  return new TcpEndpoint(tcpSettings(options));
+}
+
+class TcpEndpoint implements TcpTransport {
+  readonly #settings: TcpSettings;
+  readonly #counters = newCounters();
+  #state: 'new' | 'opening' | 'open' | 'closed' = 'new';
+  #context: TcpContext | null = null;
+  #server: Server | null = null;
+  #listenPort: number;
+  readonly #peers = new PeerTable();
+  #links: TcpLinks | null = null;
+  #selfProbe: TcpSelfProbe | null = null;
+  /** Accepted connections that have not finished their handshake, oldest first. */
+  readonly #handshaking = new Set<TcpInbound>();
+  /**
+   * Inbound peer connections, keyed by id, incarnation, boot number and lane. With this key, a member's
+   * connection cannot be displaced by a stray process with the same id, or by a copy of its data directory
+   * (same id and incarnation, different boot number).
+   */
+  readonly #inbound = new Map<string, TcpInbound>();
+  readonly #servedGroups = new Map<GroupId, AcceptClient>();
+  readonly #clients = new Set<TcpInbound>();
+
+  constructor(settings: TcpSettings) {
+    this.#settings = settings;
+    this.#listenPort = settings.listen.port;
+  }
+
+  get address(): string {
+    const { host, port } = this.#settings.advertise ?? this.#settings.listen;
+    return formatAddress({ host, port: port === 0 ? this.#listenPort : port });
+  }
+
+  get listensEverywhere(): boolean {
+    return isWildcard(this.#settings.advertise ?? this.#settings.listen);
+  }
+
+  get messageBytesMax(): number {
+    return this.#settings.frameBytesMax;
+  }
+
+  serveClients(group: GroupId, accept: AcceptClient): void {
+    this.#servedGroups.set(group, accept);
+  }
+
+  async open(local: LocalEndpoint): Promise<void> {
+    if (this.#state !== 'new') {
+      throw new TransportFailed('this transport has already been opened; create a new one for each open');
+    }
+    this.#state = 'opening';
+    const context = new TcpContext(this.#settings, this.#counters, local, this.#servedGroups);
+    this.#context = context;
+    if (this.#settings.tls !== null) this.#reportUnusableCertificates(this.#settings.tls, context);
+    const server = createServer(
+      { noDelay: true, keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_AFTER_MS },
+      (socket) => this.#onConnection(socket, context),
+    );
+    server.maxConnections = CONNECTIONS_MAX;
+    server.on('drop', () =>
+      this.#reportOverloaded(context, `the limit of ${CONNECTIONS_MAX} open connections has been reached`),
+    );
+    this.#server = server;
+    await listen(server, this.#settings);
+    // Once listening, a server emits errors only when an accept fails (no file descriptors left, for
+    // example), and it keeps running.
+    server.on('error', (error) =>
+      this.#reportOverloaded(context, `cannot accept a connection: ${errorReason(error)}`),
+    );
+    if (this.#state !== 'opening') {
+      server.close();
+      throw new TransportFailed('this transport was closed while it was opening');
+    }
+    this.#listenPort = portOf(server);
+    this.#state = 'open';
+    this.#links = new TcpLinks(context);
+    this.#selfProbe = new TcpSelfProbe(context);
+    this.#connect(context);
+  }
+
+  setIdentity(identity: TransportIdentity): void {
+    if (!this.#context) return;
+    this.#context.identity = identity;
+    // The new identity may change which entries in the peer list refer to this endpoint.
+    if (this.#state === 'open') this.#connect(this.#context);
+  }
+
+  setPeers(peers: readonly Peer[]): void {
+    const changed = this.#peers.set(peers);
+    if (changed && this.#state === 'open' && this.#context) this.#connect(this.#context);
+  }
+
+  send(envelope: Envelope): void {
+    const peer = this.#peers.find(envelope.to);
+    const link = peer && this.#links?.linkOf(peer);
+    const lane = laneOf(envelope.message);
+    if (!link) {
+      this.#counters.droppedUnknownPeer += 1;
+    } else if (!link.ready || !link.peerSupports(envelope.message, lane)) {
+      this.#counters.droppedDisconnected += 1;
+    } else {
+      const frame = this.#encode(envelope, link.peer);
+      if (frame) this.#enqueue(frame, link, lane);
+    }
+  }
+
+  get callsAgainWithinMs(): number {
+    return this.#settings.reconnectToMs + CONNECT_ALLOWANCE_MS;
+  }
+
+  callers(): TransportIdentity[] {
+    return [...this.#inbound.values()].flatMap(({ caller }) => caller ?? []);
+  }
+
+  addressMistake(address: string): string | null {
+    const parsed = parseAddress(address);
+    return typeof parsed === 'string' ? parsed : null;
+  }
+
+  async foundBy(address: string): Promise<FoundBy> {
+    return this.#state === 'open' && this.#selfProbe !== null ? this.#selfProbe.foundBy(address) : 'nobody';
+  }
+
+  stats(): TransportStats {
+    return {
+      ...this.#counters,
+      refusals: { ...this.#counters.refusals },
+      clients: this.#clients.size,
+      queuedBytes: this.#links?.queuedBytes ?? 0,
+    };
+  }
+
+  async close(): Promise<void> {
+    this.#state = 'closed';
+    const server = this.#server;
+    const stopped = new Promise<void>((resolve) => {
+      if (server?.listening) server.close(() => resolve());
+      else resolve();
+    });
+    this.#links?.close();
+    this.#selfProbe?.close();
+    this.#settings.tls?.close();
+    for (const inbound of [...this.#handshaking, ...this.#inbound.values()])
+      inbound.destroy('endpoint closed');
+    for (const { client } of [...this.#clients]) client?.close('endpoint closed');
+    await stopped;
+  }
+
+  #reportUnusableCertificates({ certificates }: TlsLinks, context: TcpContext): void {
+    certificates.onUnusable = (message) =>
+      context.emit({ kind: 'refused', peer: null, address: this.address, reason: 'not-trusted', message });
+  }
+
+  #connect(context: TcpContext): void {
+    this.#links?.setPeers(this.#peers.peers.filter((peer) => !this.#isSelf(peer, context.identity)));
+  }
+
+  /**
+   * Whether `peer` is this endpoint. This includes another incarnation listed at the local address, which is
+   * this replica before its storage was wiped.
+   */
+  #isSelf(peer: Peer, self: TransportIdentity): boolean {
+    return peer.id === self.id && (peer.incarnation === self.incarnation || peer.address === this.address);
+  }
+
+  /**
+   * Encodes an envelope as the pieces of one frame. Reports a `bad-frame` event and returns null if it is
+   * invalid or too large.
+   */
+  #encode(envelope: Envelope, peer: LinkTarget): readonly Uint8Array[] | null {
+    try {
+      const pieces = encodeInPieces(envelope, frameHeadBytes);
+      const bodyBytes = lengthOf(pieces) - frameHeadBytes;
+      if (bodyBytes > this.#settings.frameBytesMax) {
+        throw new MalformedFrame(
+          `message of ${bodyBytes} bytes exceeds frameBytesMax (${this.#settings.frameBytesMax})`,
+        );
+      }
+      sealFrame(pieces[0], pieces.slice(1));
+      return pieces;
+    } catch (error) {
+      if (!(error instanceof MalformedFrame)) throw error;
+      this.#counters.badFrames += 1;
+      const reason = `not sent: ${error.reason}`;
+      this.#context?.emit({ kind: 'bad-frame', peer: peer.id, address: peer.address, reason });
+      return null;
+    }
+  }
+
+  #enqueue(frame: readonly Uint8Array[], link: TcpLink, lane: Lane): void {
+    const bytes = lengthOf(frame);
+    const queued = link.queuedBytesBefore(lane);
+    // An empty queue accepts any message, since otherwise one larger than the limit could never be sent. On
+    // overflow, drop the newest message, because the peer needs the queued ones first.
+    if (queued > 0 && queued + bytes > this.#settings.queueBytesMax) {
+      this.#counters.droppedQueueFull += 1;
+      return;
+    }
+    this.#counters.messagesSent += 1;
+    for (const piece of frame) link.send(piece, lane);
+  }
+
+  #onConnection(socket: Socket, context: TcpContext): void {
+    const { tls } = context.settings;
+    if (tls === null) {
+      this.#accept(socket, context);
+      return;
+    }
+    const { remoteAddress: host = 'unknown', remotePort: port = 0 } = socket;
+    tls.accept(socket, {
+      onReady: (ready) => this.#accept(ready, context),
+      onRefused: (message, plain) => {
+        countRefusal(context.counters, 'not-trusted');
+        const address = formatAddress({ host, port });
+        context.emit({ kind: 'refused', peer: null, address, reason: 'not-trusted', message });
+        plain?.end(encodeFrame(encodeRefusal({ reason: 'not-trusted', message })));
+      },
+    });
+  }
+
+  #accept(socket: Socket, context: TcpContext): void {
+    const inbound = new TcpInbound(context, socket, {
+      onWelcomed: (welcomed) => this.#onWelcomed(welcomed),
+      clientsFull: () => (this.#clients.size < CLIENTS_MAX ? null : `${CLIENTS_MAX} clients are connected`),
+      onClosed: (closed) => {
+        this.#handshaking.delete(closed);
+        this.#clients.delete(closed);
+        const key = inboundKey(closed);
+        if (key !== null && this.#inbound.get(key) === closed) this.#inbound.delete(key);
+      },
+    });
+    this.#handshaking.add(inbound);
+    if (this.#handshaking.size <= PENDING_HANDSHAKES_MAX) return;
+    // Evict the oldest connection. A real peer finishes its handshake in one round trip, so the oldest has
+    // already had enough time.
+    for (const oldest of this.#handshaking) {
+      oldest.refuse('overloaded', `${PENDING_HANDSHAKES_MAX} handshakes are already in progress`);
+      break;
+    }
+  }
+
+  #onWelcomed(inbound: TcpInbound): void {
+    this.#handshaking.delete(inbound);
+    if (inbound.client !== null) this.#clients.add(inbound);
+    const key = inboundKey(inbound);
+    if (inbound.sender === null || key === null) return;
+    // A peer reconnects only after abandoning its previous connection, even if this side has not seen that
+    // one close.
+    this.#inbound.get(key)?.destroy('replaced by a newer connection');
+    this.#inbound.set(key, inbound);
+    this.#links?.wake(inbound.sender.id);
+  }
+
+  #reportOverloaded(context: TcpContext, message: string): void {
+    countRefusal(this.#counters, 'overloaded');
+    context.emit({
+      kind: 'refused',
+      peer: null,
+      address: this.address,
+      reason: 'overloaded',
+      message,
+    });
+  }
+}
+
+const lengthOf = (pieces: readonly Uint8Array[]): number =>
+  pieces.reduce((sum, { length }) => sum + length, 0);
+
+const inboundKey = ({ sender, lane }: TcpInbound): string | null =>
+  sender && `${sender.id} ${sender.incarnation} ${sender.boot} ${lane}`;
+
+/**
+ * The time allowed for one connection attempt after its backoff: enough for two round trips around the world,
+ * or for a busy machine.
+ */
+const CONNECT_ALLOWANCE_MS = 500;
+/** The limit on all accepted connections. */
+const CONNECTIONS_MAX = 1024;
+/** The limit on client connections. It is below the total, so that members can always connect. */
+const CLIENTS_MAX = CONNECTIONS_MAX - 128;
+/**
+ * The idle time before TCP keep-alive probes start. These probes close the connection of a peer that crashed,
+ * which its next process does not replace because the boot number differs.
+ */
+const KEEP_ALIVE_AFTER_MS = 60_000;
+/** The limit on accepted connections that have not finished their handshake. */
+const PENDING_HANDSHAKES_MAX = 64;
+
+function listen(server: Server, settings: TcpSettings): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const onError = (error: NodeJS.ErrnoException): void => reject(listenFailed(settings, error));
+    server.once('error', onError);
+    server.listen({ ...settings.listen, exclusive: true }, () => {
+      server.removeListener('error', onError);
+      resolve();
+    });
+  });
+}
+
+function listenFailed(settings: TcpSettings, cause: NodeJS.ErrnoException): TransportFailed {
+  const { host, port } = settings.listen;
+  const advice: Record<string, string> = {
+    EADDRINUSE: `port ${port} is in use: stop the process that listens on it, or choose another port`,
+    EADDRNOTAVAIL: `no network interface of this machine has the address ${host}: listen on one of its own, or on 0.0.0.0`,
+    EACCES: `this process may not listen on port ${port}: choose one above 1023, or grant it the permission`,
+    ENOTFOUND: `the host name ${host} does not resolve: check its spelling, or use an IP address`,
+    EAI_AGAIN: `the host name ${host} cannot be resolved at the moment: check the name server, or use an IP address`,
+  };
+  const why = advice[cause.code ?? ''] ?? errorReason(cause);
+  return new TransportFailed(`cannot listen on ${formatAddress(settings.listen)}: ${why}`, { cause });
+}
+
+function portOf(server: Server): number {
+  const bound = server.address();
+  return bound !== null && typeof bound === 'object' ? bound.port : 0;
+}

@@ -1,0 +1,179 @@
+import { bufferOf } from '../../platform/buffer-of.ts';
+import type { RequestId } from '../../raft/identity.ts';
+import { MalformedFrame } from '../errors.ts';
+import { digestPattern } from './header-writer.ts';
+import { type CachedString, stringAt } from './string-cache.ts';
+
+/**
+ * Reads the MessagePack header at the start of `bytes`, one value at a time. Bytes from a peer are untrusted,
+ * and a general decoder would build whatever they ask for (arrays of a claimed length, extension types,
+ * unbounded nesting). This reader supports only the types that a header can contain and accepts only the
+ * encoding that `HeaderWriter` produces, so equal headers have equal bytes.
+ *
+ * Methods throw MalformedFrame on invalid input, and use `label` to name the value in the message.
+ */
+export class HeaderReader {
+  /** The offset of the next value. After the last value, this is the end of the header. */
+  position = 0;
+  readonly #bytes: Uint8Array;
+
+  constructor(bytes: Uint8Array) {
+    this.#bytes = bytes;
+  }
+
+  /**
+   * Reads an array header and returns the length that it claims. The length is untrusted, so callers must not
+   * allocate based on it.
+   */
+  arrayLength(label: string): number {
+    const first = this.#byte(label);
+    if ((first & 0xf0) === 0x90) return first & 0x0f;
+    if (first === 0xdc) return this.#requireShortest(this.#uint(2, label), 0x10, label);
+    if (first === 0xdd) return this.#requireShortest(this.#uint(4, label), 0x1_0000, label);
+    return this.#unexpected(label, 'an array', first);
+  }
+
+  /** Reads a safe integer that is at least `min`. */
+  integer(label: string, min = 0): number {
+    const value = this.#number(label, 'an integer');
+    if (!Number.isSafeInteger(value)) throw new MalformedFrame(`${label} is ${value}, not a safe integer`);
+    if (value < min) throw new MalformedFrame(`${label} is ${value}, less than ${min}`);
+    return value;
+  }
+
+  /** Reads a finite, non-negative number. */
+  duration(label: string): number {
+    const value = this.#number(label, 'a number');
+    if (!(value >= 0 && value < Number.POSITIVE_INFINITY)) {
+      throw new MalformedFrame(`${label} is ${value}, not a finite non-negative number`);
+    }
+    return value;
+  }
+
+  flag(label: string): boolean {
+    const first = this.#byte(label);
+    if (first === 0xc2) return false;
+    if (first === 0xc3) return true;
+    return this.#unexpected(label, 'true or false', first);
+  }
+
+  /** Reads a string of printable ASCII. */
+  text(label: string): string {
+    return this.#text(label).text;
+  }
+
+  /** Reads a NodeId or a GroupId. */
+  name(label: string): string {
+    const { text: value, isName } = this.#text(label);
+    if (!isName) throw new MalformedFrame(`${label} ${JSON.stringify(value)} is not a valid name`);
+    return value;
+  }
+
+  /** Reads an Incarnation or a ClusterId. */
+  hexId(label: string): string {
+    const { text: value, isHexId } = this.#text(label);
+    if (!isHexId) {
+      throw new MalformedFrame(`${label} ${JSON.stringify(value)} is not 16 lower-case hex digits`);
+    }
+    return value;
+  }
+
+  hexIdOrNull(label: string): string | null {
+    return this.skipNull() ? null : this.hexId(label);
+  }
+
+  requestId(): RequestId {
+    return { boot: this.integer('boot'), sequence: this.integer('sequence') };
+  }
+
+  /** Reads a SHA-256 digest in hex. */
+  digest(label: string): string {
+    const value = this.text(label);
+    if (!digestPattern.test(value)) {
+      throw new MalformedFrame(`${label} ${JSON.stringify(value)} is not 64 lower-case hex digits`);
+    }
+    return value;
+  }
+
+  /** Reads a UTF-8 string. */
+  unicode(label: string): string {
+    const first = this.#byte(label);
+    let length = first & 0x1f;
+    if (first === 0xd9) length = this.#requireShortest(this.#uint(1, label), 0x20, label);
+    else if (first === 0xda) length = this.#requireShortest(this.#uint(2, label), 0x100, label);
+    else if ((first & 0xe0) !== 0xa0) return this.#unexpected(label, 'a string', first);
+    const start = this.#advance(length, label);
+    try {
+      return utf8.decode(this.#bytes.subarray(start, this.position));
+    } catch (cause) {
+      throw new MalformedFrame(`${label} is not UTF-8`, { cause });
+    }
+  }
+
+  /** If the next value is null, skips it and returns true. */
+  skipNull(): boolean {
+    if (this.#bytes[this.position] !== 0xc0) return false;
+    this.position += 1;
+    return true;
+  }
+
+  #text(label: string): CachedString {
+    const first = this.#byte(label);
+    let length = first & 0x1f;
+    if (first === 0xd9) length = this.#requireShortest(this.#uint(1, label), 0x20, label);
+    else if ((first & 0xe0) !== 0xa0) return this.#unexpected(label, 'a string', first);
+    const known = stringAt(this.#bytes, this.#advance(length, label), this.position);
+    if (known === null) throw new MalformedFrame(`${label} has characters other than printable ASCII`);
+    return known;
+  }
+
+  #number(label: string, expected: string): number {
+    const first = this.#byte(label);
+    if (first < 0x80) return first;
+    if (first === 0xcc) return this.#requireShortest(this.#uint(1, label), 0x80, label);
+    if (first === 0xcd) return this.#requireShortest(this.#uint(2, label), 0x100, label);
+    if (first === 0xce) return this.#requireShortest(this.#uint(4, label), 0x1_0000, label);
+    if (first !== 0xcb) return this.#unexpected(label, expected, first);
+    const value = bufferOf(this.#bytes).readDoubleBE(this.#advance(8, label));
+    // msgpackr writes a float64 only for numbers that do not fit a 32-bit integer.
+    if (Number.isInteger(value) && value < 2 ** 32 && value >= -(2 ** 31)) {
+      throw new MalformedFrame(`${label} is not in its shortest form`);
+    }
+    return value;
+  }
+
+  #byte(label: string): number {
+    return this.#bytes[this.#advance(1, label)] ?? 0;
+  }
+
+  #uint(length: number, label: string): number {
+    let value = 0;
+    for (let at = this.#advance(length, label); at < this.position; at += 1)
+      value = value * 256 + (this.#bytes[at] ?? 0);
+    return value;
+  }
+
+  #advance(length: number, label: string): number {
+    const start = this.position;
+    if (start + length > this.#bytes.length)
+      throw new MalformedFrame(`the frame ends in the middle of ${label}`);
+    this.position = start + length;
+    return start;
+  }
+
+  #requireShortest(value: number, min: number, label: string): number {
+    if (value < min) throw new MalformedFrame(`${label} is not in its shortest form`);
+    return value;
+  }
+
+  #unexpected(label: string, expected: string, first: number): never {
+    throw new MalformedFrame(
+      `${label}: expected ${expected}, found byte 0x${first.toString(16).padStart(2, '0')}`,
+    );
+  }
+}
+
+/**
+ * Keeps a leading byte-order mark as an ordinary character. Stripping it would give one string two encodings.
+ */
+const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });

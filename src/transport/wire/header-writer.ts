@@ -1,0 +1,152 @@
+import type { RequestId } from '../../raft/identity.ts';
+import { MalformedFrame } from '../errors.ts';
+import { ByteWriter } from './byte-writer.ts';
+
+type HeaderValue = string | number | boolean | null | readonly number[] | readonly string[];
+
+/** Header values that were validated and encoded once, for reuse as the prefix of many headers. */
+export interface EncodedValues {
+  readonly count: number;
+  readonly bytes: Uint8Array;
+}
+
+/** 1 to 64 characters of `A-Z a-z 0-9 . _ -`: a NodeId or a GroupId. */
+export const namePattern = /^[A-Za-z0-9._-]{1,64}$/;
+/** 16 lower-case hex digits: an Incarnation or a ClusterId. */
+export const hexIdPattern = /^[0-9a-f]{16}$/;
+/** 64 lower-case hex digits: a SHA-256. */
+export const digestPattern = /^[0-9a-f]{64}$/;
+
+/**
+ * Writes a header as one MessagePack array with fixed positions. The methods mirror those of `HeaderReader`
+ * and throw MalformedFrame for the same invalid values, so a node never sends a header that its peer would
+ * reject.
+ */
+export class HeaderWriter {
+  readonly #prefix: EncodedValues | null;
+  readonly #values: HeaderValue[] = [];
+
+  /** @param prefix - The first values of the header, already encoded by another writer. */
+  constructor(prefix: EncodedValues | null = null) {
+    this.#prefix = prefix;
+  }
+
+  integer(label: string, value: number, min = 0): this {
+    if (!Number.isSafeInteger(value)) throw new MalformedFrame(`${label} is ${value}, not a safe integer`);
+    if (value < min) throw new MalformedFrame(`${label} is ${value}, less than ${min}`);
+    return this.#push(value);
+  }
+
+  /** Writes a finite, non-negative number, which need not be an integer. */
+  duration(label: string, value: number): this {
+    if (!(value >= 0 && value < Number.POSITIVE_INFINITY)) {
+      throw new MalformedFrame(`${label} is ${value}, not a finite non-negative number`);
+    }
+    return this.#push(value);
+  }
+
+  flag(value: boolean): this {
+    return this.#push(value);
+  }
+
+  /**
+   * Writes a string, truncated to 255 characters, with every character that is not printable ASCII replaced
+   * by `?`.
+   */
+  text(value: string): this {
+    return this.#push(value.slice(0, TEXT_BYTES_MAX).replaceAll(/[^ -~]/g, '?'));
+  }
+
+  name(label: string, value: string): this {
+    if (!namePattern.test(value))
+      throw new MalformedFrame(`${label} ${JSON.stringify(value)} is not a valid name`);
+    return this.#push(value);
+  }
+
+  hexId(label: string, value: string): this {
+    if (!hexIdPattern.test(value)) {
+      throw new MalformedFrame(`${label} ${JSON.stringify(value)} is not 16 lower-case hex digits`);
+    }
+    return this.#push(value);
+  }
+
+  hexIdOrNull(label: string, value: string | null): this {
+    return value === null ? this.#push(null) : this.hexId(label, value);
+  }
+
+  requestId({ boot, sequence }: RequestId): this {
+    return this.integer('boot', boot).integer('sequence', sequence);
+  }
+
+  digest(label: string, value: string): this {
+    if (!digestPattern.test(value)) {
+      throw new MalformedFrame(`${label} ${JSON.stringify(value)} is not 64 lower-case hex digits`);
+    }
+    return this.#push(value);
+  }
+
+  nullValue(): this {
+    return this.#push(null);
+  }
+
+  /** Writes a string that the caller has already validated. */
+  checkedText(value: string): this {
+    return this.#push(value);
+  }
+
+  /** Writes an array of strings. The caller must have checked that they contain no lone surrogates. */
+  texts(values: readonly string[]): this {
+    return this.#push(values);
+  }
+
+  /** Writes an array of numbers. The caller must have checked that they are non-negative integers. */
+  integers(values: readonly number[]): this {
+    return this.#push(values);
+  }
+
+  /**
+   * Returns the encoded header followed by `payloads`.
+   *
+   * @param headroomBytes - The number of uninitialized bytes to reserve before the header.
+   */
+  pack(payloads: readonly Uint8Array[] = [], headroomBytes = 0): Uint8Array {
+    bytes.clear();
+    bytes.array((this.#prefix?.count ?? 0) + this.#values.length);
+    this.#writeValues();
+    return bytes.framed(headroomBytes, payloads);
+  }
+
+  /** Encodes the values written so far, for reuse as the prefix of other headers. */
+  encodeAsPrefix(): EncodedValues {
+    bytes.clear();
+    this.#writeValues();
+    return { count: (this.#prefix?.count ?? 0) + this.#values.length, bytes: bytes.copy() };
+  }
+
+  #writeValues(): void {
+    if (this.#prefix !== null) bytes.bytes(this.#prefix.bytes);
+    writeAll(this.#values);
+  }
+
+  #push(value: HeaderValue): this {
+    this.#values.push(value);
+    return this;
+  }
+}
+
+const bytes = new ByteWriter();
+
+function writeAll(values: readonly HeaderValue[]): void {
+  for (const value of values) {
+    if (typeof value === 'number') bytes.number(value);
+    else if (typeof value === 'string') bytes.text(value);
+    else if (value === null) bytes.uint8(0xc0);
+    else if (typeof value === 'boolean') bytes.uint8(value ? 0xc3 : 0xc2);
+    else {
+      bytes.array(value.length);
+      writeAll(value);
+    }
+  }
+}
+
+const TEXT_BYTES_MAX = 255;

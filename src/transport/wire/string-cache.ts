@@ -1,0 +1,42 @@
+import { bufferOf } from '../../platform/buffer-of.ts';
+import { hexIdPattern, namePattern } from './header-writer.ts';
+
+/** A printable ASCII string, with cached results of the name and hex-id checks. */
+export interface CachedString {
+  readonly text: string;
+  readonly isName: boolean;
+  readonly isHexId: boolean;
+}
+
+/**
+ * Decodes the bytes from `from` (inclusive) to `to` (exclusive) as a string. Returns null if they are not
+ * printable ASCII.
+ *
+ * Headers repeat the same few names, and creating and validating a string costs more than the rest of
+ * decoding a header. Recent strings are therefore cached in a fixed-size table. A lookup compares every byte,
+ * so a deliberate hash collision causes only a cache miss.
+ */
+export function stringAt(bytes: Uint8Array, from: number, to: number): CachedString | null {
+  let slot = to - from;
+  for (let at = Math.max(from, to - HASHED_BYTES); at < to; at += 1)
+    slot = (slot * 31 + (bytes[at] ?? 0)) & (SLOTS - 1);
+  const cached = slots[slot];
+  if (cached !== undefined && cached.text.length === to - from && matchesAt(cached.text, bytes, from))
+    return cached;
+  const text = bufferOf(bytes).toString('latin1', from, to);
+  if (!printable.test(text)) return null;
+  const found = { text, isName: namePattern.test(text), isHexId: hexIdPattern.test(text) };
+  slots[slot] = found;
+  return found;
+}
+
+function matchesAt(text: string, bytes: Uint8Array, from: number): boolean {
+  for (let at = 0; at < text.length; at += 1) if (text.charCodeAt(at) !== bytes[from + at]) return false;
+  return true;
+}
+
+const SLOTS = 4096;
+/** The number of trailing bytes to hash. Related names tend to share a prefix and differ at the end. */
+const HASHED_BYTES = 4;
+const slots = new Array<CachedString | undefined>(SLOTS).fill(undefined);
+const printable = /^[ -~]*$/;

@@ -1,0 +1,133 @@
+import fc from 'fast-check';
+import { expect, it } from 'vitest';
+import {
+  type ClientAnswer,
+  decodeClientAnswer,
+  encodeClientAnswer,
+} from '../../../src/common/client-protocol/client-answer.ts';
+import { errorOf, failureOf } from '../../../src/common/client-protocol/client-failure.ts';
+import {
+  type ClientRequest,
+  decodeClientRequest,
+  encodeClientRequest,
+} from '../../../src/common/client-protocol/client-request.ts';
+import { KontikiError, NotLeader, Overloaded, TooStale } from '../../../src/common/errors.ts';
+import { MalformedFrame } from '../../../src/transport/errors.ts';
+
+const count = fc.integer({ min: 1, max: Number.MAX_SAFE_INTEGER });
+const session = fc.record({ index: count, salt: fc.stringMatching(/^[0-9a-f]{16}$/) });
+const bytes = fc.uint8Array({ maxLength: 300 });
+const member = fc.record({
+  id: fc.stringMatching(/^[A-Za-z0-9._-]{1,64}$/),
+  address: fc.stringMatching(/^[ -~]{1,255}$/),
+});
+
+const requests: fc.Arbitrary<ClientRequest> = fc.oneof(
+  fc.constant({ kind: 'open-session' } as const),
+  fc.record({ kind: fc.constant('close-session' as const), session }),
+  fc
+    .record({
+      kind: fc.constant('command' as const),
+      session,
+      sequence: count,
+      lowestUnanswered: count,
+      command: bytes,
+    })
+    .map((one) => ({ ...one, lowestUnanswered: Math.min(one.sequence, one.lowestUnanswered) })),
+  fc.record({
+    kind: fc.constant('read' as const),
+    consistency: fc.constantFrom(null, 'linearizable', 'lease', 'local'),
+    maxStalenessMs: fc.option(fc.double({ min: 0, max: 1e9, noNaN: true }).map((ms) => ms + 0)),
+    query: bytes,
+  }),
+);
+
+const answers: fc.Arbitrary<ClientAnswer> = fc.oneof(
+  fc.record({
+    kind: fc.constant('news' as const),
+    term: fc.nat(),
+    leader: fc.option(member),
+    members: fc.array(member, { maxLength: 64 }),
+    membersSince: fc.nat(),
+  }),
+  fc.record({ kind: fc.constant('session-opened' as const), id: fc.nat(), session, window: count }),
+  fc.record({ kind: fc.constant('session-closed' as const), id: fc.nat() }),
+  fc.record({ kind: fc.constant('applied' as const), id: fc.nat(), isRefusal: fc.boolean(), payload: bytes }),
+  fc.record({ kind: fc.constant('answered' as const), id: fc.nat(), payload: bytes }),
+  fc.record({
+    kind: fc.constant('refused' as const),
+    id: fc.nat(),
+    reason: fc.constantFrom('session-gone', 'acknowledged', 'result-dropped', 'other-command'),
+    why: fc.stringMatching(/^[ -~]{0,255}$/),
+  }),
+  fc.record({
+    kind: fc.constant('failed' as const),
+    id: fc.nat(),
+    failure: fc.record({
+      code: fc.constantFrom('KONTIKI_NOT_LEADER', 'KONTIKI_OVERLOADED', 'KONTIKI_TOO_STALE'),
+      message: fc
+        .string({ unit: 'grapheme', maxLength: 4096 })
+        .map((text) => text.slice(0, 4096).toWellFormed()),
+      reason: fc.constantFrom('', 'disk-backlog'),
+      provenMs: fc.option(fc.nat()),
+    }),
+  }),
+);
+
+it('a client request survives encoding and decoding', () => {
+  fc.assert(
+    fc.property(count, count, requests, (id, timeoutMs, request) => {
+      const head = { id, timeoutMs };
+      expect(decodeClientRequest(new Uint8Array(encodeClientRequest(head, request)))).toEqual({
+        head,
+        request,
+      });
+    }),
+  );
+});
+
+it('an answer to a client survives encoding and decoding', () => {
+  fc.assert(
+    fc.property(answers, (answer) => {
+      expect(decodeClientAnswer(new Uint8Array(encodeClientAnswer(answer)))).toEqual(answer);
+    }),
+  );
+});
+
+it('decoding corrupt or random bytes throws no error other than MalformedFrame', () => {
+  const genuine = fc.oneof(
+    fc.tuple(count, requests).map(([id, request]) => encodeClientRequest({ id, timeoutMs: 1 }, request)),
+    answers.map(encodeClientAnswer),
+  );
+  const damaged = fc
+    .tuple(genuine, fc.nat(), fc.nat({ max: 255 }), fc.nat())
+    .map(([message, at, byte, cut]) => {
+      const copy = new Uint8Array(message).slice(0, 1 + (cut % message.length));
+      copy[at % copy.length] = byte;
+      return copy;
+    });
+  const parses = (decode: (message: Uint8Array) => unknown, message: Uint8Array): void => {
+    try {
+      decode(message);
+    } catch (error) {
+      expect(error).toBeInstanceOf(MalformedFrame);
+    }
+  };
+  fc.assert(
+    fc.property(fc.oneof(damaged, bytes), (message) => {
+      parses(decodeClientRequest, message);
+      parses(decodeClientAnswer, message);
+    }),
+    { numRuns: 1000 },
+  );
+});
+
+it.each([
+  [new NotLeader(null), {}],
+  [new Overloaded('disk-backlog', 'too much'), { reason: 'disk-backlog' }],
+  [new TooStale(5, 20), { provenMs: 20 }],
+])("a replica's error is recreated on the client: %s", (error, fields) => {
+  const arrived = errorOf(failureOf(error));
+  expect(arrived).toBeInstanceOf(KontikiError);
+  expect(arrived).toMatchObject({ name: error.name, code: error.code, message: error.message, ...fields });
+});

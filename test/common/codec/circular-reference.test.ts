@@ -1,0 +1,52 @@
+import { expect, it } from 'vitest';
+import { hasCircularReference } from '../../../src/common/codec/circular-reference.ts';
+import { msgpackCodec, packLossy } from '../../../src/common/codec/command-codec.ts';
+
+it.each([
+  ['an object', (back: unknown) => ({ back })],
+  ['an array', (back: unknown) => [back]],
+  ['a set', (back: unknown) => new Set([back])],
+  ['the value of a map', (back: unknown) => new Map([[1, back]])],
+  ['the key of a map', (back: unknown) => new Map([[back, 1]])],
+  ['the cause of an error', (cause: unknown) => new Error('no', { cause })],
+])('detects a circular reference through %s', (_what, wrap) => {
+  const list: unknown[] = [undefined, null];
+  expect(hasCircularReference([wrap(list), wrap(list)])).toBe(false);
+  list.push(wrap(list));
+  expect(hasCircularReference({ list })).toBe(true);
+});
+
+it('visits a shared object only once', () => {
+  let shared: unknown = {};
+  for (let level = 0; level < 200; level += 1) shared = [shared, shared];
+  expect(hasCircularReference(shared)).toBe(false);
+});
+
+it('refuses a circular result without encoding it repeatedly', () => {
+  let getterCalls = 0;
+  const result = {
+    get self() {
+      getterCalls += 1;
+      return this;
+    },
+  };
+  expect(() => msgpackCodec().encode(result)).toThrow(/circular reference/);
+  expect(() => packLossy(result)).toThrow(/circular reference/);
+  expect(getterCalls).toBeLessThan(20);
+});
+
+it('lossy encoding accepts a result whose toJSON omits the back reference', () => {
+  class Job {
+    readonly self = this;
+    toJSON() {
+      return { id: 7 };
+    }
+  }
+  expect(msgpackCodec().decode(packLossy(new Job()))).toEqual({ id: 7 });
+});
+
+it('ignores a cycle through an extra property of an array, which is not encoded', () => {
+  const page = { rows: [1, 2] };
+  Object.assign(page.rows, { page });
+  expect(hasCircularReference(page)).toBe(false);
+});

@@ -1,0 +1,33 @@
+import { expect, it } from 'vitest';
+import { CoreInvariants } from '../../../../lab/checkers/raft/core-invariants.ts';
+import { parseScenario } from '../../../../lab/scenario/parse.ts';
+import { CheckedCluster } from '../../../../lab/world/simulated/checked-cluster.ts';
+import type { RaftState } from '../../../../src/raft/state.ts';
+
+const scenario = parseScenario({ text: 'duration: 1m', file: 'invariants.yaml' });
+
+it('core-invariants reports an inconsistent core state at the next step of that replica', async () => {
+  const states = new Map<string, RaftState>();
+  const checked = new CheckedCluster({
+    scenario,
+    seed: 1,
+    observe: ({ kind, replica, ...world }) => {
+      if (kind !== 'replica' || !('observation' in world) || world.observation.kind !== 'step') return;
+      states.set(replica, world.observation.state);
+    },
+  });
+  checked.cluster.start();
+  await checked.runUntil(5_000, () => checked.cluster.leader() !== null);
+  expect(checked.violation).toBeNull();
+  expect(checked.results.map(({ name }) => name)).toContain(new CoreInvariants().name);
+  const [follower = ''] = checked.cluster.replicas.filter((id) => id !== checked.cluster.leader());
+  const state = states.get(follower);
+  if (state === undefined) throw new Error('no step of the follower was observed');
+  // Corrupt the state in a way that no other replica can observe.
+  state.timers.heartbeat = state.now + 1e9;
+  await checked.runUntil(checked.nowMs + 1_000, () => false);
+  expect(checked.violation).toMatchObject({
+    checker: 'core-invariants',
+    message: expect.stringMatching(new RegExp(`^${follower}: only a leader sends heartbeats`)),
+  });
+});

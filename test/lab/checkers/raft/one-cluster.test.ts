@@ -1,0 +1,30 @@
+import { expect, it } from 'vitest';
+import { OneCluster } from '../../../../lab/checkers/raft/one-cluster.ts';
+import { configured, Stream } from '../stream.ts';
+import { knownGood } from './known-good.ts';
+
+it('one-cluster accepts a run in which all replicas write entries of the same cluster', () => {
+  expect(knownGood(new Stream(new OneCluster())).violation).toBeNull();
+});
+
+it('one-cluster reports a second cluster as soon as a replica writes one of its entries', () => {
+  const stream = new Stream(new OneCluster()).opened('n1').opened('n2');
+  stream.wrote('n1', { term: 1, entries: [configured(1, 1, 'c1')] });
+  stream.wrote('n2', { term: 1, entries: [configured(1, 1, 'c2')] });
+  expect(stream.violation?.message).toBe(
+    'n2 wrote entry 1 of cluster c2, but n1 had already bootstrapped cluster c1',
+  );
+});
+
+it('one-cluster is undecided if the first cluster was lost before it committed or replicated an entry', () => {
+  const bootstrapped = () => {
+    const stream = new Stream(new OneCluster()).opened('n1').opened('n2');
+    return stream.wrote('n1', { term: 1, entries: [configured(1, 1, 'c1')] });
+  };
+  const another = (stream: Stream) => stream.wrote('n2', { term: 1, entries: [configured(1, 1, 'c2')] });
+  const isUndecided = (stream: Stream) => another(stream).violation?.undecided;
+  expect(isUndecided(bootstrapped().wiped('n1'))).toBe(true);
+  expect(isUndecided(bootstrapped().committed('n1', 1, 1).wiped('n1'))).toBeUndefined();
+  const shared = bootstrapped().wroteDurably('n2', { term: 1, entries: [configured(1, 1, 'c1')] });
+  expect(isUndecided(shared.wiped('n1'))).toBeUndefined();
+});

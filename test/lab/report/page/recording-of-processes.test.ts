@@ -1,0 +1,23 @@
+import { expect, it } from 'vitest';
+import { RunRecording } from '../../../../lab/report/page/run-recording.ts';
+import { parseScenario } from '../../../../lab/scenario/parse.ts';
+import { fromRecorded, toRecorded } from '../../../../lab/world/processes/recording/observation-record.ts';
+import { runScenario } from '../../../../lab/world/simulated/run-scenario.ts';
+
+it('a recording identifies the leaders from only the partial observations that real processes report', async () => {
+  const recording = new RunRecording({ hasFullState: false });
+  const result = await runScenario(parseScenario({ file: 'short.yaml', text: 'duration: 500ms\n' }), {
+    seed: 1,
+    observe: (world) => {
+      const reported = world.kind === 'replica' ? fromRecorded(toRecorded(world.observation)) : null;
+      recording.observe(
+        world.kind === 'replica' && reported !== null ? { ...world, observation: reported } : world,
+      );
+    },
+  });
+  const led = recording
+    .lanesUntil(result.virtualMs)
+    .flatMap(({ replica, roles }) => (roles.some(({ role }) => role === 'leader') ? [replica] : []));
+  expect(led).toHaveLength(1);
+  expect(led).toEqual(result.leaders.map(({ replica }) => replica));
+});

@@ -1,0 +1,69 @@
+import type { Socket } from 'node:net';
+import { expect, it } from 'vitest';
+import { ProxiedLinks } from '../../../../../lab/world/processes/faults/proxied-links.ts';
+import { SimulatedRandom } from '../../../../../lab/world/simulated/engine/random.ts';
+import { startToxiproxy, TestClient, upstream } from '../../../toxiproxy/fixtures.ts';
+
+/** Connects n1 through its proxy to an echo server that acts as n2. */
+async function connected() {
+  const { toxiproxy, ask } = await startToxiproxy();
+  const failures: unknown[] = [];
+  const links = new ProxiedLinks({
+    // The trailing slash is what a user would copy from a browser.
+    url: `${toxiproxy.url}/`,
+    prefix: '',
+    beforeCreate: () => {},
+    network: { latency: { fromMs: 0, toMs: 0 }, lossPerMille: 0, duplicatePerMille: 0 },
+    random: SimulatedRandom.fromSeed(1),
+    schedule: () => {},
+    failed: (error) => failures.push(error),
+  });
+  const sockets: Socket[] = [];
+  const { address } = await upstream((socket) => {
+    sockets.push(socket);
+    socket.on('data', (data) => socket.write(data));
+  });
+  await links.serve('n2', address, ['n1', 'n2']);
+  const caller = new TestClient(links.routesOf('n1')[address] ?? '');
+  await caller.exchange('x');
+  return { links, caller, die: () => sockets[0]?.destroy(), ask, toxiproxy, failures };
+}
+
+it("a peer does not see a connection close while the machine's disconnects are hidden, as after a power loss", async () => {
+  const { links, caller, die } = await connected();
+  await links.hideDisconnects('n2', true);
+  die();
+  for (let count = 0; count < 10; count += 1) {
+    caller.socket.write('x');
+    await new Promise((resolve) => setTimeout(resolve, 10));
+  }
+  expect(caller.socket.destroyed).toBe(false);
+  await links.hideDisconnects('n2', false);
+  expect(caller.text).toBe('x');
+  await caller.ended;
+});
+
+it('a peer sees the connection close when a process dies', async () => {
+  const { caller, die } = await connected();
+  die();
+  expect((await caller.ended).how).toBe('end');
+});
+
+it('confirm() reports a failure if another client reset the Toxiproxy server, or if the server has stopped', async () => {
+  const { links, ask, toxiproxy, failures } = await connected();
+  links.cut([{ from: 'n1', to: 'n2' }]);
+  await links.confirm();
+  expect(failures).toEqual([]);
+  await ask('POST', '/reset');
+  await links.confirm();
+  await toxiproxy.close();
+  await links.confirm();
+  const refusal = (why: string) =>
+    expect.objectContaining({
+      name: 'SandboxUnavailable',
+      message: expect.stringMatching(
+        new RegExp(`^the Toxiproxy at ${toxiproxy.url} did not .*${why}.*: check that`),
+      ),
+    });
+  expect(failures).toEqual([refusal('the proxy n1-n2-0 was changed unexpectedly'), refusal('fetch failed')]);
+});

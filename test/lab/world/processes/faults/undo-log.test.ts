@@ -1,0 +1,84 @@
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { loseUnsynced, UndoLog } from '../../../../../lab/world/processes/faults/undo-log.ts';
+import { nodeDisk } from '../../../../../src/platform/node-disk.ts';
+import { temporaryFolder } from '../../../cli/test-machine.ts';
+
+const text = (written: string) => new TextEncoder().encode(written);
+
+function machine() {
+  const folder = temporaryFolder();
+  const [directory, undo] = [join(folder, 'disk'), join(folder, 'undo')];
+  mkdirSync(directory);
+  return {
+    at: (name: string) => join(directory, name),
+    /** Returns the disk as a newly started process sees it. */
+    disk: () => new UndoLog(undo).wrap(nodeDisk()),
+    losePower: () => loseUnsynced(directory, undo),
+    contents: () =>
+      Object.fromEntries(
+        readdirSync(directory).map((name) => [name, readFileSync(join(directory, name), 'utf8')]),
+      ),
+    sync: (disk: ReturnType<typeof nodeDisk>) => disk.syncDirectory(directory),
+  };
+}
+
+it('a power loss keeps synced writes and undoes all later ones', async () => {
+  const { at, disk, losePower, contents, sync } = machine();
+  const door = disk();
+  const log = await door.open(at('log'), { create: true });
+  await sync(door);
+  await log.append(text('one '));
+  await log.sync();
+  await log.append(text('two '));
+  await log.write(0, text('ONE'));
+  expect(contents()).toEqual({ log: 'ONE two ' });
+  losePower();
+  expect(contents()).toEqual({ log: 'one ' });
+});
+
+it('a power loss removes a new file whose directory was not synced, even if its contents were', async () => {
+  const { at, disk, losePower, contents, sync } = machine();
+  const door = disk();
+  for (const name of ['kept', 'lost']) {
+    const file = await door.open(at(name), { create: true });
+    await file.append(text(name));
+    await file.sync();
+    await file.close();
+    if (name === 'kept') await sync(door);
+  }
+  losePower();
+  expect(contents()).toEqual({ kept: 'kept' });
+});
+
+it('a power loss restores a file that was replaced or removed without a directory sync', async () => {
+  const { at, disk, losePower, contents } = machine();
+  writeFileSync(at('state'), 'old');
+  writeFileSync(at('gone'), 'still here');
+  const door = disk();
+  const next = await door.open(at('next'), { create: true });
+  await next.append(text('new'));
+  await next.sync();
+  await door.rename(at('next'), at('state'));
+  await door.remove(at('gone'));
+  expect(contents()).toEqual({ state: 'new' });
+  losePower();
+  expect(contents()).toEqual({ state: 'old', unusedLogs: 'still here' });
+});
+
+it("a power loss also undoes an earlier process's unsynced writes, and the undo log then starts again", async () => {
+  const { at, disk, losePower, contents } = machine();
+  writeFileSync(at('log'), '');
+  await (await disk().open(at('log'))).append(text('before the crash '));
+  const file = await disk().open(at('log'));
+  await file.append(text('after it '));
+  losePower();
+  expect(contents()).toEqual({ log: '' });
+  const again = await disk().open(at('log'));
+  await again.append(text('synced '));
+  await again.sync();
+  await again.truncate(2);
+  losePower();
+  expect(contents()).toEqual({ log: 'synced ' });
+});

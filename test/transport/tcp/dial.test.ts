@@ -1,0 +1,41 @@
+import { once } from 'node:events';
+import { type AddressInfo, createServer } from 'node:net';
+import { expect, it, onTestFinished } from 'vitest';
+import { nodeClock } from '../../../src/platform/node-clock.ts';
+import type { ClientChannel } from '../../../src/transport/client-channel.ts';
+import { encodeClientWelcome } from '../../../src/transport/client-handshake.ts';
+import { encodeFrame } from '../../../src/transport/frame.ts';
+import { tcpDial } from '../../../src/transport/tcp/dial.ts';
+
+/** Starts a server that welcomes clients and then never sends anything. */
+async function openUnresponsive(id: string) {
+  const server = createServer((socket) => {
+    socket.once('data', () => {
+      socket.write(encodeFrame(encodeClientWelcome({ id, clusterId: null, messageBytesMax: 1000 })));
+    });
+  });
+  server.listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  onTestFinished(() => void server.close());
+  const { port } = server.address() as AddressInfo;
+  return { id, address: `127.0.0.1:${port}` };
+}
+
+it('a client that sends to one replica detects the failure of all unresponsive replicas', async () => {
+  const dial = tcpDial({ clock: nodeClock(), tls: null, handshakeTimeoutMs: 5000, keepAliveMs: 20 });
+  const replicas = [await openUnresponsive('a'), await openUnresponsive('b')];
+  const opened: ClientChannel[] = [];
+  const ended = replicas.map(
+    (replica) =>
+      new Promise((resolve) => {
+        const channel = dial(
+          replica,
+          { group: 'default' },
+          { opened: () => opened.push(channel), receive: () => {}, closed: resolve },
+        );
+      }),
+  );
+  await expect.poll(() => opened.length).toBe(2);
+  opened[0]?.send(new Uint8Array([1]));
+  expect(await Promise.all(ended)).toEqual(Array(2).fill('no keep-alive reply for 60 ms'));
+});
