@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { createProxy, echo, startToxiproxy, TestClient } from './fixtures.ts';
+import { createProxy, echo, startToxiproxy, TestClient, upstream } from './fixtures.ts';
 
 /** Starts a Toxiproxy server with one proxy in front of an echo server, and adds the given toxic. */
 async function withToxic(type: string, attributes: object, more: object = {}, random?: () => number) {
@@ -228,10 +228,12 @@ describe('proxied connections', () => {
 
   it('are accepted and then closed when the upstream is not listening', async () => {
     const { ask: request } = await startToxiproxy();
+    const { address, server } = await upstream(echo);
+    await new Promise((resolve) => server.close(resolve));
     const created = await request('POST', '/proxies', {
       name: 'p',
       listen: '127.0.0.1:0',
-      upstream: '127.0.0.1:1',
+      upstream: address,
     });
     expect((await new TestClient(JSON.parse(created.text).listen).ended).how).toBe('end');
   });

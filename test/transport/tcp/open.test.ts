@@ -1,4 +1,5 @@
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { Server } from 'node:net';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { TransportFailed } from '../../../src/transport/errors.ts';
 import { tcpTransport } from '../../../src/transport/tcp/transport.ts';
 import type { TcpTransportOptions } from '../../../src/transport/tcp-settings.ts';
@@ -20,6 +21,22 @@ async function failureOf(options: Partial<TcpTransportOptions>): Promise<Transpo
   throw new Error('expected open() to fail');
 }
 
+/** Opens an endpoint while `Server.listen` is mocked to fail with `code`, so nothing is resolved or bound. */
+async function mockedFailureOf(listen: string, code: string): Promise<TransportFailed> {
+  const mock = vi.spyOn(Server.prototype, 'listen').mockImplementation(function (this: Server) {
+    process.nextTick(() => this.emit('error', Object.assign(new Error(`listen ${code}`), { code })));
+    return this;
+  });
+  try {
+    const failure = await failureOf({ listen });
+    expect(mock).toHaveBeenCalledOnce();
+    expect(failure.cause).toMatchObject({ code });
+    return failure;
+  } finally {
+    mock.mockRestore();
+  }
+}
+
 describe('opening fails with advice when', () => {
   it('the port is in use', async () => {
     const a = await world.open('a');
@@ -32,14 +49,14 @@ describe('opening fails with advice when', () => {
   });
 
   it('the host does not resolve', async () => {
-    const failure = await failureOf({ listen: 'no-such-host.invalid:7001' });
+    const failure = await mockedFailureOf('no-such-host.invalid:7001', 'ENOTFOUND');
     expect(failure.message).toMatch(
       /cannot listen on no-such-host.invalid:7001: the host name .* does not resolve/,
     );
   });
 
   it('the address does not belong to this machine', async () => {
-    const failure = await failureOf({ listen: '192.0.2.1:7001' });
+    const failure = await mockedFailureOf('192.0.2.1:7001', 'EADDRNOTAVAIL');
     expect(failure.message).toMatch(/no network interface of this machine has the address 192.0.2.1/);
   });
 });
