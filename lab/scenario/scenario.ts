@@ -183,6 +183,13 @@ export interface TimelineStep {
   readonly line: number;
 }
 
+/** A timeline step at the moment its fault is injected, with the affected replicas. */
+export interface FiredStep {
+  readonly step: TimelineStep;
+  readonly on: readonly NodeId[];
+  readonly atMs: number;
+}
+
 /** The events that can trigger a fault. */
 export type TriggerName =
   | 'leader-elected'

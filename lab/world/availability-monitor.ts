@@ -9,6 +9,7 @@ import {
   ServiceObligations,
 } from '../checkers/liveness/service-obligations.ts';
 import { findUnsettled } from '../checkers/liveness/settling.ts';
+import type { FiredStep } from '../scenario/scenario.ts';
 import { longestOutage } from '../workload/availability.ts';
 import {
   hasExternalClients,
@@ -20,7 +21,6 @@ import type { Operation } from '../workload/history.ts';
 import { allAgree, describeMembers } from './agreement.ts';
 import type { GroupUnderTest } from './group-under-test.ts';
 import { findHealthyQuorum } from './healthy-quorum.ts';
-import type { FiredStep } from './timeline.ts';
 
 /** The timing of a run's faults, which is the same for all groups. */
 export interface FaultTimes {

@@ -1,5 +1,4 @@
 import type { Random } from '../../src/platform/random.ts';
-import type { NodeId } from '../../src/raft/identity.ts';
 import type { WorldObservation } from '../checkers/checker.ts';
 import type { InjectableFault } from '../faults/active-fault.ts';
 import { injectFault, resolveTargets } from '../faults/fault.ts';
@@ -9,7 +8,7 @@ import { resolveChange } from '../faults/resolve-change.ts';
 import { bindTriggerReplica, triggerOf } from '../faults/trigger.ts';
 import type { ResolvedChange, World } from '../faults/world.ts';
 import { needsProcess, whyEndsByItself } from '../scenario/fault-traits.ts';
-import type { Fault, MembershipWish, TimelineStep } from '../scenario/scenario.ts';
+import type { Fault, FiredStep, MembershipWish, TimelineStep } from '../scenario/scenario.ts';
 import type { Injection } from './results/run-result.ts';
 
 /** How long a fault that targets the leader waits for one to be elected. */
@@ -20,13 +19,6 @@ const POLL_INTERVAL_MS = 10;
  * stage of replication.
  */
 const BURST_LEAD_MAX_MS = 5;
-
-/** A timeline step at the moment its fault is injected, with the affected replicas. */
-export interface FiredStep {
-  readonly step: TimelineStep;
-  readonly on: readonly NodeId[];
-  readonly atMs: number;
-}
 
 interface InjectedFault {
   readonly step: TimelineStep;

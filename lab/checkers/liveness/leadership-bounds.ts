@@ -1,6 +1,5 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
-import type { Expectations, Fault } from '../../scenario/scenario.ts';
-import type { FiredStep } from '../../world/timeline.ts';
+import type { Expectations, Fault, FiredStep } from '../../scenario/scenario.ts';
 import type { Violation } from '../checker.ts';
 
 /** The leadership information that `LeadershipBounds` needs from the cluster. */
