@@ -7,7 +7,7 @@ export const mutant: Mutant = {
   file: 'src/node/requests/membership-requests.js',
   edits: [
     {
-      find: '            this.#tellProgress(this.#running.get(keyOf(event.changeId)), event.progress);\n',
+      find: '            this.#reportProgress(this.#running.get(keyOf(event.changeId)), event.progress);\n',
       plant: "            this.#onEnded(event.changeId, 'completed', 'soon');\n",
     },
   ],

@@ -7,8 +7,8 @@ export const mutant: Mutant = {
   file: 'src/node/requests/membership-requests.js',
   edits: [
     {
-      find: '            asked?.succeed(configuration);\n',
-      plant: "            asked?.fail(new MembershipRefused('retired', 'never comes back'));\n",
+      find: '            pending?.succeed(configuration);\n',
+      plant: "            pending?.fail(new MembershipRefused('retired', 'never comes back'));\n",
     },
   ],
 };

@@ -7,7 +7,7 @@ export const mutant: Mutant = {
   file: 'src/raft/membership/membership-plan.js',
   edits: [
     {
-      find: '        needsJoint: !samePairs(configuration.voters, target.voters),',
+      find: '        needsJoint: !sameMembers(configuration.voters, target.voters),',
       plant: '        needsJoint: false,',
     },
   ],

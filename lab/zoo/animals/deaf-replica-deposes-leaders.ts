@@ -6,10 +6,10 @@ export const mutant: Mutant = {
   source: 'etcd 9241; dissertation 4.2.3 and 9.6',
   file: 'src/raft/election/election.js',
   edits: [
-    { find: '    else if (state.options.preVote)\n        askPreVotes(context);\n', plant: '' },
+    { find: '    else if (state.options.preVote)\n        requestPreVotes(context);\n', plant: '' },
     {
-      find: 'const isBound = isSilent(state) || (state.options.checkQuorum && hasLeader(state));',
-      plant: 'const isBound = false;',
+      find: 'const mustWithholdVote = isHoldingOffVotes(state) || (state.options.checkQuorum && hasRecentLeader(state));',
+      plant: 'const mustWithholdVote = false;',
     },
   ],
 };

@@ -11,7 +11,7 @@ export const mutant: Mutant = {
       plant: '    if (snapshot.index < state.log.floorIndex) {\n',
     },
     {
-      find: '    if (index <= state.settledIndex) {\n        refuseConflict(state, snapshot);\n        return;\n    }\n',
+      find: '    if (index <= state.settledIndex) {\n        assertNoCommittedConflict(state, snapshot);\n        return;\n    }\n',
       plant: '',
     },
     {

@@ -7,7 +7,7 @@ export const mutant: Mutant = {
   file: 'src/raft/election/check-quorum.js',
   edits: [
     {
-      find: "    becomeFollower(context, context.state.hardState.term, 'no quorum answered its heartbeats');\n",
+      find: "    becomeFollower(context, context.state.hardState.term, 'no quorum acknowledged its heartbeats');\n",
       plant: '    context.state.timers.quorum = null;\n',
     },
   ],

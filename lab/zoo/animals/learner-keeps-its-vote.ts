@@ -7,9 +7,9 @@ export const mutant: Mutant = {
   file: 'src/raft/election/election.js',
   edits: [
     {
-      find: '    const { votedFor } = state.hardState;\n    const free',
+      find: '    const { votedFor } = state.hardState;\n    const canVote',
       plant:
-        '    if (!isVoter(currentConfiguration(state), state.self))\n        return;\n    const { votedFor } = state.hardState;\n    const free',
+        '    if (!isVoter(currentConfiguration(state), state.self))\n        return;\n    const { votedFor } = state.hardState;\n    const canVote',
     },
   ],
 };

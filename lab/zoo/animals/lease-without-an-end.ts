@@ -7,8 +7,8 @@ export const mutant: Mutant = {
   file: 'src/raft/replication/heartbeats.js',
   edits: [
     {
-      find: 'promiseEnd(state, sentAt, message.promiseMs)',
-      plant: 'promiseEnd(state, state.now, message.promiseMs)',
+      find: 'holdOffEnd(state, sentAt, message.promiseMs)',
+      plant: 'holdOffEnd(state, state.now, message.promiseMs)',
     },
   ],
 };

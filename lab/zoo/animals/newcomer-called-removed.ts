@@ -7,8 +7,8 @@ export const mutant: Mutant = {
   file: 'src/node/cluster/joining.js',
   edits: [
     {
-      find: "(message.answer === 'waiting-for-operator' && isOut(this.#state))",
-      plant: '(isOut(this.#state))',
+      find: "(message.answer === 'waiting-for-operator' && wasRemoved(this.#state))",
+      plant: '(wasRemoved(this.#state))',
     },
   ],
 };

@@ -7,9 +7,9 @@ export const mutant: Mutant = {
   file: 'src/raft/election/election-timer.js',
   edits: [
     {
-      find: 'state.timers.election = state.now + waitMs + presentHeadStartMs(state);',
+      find: 'state.timers.election = state.now + waitMs + currentHeadStartMs(state);',
       plant:
-        'state.timers.election = state.now + waitMs + presentHeadStartMs(state) + (state.leader === null ? 0 : 60_000);',
+        'state.timers.election = state.now + waitMs + currentHeadStartMs(state) + (state.leader === null ? 0 : 60_000);',
     },
   ],
 };

@@ -7,9 +7,9 @@ export const mutant: Mutant = {
   file: 'src/raft/replication/append-entries.js',
   edits: [
     {
-      find: '    const held = countHeld(state.log, entries);\n    const first = entries[held];\n    if (first === undefined ||',
+      find: '    const held = countMatching(state.log, entries);\n    const first = entries[held];\n    if (first === undefined ||',
       plant:
-        '    const last = entries[entries.length - 1];\n    if (last !== undefined && last.index < state.log.lastIndex && last.index > state.log.floorIndex)\n        truncateFrom(context, last.index + 1);\n    const held = countHeld(state.log, entries);\n    const first = entries[held];\n    if (first === undefined ||',
+        '    const last = entries[entries.length - 1];\n    if (last !== undefined && last.index < state.log.lastIndex && last.index > state.log.floorIndex)\n        truncateFrom(context, last.index + 1);\n    const held = countMatching(state.log, entries);\n    const first = entries[held];\n    if (first === undefined ||',
     },
   ],
 };

@@ -7,8 +7,8 @@ export const mutant: Mutant = {
   file: 'src/raft/replication/replication.js',
   edits: [
     {
-      find: '    if (noteMatch(progress, matchIndex)) {',
-      plant: '    if (noteMatch(progress, verifiedIndex)) {',
+      find: '    if (recordMatch(progress, matchIndex)) {',
+      plant: '    if (recordMatch(progress, verifiedIndex)) {',
     },
   ],
 };

@@ -8,8 +8,8 @@ export const mutant: Mutant = {
   file: 'src/storage/disk/format/record.js',
   edits: [
     {
-      find: '    await disk.rename(aside, path);\n    await disk.syncDirectory(place.directory);',
-      plant: '    await disk.rename(aside, path);',
+      find: '    await disk.rename(tempPath, path);\n    await disk.syncDirectory(target.directory);',
+      plant: '    await disk.rename(tempPath, path);',
     },
   ],
 };

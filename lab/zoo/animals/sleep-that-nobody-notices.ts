@@ -6,6 +6,9 @@ export const mutant: Mutant = {
   source: 'found by review of Kontiki',
   file: 'src/node/replica.js',
   edits: [
-    { find: '        if (partedMs !== 0)\n            core.clocksParted(now, partedMs);\n', plant: '' },
+    {
+      find: '        if (divergenceMs !== 0)\n            core.clocksDiverged(now, divergenceMs);\n',
+      plant: '',
+    },
   ],
 };

@@ -6,6 +6,9 @@ export const mutant: Mutant = {
   source: 'liferaft 1.4.0; paper 5.2',
   file: 'src/raft/election/election.js',
   edits: [
-    { find: 'const free = votedFor === null || sameMember(votedFor, from);', plant: 'const free = true;' },
+    {
+      find: 'const canVote = votedFor === null || sameMember(votedFor, from);',
+      plant: 'const canVote = true;',
+    },
   ],
 };

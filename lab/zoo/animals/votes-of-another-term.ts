@@ -7,7 +7,7 @@ export const mutant: Mutant = {
   file: 'src/raft/receive.js',
   edits: [
     {
-      find: '            if (termRule(context, from, message))\n                handleVoteResponse(',
+      find: '            if (applyTermRule(context, from, message))\n                handleVoteResponse(',
       plant: '            if (true)\n                handleVoteResponse(',
     },
   ],
