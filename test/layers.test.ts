@@ -1,0 +1,52 @@
+import { spawnSync } from 'node:child_process';
+import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { expect, it, onTestFinished } from 'vitest';
+
+const refused = [
+  ['src/raft/a.ts', "import '../platform/clock.ts';"],
+  ['src/raft/log/a.ts', "import 'node:util';"],
+  ['src/storage/a.ts', "import './../transport/contract.ts';"],
+  ['src/storage/disk/log/a.ts', "export * from '../../../node/options.ts';"],
+  ['src/storage/disk/a.ts', "import 'node:fs';"],
+  ['src/client/a.ts', "import type {} from '../node/options.ts';"],
+  ['src/node/a.ts', "await import('../host/raft-host.ts');"],
+  ['src/node/b.ts', "import '../../lab/index.ts';"],
+  ['src/node/c.ts', "import 'zod';"],
+  ['src/index.ts', "export * from './adapters/prom-client.ts';"],
+  ['src/unlisted/a.ts', "import '../raft/raft.ts';"],
+  ['lab/faults/a.ts', "import '../world/cluster.ts';"],
+  ['lab/world/simulated/a.ts', "import '../../report/terminal.ts';"],
+  ['lab/report/a.ts', "import '../index.ts';"],
+] as const;
+
+const allowed = [
+  ['src/raft/log/b.ts', "import '../election/roles.ts';"],
+  ['src/node/cluster/a.ts', "import '../../storage/contract.ts';"],
+  ['src/host/a.ts', "import '../node/raft-node.ts';"],
+  ['src/platform/a.ts', "import 'node:fs';"],
+  ['lab/world/a.ts', "import '../faults/fault.ts';"],
+  ['lab/checkers/raft/a.ts', "import '../../../src/raft/raft.ts';"],
+  ['lab/scenario/a.ts', "import 'zod';"],
+] as const;
+
+it('the linter refuses exactly the imports that break the layer rules', () => {
+  // The rules see absolute paths, so a checkout below a folder named src must not confuse them.
+  const scratch = mkdtempSync(join(tmpdir(), 'kontiki-layers-'));
+  onTestFinished(() => rmSync(scratch, { recursive: true, force: true }));
+  const root = join(scratch, 'src', 'kontiki');
+  for (const [file, code] of [...refused, ...allowed]) {
+    mkdirSync(dirname(join(root, file)), { recursive: true });
+    writeFileSync(join(root, file), code);
+  }
+  for (const name of ['.biome', 'biome.json']) {
+    cpSync(new URL(`../${name}`, import.meta.url), join(root, name), { recursive: true });
+  }
+  const biome = createRequire(import.meta.url).resolve('@biomejs/biome/bin/biome');
+  const args = [biome, 'lint', '--vcs-enabled=false', '--reporter=github', 'src', 'lab'];
+  const { stdout } = spawnSync(process.execPath, args, { cwd: root, encoding: 'utf8' });
+  const reported = [...stdout.matchAll(/file=.*?\/src\/kontiki\/([^,]+),.*breaks the layer rules/g)].map(([, file]) => file);
+  expect(reported.sort()).toEqual(refused.map(([file]) => file).sort());
+});
