@@ -5,6 +5,9 @@ import { defaultRaftOptions } from 'kontiki';
 import { expect, it } from 'vitest';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
+/** Reads a source file without its deprecated members, which the manual does not document. */
+const readCurrent = (file: string): string =>
+  read(file).replace(/ *\/\*\*(?:(?!\*\/)[\s\S])*@deprecated[\s\S]*?\*\/\n.*\n/g, '');
 const read = (page: string): string => readFileSync(join(root, page), 'utf8');
 
 const pages = [
@@ -46,7 +49,7 @@ it('the README links to every page directly under docs/', () => {
 });
 
 it('docs/events.md documents every event', () => {
-  const declared = [...read('src/node/observing/events.ts').matchAll(/^ {2}'?([a-z-]+)'?: \[/gm)].map(
+  const declared = [...readCurrent('src/node/observing/events.ts').matchAll(/^ {2}'?([a-z-]+)'?: \[/gm)].map(
     ([, name]) => name,
   );
   const rows = read('docs/events.md').match(/^\| `[^|]*/gm) ?? [];
@@ -97,7 +100,7 @@ it.each([
 ])('docs/options.md lists every option of %s', (section, files) => {
   const declared = files.flatMap((file) => {
     const [, body = ''] =
-      /export interface \w*(?:Options|Settings)\b[^{]*\{\n([\s\S]*?)\n\}/.exec(read(file)) ?? [];
+      /export interface \w*(?:Options|Settings)\b[^{]*\{\n([\s\S]*?)\n\}/.exec(readCurrent(file)) ?? [];
     return [...body.matchAll(/^ {2}readonly (\w+)\??:/gm)].map(([, name]) => name);
   });
   expect(declared.length).toBeGreaterThan(2);
