@@ -16,7 +16,7 @@ const long = [
   'test/examples/paused-leader.e2e.test.ts',
   'test/examples/recovery.e2e.test.ts',
   'test/lab/state-machines/private-state.test.ts',
-  'test/lab/no-planted-bug.test.ts',
+  'test/lab/zoo/no-planted-bug.test.ts',
   'test/lab/certification/certified-storages.test.ts',
   'test/lab/faults/more-faults.test.ts',
   'test/lab/world/situations.test.ts',

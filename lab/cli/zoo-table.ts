@@ -1,12 +1,12 @@
 import { formatCount } from '../report/quantities.ts';
-import type { Catch } from '../zoo/catch.ts';
+import type { Detection } from '../zoo/detection.ts';
 
 /** The heading of the table that `kontiki zoo` prints, with one row per mutant. */
 export const zooHeading =
   'mutant                            caught  runs  seconds  slowest  faults  caught by\n';
 
 /** Formats the table row of one mutant from the results of its fuzzing campaigns. */
-export function zooRow(name: string, results: readonly Catch[]): string {
+export function zooRow(name: string, results: readonly Detection[]): string {
   const hits = results.filter(isCaught);
   const seconds = results.map(secondsOf);
   const faults = faultsAfterShrinking(results);
@@ -25,7 +25,7 @@ export function zooRow(name: string, results: readonly Catch[]): string {
 }
 
 /** Formats the summary below the table. `all` holds the campaign results of each mutant. */
-export function zooSummary(all: readonly (readonly Catch[])[]): string {
+export function zooSummary(all: readonly (readonly Detection[])[]): string {
   const campaigns = all.flat();
   const seconds = campaigns.map(secondsOf);
   const faults = all.map(faultsAfterShrinking).filter((count) => count !== null);
@@ -36,13 +36,13 @@ export function zooSummary(all: readonly (readonly Catch[])[]): string {
   );
 }
 
-const isCaught = ({ checker }: Catch): boolean => checker !== null;
-const secondsOf = ({ wallMs }: Catch): number => wallMs / 1000;
+const isCaught = ({ checker }: Detection): boolean => checker !== null;
+const secondsOf = ({ wallMs }: Detection): number => wallMs / 1000;
 /**
  * Returns the number of faults in a mutant's shrunk scenario, or null. Only one campaign per mutant shrinks
  * its scenario.
  */
-const faultsAfterShrinking = (results: readonly Catch[]): number | null =>
+const faultsAfterShrinking = (results: readonly Detection[]): number | null =>
   results.find((one) => one.faults !== null)?.faults ?? null;
 
 function median(values: readonly number[]): number {

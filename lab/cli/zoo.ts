@@ -5,10 +5,10 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 import { didYouMean } from '../scenario/did-you-mean.ts';
-import type { Mutant } from '../zoo/animal.ts';
-import { mutants } from '../zoo/animals.ts';
-import type { Catch } from '../zoo/catch.ts';
-import type { HuntRequest } from '../zoo/hunt.ts';
+import type { Detection } from '../zoo/detection.ts';
+import type { Mutant } from '../zoo/mutant.ts';
+import type { MutantRunRequest } from '../zoo/mutant-run.ts';
+import { mutants } from '../zoo/mutants.ts';
 import { plant } from '../zoo/plant.ts';
 import type { CliEnvironment } from './environment.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
@@ -94,7 +94,7 @@ interface ZooPlan {
   readonly folder: string;
   readonly jobs: number;
   readonly signal: AbortSignal;
-  readonly requests: readonly Omit<HuntRequest, 'instrument'>[];
+  readonly requests: readonly Omit<MutantRunRequest, 'instrument'>[];
 }
 
 async function fuzzMutants(
@@ -104,7 +104,7 @@ async function fuzzMutants(
 ): Promise<string[]> {
   const progressLine = new ProgressLine(env);
   const survivors: string[] = [];
-  const all: Catch[][] = [];
+  const all: Detection[][] = [];
   env.print(zooHeading);
   const waiting = [...selected];
   const work = async (): Promise<void> => {
@@ -113,7 +113,7 @@ async function fuzzMutants(
       progressLine.update(() => `fuzzing mutants; ${waiting.length} waiting`);
       const into = join(plan.folder, mutant.name);
       plant(mutant, build, into);
-      const caught: Catch[] = [];
+      const caught: Detection[] = [];
       try {
         for (const request of plan.requests) {
           caught.push(
@@ -137,11 +137,15 @@ async function fuzzMutants(
   return survivors;
 }
 
-async function runCampaignInCopy(copy: string, request: HuntRequest, signal: AbortSignal): Promise<Catch> {
-  const workerScript = join(copy, 'lab', 'zoo', 'hunter.js');
+async function runCampaignInCopy(
+  copy: string,
+  request: MutantRunRequest,
+  signal: AbortSignal,
+): Promise<Detection> {
+  const workerScript = join(copy, 'lab', 'zoo', 'worker.js');
   const { stdout } = await promisify(execFile)(process.execPath, [workerScript, JSON.stringify(request)], {
     signal,
     maxBuffer: 16 * 1024 * 1024,
   });
-  return JSON.parse(stdout) as Catch;
+  return JSON.parse(stdout) as Detection;
 }

@@ -1,10 +1,10 @@
 import { type FileStorageOptions, fileStorage } from '../../src/storage/index.ts';
 import { certify } from '../certification/certify.ts';
-import type { Catch } from './catch.ts';
+import type { Detection } from './detection.ts';
 
 /** Certifies the storage that is built beside this file, with each of its backends. */
-export async function certifyBuild(seed: number, now: () => number): Promise<Catch> {
-  const beganAt = now();
+export async function certifyBuild(seed: number, now: () => number): Promise<Detection> {
+  const startedAt = now();
   let runs = 0;
   for (const backend of ['files', 'level'] satisfies FileStorageOptions['backend'][]) {
     const { crashes, damages, failure } = await certify(
@@ -14,7 +14,7 @@ export async function certifyBuild(seed: number, now: () => number): Promise<Cat
     runs += crashes.states + damages.states;
     if (failure === null) continue;
     const message = `${failure.workload}; ${failure.struck}: ${failure.found}`;
-    return { runs, wallMs: Math.round(now() - beganAt), checker: 'certification', message, faults: 1 };
+    return { runs, wallMs: Math.round(now() - startedAt), checker: 'certification', message, faults: 1 };
   }
-  return { runs, wallMs: Math.round(now() - beganAt), checker: null, message: '', faults: null };
+  return { runs, wallMs: Math.round(now() - startedAt), checker: null, message: '', faults: null };
 }

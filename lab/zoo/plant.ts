@@ -1,6 +1,6 @@
 import { cpSync, existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Mutant } from './animal.ts';
+import type { Mutant } from './mutant.ts';
 
 /**
  * Copies the build, and plants the bug there; the real one is never touched, and has no hook for it.

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, it, onTestFinished } from 'vitest';
-import { mutants } from '../../lab/zoo/animals.ts';
+import { mutants } from '../../lab/zoo/mutants.ts';
 import { plant } from '../../lab/zoo/plant.ts';
 
 const build = fileURLToPath(new URL('../../dist', import.meta.url));

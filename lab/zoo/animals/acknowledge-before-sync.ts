@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'acknowledge-before-sync',
-  story: 'A block is acknowledged while its sync is still under way.',
+  description: 'A block is acknowledged while its sync is still under way.',
   source: 'NATS 2.12.1; fsyncgate',
   instrument: 'certify',
   file: 'src/storage/disk/backends/files.js',

@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'acknowledge-from-memory',
-  story: 'A follower acknowledges entries that its disk does not have yet.',
+  description: 'A follower acknowledges entries that its disk does not have yet.',
   source: 'NATS 2.12.1; liferaft 1.4.0; paper, figure 2',
   file: 'src/raft/log/durability-rules.js',
   edits: [

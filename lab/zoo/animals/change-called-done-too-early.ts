@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'change-called-done-too-early',
-  story: 'A change of the membership is called done at its first step.',
+  description: 'A change of the membership is called done at its first step.',
   source: 'found by review of Kontiki',
   file: 'src/node/requests/membership-requests.js',
   edits: [

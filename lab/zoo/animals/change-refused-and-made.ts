@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'change-refused-and-made',
-  story: 'A change of the membership is refused, and made nevertheless.',
+  description: 'A change of the membership is refused, and made nevertheless.',
   source: 'found by review of Kontiki',
   file: 'src/node/requests/membership-requests.js',
   edits: [

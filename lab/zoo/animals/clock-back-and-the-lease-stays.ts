@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'clock-back-and-the-lease-stays',
-  story: 'A clock that is not to be trusted any more leaves the lease as it was.',
+  description: 'A clock that is not to be trusted any more leaves the lease as it was.',
   source: 'tikv 964; etcd 6005',
   file: 'src/raft/reads/lease.js',
   edits: [

@@ -1,8 +1,9 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'commit-beyond-what-was-compared',
-  story: 'A follower commits up to the end of its log, whatever stands behind what its leader compared.',
+  description:
+    'A follower commits up to the end of its log, whatever stands behind what its leader compared.',
   source: 'WRaft 118; async-raft 9540c904',
   file: 'src/raft/replication/append-entries.js',
   edits: [

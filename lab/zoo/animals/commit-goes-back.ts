@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'commit-goes-back',
-  story: 'A commit index is replaced by a smaller one.',
+  description: 'A commit index is replaced by a smaller one.',
   source: 'PySyncObj 166',
   file: 'src/raft/log/applying.js',
   edits: [

@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'commit-of-an-old-term',
-  story: 'A leader commits entries of older terms by counting replicas.',
+  description: 'A leader commits entries of older terms by counting replicas.',
   source: 'PySyncObj 169; liferaft 1.4.0; paper 5.4.2, figure 8',
   file: 'src/raft/log/commitment.js',
   edits: [

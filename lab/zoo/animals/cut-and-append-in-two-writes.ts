@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'cut-and-append-in-two-writes',
-  story: 'What is replaced is deleted first, and what replaces it is written afterwards.',
+  description: 'What is replaced is deleted first, and what replaces it is written afterwards.',
   source: 'async-raft 9540c904',
   instrument: 'certify',
   file: 'src/storage/disk/log/group-log.js',

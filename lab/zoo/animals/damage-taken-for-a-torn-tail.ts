@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'damage-taken-for-a-torn-tail',
-  story: 'The log is cut at the first block that is not whole, though it was acknowledged.',
+  description: 'The log is cut at the first block that is not whole, though it was acknowledged.',
   source: 'Protocol-aware recovery, FAST 2018; NATS 2.12.1',
   instrument: 'certify',
   file: 'src/storage/disk/recovery/recover.js',

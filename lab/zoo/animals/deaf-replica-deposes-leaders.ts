@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'deaf-replica-deposes-leaders',
-  story: 'Whoever hears no leader campaigns, and all follow in its term.',
+  description: 'Whoever hears no leader campaigns, and all follow in its term.',
   source: 'etcd 9241; dissertation 4.2.3 and 9.6',
   file: 'src/raft/election/election.js',
   edits: [

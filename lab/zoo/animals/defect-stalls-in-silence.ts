@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'defect-stalls-in-silence',
-  story: 'A state machine that throws is applied to no more, and nobody is told.',
+  description: 'A state machine that throws is applied to no more, and nobody is told.',
   source: 'sofa-jraft 1246',
   file: 'src/node/applier.js',
   edits: [

@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'deleted-before-its-floor',
-  story: 'What a snapshot made useless is deleted before the disk knows that the log begins later.',
+  description: 'What a snapshot made useless is deleted before the disk knows that the log begins later.',
   source: 'found by review of Kontiki',
   instrument: 'certify',
   file: 'src/storage/disk/file-storage-instance.js',

@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'evicted-session-taken-for-new',
-  story: 'A retry in a session that was evicted runs as if it were the first attempt.',
+  description: 'A retry in a session that was evicted runs as if it were the first attempt.',
   source: 'dissertation 6.3',
   file: 'src/node/sessions/session-table.js',
   edits: [

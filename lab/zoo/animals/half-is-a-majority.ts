@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'half-is-a-majority',
-  story: 'Two of four decide.',
+  description: 'Two of four decide.',
   source: 'hashicorp/raft 163a55f; async-raft d60f1e85',
   file: 'src/raft/membership/quorum.js',
   edits: [{ find: 'descending[voters.length >> 1]', plant: 'descending[(voters.length - 1) >> 1]' }],

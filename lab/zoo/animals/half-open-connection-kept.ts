@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'half-open-connection-kept',
-  story:
+  description:
     'A connection whose other side is gone without a word is kept for good, and all that is sent goes there.',
   source: 'a machine that lost its power; TCP, which finds out after a quarter of an hour',
   instrument: 'processes',

@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'hand-over-without-an-end',
-  story: 'A leader waits for ever for the successor that it asked, and takes no proposals.',
+  description: 'A leader waits for ever for the successor that it asked, and takes no proposals.',
   source: 'openraft 1805; dissertation 3.10',
   file: 'src/raft/raft.js',
   edits: [

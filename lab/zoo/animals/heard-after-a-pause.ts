@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'heard-after-a-pause',
-  story: 'Whoever stood still takes everybody for there, also the dead.',
+  description: 'Whoever stood still takes everybody for there, also the dead.',
   source: 'found by review of Kontiki',
   file: 'src/raft/replication/presence.js',
   edits: [

@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'late-answer-lowers-the-match',
-  story: 'An answer that was overtaken takes back what a follower holds.',
+  description: 'An answer that was overtaken takes back what a follower holds.',
   source: 'RaftOS 25; PySyncObj 167',
   file: 'src/raft/replication/progress.js',
   edits: [

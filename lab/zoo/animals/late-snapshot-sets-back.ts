@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'late-snapshot-sets-back',
-  story: 'A snapshot that comes late takes the place of a later state.',
+  description: 'A snapshot that comes late takes the place of a later state.',
   source: 'hashicorp/raft, installSnapshot; async-raft eed681d5',
   file: 'src/raft/replication/snapshot-receive.js',
   edits: [

@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'leads-on-without-a-quorum',
-  story: 'A leader that no quorum answers leads on.',
+  description: 'A leader that no quorum answers leads on.',
   source: 'consul 54; dissertation 6.2',
   file: 'src/raft/election/check-quorum.js',
   edits: [

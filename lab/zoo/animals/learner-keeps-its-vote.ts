@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'learner-keeps-its-vote',
-  story: 'A learner refuses to vote, though the others made it a voter already.',
+  description: 'A learner refuses to vote, though the others made it a voter already.',
   source: 'etcd 10998',
   file: 'src/raft/election/election.js',
   edits: [

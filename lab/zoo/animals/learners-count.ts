@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'learners-count',
-  story: 'Learners decide with the voters.',
+  description: 'Learners decide with the voters.',
   source: 'async-raft beb0302b and d882e743',
   file: 'src/raft/membership/quorum.js',
   edits: [

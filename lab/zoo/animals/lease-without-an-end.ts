@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'lease-without-an-end',
-  story: 'A lease counts from the answer, not from the question.',
+  description: 'A lease counts from the answer, not from the question.',
   source: 'etcd 6005; nebula 2723',
   file: 'src/raft/replication/heartbeats.js',
   edits: [

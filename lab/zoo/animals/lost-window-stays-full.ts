@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'lost-window-stays-full',
-  story: 'What was lost on its way is never sent again, and holds back all that follows.',
+  description: 'What was lost on its way is never sent again, and holds back all that follows.',
   source: 'etcd 14633',
   file: 'src/raft/replication/heartbeats.js',
   edits: [

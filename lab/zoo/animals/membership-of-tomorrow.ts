@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'membership-of-tomorrow',
-  story: 'A snapshot carries the latest membership, committed or not, and not the one at its index.',
+  description: 'A snapshot carries the latest membership, committed or not, and not the one at its index.',
   source: 'openraft 1808; async-raft 133',
   file: 'src/raft/membership/membership.js',
   edits: [

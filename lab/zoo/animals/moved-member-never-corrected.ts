@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'moved-member-never-corrected',
-  story: 'A member says where it moved to, and its leader goes on looking at the old place.',
+  description: 'A member says where it moved to, and its leader goes on looking at the old place.',
   source: 'found by review of Kontiki',
   file: 'src/raft/membership/newcomers.js',
   edits: [

@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'newcomer-called-removed',
-  story: 'Whoever is not listed any more takes itself for removed, without a leader that says so.',
+  description: 'Whoever is not listed any more takes itself for removed, without a leader that says so.',
   source: 'found by review of Kontiki',
   file: 'src/node/cluster/joining.js',
   edits: [

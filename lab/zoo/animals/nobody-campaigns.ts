@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'nobody-campaigns',
-  story: 'Whoever has had a leader waits for it as good as for ever.',
+  description: 'Whoever has had a leader waits for it as good as for ever.',
   source: 'paper 5.2',
   file: 'src/raft/election/election-timer.js',
   edits: [

@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'old-append-truncates',
-  story: 'An old message cuts off what was appended and acknowledged after it.',
+  description: 'An old message cuts off what was appended and acknowledged after it.',
   source: 'RaftOS 26; liferaft 1.4.0',
   file: 'src/raft/replication/append-entries.js',
   edits: [

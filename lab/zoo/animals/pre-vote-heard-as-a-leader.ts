@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'pre-vote-heard-as-a-leader',
-  story: 'Granting a pre-vote counts as hearing a leader, so the vote itself is refused.',
+  description: 'Granting a pre-vote counts as hearing a leader, so the vote itself is refused.',
   source: 'hashicorp/raft 609',
   file: 'src/raft/election/election.js',
   edits: [

@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'read-before-it-is-applied',
-  story: 'A read is answered once leadership is proven, whatever is applied by then.',
+  description: 'A read is answered once leadership is proven, whatever is applied by then.',
   source: 'hashicorp/raft 603; dissertation 6.4',
   file: 'src/node/requests/read-queue.js',
   edits: [

@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'read-without-a-round',
-  story: 'A leader answers reads without asking whether it still leads.',
+  description: 'A leader answers reads without asking whether it still leads.',
   source: 'd-engine 381; Xraft-KV 1; dissertation 6.4',
   file: 'src/raft/reads/read-index.js',
   edits: [

@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'received-counts-as-durable',
-  story: 'A leader counts what a follower received, and not what its disk has.',
+  description: 'A leader counts what a follower received, and not what its disk has.',
   source: 'etcd 14370; NATS 2.12.1',
   file: 'src/raft/replication/replication.js',
   edits: [

@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'removed-leader-stays',
-  story: 'A leader that was removed leads on.',
+  description: 'A leader that was removed leads on.',
   source: 'etcd 11038; raft-rs 584',
   file: 'src/raft/membership/active-change.js',
   edits: [

@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'rename-without-directory-sync',
-  story: 'A renamed file is taken for durable though its folder was not synced.',
+  description: 'A renamed file is taken for durable though its folder was not synced.',
   source: 'sofa-jraft 480 and 481',
   instrument: 'certify',
   file: 'src/storage/disk/format/record.js',

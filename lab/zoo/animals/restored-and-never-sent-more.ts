@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'restored-and-never-sent-more',
-  story: 'After its snapshot a follower gets no entries.',
+  description: 'After its snapshot a follower gets no entries.',
   source: 'dgraph 2707; nebula 1769',
   file: 'src/raft/replication/snapshot-transfer.js',
   edits: [

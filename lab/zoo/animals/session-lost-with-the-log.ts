@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'session-lost-with-the-log',
-  story: 'A snapshot does not hold what clients were answered, so a retry is refused.',
+  description: 'A snapshot does not hold what clients were answered, so a retry is refused.',
   source: 'dissertation 6.3',
   file: 'src/node/sessions/snapshot-head.js',
   edits: [

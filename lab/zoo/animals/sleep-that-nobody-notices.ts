@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'sleep-that-nobody-notices',
-  story: 'A machine slept, and its leader counts by a clock that stood still meanwhile.',
+  description: 'A machine slept, and its leader counts by a clock that stood still meanwhile.',
   source: 'found by review of Kontiki',
   file: 'src/node/replica.js',
   edits: [

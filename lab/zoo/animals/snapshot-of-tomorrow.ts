@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'snapshot-of-tomorrow',
-  story: 'A snapshot carries the latest membership of the log, not the one at its index.',
+  description: 'A snapshot carries the latest membership of the log, not the one at its index.',
   source: 'openraft 1808; async-raft 133; canonical/raft 250',
   file: 'src/raft/membership/membership.js',
   edits: [

@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'snapshot-without-a-key',
-  story: 'A state machine comes out of a snapshot without one of its keys.',
+  description: 'A state machine comes out of a snapshot without one of its keys.',
   source: 'what users get wrong most',
   file: 'lab/workload/kv-snapshot.js',
   edits: [

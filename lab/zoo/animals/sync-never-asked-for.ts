@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'sync-never-asked-for',
-  story:
+  description:
     'Blocks are acknowledged once they are written, and nobody asks for a sync: the next power cut takes them.',
   source: 'Redis with appendfsync no; many an embedded log',
   instrument: 'processes',

@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'sync-tried-again',
-  story: 'A sync that failed is tried again, and what was lost with the first is taken for durable.',
+  description: 'A sync that failed is tried again, and what was lost with the first is taken for durable.',
   source: 'fsyncgate; sofa-jraft 1241',
   file: 'src/storage/disk/backends/files.js',
   edits: [

@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'term-and-vote-in-two-writes',
-  story: 'The term becomes durable first, and the vote in it afterwards.',
+  description: 'The term becomes durable first, and the vote in it afterwards.',
   source: 'hashicorp/raft, persistVote',
   instrument: 'certify',
   file: 'src/storage/disk/metadata/hard-state-file.js',

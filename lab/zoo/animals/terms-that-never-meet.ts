@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'terms-that-never-meet',
-  story:
+  description:
     'A refused pre-vote does not tell the own term, so the best log and the highest term refuse each other for ever.',
   source: 'etcd 8243 and 8501; raft-rs 42',
   file: 'src/raft/election/election.js',

@@ -1,8 +1,9 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'two-processes-on-one-directory',
-  story: 'Nothing keeps a second process from a directory that is in use: both write, and each is right.',
+  description:
+    'Nothing keeps a second process from a directory that is in use: both write, and each is right.',
   source: 'a program that its supervisor starts twice',
   instrument: 'processes',
   file: 'src/platform/node-lock.js',

@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'vote-for-everybody',
-  story: 'Who voted in a term votes for the next candidate of it too.',
+  description: 'Who voted in a term votes for the next candidate of it too.',
   source: 'liferaft 1.4.0; paper 5.2',
   file: 'src/raft/election/election.js',
   edits: [

@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'votes-counted-twice',
-  story: 'One voter that answers twice is counted as two.',
+  description: 'One voter that answers twice is counted as two.',
   source: 'liferaft 1.4.0',
   file: 'src/raft/election/election.js',
   edits: [

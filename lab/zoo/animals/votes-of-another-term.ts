@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'votes-of-another-term',
-  story: 'Answers to an earlier campaign count for this one.',
+  description: 'Answers to an earlier campaign count for this one.',
   source: 'Xraft 33',
   file: 'src/raft/receive.js',
   edits: [

@@ -1,8 +1,8 @@
-import type { Mutant } from '../animal.ts';
+import type { Mutant } from '../mutant.ts';
 
 export const mutant: Mutant = {
   name: 'write-of-what-was-cut',
-  story: 'A write that ends late vouches for entries that were replaced since.',
+  description: 'A write that ends late vouches for entries that were replaced since.',
   source: 'etcd, the ABA race of asynchronous writes; openraft 1960',
   file: 'src/raft/log/log-changes.js',
   edits: [

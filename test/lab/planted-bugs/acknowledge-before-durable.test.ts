@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { firstViolation } from './first-violation.ts';
-import { noTrouble } from './trouble.ts';
+import { firstViolation } from '../zoo/first-violation.ts';
+import { noTrouble } from '../zoo/scenarios.ts';
 
 // The bug: a follower acknowledges what it has in memory (ZOO: S7; paper, figure 2).
 vi.mock('../../../src/raft/log/durability-rules.ts', async (original) => ({

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { firstViolation } from './first-violation.ts';
-import { twoAtOnce } from './trouble.ts';
+import { firstViolation } from '../zoo/first-violation.ts';
+import { twoAtOnce } from '../zoo/scenarios.ts';
 
 // The bug: voters change in one step, whatever their number (ZOO: M1; dissertation 4.1, figure 4.2).
 vi.mock('../../../src/raft/membership/membership-plan.ts', async (original) => {

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import type { RaftState } from '../../../src/raft/state.ts';
-import { firstViolation } from './first-violation.ts';
-import { leadersComeAndGo } from './trouble.ts';
+import { firstViolation } from '../zoo/first-violation.ts';
+import { leadersComeAndGo } from '../zoo/scenarios.ts';
 
 // The bug: a leader commits entries of older terms by counting replicas (ZOO: R1; paper 5.4.2, figure 8).
 vi.mock('../../../src/raft/log/commitment.ts', async (original) => {

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import type { SessionVerdict } from '../../../src/node/sessions/session-table.ts';
-import { firstViolation } from './first-violation.ts';
-import { writesAreRetried } from './trouble.ts';
+import { firstViolation } from '../zoo/first-violation.ts';
+import { writesAreRetried } from '../zoo/scenarios.ts';
 
 // The bug: the result of a command is kept, and its retry is executed nevertheless (dissertation 6.3).
 vi.mock('../../../src/node/sessions/session-table.ts', async (original) => {

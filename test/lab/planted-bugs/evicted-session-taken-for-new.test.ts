@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import type { SessionVerdict } from '../../../src/node/sessions/session-table.ts';
-import { firstViolation } from './first-violation.ts';
-import { fewSessions } from './trouble.ts';
+import { firstViolation } from '../zoo/first-violation.ts';
+import { fewSessions } from '../zoo/scenarios.ts';
 
 // The bug: a retry in a session that was evicted is executed, as if it were the first attempt (dissertation 6.3).
 vi.mock('../../../src/node/sessions/session-table.ts', async (original) => {

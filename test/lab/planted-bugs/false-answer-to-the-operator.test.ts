@@ -4,8 +4,8 @@ import type { MembershipOptions } from '../../../src/node/requests/membership-re
 import type { RequestedChange } from '../../../src/node/requests/requested-change.ts';
 import type { RaftEvent } from '../../../src/raft/event.ts';
 import type { Configuration } from '../../../src/raft/membership/configuration.ts';
-import { firstViolation } from './first-violation.ts';
-import { twoJoin } from './trouble.ts';
+import { firstViolation } from '../zoo/first-violation.ts';
+import { twoJoin } from '../zoo/scenarios.ts';
 
 // The bugs: a change is called done at its first step, or refused although it is made. Either way the change
 // itself comes about as it should.

@@ -1,5 +1,5 @@
 import { expect, it, vi } from 'vitest';
-import { firstViolation } from './first-violation.ts';
+import { firstViolation } from '../zoo/first-violation.ts';
 
 // The bug: a follower that rests goes on doing so, whoever is gone and whatever it is asked.
 vi.mock('../../../src/raft/quiescence.ts', async (original) => {

@@ -1,8 +1,8 @@
 import { expect, it, vi } from 'vitest';
 import type { MemberId } from '../../../src/raft/identity.ts';
 import type { Configuration } from '../../../src/raft/membership/configuration.ts';
-import { firstViolation } from './first-violation.ts';
-import { slowOldVoters } from './trouble.ts';
+import { firstViolation } from '../zoo/first-violation.ts';
+import { slowOldVoters } from '../zoo/scenarios.ts';
 
 // The bug: of a joint configuration only the incoming half is asked (ZOO: M2; dissertation 4.3).
 vi.mock('../../../src/raft/membership/quorum.ts', async (original) => {

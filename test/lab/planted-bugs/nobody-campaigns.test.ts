@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import type { RaftState } from '../../../src/raft/state.ts';
-import { firstViolation } from './first-violation.ts';
+import { firstViolation } from '../zoo/first-violation.ts';
 
 // The bug: who has followed a leader waits for it as good as for ever (paper, 5.2). Nothing wrong is ever said or done.
 vi.mock('../../../src/raft/election/election-timer.ts', async (original) => {

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import type { KvSnapshot } from '../../../lab/workload/kv-snapshot.ts';
-import { firstViolation } from './first-violation.ts';
-import { followersComeBackEmpty } from './trouble.ts';
+import { firstViolation } from '../zoo/first-violation.ts';
+import { followersComeBackEmpty } from '../zoo/scenarios.ts';
 
 // The bug: a state machine comes out of a snapshot without one of its keys; its log and its digest of effects
 // are as they should be.

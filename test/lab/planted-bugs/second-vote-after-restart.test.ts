@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import type { RaftStart } from '../../../src/raft/start.ts';
-import { firstViolation } from './first-violation.ts';
-import { restarts } from './trouble.ts';
+import { firstViolation } from '../zoo/first-violation.ts';
+import { restarts } from '../zoo/scenarios.ts';
 
 // The bug: the vote is forgotten in a restart, so that a second one can be cast (ZOO: V1; paper, figure 2).
 vi.mock('../../../src/raft/start.ts', async (original) => {

@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { firstViolation } from './first-violation.ts';
-import { writesAreRetried } from './trouble.ts';
+import { firstViolation } from '../zoo/first-violation.ts';
+import { writesAreRetried } from '../zoo/scenarios.ts';
 
 // The bugs: a snapshot without the sessions, or with sessions that have forgotten what was executed.
 const bug = vi.hoisted(() => ({ planted: 'no sessions' as 'no sessions' | 'no results' }));

@@ -1,7 +1,7 @@
 import { expect, it, vi } from 'vitest';
 import type { RaftState } from '../../../src/raft/state.ts';
-import { firstViolation } from './first-violation.ts';
-import { twoAtOnce } from './trouble.ts';
+import { firstViolation } from '../zoo/first-violation.ts';
+import { twoAtOnce } from '../zoo/scenarios.ts';
 
 // The bug: a snapshot carries the latest configuration of the log, not the one at its index (ZOO: S2).
 vi.mock('../../../src/raft/membership/membership.ts', async (original) => {

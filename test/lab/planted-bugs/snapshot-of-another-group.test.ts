@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { firstViolation } from './first-violation.ts';
-import { groupsLoseProcesses } from './trouble.ts';
+import { firstViolation } from '../zoo/first-violation.ts';
+import { groupsLoseProcesses } from '../zoo/scenarios.ts';
 
 // The bug: all groups of a storage keep their snapshots in one place.
 vi.mock('../../../src/host/group-instance.ts', async (original) => {

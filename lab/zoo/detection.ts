@@ -1,5 +1,5 @@
 /** What became of one search for a planted bug. */
-export interface Catch {
+export interface Detection {
   /** Runs, or states of a disk, that it took. */
   readonly runs: number;
   readonly wallMs: number;

@@ -3,7 +3,7 @@ export interface Mutant {
   /** What it is called on the command line. */
   readonly name: string;
   /** What it does wrong, in a sentence. */
-  readonly story: string;
+  readonly description: string;
   /** Who had it, or which part of the paper it breaks. */
   readonly source: string;
   /**

@@ -1,4 +1,3 @@
-import type { Mutant } from './animal.ts';
 import { mutant as acknowledgeBeforeSync } from './animals/acknowledge-before-sync.ts';
 import { mutant as acknowledgeFromMemory } from './animals/acknowledge-from-memory.ts';
 import { mutant as backlogThatOnlyGrows } from './animals/backlog-that-only-grows.ts';
@@ -60,6 +59,7 @@ import { mutant as voteForEverybody } from './animals/vote-for-everybody.ts';
 import { mutant as votesCountedTwice } from './animals/votes-counted-twice.ts';
 import { mutant as votesOfAnotherTerm } from './animals/votes-of-another-term.ts';
 import { mutant as writeOfWhatWasCut } from './animals/write-of-what-was-cut.ts';
+import type { Mutant } from './mutant.ts';
 
 /** All that are kept. */
 export const mutants: readonly Mutant[] = [

@@ -1,13 +1,13 @@
 import { runCampaign } from '../fuzz/campaign.ts';
 import { shrink } from '../fuzz/shrink.ts';
 import { inlinePool, ThreadPool, type WorkerPool } from '../fuzz/worker-pool.ts';
-import type { Mutant } from './animal.ts';
-import type { Catch } from './catch.ts';
 import { certifyBuild } from './certify-build.ts';
+import type { Detection } from './detection.ts';
+import type { Mutant } from './mutant.ts';
 import { soakBuild } from './soak-build.ts';
 
 /** What a hunt is told. */
-export interface HuntRequest {
+export interface MutantRunRequest {
   readonly instrument: Mutant['instrument'];
   readonly seed: number;
   readonly timeMs: number;
@@ -18,7 +18,7 @@ export interface HuntRequest {
 }
 
 /** Searches whatever is built beside this file until something is found. */
-export function hunt(request: HuntRequest, now: () => number): Promise<Catch> {
+export function runMutant(request: MutantRunRequest, now: () => number): Promise<Detection> {
   switch (request.instrument) {
     case 'certify':
       return certifyBuild(request.seed, now);
@@ -29,36 +29,36 @@ export function hunt(request: HuntRequest, now: () => number): Promise<Catch> {
   }
 }
 
-async function fuzzBuild(request: HuntRequest, now: () => number): Promise<Catch> {
-  const crew = request.threads === 1 ? inlinePool : new ThreadPool(request.threads);
+async function fuzzBuild(request: MutantRunRequest, now: () => number): Promise<Detection> {
+  const pool = request.threads === 1 ? inlinePool : new ThreadPool(request.threads);
   try {
-    return await searchAndShrink(request, crew, now);
+    return await fuzzAndShrink(request, pool, now);
   } finally {
-    await crew.close();
+    await pool.close();
   }
 }
 
-async function searchAndShrink(
-  { seed, timeMs, guided, shrinkMs }: HuntRequest,
-  crew: WorkerPool,
+async function fuzzAndShrink(
+  { seed, timeMs, guided, shrinkMs }: MutantRunRequest,
+  pool: WorkerPool,
   now: () => number,
-): Promise<Catch> {
-  const beganAt = now();
+): Promise<Detection> {
+  const startedAt = now();
   const { findings, runs } = await runCampaign({
     // Once something is found, the rest of the round is of no interest any more.
     pool: {
-      close: () => crew.close(),
-      runAll: (requests) => crew.runAll(requests, ({ violation }) => violation !== null),
+      close: () => pool.close(),
+      runAll: (requests) => pool.runAll(requests, ({ violation }) => violation !== null),
     },
     seed,
     guided,
-    shouldStop: ({ findings: soFar }) => soFar.size > 0 || now() - beganAt > timeMs,
+    shouldStop: ({ findings: soFar }) => soFar.size > 0 || now() - startedAt > timeMs,
   });
-  const wallMs = Math.round(now() - beganAt);
+  const wallMs = Math.round(now() - startedAt);
   const [first] = [...findings.values()].sort((a, b) => a.afterRuns - b.afterRuns);
   if (first === undefined) return { runs, wallMs, checker: null, message: '', faults: null };
   const until = now() + shrinkMs;
-  const { candidate, violation } = shrinkMs === 0 ? first : await shrink(crew, first, () => now() < until);
+  const { candidate, violation } = shrinkMs === 0 ? first : await shrink(pool, first, () => now() < until);
   return {
     runs: first.afterRuns,
     wallMs,

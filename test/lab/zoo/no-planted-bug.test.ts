@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { runs } from '../runs.ts';
-import { firstViolation } from './planted-bugs/first-violation.ts';
+import { runs } from '../../runs.ts';
+import { firstViolation } from './first-violation.ts';
 import {
   fewSessions,
   followersComeBackEmpty,
@@ -11,7 +11,7 @@ import {
   twoAtOnce,
   twoJoin,
   writesAreRetried,
-} from './planted-bugs/trouble.ts';
+} from './scenarios.ts';
 
 // The seed by which each planted bug is found.
 it.each([
