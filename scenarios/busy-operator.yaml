@@ -23,7 +23,7 @@ duration: 44s
 
 timeline:
   - at: 2s
-    hand-over: one follower
+    transfer-leadership: one follower
   - at: 5s
     for: 1s
     crash: leader

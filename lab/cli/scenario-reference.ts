@@ -1,9 +1,10 @@
-import { faultKinds } from '../scenario/fault-settings.ts';
+import { faultKeys } from '../scenario/fault-settings.ts';
 import { scenarioJsonSchema } from '../scenario/json-schema.ts';
 
 /** The subset of JSON Schema that the scenario schema uses. */
 interface Schema {
   readonly description?: string;
+  readonly deprecated?: boolean;
   readonly type?: string;
   readonly default?: unknown;
   readonly enum?: readonly string[];
@@ -18,7 +19,7 @@ interface Schema {
 }
 
 /** An example value for each kind of fault, used in the sample timeline steps. */
-const faultExamples: Readonly<Record<(typeof faultKinds)[number], string>> = {
+const faultExamples: Readonly<Record<(typeof faultKeys)[number], string>> = {
   partition: '{on: leader, from: one follower, direction: outgoing}',
   network: '{on: all, latency: 50ms..200ms, loss: 5%}',
   disk: '{on: one follower, hang: true}',
@@ -29,7 +30,7 @@ const faultExamples: Readonly<Record<(typeof faultKinds)[number], string>> = {
   suspend: 'leader',
   wipe: '{on: one follower, joins: true}',
   'state-machine': '{on: leader, latency: 50ms}',
-  'hand-over': 'one follower',
+  'transfer-leadership': 'one follower',
   membership: '{add: n4, remove: leader}',
 };
 
@@ -38,7 +39,9 @@ export function scenarioReference(): string {
   const schema = JSON.parse(scenarioJsonSchema()) as Schema;
   const { timeline, ...rest } = schema.properties ?? {};
   const step = timeline?.items?.properties ?? {};
-  const others = Object.entries(step).filter(([name]) => !(name in faultExamples));
+  const others = Object.entries(step).filter(
+    ([name, { deprecated }]) => !(name in faultExamples) && !deprecated,
+  );
   const single = Object.entries(rest).filter(([, { properties }]) => properties === undefined);
   const sections = Object.entries(rest).filter(([, { properties }]) => properties !== undefined);
   return [
@@ -60,13 +63,13 @@ export function scenarioReference(): string {
     'A list of steps. Each step has exactly one fault, and these settings:',
     '',
     ...table(others, timeline?.items ?? {}),
-    ...faultKinds.flatMap((kind) => faultSection(kind, step[kind] ?? {})),
+    ...faultKeys.flatMap((kind) => faultSection(kind, step[kind] ?? {})),
   ]
     .join('\n')
     .replace(/\n+$/, '\n');
 }
 
-function faultSection(name: (typeof faultKinds)[number], fault: Schema): string[] {
+function faultSection(name: (typeof faultKeys)[number], fault: Schema): string[] {
   const settings = fault.properties === undefined ? fault.anyOf?.find(({ properties }) => properties) : fault;
   const example = `  - {at: 5s, ${name}: ${faultExamples[name]}}`;
   const head = [`### ${name}`, '', fault.description ?? '', '', '```yaml', 'timeline:', example, '```', ''];

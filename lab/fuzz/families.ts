@@ -103,7 +103,7 @@ export const families: readonly Family[] = [
       ? { offset: `${random.integer(-4_000, 4_000)}ms` }
       : { rate: pick(random, [0.3, 0.5, 0.9, 1.1, 2]) }),
   })),
-  family('hand-over', null, 2, () => 'one follower'),
+  family('transfer-leadership', null, 2, () => 'one follower'),
   // Random membership changes, chosen among those that are valid when the step runs.
   family('membership', null, 1, (random) => ({ any: random.integer(1, 6) })),
   // Remove or demote two of five voters, so that a quorum of the new configuration is not a quorum of the old
@@ -114,7 +114,13 @@ export const families: readonly Family[] = [
 ];
 
 /** The faults that can make a leader keep acting as leader after it has been replaced. */
-export const timingFaults: readonly string[] = ['suspend', 'pause', 'clock', 'partition', 'hand-over'];
+export const timingFaults: readonly string[] = [
+  'suspend',
+  'pause',
+  'clock',
+  'partition',
+  'transfer-leadership',
+];
 
 /**
  * Groups of related faults to enable together. Chosen independently, they would rarely coincide in one short

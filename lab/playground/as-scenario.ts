@@ -43,7 +43,7 @@ export function asScenario(run: Run): string {
     endFaults(faults, step.atMs, action, replay.world);
     const started = faultOf(action, leaderId, changed);
     if (started === 'none') continue;
-    if (started === 'unsaid') omitted.add('actions on individual messages');
+    if (started === 'inexpressible') omitted.add('actions on individual messages');
     else if (beganAt === null) omitted.add('actions before the first leader was elected');
     else faults.push({ atMs: step.atMs - beganAt, endMs: null, ...started });
   }
@@ -67,7 +67,7 @@ function faultOf(
   action: Action,
   leader: NodeId | null,
   cut: readonly string[],
-): Pick<Fault, 'yaml' | 'until'> | 'none' | 'unsaid' {
+): Pick<Fault, 'yaml' | 'until'> | 'none' | 'inexpressible' {
   const nameOf = (id: NodeId): string => (id === leader ? 'leader' : 'one follower');
   switch (action.kind) {
     case 'crash':
@@ -85,11 +85,11 @@ function faultOf(
     case 'remove':
       return { yaml: `membership: {remove: ${action.id}}`, until: new Set() };
     case 'hand-over':
-      return { yaml: 'hand-over: one follower', until: new Set() };
+      return { yaml: 'transfer-leadership: one follower', until: new Set() };
     case 'drop':
     case 'hold':
     case 'release':
-      return 'unsaid';
+      return 'inexpressible';
     default:
       return 'none';
   }

@@ -266,7 +266,8 @@ const membership = section({
       'Parts that are no longer valid by then are skipped. This fault ends by itself, so it takes no `for`.',
   );
 
-export const faultKinds = [
+/** The keys that name the fault of a timeline step, as listed in messages and in the reference. */
+export const faultKeys = [
   'partition',
   'network',
   'disk',
@@ -277,9 +278,12 @@ export const faultKinds = [
   'suspend',
   'wipe',
   'state-machine',
-  'hand-over',
+  'transfer-leadership',
   'membership',
 ] as const;
+
+/** `faultKeys`, plus `hand-over`, the deprecated name of `transfer-leadership`. */
+export const acceptedFaultKeys = [...faultKeys, 'hand-over'] as const;
 
 export const triggers = [
   'leader-elected',
@@ -325,11 +329,14 @@ export const step = section({
   suspend: suspend.optional(),
   wipe: wipe.optional(),
   'state-machine': stateMachine.optional(),
-  'hand-over': transferLeadership.optional(),
+  'transfer-leadership': transferLeadership.optional(),
+  'hand-over': transferLeadership
+    .optional()
+    .meta({ deprecated: true, description: 'Deprecated: use `transfer-leadership`.' }),
   membership: membership.optional(),
 })
-  .refine((item) => faultKinds.filter((kind) => item[kind] !== undefined).length === 1, {
-    error: `exactly one fault: ${faultKinds.join(', ')}`,
+  .refine((item) => acceptedFaultKeys.filter((key) => item[key] !== undefined).length === 1, {
+    error: `exactly one fault: ${faultKeys.join(', ')}`,
     when: wellFormed,
   })
   .refine(({ every, times }) => every === undefined || times !== undefined, {
@@ -343,8 +350,8 @@ export const step = section({
     when: wellFormed,
   })
   .transform((item) => {
-    const kind = faultKinds.find((one) => item[one] !== undefined);
-    const fault = kind && item[kind];
+    const key = acceptedFaultKeys.find((one) => item[one] !== undefined);
+    const fault = key && item[key];
     // The refinement above has already reported a step without a fault.
     if (fault === undefined) return z.NEVER;
     const { at: atMs, for: forMs = null, every: everyMs = 0, times = 1, burst, when } = item;
@@ -358,7 +365,7 @@ export const step = section({
       fault,
     };
   })
-  .meta({ oneOf: faultKinds.map((kind) => ({ required: [kind] })) });
+  .meta({ oneOf: acceptedFaultKeys.map((key) => ({ required: [key] })) });
 
 /**
  * Lets a fault whose other settings all have defaults be written as just its selector, as in `crash: leader`.

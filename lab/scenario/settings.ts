@@ -38,9 +38,10 @@ export function keyword<const Words extends readonly string[]>(words: Words) {
   return z.enum(words, { error: `one of ${words.join(', ')}` });
 }
 
-/** The schema of a mapping that allows only these keys. */
+/** The schema of a mapping that allows only these keys. Error messages do not list the deprecated ones. */
 export function section<Shape extends z.core.$ZodLooseShape>(shape: Shape) {
-  return z.strictObject(shape, { error: `one of ${Object.keys(shape).join(', ')}` });
+  const listed = Object.keys(shape).filter((key) => !z.globalRegistry.get(shape[key])?.deprecated);
+  return z.strictObject(shape, { error: `one of ${listed.join(', ')}` });
 }
 
 export function integer(from: number, to: number) {

@@ -1,4 +1,3 @@
-import { faultKinds } from '../fault-settings.ts';
 import { failsWrites, whyEndsByItself } from '../fault-traits.ts';
 import type { Expectations, PartitionShape, Selector, TimelineStep } from '../scenario.ts';
 import { formatDuration } from '../values/durations.ts';
@@ -17,10 +16,10 @@ export function crossChecks(scenario: PartialScenario): Contradiction[] {
     ...checkElectionTimeout(scenario),
     ...checkLimits(scenario),
     ...checkOverload(scenario),
-    ...scenario.timeline.flatMap(({ path, step }) => [
+    ...scenario.timeline.flatMap(({ path, faultPath, step }) => [
       ...checkTimes(path, step, durationMs),
-      ...checkItSelector(path, step),
-      ...(size === null ? [] : checkSelector(path, step, size)),
+      ...checkItSelector(faultPath, step),
+      ...(size === null ? [] : checkSelector(faultPath, step, size)),
     ]),
     ...checkMembership(scenario),
     ...checkGroups(scenario),
@@ -129,14 +128,14 @@ function checkTimes(path: Path, step: RepeatedStep, durationMs: number | null): 
  * The selector `it` means the replica on which the step's `when` event occurred, so it is only valid in a
  * step with `when`.
  */
-function checkItSelector(path: Path, { fault, when }: RepeatedStep): Contradiction[] {
+function checkItSelector(faultPath: Path, { fault, when }: RepeatedStep): Contradiction[] {
   if (when !== undefined) return [];
   const keysUsingIt = (['on', 'from', 'demote', 'remove', 'update'] as const).filter((key) => {
     const selector: unknown = Reflect.get(fault, key);
     return typeof selector === 'object' && selector !== null && 'kind' in selector && selector.kind === 'it';
   });
   const expected = 'a `when` in this step, or a selector other than `it`';
-  return keysUsingIt.map((key) => ({ path: [...path, fault.kind, key], expected }));
+  return keysUsingIt.map((key) => ({ path: [...faultPath, key], expected }));
 }
 
 /** The size of a cluster, against which selectors are validated. */
@@ -152,19 +151,18 @@ function sizeOf({ replicas, spares, timeline, timelineComplete }: PartialScenari
   return { replicas: grows ? replicas + spares : replicas, machines: replicas + spares };
 }
 
-function checkSelector(path: Path, step: TimelineStep, size: ClusterSize): Contradiction[] {
-  const { fault } = step;
+function checkSelector(faultPath: Path, { fault }: TimelineStep, size: ClusterSize): Contradiction[] {
   if (fault.kind === 'membership') return [];
-  const { on, kind } = fault;
+  const { on } = fault;
   // The file may use the shorthand (`pause: leader`) instead of `on`. The error is reported at the longest
   // prefix of this path that exists in the file.
-  const at = [...path, kind, 'on'];
+  const at = [...faultPath, 'on'];
   const problem = validateSelectorSize(on, size);
   if (problem !== null) return [{ path: at, expected: problem }];
   if (fault.kind === 'network' && fault.from !== undefined) {
-    return checkOtherSide([...path, kind], { on, from: fault.from }, size);
+    return checkOtherSide(faultPath, { on, from: fault.from }, size);
   }
-  return fault.kind === 'partition' ? checkShape([...path, kind], fault, size) : [];
+  return fault.kind === 'partition' ? checkShape(faultPath, fault, size) : [];
 }
 
 function checkShape(path: Path, shape: PartitionShape, size: ClusterSize): Contradiction[] {
@@ -285,7 +283,7 @@ function checkExpectations(expect: Expectations, scenario: PartialScenario): Con
   if (expect.stepDownWithinMs !== null && lacks('partition', 'network')) {
     report('step-down-within', 'a partition or network fault in the timeline to test it');
   }
-  if (expect.settlesWithinMs !== null && lacks(...faultKinds)) {
+  if (expect.settlesWithinMs !== null && scenario.timelineComplete && scenario.timeline.length === 0) {
     report('settles-within', 'a fault in the timeline to test it');
   }
   if (expect.overloadRefused && scenario.overload === undefined) {

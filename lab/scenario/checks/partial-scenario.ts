@@ -1,6 +1,6 @@
 import type { z } from 'zod';
 import type { FlatIssue } from '../explain-issues.ts';
-import { step as stepSchema } from '../fault-settings.ts';
+import { acceptedFaultKeys, step as stepSchema } from '../fault-settings.ts';
 import type {
   DurationRange,
   Expectations,
@@ -35,8 +35,15 @@ export interface PartialScenario {
   /** The overload period, or undefined if the scenario has none. */
   readonly overload: OverloadSpec | null | undefined;
   readonly durationMs: number | null;
-  /** The valid timeline steps, each with its path in the file. Invalid steps are omitted. */
-  readonly timeline: readonly { readonly path: Path; readonly step: RepeatedStep }[];
+  /**
+   * The valid timeline steps, each with the paths of the step and of its fault in the file. The fault's key may
+   * differ from its `kind`. Invalid steps are omitted.
+   */
+  readonly timeline: readonly {
+    readonly path: Path;
+    readonly faultPath: Path;
+    readonly step: RepeatedStep;
+  }[];
   readonly timelineComplete: boolean;
   readonly expect: Expectations | null;
 }
@@ -47,7 +54,10 @@ export function readPartially(value: unknown, issues: readonly FlatIssue[]): Par
   const items: unknown[] = Array.isArray(root.timeline) ? root.timeline : [];
   const timeline = items.flatMap((item, index) => {
     const step = read(stepSchema, item);
-    return step === null ? [] : [{ path: ['timeline', index], step: { ...step, line: 0 } }];
+    if (step === null) return [];
+    const path = ['timeline', index];
+    const faultPath = [...path, ...acceptedFaultKeys.filter((key) => mapping(item)[key] !== undefined)];
+    return [{ path, faultPath, step: { ...step, line: 0 } }];
   });
   return {
     replicas: read(clusterSettings.replicas, cluster.replicas),

@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { scenarioReference } from '../../../lab/cli/scenario-reference.ts';
-import { faultKinds } from '../../../lab/scenario/fault-settings.ts';
+import { faultKeys } from '../../../lab/scenario/fault-settings.ts';
 import { parseScenario } from '../../../lab/scenario/parse.ts';
 
 it('docs/scenario-reference.md matches the output of `npm run schema`', () => {
@@ -16,6 +16,9 @@ it('the scenario reference has a valid example for every kind of fault', () => {
     const text = `duration: 9s\ncluster: {spares: 1}\n${example}`;
     return { fault, step: parseScenario({ file: `${fault}.yaml`, text }).timeline[0] };
   });
-  expect(faults.map(({ fault }) => fault)).toEqual(faultKinds);
-  expect(faults.map(({ step }) => step?.fault.kind)).toEqual(faultKinds);
+  expect(faults.map(({ fault }) => fault)).toEqual(faultKeys);
+  expect(faults.map(({ step }) => step?.fault.kind)).toEqual(
+    faultKeys.map((key) => (key === 'transfer-leadership' ? 'hand-over' : key)),
+  );
+  expect(page).not.toContain('hand-over');
 });

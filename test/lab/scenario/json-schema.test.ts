@@ -2,7 +2,7 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { z } from 'zod';
-import { faultKinds } from '../../../lab/scenario/fault-settings.ts';
+import { acceptedFaultKeys } from '../../../lab/scenario/fault-settings.ts';
 import { scenarioJsonSchema } from '../../../lab/scenario/json-schema.ts';
 
 const file = new URL('../../../schema/scenario.schema.json', import.meta.url);
@@ -30,11 +30,17 @@ describe('the JSON Schema', () => {
       if (node.items) walk(node.items, `${path}[].`);
     };
     walk(JSON.parse(scenarioJsonSchema()), '');
-    const selectors = [...faultKinds]
+    const selectors = acceptedFaultKeys
       .filter((kind) => kind !== 'membership')
       .map((fault) => `timeline.[].${fault}.on`);
     const weights = ['read', 'write', 'cas'].map((kind) => `workload.mix.${kind}`);
     expect(undescribed.filter((path) => !selectors.includes(path) && !weights.includes(path))).toEqual([]);
+  });
+
+  it('marks hand-over, and no other key of a step, as deprecated', () => {
+    const step: Record<string, { deprecated?: true }> = JSON.parse(scenarioJsonSchema()).properties.timeline
+      .items.properties;
+    expect(Object.keys(step).filter((key) => step[key]?.deprecated)).toEqual(['hand-over']);
   });
 
   it('accepts valid scenarios and rejects invalid ones without the parser', () => {
@@ -42,7 +48,7 @@ describe('the JSON Schema', () => {
     // zod ignores a subschema that has only `required`, unlike other validators, so check those separately.
     const { oneOf, ...item } = text.properties.timeline.items;
     expect(oneOf).toEqual(
-      faultKinds.map((fault) => ({
+      acceptedFaultKeys.map((fault) => ({
         required: [fault],
       })),
     );
@@ -74,6 +80,7 @@ describe('the JSON Schema', () => {
       timeline({ at: '5s', for: '1s', every: '3s', times: 100, crash: { on: 'all', power: true } }),
       timeline({ at: '5s', for: '1s', wipe: 'leader' }),
       timeline({ at: '5s', for: '1s', burst: 20, 'state-machine': { on: 'leader', hang: true } }),
+      timeline({ at: '5s', 'transfer-leadership': 'one follower' }),
       timeline({ at: '5s', 'hand-over': 'one follower' }),
       timeline({ at: '5s', membership: { any: 2 } }),
       timeline({ at: '5s', membership: { add: ['n4'], remove: 'leader', replace: { n1: 'n5' } } }),

@@ -1,0 +1,40 @@
+import { describe, expect, it } from 'vitest';
+import { parseScenario } from '../../../lab/scenario/parse.ts';
+
+const parseStep = (settings: string) =>
+  parseScenario({ file: 'a.yaml', text: `duration: 9s\ntimeline:\n  - {at: 1s, ${settings}}` }).timeline[0];
+
+describe.each(['transfer-leadership', 'hand-over'])('the scenario key %s', (key) => {
+  it.each(['n2', '{on: n2}'])('parses %s as a fault of the kind hand-over', (value) => {
+    expect(parseStep(`${key}: ${value}`)?.fault).toEqual({
+      kind: 'hand-over',
+      on: { kind: 'ids', ids: ['n2'] },
+    });
+  });
+
+  it.each([
+    ['leadr', '', 'found "leadr", expected a selector'],
+    ['n9', '', 'found "n9", expected ids from n1 to n3'],
+    ['it', '', 'found "it", expected a `when` in this step'],
+    ['{on: n9}', '.on', 'found "n9", expected ids from n1 to n3'],
+  ])('is named in the error for the value %s', (value, below, message) => {
+    expect(() => parseStep(`${key}: ${value}`)).toThrow(`timeline[0].${key}${below}: ${message}`);
+  });
+
+  it('is a fault that can test `settles-within`', () => {
+    const text = `duration: 9s\ntimeline: [{at: 1s, ${key}: n2}]\nexpect: {settles-within: 3s}`;
+    expect(parseScenario({ file: 'a.yaml', text }).expect.settlesWithinMs).toBe(3_000);
+  });
+});
+
+it('a step with both transfer-leadership and hand-over is rejected as having two faults', () => {
+  expect(() => parseStep('transfer-leadership: n2, hand-over: n2')).toThrow(
+    /expected exactly one fault: .*, state-machine, transfer-leadership, membership$/,
+  );
+});
+
+it('the error for an unknown key lists transfer-leadership, but not hand-over', () => {
+  expect(() => parseStep('transfer-leadershp: n2')).toThrow(
+    /state-machine, transfer-leadership, membership; did you mean transfer-leadership\?/,
+  );
+});
