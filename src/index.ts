@@ -4,6 +4,7 @@
  * @module kontiki
  */
 
+export type { CommandCodec } from './common/codec/command-codec.ts';
 export { msgpackCodec } from './common/codec/command-codec.ts';
 export {
   BackupFailed,
@@ -30,6 +31,7 @@ export {
 } from './common/errors.ts';
 export type { ReadConsistency, ReadOptions } from './common/requests/read-options.ts';
 export type { ProposeOptions, RequestOptions } from './common/requests/request.ts';
+export type { SessionOutcome, SessionRefusal } from './common/sessions/session-outcome.ts';
 export type { GroupOptions, RaftHostOptions } from './host/host-options.ts';
 export { type HostedNode, RaftHost, type RaftHostEvents } from './host/raft-host.ts';
 export {
@@ -62,7 +64,6 @@ export type { RequestedChange, RequestedMember } from './node/requests/requested
 export { ClientSession, type RetryOptions } from './node/sessions/client-session.ts';
 export type { SessionOptions } from './node/sessions/node-sessions.ts';
 export type { SessionSettings } from './node/sessions/session-limits.ts';
-export type { SessionOutcome, SessionRefusal } from './node/sessions/session-table.ts';
 export type { SessionToken } from './node/sessions/session-token.ts';
 export {
   type SnapshotDue,
@@ -70,7 +71,7 @@ export {
   type SnapshotPolicyOptions,
   snapshotPolicy,
 } from './node/snapshots/snapshot-policy.ts';
-export type { ApplyMeta, CommandCodec, StateMachine } from './node/state-machine.ts';
+export type { ApplyMeta, StateMachine } from './node/state-machine.ts';
 export type { DamageStatus, LogRepaired } from './node/storage/log-repair.ts';
 export type { RepairFailure } from './node/storage/repairer.ts';
 export type { MissingEntries } from './raft/effect.ts';

@@ -4,6 +4,7 @@
  * @module kontiki/client
  */
 
+export type { CommandCodec } from '../common/codec/command-codec.ts';
 export { msgpackCodec } from '../common/codec/command-codec.ts';
 export {
   Closed,
@@ -21,7 +22,6 @@ export {
 } from '../common/errors.ts';
 export type { ReadConsistency, ReadOptions } from '../common/requests/read-options.ts';
 export type { RequestOptions } from '../common/requests/request.ts';
-export type { CommandCodec } from '../node/state-machine.ts';
 export type { ClientChannel, ClientWelcome, Dial, DialOwner } from '../transport/client-channel.ts';
 export type { TlsOptions } from '../transport/tcp/tls-options.ts';
 export { type Client, connect } from './client.ts';

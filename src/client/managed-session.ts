@@ -1,8 +1,8 @@
 import type { ClientRequest } from '../common/client-protocol/client-request.ts';
+import type { CommandCodec } from '../common/codec/command-codec.ts';
 import { RenewedSet } from '../common/collections/renewed-set.ts';
 import { Closed } from '../common/errors.ts';
 import type { RequestLimits } from '../common/requests/request.ts';
-import type { CommandCodec } from '../node/state-machine.ts';
 import type { DeliveredOutcome } from './client-call.ts';
 import type { Dispatcher } from './dispatcher.ts';
 import { Proposal, type ProposalContext } from './proposal.ts';

@@ -1,8 +1,8 @@
+import type { CommandCodec } from '../common/codec/command-codec.ts';
 import { untrustedMsgpackCodec, userCodec } from '../common/codec/command-codec.ts';
 import { InvalidOptions } from '../common/errors.ts';
 import { isId, validateCodecs, validateMembers, validatePositiveInteger } from '../common/option-checks.ts';
 import { type ReadConsistency, validateConsistencyName } from '../common/requests/read-options.ts';
-import type { CommandCodec } from '../node/state-machine.ts';
 import type { Clock } from '../platform/clock.ts';
 import { nodeClock } from '../platform/node-clock.ts';
 import { nodeRandom } from '../platform/node-random.ts';

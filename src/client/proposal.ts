@@ -2,7 +2,7 @@ import type { ClientRequest } from '../common/client-protocol/client-request.ts'
 import { type KontikiError, OutcomeUnknown, ProposalDropped, SessionExpired } from '../common/errors.ts';
 import type { RequestLimits } from '../common/requests/request.ts';
 import { decodeRefusal } from '../common/sessions/kept-refusal.ts';
-import { refusalError } from '../common/sessions/refusal-error.ts';
+import { refusalError } from '../common/sessions/session-outcome.ts';
 import { type CallDispatcher, ClientCall, type DeliveredOutcome } from './client-call.ts';
 import type { SessionWindow } from './session-window.ts';
 

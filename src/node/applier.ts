@@ -1,5 +1,7 @@
 import { type ApplyOutcome, refusalOf, resultOf } from '../common/apply-outcome.ts';
+import type { CommandCodec } from '../common/codec/command-codec.ts';
 import { StateMachineFailed } from '../common/errors.ts';
+import type { SessionOutcome } from '../common/sessions/session-outcome.ts';
 import type { Clock } from '../platform/clock.ts';
 import { isPromiseLike } from '../platform/promise-like.ts';
 import type { Entry, Index } from '../raft/log/entry.ts';
@@ -8,9 +10,8 @@ import { StorageRefused } from '../storage/errors.ts';
 import type { PendingRequests } from './requests/pending-requests.ts';
 import type { AppliedSessions } from './sessions/applied-sessions.ts';
 import { ChunkReader } from './sessions/chunk-reader.ts';
-import type { SessionOutcome } from './sessions/session-table.ts';
 import type { SnapshotContent } from './snapshots/snapshot-content.ts';
-import type { CommandCodec, StateMachine } from './state-machine.ts';
+import type { StateMachine } from './state-machine.ts';
 
 /**
  * The outcome of applying an entry. Undefined for an entry that is neither a command nor a session record.

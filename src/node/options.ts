@@ -1,4 +1,5 @@
 import type { Logger } from 'pino';
+import type { CommandCodec } from '../common/codec/command-codec.ts';
 import { InvalidOptions } from '../common/errors.ts';
 import {
   isId,
@@ -20,7 +21,7 @@ import type { Transport } from '../transport/contract.ts';
 import type { Observer } from './observing/observation.ts';
 import { type SessionSettings, validateSessionSettings } from './sessions/session-limits.ts';
 import type { SnapshotPolicy } from './snapshots/snapshot-policy.ts';
-import type { CommandCodec, StateMachine } from './state-machine.ts';
+import type { StateMachine } from './state-machine.ts';
 
 /** The options of `RaftNode.open`. */
 export interface RaftNodeOptions<Command, Result, Query, Answer> extends SessionSettings {

@@ -50,17 +50,3 @@ export interface StateMachine<Command, Result, Query, Answer> {
    */
   restore?(chunks: AsyncIterable<Uint8Array>): void | Promise<void>;
 }
-
-/** Converts commands, or other values, to and from bytes. The default is `msgpackCodec`. */
-export interface CommandCodec<Command> {
-  /**
-   * Encodes a value. Never return bytes that `decode` cannot read, because such a command stops every
-   * replica. An error thrown here rejects the call to `propose`.
-   */
-  encode(command: Command): Uint8Array;
-  /**
-   * Decodes a value. `bytes` is a `Buffer` that the codec may keep or modify. An error thrown while decoding
-   * a command is handled like an error from `apply`: it stops the replica, unless it is a `CommandRefused`.
-   */
-  decode(bytes: Uint8Array): Command;
-}

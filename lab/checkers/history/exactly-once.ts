@@ -1,4 +1,4 @@
-import type { SessionOutcome } from '../../../src/node/sessions/session-table.ts';
+import type { SessionOutcome } from '../../../src/common/sessions/session-outcome.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Index } from '../../../src/raft/log/entry.ts';
 import { describeOperation } from '../../workload/describe-operation.ts';

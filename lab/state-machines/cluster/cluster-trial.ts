@@ -1,5 +1,6 @@
+import type { CommandCodec } from '../../../src/common/codec/command-codec.ts';
 import { CommandRefused } from '../../../src/common/errors.ts';
-import type { CommandCodec, StateMachine } from '../../../src/node/state-machine.ts';
+import type { StateMachine } from '../../../src/node/state-machine.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import { emptyConfiguration, members } from '../../../src/raft/membership/configuration.ts';

@@ -1,4 +1,4 @@
-import type { CommandCodec } from '../../../src/node/state-machine.ts';
+import type { CommandCodec } from '../../../src/common/codec/command-codec.ts';
 
 /** A user's command, tagged with an operation number that identifies it in the log. */
 export interface SentCommand {

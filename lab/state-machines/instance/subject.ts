@@ -1,6 +1,6 @@
+import type { CommandCodec } from '../../../src/common/codec/command-codec.ts';
 import { msgpackCodec, userCodec } from '../../../src/common/codec/command-codec.ts';
 import { InvalidOptions } from '../../../src/common/errors.ts';
-import type { CommandCodec } from '../../../src/node/state-machine.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import { formatValue } from '../../../src/raft/option-validation.ts';
 import type { AnyStateMachine, UnderFaultsOptions } from '../options.ts';

@@ -1,5 +1,6 @@
+import type { CommandCodec } from '../../../src/common/codec/command-codec.ts';
 import { Removed, Retired } from '../../../src/common/errors.ts';
-import type { CommandCodec, StateMachine } from '../../../src/node/state-machine.ts';
+import type { StateMachine } from '../../../src/node/state-machine.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Envelope } from '../../../src/raft/message.ts';
 import { StorageRefused } from '../../../src/storage/errors.ts';

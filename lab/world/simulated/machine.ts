@@ -1,8 +1,9 @@
+import type { CommandCodec } from '../../../src/common/codec/command-codec.ts';
 import { OutcomeUnknown } from '../../../src/common/errors.ts';
 import type { GroupOptions, RaftHostOptions } from '../../../src/host/host-options.ts';
 import type { Observation, Observer } from '../../../src/node/observing/observation.ts';
 import type { RaftNode } from '../../../src/node/raft-node.ts';
-import type { CommandCodec, StateMachine } from '../../../src/node/state-machine.ts';
+import type { StateMachine } from '../../../src/node/state-machine.ts';
 import type { GroupId, Incarnation, NodeId } from '../../../src/raft/identity.ts';
 import { fileStorage } from '../../../src/storage/index.ts';
 import { healAll } from '../../faults/active-fault.ts';

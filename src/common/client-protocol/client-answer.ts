@@ -1,10 +1,10 @@
-import type { SessionRefusal } from '../../node/sessions/session-table.ts';
 import type { Index, Term } from '../../raft/log/entry.ts';
 import type { BootstrapMember } from '../../raft/message.ts';
 import { MalformedFrame } from '../../transport/errors.ts';
 import { HeaderReader } from '../../transport/wire/header-reader.ts';
 import { HeaderWriter } from '../../transport/wire/header-writer.ts';
 import { readMembers, writeMembers } from '../../transport/wire/membership.ts';
+import type { SessionRefusal } from '../sessions/session-outcome.ts';
 import type { SessionId } from '../sessions/session-record.ts';
 import { type Failure, failureOf, readFailure, writeFailure } from './client-failure.ts';
 

@@ -1,11 +1,24 @@
 import { Packr, Unpackr } from 'msgpackr';
-import type { CommandCodec } from '../../node/state-machine.ts';
 import { bufferOf } from '../../platform/buffer-of.ts';
 import { formatValue } from '../../raft/option-validation.ts';
 import { hasCircularReference } from './circular-reference.ts';
 import { logMemory } from './log-memory.ts';
 import { checkPacked } from './packed-check.ts';
 import { unpackedBytes, ValuePacker } from './value-packer.ts';
+
+/** Converts commands, or other values, to and from bytes. The default is `msgpackCodec`. */
+export interface CommandCodec<Command> {
+  /**
+   * Encodes a value. Never return bytes that `decode` cannot read, because such a command stops every
+   * replica. An error thrown here rejects the call to `propose`.
+   */
+  encode(command: Command): Uint8Array;
+  /**
+   * Decodes a value. `bytes` is a `Buffer` that the codec may keep or modify. An error thrown while decoding
+   * a command is handled like an error from `apply`: it stops the replica, unless it is a `CommandRefused`.
+   */
+  decode(bytes: Uint8Array): Command;
+}
 
 /**
  * Returns the default codec, which uses MessagePack. A value either decodes to an equal value, or `encode`

@@ -5,10 +5,10 @@ import { OutcomeUnknown, Overloaded, ProposalDropped, ReadFailed } from '../../c
 import { SignalWatchers } from '../../common/requests/abort-signal.ts';
 import { AwaitingCaller } from '../../common/requests/caller.ts';
 import type { RequestOptions } from '../../common/requests/request.ts';
+import type { SessionOutcome } from '../../common/sessions/session-outcome.ts';
 import type { SessionId } from '../../common/sessions/session-record.ts';
 import type { ChannelOwner, ClientChannel } from '../../transport/client-channel.ts';
 import { defaultFrameBytesMax } from '../../transport/frame.ts';
-import type { SessionOutcome } from '../sessions/session-table.ts';
 import { parseSessionToken } from '../sessions/session-token.ts';
 import { type AcceptedRequest, ServedCommand } from './served-command.ts';
 import type { ServingNode } from './serving-node.ts';

@@ -2,8 +2,8 @@ import { failed, type RequestOutcome } from '../../common/client-protocol/client
 import type { ClientRequest } from '../../common/client-protocol/client-request.ts';
 import { NotLeader, ProposalDropped } from '../../common/errors.ts';
 import type { Caller } from '../../common/requests/caller.ts';
+import type { SessionOutcome } from '../../common/sessions/session-outcome.ts';
 import type { Unstamped } from '../../common/sessions/session-record.ts';
-import type { SessionOutcome } from '../sessions/session-table.ts';
 import type { ServingNode } from './serving-node.ts';
 
 /** A client request that the replica has accepted and not yet answered. */

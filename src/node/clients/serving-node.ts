@@ -3,10 +3,10 @@ import { isPackedBytes } from '../../common/codec/value-packer.ts';
 import type { Caller } from '../../common/requests/caller.ts';
 import type { ReadOptions } from '../../common/requests/read-options.ts';
 import type { ProposeOptions, RequestOptions } from '../../common/requests/request.ts';
+import type { SessionOutcome } from '../../common/sessions/session-outcome.ts';
 import type { Unstamped } from '../../common/sessions/session-record.ts';
 import type { RaftNodeOptions } from '../options.ts';
 import type { SessionOptions } from '../sessions/node-sessions.ts';
-import type { SessionOutcome } from '../sessions/session-table.ts';
 import type { SessionToken } from '../sessions/session-token.ts';
 
 /**

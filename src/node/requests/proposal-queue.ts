@@ -9,12 +9,12 @@ import {
   refusalOf,
 } from '../../common/requests/request.ts';
 import { SharedTimer } from '../../common/requests/shared-timer.ts';
+import type { SessionOutcome } from '../../common/sessions/session-outcome.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Index, Term } from '../../raft/log/entry.ts';
 import type { Proposal, ProposeResult } from '../../raft/raft.ts';
 import { channels, type ProposeMessage } from '../observing/channels.ts';
 import type { Instruments } from '../observing/instruments.ts';
-import type { SessionOutcome } from '../sessions/session-table.ts';
 import { OutgoingProposals } from './outgoing-proposals.ts';
 import type { PendingRequests } from './pending-requests.ts';
 import { CountedProposal, internalProposal, type ProposalTally } from './proposal-tally.ts';

@@ -1,9 +1,9 @@
 import type { KontikiError } from '../../common/errors.ts';
 import type { Caller } from '../../common/requests/caller.ts';
 import { type GiveUp, giveUpProposal, type RequestOwner } from '../../common/requests/request.ts';
-import { refusalError } from '../../common/sessions/refusal-error.ts';
+import type { SessionOutcome } from '../../common/sessions/session-outcome.ts';
+import { refusalError } from '../../common/sessions/session-outcome.ts';
 import type { Instruments } from '../observing/instruments.ts';
-import type { SessionOutcome } from '../sessions/session-table.ts';
 import type { QueuedProposal } from './queued-proposal.ts';
 
 /** The counter and callbacks that all proposals of one node share. */

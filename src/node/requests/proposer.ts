@@ -1,9 +1,9 @@
+import type { CommandCodec } from '../../common/codec/command-codec.ts';
 import { ProposalDropped } from '../../common/errors.ts';
 import type { Caller } from '../../common/requests/caller.ts';
 import type { ProposeOptions } from '../../common/requests/request.ts';
+import type { SessionOutcome } from '../../common/sessions/session-outcome.ts';
 import type { Instruments } from '../observing/instruments.ts';
-import type { SessionOutcome } from '../sessions/session-table.ts';
-import type { CommandCodec } from '../state-machine.ts';
 import type { ProposalQueue } from './proposal-queue.ts';
 
 export interface ProposerParts<Command, Result> {

@@ -1,12 +1,13 @@
 import type { ApplyOutcome } from '../../common/apply-outcome.ts';
+import type { CommandCodec } from '../../common/codec/command-codec.ts';
 import { encodeBareRefusal, encodeRefusal } from '../../common/sessions/kept-refusal.ts';
+import type { SessionOutcome } from '../../common/sessions/session-outcome.ts';
 import { parseSessionRecord } from '../../common/sessions/session-record.ts';
 import { isPromiseLike } from '../../platform/promise-like.ts';
 import type { Index, SessionEntry } from '../../raft/log/entry.ts';
 import type { SnapshotContent } from '../snapshots/snapshot-content.ts';
-import type { CommandCodec } from '../state-machine.ts';
 import type { ChunkReader } from './chunk-reader.ts';
-import type { KeptAnswer, SessionCounts, SessionOutcome, SessionTableContent } from './session-table.ts';
+import type { KeptAnswer, SessionCounts, SessionTableContent } from './session-table.ts';
 import { SessionTable } from './session-table.ts';
 import { readSnapshotHead } from './snapshot-head.ts';
 

@@ -1,9 +1,9 @@
 import { RenewedMap } from '../../common/collections/renewed-map.ts';
 import { KontikiError, Overloaded, SessionExpired } from '../../common/errors.ts';
 import type { ProposeOptions } from '../../common/requests/request.ts';
-import { refusalError } from '../../common/sessions/refusal-error.ts';
+import type { SessionOutcome } from '../../common/sessions/session-outcome.ts';
+import { refusalError } from '../../common/sessions/session-outcome.ts';
 import type { SessionId, Unstamped } from '../../common/sessions/session-record.ts';
-import type { SessionOutcome } from './session-table.ts';
 import { formatSessionId, parseSessionToken, type SessionToken } from './session-token.ts';
 
 /** The operations that a `ClientSession` needs from the node. */

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
+import type { CommandCodec } from '../../common/codec/command-codec.ts';
 import { parseSessionRecord } from '../../common/sessions/session-record.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Entry, Index } from '../../raft/log/entry.ts';
 import { cachedEntry } from '../../raft/log/log.ts';
 import type { Boot } from '../boot.ts';
-import type { CommandCodec } from '../state-machine.ts';
 
 /**
  * The timeout for reading the first attempt from a disk that may hang. If the read times out, the retry is

@@ -1,5 +1,7 @@
+import type { CommandCodec } from '../../common/codec/command-codec.ts';
 import { AwaitingCaller, type Caller } from '../../common/requests/caller.ts';
 import { type ProposeOptions, withTimeout } from '../../common/requests/request.ts';
+import type { SessionOutcome } from '../../common/sessions/session-outcome.ts';
 import {
   encodeSessionRecord,
   type SessionCommand,
@@ -10,13 +12,11 @@ import type { Clock } from '../../platform/clock.ts';
 import type { Random } from '../../platform/random.ts';
 import type { Index } from '../../raft/log/entry.ts';
 import type { Allocate } from '../../transport/wire/byte-writer.ts';
-import type { CommandCodec } from '../state-machine.ts';
 import { AppliedSessions } from './applied-sessions.ts';
 import { ClientSession, newSessionToken, type SessionPort } from './client-session.ts';
 import type { FirstAttempts } from './first-attempt.ts';
 import { retryWhileUnknown } from './retry-while-unknown.ts';
 import { SessionStamps } from './session-stamps.ts';
-import type { SessionOutcome } from './session-table.ts';
 import type { SessionToken } from './session-token.ts';
 
 /** Options for `node.session`. */

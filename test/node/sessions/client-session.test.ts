@@ -6,9 +6,9 @@ import {
   SessionExpired,
   SessionRefused,
 } from '../../../src/common/errors.ts';
+import type { SessionOutcome } from '../../../src/common/sessions/session-outcome.ts';
 import type { Unstamped } from '../../../src/common/sessions/session-record.ts';
 import { ClientSession, newSessionToken } from '../../../src/node/sessions/client-session.ts';
-import type { SessionOutcome } from '../../../src/node/sessions/session-table.ts';
 import type { SessionToken } from '../../../src/node/sessions/session-token.ts';
 
 const id = { index: 5, salt: 'ab'.repeat(8) };

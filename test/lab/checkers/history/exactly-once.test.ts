@@ -6,8 +6,8 @@ import type { KvResult } from '../../../../lab/workload/history.ts';
 import { History } from '../../../../lab/workload/history.ts';
 import type { KvCommand } from '../../../../lab/workload/kv.ts';
 import { msgpackCodec } from '../../../../src/common/codec/command-codec.ts';
+import type { SessionOutcome } from '../../../../src/common/sessions/session-outcome.ts';
 import { encodeSessionRecord } from '../../../../src/common/sessions/session-record.ts';
-import type { SessionOutcome } from '../../../../src/node/sessions/session-table.ts';
 
 const codec = msgpackCodec<unknown>();
 const write = (value: number): KvCommand => ({ kind: 'write', key: 'k', value });
