@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import type { CliEnvironment } from './environment.ts';
 import type { ExitCode } from './exit-code.ts';
-import type { Runner } from './runner.ts';
+import type { Runner } from './scenarios/runner.ts';
 
 /** The context that a command receives when it registers itself. */
 export interface Cli {

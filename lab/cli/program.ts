@@ -23,7 +23,7 @@ import { registerVerify } from './commands/verify.ts';
 import { registerZoo } from './commands/zoo.ts';
 import type { CliEnvironment } from './environment.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
-import type { Runner } from './runner.ts';
+import type { Runner } from './scenarios/runner.ts';
 
 /**
  * The commands, grouped as in `kontiki --help`. Each command imports its implementation only when it runs.

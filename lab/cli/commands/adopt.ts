@@ -13,7 +13,7 @@ export function registerAdopt(cli: Cli): void {
     .option('--replace', 'remove the existing data of the group from that directory')
     .addHelpText('after', ADOPT_HELP)
     .action(async (made: string, options: { into: string; replace?: true }) => {
-      const { adoptCommand } = await import('../adopt.ts');
+      const { adoptCommand } = await import('../offline/adopt.ts');
       cli.exitWith(
         await adoptCommand({ made, into: options.into, replace: options.replace === true }, cli.env),
       );

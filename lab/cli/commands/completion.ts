@@ -7,7 +7,7 @@ export function registerCompletion(cli: Cli): void {
     .argument('<shell>', 'bash, zsh or fish')
     .addHelpText('after', COMPLETION_HELP)
     .action(async (shell: string) => {
-      const { completionCommand } = await import('../completion.ts');
+      const { completionCommand } = await import('../tools/completion.ts');
       cli.exitWith(completionCommand(shell, command.parent ?? command, cli.env));
     });
 }

@@ -5,7 +5,7 @@ export function registerDemo(cli: Cli): void {
     .command('demo')
     .description('Watch three replicas survive a partition and a crash.')
     .action(async () => {
-      const { demoCommand } = await import('../demo.ts');
+      const { demoCommand } = await import('../starting/demo.ts');
       cli.exitWith(await demoCommand(cli.env));
     });
 }

@@ -1,5 +1,5 @@
 import type { Cli } from '../cli.ts';
-import type { FuzzArguments } from '../fuzz-request.ts';
+import type { FuzzArguments } from '../fuzzing/fuzz-request.ts';
 
 export function registerFuzz(cli: Cli): void {
   cli
@@ -22,11 +22,11 @@ export function registerFuzz(cli: Cli): void {
     .addHelpText('after', FUZZ_HELP)
     .action(async (options: FuzzArguments) => {
       if (options.machine !== undefined) {
-        const { fuzzMachineCommand } = await import('../fuzz-machine.ts');
+        const { fuzzMachineCommand } = await import('../fuzzing/fuzz-machine.ts');
         cli.exitWith(await fuzzMachineCommand({ ...options, machine: options.machine }, cli.env));
         return;
       }
-      const { fuzzCommand } = await import('../fuzz.ts');
+      const { fuzzCommand } = await import('../fuzzing/fuzz.ts');
       cli.exitWith(await fuzzCommand(options, cli.env));
     });
 }

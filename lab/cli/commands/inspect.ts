@@ -10,7 +10,7 @@ export function registerInspect(cli: Cli): void {
     .option('--group <name>', 'show only this group; required with --entries if there are several groups')
     .addHelpText('after', INSPECT_HELP)
     .action(async (directories: string[], options: { entries?: string; group?: string }) => {
-      const { inspectCommand } = await import('../inspect.ts');
+      const { inspectCommand } = await import('../offline/inspect.ts');
       cli.exitWith(await inspectCommand({ directories, ...options }, cli.env));
     });
 }

@@ -5,7 +5,7 @@ export function registerList(cli: Cli): void {
     .command('list')
     .description('List the built-in scenarios, which `kontiki run` accepts by name.')
     .action(async () => {
-      const { listCommand } = await import('../list.ts');
+      const { listCommand } = await import('../scenarios/list.ts');
       cli.exitWith(listCommand(cli.env));
     });
 }

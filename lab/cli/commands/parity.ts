@@ -1,6 +1,6 @@
 import type { Cli } from '../cli.ts';
-import type { ParityArguments } from '../parity.ts';
-import type { Runner } from '../runner.ts';
+import type { ParityArguments } from '../scenarios/parity.ts';
+import type { Runner } from '../scenarios/runner.ts';
 
 export function registerParity(cli: Cli): void {
   cli
@@ -17,7 +17,7 @@ export function registerParity(cli: Cli): void {
         '  4    the machine was too busy for a comparison\n  130  interrupted',
     )
     .action(async (positionals: string[], options: ParityArguments) => {
-      const { parityCommand } = await import('../parity.ts');
+      const { parityCommand } = await import('../scenarios/parity.ts');
       const simulated: Runner = async (...arguments_) => (await cli.loadRunner())(...arguments_);
       cli.exitWith(await parityCommand(positionals, options, cli.env, simulated));
     });

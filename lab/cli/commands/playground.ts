@@ -5,7 +5,7 @@ export function registerPlayground(cli: Cli): void {
     .command('playground')
     .description('Step through a cluster in your browser, running the real Raft core.')
     .action(async () => {
-      const { playgroundCommand } = await import('../playground.ts');
+      const { playgroundCommand } = await import('../starting/playground.ts');
       cli.exitWith(playgroundCommand(cli.env));
     });
 }

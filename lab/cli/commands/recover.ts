@@ -30,7 +30,7 @@ export function registerRecover(cli: Cli): void {
         directories: string[],
         options: { out: string; member: string[]; group?: string; confirm?: string },
       ) => {
-        const { recoverCommand } = await import('../recover.ts');
+        const { recoverCommand } = await import('../offline/recover.ts');
         cli.exitWith(await recoverCommand({ directories, ...options }, cli.env));
       },
     );

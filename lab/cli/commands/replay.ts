@@ -15,7 +15,7 @@ export function registerReplay(cli: Cli): void {
     .option('--until <time>', 'stop at this time (default: at the end of the run, or at a violation)')
     .addHelpText('after', REPLAY_HELP)
     .action(async (file: string, options: { seed: string; from: string; until?: string }) => {
-      const { replayCommand } = await import('../replay.ts');
+      const { replayCommand } = await import('../scenarios/replay.ts');
       cli.exitWith(await replayCommand({ file, ...options }, cli.env));
     });
 }

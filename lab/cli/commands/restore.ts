@@ -21,7 +21,7 @@ export function registerRestore(cli: Cli): void {
     .addHelpText('after', RESTORE_HELP)
     .action(
       async (backup: string, options: { out: string; member: string[]; backend: string; shards: string }) => {
-        const { restoreCommand } = await import('../restore.ts');
+        const { restoreCommand } = await import('../offline/restore.ts');
         cli.exitWith(await restoreCommand({ backup, ...options }, cli.env));
       },
     );

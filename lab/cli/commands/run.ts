@@ -1,6 +1,6 @@
 import type { Cli } from '../cli.ts';
-import type { RunArguments } from '../run-request.ts';
-import type { Runner } from '../runner.ts';
+import type { RunArguments } from '../scenarios/run-request.ts';
+import type { Runner } from '../scenarios/runner.ts';
 import { collectValues } from './collect-values.ts';
 
 export function registerRun(cli: Cli): void {
@@ -35,7 +35,7 @@ export function registerRun(cli: Cli): void {
     // other validation problems.
     .allowUnknownOption()
     .action(async (positionals: string[], options: Omit<RunArguments, 'positionals'>) => {
-      const { runCommand } = await import('../run.ts');
+      const { runCommand } = await import('../scenarios/run.ts');
       const lazyRunner: Runner = async (...arguments_) => (await cli.loadRunner())(...arguments_);
       cli.exitWith(await runCommand({ positionals, ...options }, cli.env, lazyRunner));
     });

@@ -6,7 +6,7 @@ export function registerSchema(cli: Cli): void {
     .description('Print the JSON Schema for scenario files.')
     .option('--markdown', 'print a Markdown reference of every setting instead, with examples')
     .action(async (options: { markdown?: true }) => {
-      const { schemaCommand } = await import('../schema.ts');
+      const { schemaCommand } = await import('../scenarios/schema.ts');
       cli.exitWith(schemaCommand(options, cli.env));
     });
 }

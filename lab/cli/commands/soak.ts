@@ -1,5 +1,5 @@
 import type { Cli } from '../cli.ts';
-import type { SoakArguments } from '../soak.ts';
+import type { SoakArguments } from '../fuzzing/soak.ts';
 
 export function registerSoak(cli: Cli): void {
   cli
@@ -9,7 +9,7 @@ export function registerSoak(cli: Cli): void {
     .option('--seed <n>', 'seed for the choice and timing of faults', '1')
     .addHelpText('after', SOAK_HELP)
     .action(async (options: SoakArguments) => {
-      const { soakCommand } = await import('../soak.ts');
+      const { soakCommand } = await import('../fuzzing/soak.ts');
       cli.exitWith(await soakCommand(options, cli.env));
     });
 }

@@ -1,5 +1,5 @@
 import type { Cli } from '../cli.ts';
-import type { ToxiproxyArguments } from '../toxiproxy.ts';
+import type { ToxiproxyArguments } from '../tools/toxiproxy.ts';
 
 export function registerToxiproxy(cli: Cli): void {
   cli
@@ -11,7 +11,7 @@ export function registerToxiproxy(cli: Cli): void {
     .option('--seed <n>', 'seed for the random behaviour of toxics')
     .addHelpText('after', '\nExit codes:\n  2    invalid input\n  130  stopped with Ctrl-C')
     .action(async (options: ToxiproxyArguments) => {
-      const { toxiproxyCommand } = await import('../toxiproxy.ts');
+      const { toxiproxyCommand } = await import('../tools/toxiproxy.ts');
       cli.exitWith(await toxiproxyCommand(options, cli.env));
     });
 }

@@ -9,7 +9,7 @@ export function registerVerify(cli: Cli): void {
     .option('--json', 'print the findings as JSON')
     .addHelpText('after', VERIFY_HELP)
     .action(async (directories: string[], options: { json?: true }) => {
-      const { verifyCommand } = await import('../verify.ts');
+      const { verifyCommand } = await import('../offline/verify.ts');
       cli.exitWith(await verifyCommand({ directories, json: options.json === true }, cli.env));
     });
 }

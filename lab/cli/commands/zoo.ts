@@ -1,5 +1,5 @@
 import type { Cli } from '../cli.ts';
-import type { ZooArguments } from '../zoo.ts';
+import type { ZooArguments } from '../fuzzing/zoo.ts';
 
 export function registerZoo(cli: Cli): void {
   cli
@@ -19,7 +19,7 @@ export function registerZoo(cli: Cli): void {
       '\nExit codes:\n  0    every campaign caught its mutant\n  1    a mutant survived a campaign\n  2    invalid input\n  130  interrupted',
     )
     .action(async (names: string[], options: Omit<ZooArguments, 'names'>) => {
-      const { zooCommand } = await import('../zoo.ts');
+      const { zooCommand } = await import('../fuzzing/zoo.ts');
       cli.exitWith(await zooCommand({ names, ...options }, cli.env));
     });
 }

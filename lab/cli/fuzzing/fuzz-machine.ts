@@ -1,0 +1,91 @@
+import { resolve } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { InvalidOptions } from '../../../src/common/errors.ts';
+import { formatCount, formatWall } from '../../report/quantities.ts';
+import type { AnyStateMachine, UnderFaultsOptions } from '../../state-machines/options.ts';
+import { StateMachineAtFault } from '../../state-machines/state-machine-at-fault.ts';
+import { underFaults } from '../../state-machines/under-faults.ts';
+import type { CliEnvironment } from '../environment.ts';
+import { type ExitCode, exitCode } from '../exit-code.ts';
+import { ProgressLine } from '../progress-line.ts';
+import { type FuzzArguments, readFuzzRequest } from './fuzz-request.ts';
+
+const PROGRESS_INTERVAL_MS = 100;
+
+/** `kontiki fuzz --machine`: runs `underFaults` on the user's state machine for the requested time. */
+export async function fuzzMachineCommand(
+  args: FuzzArguments & { readonly machine: string },
+  env: CliEnvironment,
+): Promise<ExitCode> {
+  const parsed = readFuzzRequest(args, Math.floor(env.now() * 1000) % 1_000_000);
+  const options = await load(args.machine);
+  const problems = [
+    ...(parsed.ok ? [] : parsed.problems),
+    ...(typeof options === 'string' ? [options] : []),
+    ...(['jobs', 'shard'] as const)
+      .filter((option) => args[option] !== undefined)
+      .map(
+        (option) =>
+          `--${option}: cannot be combined with --machine, which runs in one thread; start several processes with different --seed values instead`,
+      ),
+  ];
+  if (!parsed.ok || typeof options === 'string' || problems.length > 0) {
+    env.printError(`${problems.join('\n')}\nNothing was run. See \`kontiki fuzz --help\` for usage.\n`);
+    return exitCode.badInput;
+  }
+  const { timeMs, runs } = parsed.request;
+  const seed = args.seed === undefined ? (options.seed ?? parsed.request.seed) : parsed.request.seed;
+  env.printError(`fuzzing the state machine in ${args.machine}, seed ${seed}\n`);
+  const progressLine = new ProgressLine(env);
+  const beganAt = env.now();
+  let started = 0;
+  // Progress is printed periodically instead of on Ctrl-C. With a signal handler installed, Ctrl-C could not
+  // kill a state machine that is stuck in an endless loop.
+  const progressTimer = setInterval(() => {
+    progressLine.update(
+      () =>
+        `fuzzing for ${formatWall(env.now() - beganAt)} so far, ${formatCount(started)} state machine instances created`,
+    );
+  }, PROGRESS_INTERVAL_MS);
+  try {
+    const { sequences, clusters, commands, faults } = await underFaults({
+      ...options,
+      stateMachine: () => {
+        started += 1;
+        return options.stateMachine();
+      },
+      timeMs,
+      seed,
+      ...(runs === null ? {} : { runs }),
+    }).finally(() => {
+      clearInterval(progressTimer);
+      progressLine.clear();
+    });
+    env.print(
+      `passed: ${formatCount(sequences)} command sequences without a cluster, and ${formatCount(clusters)} clusters with ` +
+        `${formatCount(commands)} commands and ${formatCount(faults)} faults\n`,
+    );
+    return exitCode.ok;
+  } catch (error) {
+    if (error instanceof InvalidOptions) {
+      env.printError(`--machine ${args.machine}: ${error.problems.join('; ')}\nNothing was run.\n`);
+      return exitCode.badInput;
+    }
+    if (!(error instanceof StateMachineAtFault)) throw error;
+    env.print(`${error.message}\n`);
+    return exitCode.violation;
+  }
+}
+
+/** Imports the `underFaults` options from a module. Returns an error message if the module cannot be used. */
+async function load(file: string): Promise<UnderFaultsOptions<AnyStateMachine> | string> {
+  const expected =
+    'expected a module whose default export is { stateMachine, commands, ... }, the options of `underFaults`';
+  try {
+    const { default: options } = await import(pathToFileURL(resolve(file)).href);
+    const isOptions = typeof options?.stateMachine === 'function' && typeof options.commands === 'object';
+    return isOptions ? options : `--machine ${file}: ${expected}`;
+  } catch (error) {
+    return `--machine ${file}: cannot be loaded (${error instanceof Error ? error.message : String(error)}); ${expected}`;
+  }
+}

@@ -1,0 +1,51 @@
+import { formatCount } from '../../report/quantities.ts';
+import type { Detection } from '../../zoo/detection.ts';
+
+/** The heading of the table that `kontiki zoo` prints, with one row per mutant. */
+export const zooHeading =
+  'mutant                            caught  runs  seconds  slowest  faults  caught by\n';
+
+/** Formats the table row of one mutant from the results of its fuzzing campaigns. */
+export function zooRow(name: string, results: readonly Detection[]): string {
+  const hits = results.filter(isCaught);
+  const seconds = results.map(secondsOf);
+  const faults = faultsAfterShrinking(results);
+  const checkers = [...new Set(hits.map(({ checker }) => checker))].join(', ');
+  return `${[
+    name.padEnd(32),
+    `${hits.length} of ${results.length}`.padStart(7),
+    formatCount(median(results.map(({ runs }) => runs))).padStart(5),
+    median(seconds).toFixed(1).padStart(8),
+    Math.max(...seconds)
+      .toFixed(1)
+      .padStart(8),
+    (faults === null ? '-' : `${faults}`).padStart(7),
+    ` ${checkers || 'none'}`,
+  ].join(' ')}\n`;
+}
+
+/** Formats the summary below the table. `all` holds the campaign results of each mutant. */
+export function zooSummary(all: readonly (readonly Detection[])[]): string {
+  const campaigns = all.flat();
+  const seconds = campaigns.map(secondsOf);
+  const faults = all.map(faultsAfterShrinking).filter((count) => count !== null);
+  const faultsNote = faults.length === 0 ? '' : `; the median shrunk scenario has ${median(faults)} faults`;
+  return (
+    `\n${campaigns.filter(isCaught).length} of ${campaigns.length} campaigns caught their mutant; median time ` +
+    `${median(seconds).toFixed(1)} s, slowest ${Math.max(...seconds).toFixed(1)} s${faultsNote}\n`
+  );
+}
+
+const isCaught = ({ checker }: Detection): boolean => checker !== null;
+const secondsOf = ({ wallMs }: Detection): number => wallMs / 1000;
+/**
+ * Returns the number of faults in a mutant's shrunk scenario, or null. Only one campaign per mutant shrinks
+ * its scenario.
+ */
+const faultsAfterShrinking = (results: readonly Detection[]): number | null =>
+  results.find((one) => one.faults !== null)?.faults ?? null;
+
+function median(values: readonly number[]): number {
+  const sorted = [...values].sort((a, b) => a - b);
+  return sorted[Math.floor((sorted.length - 1) / 2)] ?? 0;
+}

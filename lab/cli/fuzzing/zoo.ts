@@ -1,0 +1,151 @@
+import { execFile } from 'node:child_process';
+import { rmSync } from 'node:fs';
+import { availableParallelism } from 'node:os';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+import { didYouMean } from '../../scenario/did-you-mean.ts';
+import type { Detection } from '../../zoo/detection.ts';
+import type { Mutant } from '../../zoo/mutant.ts';
+import type { MutantRunRequest } from '../../zoo/mutant-run.ts';
+import { mutants } from '../../zoo/mutants.ts';
+import { plant } from '../../zoo/plant.ts';
+import type { CliEnvironment } from '../environment.ts';
+import { type ExitCode, exitCode } from '../exit-code.ts';
+import { ProgressLine } from '../progress-line.ts';
+import { scratchFolder } from '../scratch-folder.ts';
+import { zooHeading, zooRow, zooSummary } from './zoo-table.ts';
+
+export interface ZooArguments {
+  readonly names: readonly string[];
+  readonly campaigns: string;
+  readonly time: string;
+  readonly seed: string;
+  readonly jobs: string;
+  readonly guided: boolean;
+  readonly shrink: boolean;
+}
+
+const SHRINK_MS = 20_000;
+/**
+ * The folder of this build. Mutated copies are created next to it, so that they resolve the same
+ * dependencies.
+ */
+const build = fileURLToPath(new URL('../../..', import.meta.url));
+
+/**
+ * `kontiki zoo`: plants each known bug in a copy of the build, and checks whether the general-purpose fuzzer
+ * finds it.
+ */
+export async function zooCommand(args: ZooArguments, env: CliEnvironment): Promise<ExitCode> {
+  const problems: string[] = [];
+  const parseInteger = (option: string, text: string): number => {
+    if (!/^[1-9]\d{0,8}$/.test(text)) {
+      problems.push(`${option}: found ${JSON.stringify(text)}, expected a positive integer`);
+    }
+    return Number(text);
+  };
+  const campaigns = parseInteger('--campaigns', args.campaigns);
+  const timeMs = parseInteger('--time', args.time.replace(/s$/, '')) * 1_000;
+  const seed = parseInteger('--seed', args.seed);
+  const jobs = parseInteger('--jobs', args.jobs);
+  for (const name of args.names) {
+    if (mutants.some((mutant) => mutant.name === name)) continue;
+    const suggestion = didYouMean(
+      name,
+      mutants.map((mutant) => mutant.name),
+    );
+    problems.push(
+      `there is no mutant named ${name}${suggestion === null ? '' : `; did you mean ${suggestion}?`}`,
+    );
+  }
+  if (problems.length > 0) {
+    env.printError(`${problems.join('\n')}\nNothing was run. See \`kontiki zoo --help\` for usage.\n`);
+    return exitCode.badInput;
+  }
+  const selected = mutants.filter(({ name }) => args.names.length === 0 || args.names.includes(name));
+  const folder = scratchFolder(join(build, '..', '.kontiki'), 'zoo-', 'mutated copies of the build');
+  const interrupt = new AbortController();
+  const stopListening = env.onInterrupt(() => interrupt.abort());
+  try {
+    const survivors = await fuzzMutants(selected, env, {
+      folder,
+      jobs,
+      signal: interrupt.signal,
+      requests: Array.from({ length: campaigns }, (_, at) => ({
+        seed: seed + at,
+        timeMs,
+        guided: args.guided,
+        shrinkMs: at === 0 && args.shrink ? SHRINK_MS : 0,
+        threads: Math.max(1, Math.floor(availableParallelism() / jobs)),
+      })),
+    });
+    if (interrupt.signal.aborted) return exitCode.interrupted;
+    if (survivors.length === 0) return exitCode.ok;
+    env.print(`\n${survivors.length} not caught in every campaign: ${survivors.join(', ')}\n`);
+    return exitCode.violation;
+  } finally {
+    stopListening();
+    rmSync(folder, { recursive: true, force: true });
+  }
+}
+
+interface ZooPlan {
+  readonly folder: string;
+  readonly jobs: number;
+  readonly signal: AbortSignal;
+  readonly requests: readonly Omit<MutantRunRequest, 'instrument'>[];
+}
+
+async function fuzzMutants(
+  selected: readonly Mutant[],
+  env: CliEnvironment,
+  plan: ZooPlan,
+): Promise<string[]> {
+  const progressLine = new ProgressLine(env);
+  const survivors: string[] = [];
+  const all: Detection[][] = [];
+  env.print(zooHeading);
+  const waiting = [...selected];
+  const work = async (): Promise<void> => {
+    for (let mutant = waiting.shift(); mutant !== undefined; mutant = waiting.shift()) {
+      if (plan.signal.aborted) return;
+      progressLine.update(() => `fuzzing mutants; ${waiting.length} waiting`);
+      const into = join(plan.folder, mutant.name);
+      plant(mutant, build, into);
+      const caught: Detection[] = [];
+      try {
+        for (const request of plan.requests) {
+          caught.push(
+            await runCampaignInCopy(into, { ...request, instrument: mutant.instrument }, plan.signal),
+          );
+        }
+      } catch (error) {
+        if (!plan.signal.aborted) throw error;
+        progressLine.clear();
+        return;
+      }
+      rmSync(into, { recursive: true, force: true });
+      progressLine.clear();
+      env.print(zooRow(mutant.name, caught));
+      all.push(caught);
+      if (caught.some(({ checker }) => checker === null)) survivors.push(mutant.name);
+    }
+  };
+  await Promise.all(Array.from({ length: plan.jobs }, work));
+  if (all.length > 1) env.print(zooSummary(all));
+  return survivors;
+}
+
+async function runCampaignInCopy(
+  copy: string,
+  request: MutantRunRequest,
+  signal: AbortSignal,
+): Promise<Detection> {
+  const workerScript = join(copy, 'lab', 'zoo', 'worker.js');
+  const { stdout } = await promisify(execFile)(process.execPath, [workerScript, JSON.stringify(request)], {
+    signal,
+    maxBuffer: 16 * 1024 * 1024,
+  });
+  return JSON.parse(stdout) as Detection;
+}

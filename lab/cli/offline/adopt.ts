@@ -1,0 +1,24 @@
+import { adoptGroup } from '../../../src/host/adopt-group.ts';
+import type { CliEnvironment } from '../environment.ts';
+import { type ExitCode, exitCode } from '../exit-code.ts';
+import { offlineCommand } from './offline-command.ts';
+
+export interface AdoptArguments {
+  readonly made: string;
+  readonly into: string;
+  readonly replace: boolean;
+}
+
+/** `kontiki adopt`: moves a restored or recovered group into a directory that holds other groups. */
+export function adoptCommand(args: AdoptArguments, env: CliEnvironment): Promise<ExitCode> {
+  const { made, into } = args;
+  return offlineCommand('adopt', env, async (signal) => {
+    const { group, id, clusterId, hasReplaced } = await adoptGroup({ ...args, signal });
+    const replaced = hasReplaced ? ' Its previous data for that group was removed.' : '';
+    env.print(
+      `${into} now holds group ${group} of cluster ${clusterId}, as member ${id}.${replaced} ${made} was removed.\n` +
+        `Repeat this for the other members, then start the hosts and open the group: host.open('${group}', ...).\n`,
+    );
+    return exitCode.ok;
+  });
+}

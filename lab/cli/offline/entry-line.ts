@@ -1,0 +1,95 @@
+import { msgpackCodec } from '../../../src/common/codec/command-codec.ts';
+import { parseSessionRecord } from '../../../src/common/sessions/session-record.ts';
+import type { Entry } from '../../../src/raft/log/entry.ts';
+import { encodeEntryPayload } from '../../../src/raft/log/entry-codec.ts';
+import type { FoundEntry } from '../../../src/storage/offline/found-entries.ts';
+import { formatCount, formatCounted } from '../../report/quantities.ts';
+
+const TEXT_SHOWN = 200;
+const HEX_BYTES_SHOWN = 64;
+/** Longer commands are shown as hex: decoding one only to print its beginning is not worth the cost. */
+const DECODE_BYTES_MAX = 64 * 1024;
+
+const codec = msgpackCodec();
+
+/** Formats a log entry, or a range of missing entries, as one line. */
+export function formatFoundEntry(found: FoundEntry): string {
+  if (found.kind === 'missing') {
+    const { from, to } = found.range;
+    return `${from === to ? from : `${from} to ${to}`}  not available: ${found.why}`;
+  }
+  const { entry, block } = found;
+  const size = formatCounted(encodeEntryPayload(entry).length, 'byte');
+  return `${entry.index}  term ${entry.term}  block ${block}  ${entry.kind}  ${size}${formatContent(entry)}`;
+}
+
+function formatContent(entry: Entry): string {
+  switch (entry.kind) {
+    case 'noop':
+      return '';
+    case 'configuration':
+      return `  ${truncate(JSON.stringify(entry.configuration))}`;
+    case 'command':
+      return `  ${formatCommand(entry.payload)}`;
+    case 'session':
+      return `  ${formatSession(entry.payload)}`;
+  }
+}
+
+function formatSession(payload: Uint8Array): string {
+  const record = parseSessionRecord(payload);
+  if (record.kind === 'malformed') return `${record.reason}: ${formatHex(payload)}`;
+  if (record.kind !== 'command') return truncate(JSON.stringify(record));
+  return `command ${record.sequence} of session ${record.id.index}: ${formatCommand(record.command)}`;
+}
+
+/**
+ * Formats a command for display. Tries the default MessagePack codec, then JSON text (common with custom
+ * codecs), and falls back to hex.
+ */
+export function formatCommand(bytes: Uint8Array): string {
+  if (bytes.length > DECODE_BYTES_MAX) return formatHex(bytes);
+  return msgpackText(bytes) ?? jsonText(bytes) ?? formatHex(bytes);
+}
+
+function msgpackText(bytes: Uint8Array): string | null {
+  try {
+    const value = codec.decode(bytes);
+    // Many byte strings happen to decode. Accept the value only if it encodes back to the same bytes.
+    return isJsonValue(value) && Buffer.compare(codec.encode(value), bytes) === 0
+      ? truncate(JSON.stringify(value))
+      : null;
+  } catch {
+    return null;
+  }
+}
+
+function jsonText(bytes: Uint8Array): string | null {
+  try {
+    const text = new TextDecoder('utf-8', { fatal: true }).decode(bytes);
+    return truncate(JSON.stringify(JSON.parse(text)));
+  } catch {
+    return null;
+  }
+}
+
+/** Whether JSON can represent the value without loss. */
+function isJsonValue(value: unknown): boolean {
+  if (value === null || typeof value === 'string' || typeof value === 'boolean') return true;
+  if (typeof value === 'number') return Number.isFinite(value);
+  if (Array.isArray(value)) return value.every(isJsonValue);
+  if (typeof value !== 'object' || Object.getPrototypeOf(value) !== Object.prototype) return false;
+  return Object.values(value).every(isJsonValue);
+}
+
+function formatHex(bytes: Uint8Array): string {
+  const hex = Buffer.from(bytes.subarray(0, HEX_BYTES_SHOWN)).toString('hex');
+  const omitted = bytes.length - HEX_BYTES_SHOWN;
+  return omitted > 0 ? `0x${hex}... and ${formatCount(omitted)} more bytes` : `0x${hex}`;
+}
+
+function truncate(text: string): string {
+  return text.length <= TEXT_SHOWN
+    ? text
+    : `${text.slice(0, TEXT_SHOWN)}... and ${formatCount(text.length - TEXT_SHOWN)} more`;
+}

@@ -1,0 +1,102 @@
+import { InspectionRefused } from '../../../src/storage/errors.ts';
+import { type EntryRange, entriesIn } from '../../../src/storage/offline/found-entries.ts';
+import { liveGroups, recordsIn } from '../../../src/storage/offline/hosted-groups.ts';
+import { type Inspection, inspectDirectory } from '../../../src/storage/offline/inspection.ts';
+import {
+  type StoppedDirectory,
+  type UnidentifiedDirectory,
+  withStoppedDirectory,
+} from '../../../src/storage/offline/stopped-directory.ts';
+import type { CliEnvironment } from '../environment.ts';
+import { type ExitCode, exitCode } from '../exit-code.ts';
+import { formatFoundEntry } from './entry-line.ts';
+import { formatInspection } from './inspection-report.ts';
+import { readOnlyCommand } from './read-only-command.ts';
+
+export interface InspectArguments {
+  readonly directories: readonly string[];
+  readonly entries?: string;
+  readonly group?: string;
+}
+
+/**
+ * `kontiki inspect`: prints a summary of the data directories of stopped replicas, or entries from their
+ * logs.
+ */
+export async function inspectCommand(args: InspectArguments, env: CliEnvironment): Promise<ExitCode> {
+  const { directories, entries, group } = args;
+  if (entries === undefined) {
+    return readOnlyCommand(directories, env, {
+      read: async (directory, options) => {
+        const inspection = await inspectDirectory(directory, { ...options, decode: false });
+        return group === undefined ? inspection : filterByGroup(group, inspection);
+      },
+      onResult: (read) => {
+        if (read.refused === null) env.print(formatInspection(read.value));
+      },
+      onFinished: () => exitCode.ok,
+    });
+  }
+  const range = parseRange(entries);
+  if (typeof range === 'string') return refuse(env, range);
+  return readOnlyCommand(directories, env, {
+    read: (directory, options) =>
+      withStoppedDirectory(directory, options, (found) => printEntries(found, { range, group, env })),
+    onFinished: () => exitCode.ok,
+  });
+}
+
+/** Prints each entry as soon as it is read, because the range may be large. */
+async function printEntries(
+  found: StoppedDirectory | UnidentifiedDirectory,
+  { range, group, env }: { range: EntryRange; group: string | undefined; env: CliEnvironment },
+): Promise<void> {
+  const { directory } = found;
+  if (found.identity === null) throw new InspectionRefused('unreadable', `${directory}: ${found.damage}`);
+  const groups = liveGroups(found.groups, await recordsIn(found));
+  const of = group ?? onlyGroup(directory, [...groups.keys()]);
+  const log = groups.get(of) ?? of;
+  env.print(`${directory}, group ${of}\n`);
+  for await (const entry of entriesIn(found, log, range)) env.print(`${formatFoundEntry(entry)}\n`);
+}
+
+function onlyGroup(directory: string, groups: readonly string[]): string {
+  const [first, ...others] = groups;
+  if (first !== undefined && others.length === 0) return first;
+  const which =
+    first === undefined ? 'no groups yet' : `the groups ${groups.join(', ')}: choose one with --group`;
+  throw new InspectionRefused('not-a-storage', `${directory} holds ${which}`);
+}
+
+/**
+ * Narrows an inspection to the current and former logs of one group.
+ *
+ * @throws InspectionRefused if the directory has no log of that group.
+ */
+function filterByGroup(group: string, inspection: Inspection): Inspection {
+  const groups = inspection.groups.filter(({ group: log, record }) => (record?.group ?? log) === group);
+  const logs = groups.map((one) => one.group);
+  if (logs.length > 0) {
+    const findings = inspection.findings.filter((one) => one.group === undefined || logs.includes(one.group));
+    return { ...inspection, groups, findings };
+  }
+  const available = [...new Set(inspection.groups.map((one) => one.record?.group ?? one.group))].sort();
+  const which = available.length === 0 ? 'no groups yet' : `the groups ${available.join(', ')}`;
+  throw new InspectionRefused(
+    'not-a-storage',
+    `${inspection.directory} does not hold group ${group}; it holds ${which}`,
+  );
+}
+
+/** Parses the value of `--entries`. Returns an error message if it is invalid. */
+function parseRange(text: string): EntryRange | string {
+  const [, from, to] = /^(\d{1,15})\.\.(\d{1,15})$/.exec(text) ?? [];
+  const range = { from: Number(from), to: Number(to) };
+  if (range.from >= 1 && range.from <= range.to) return range;
+  return `--entries: found ${JSON.stringify(text)}, expected <from>..<to> with 1 <= from <= to, such as 100..120`;
+}
+
+function refuse(env: CliEnvironment, problem: string): ExitCode {
+  env.printError(`${problem}\nNothing was read. See \`kontiki inspect --help\` for usage.\n`);
+  return exitCode.badInput;
+}

@@ -1,0 +1,92 @@
+import { rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.ts';
+import { InspectionRefused } from '../../../src/storage/errors.ts';
+import type { ReadingOptions } from '../../../src/storage/offline/stopped-directory.ts';
+import { formatCount } from '../../report/quantities.ts';
+import type { CliEnvironment } from '../environment.ts';
+import { type ExitCode, exitCode } from '../exit-code.ts';
+import { ProgressLine } from '../progress-line.ts';
+import { scratchFolder } from '../scratch-folder.ts';
+
+/** The result of reading one directory: a value, or the reason why the directory was refused. */
+export type ReadResult<T> =
+  | { readonly directory: string; readonly refused: null; readonly value: T }
+  | { readonly directory: string; readonly refused: InspectionRefused };
+
+/**
+ * Reads directories one after another, continuing after a directory is refused. Calls `onResult` for each
+ * directory, and `onFinished` with all results.
+ *
+ * @returns Exit code 2 if any directory was refused, otherwise the code that `onFinished` returns.
+ */
+export async function readOnlyCommand<T>(
+  directories: readonly string[],
+  env: CliEnvironment,
+  context: {
+    readonly read: (directory: string, options: ReadingOptions) => Promise<T>;
+    readonly onResult?: (read: ReadResult<T>) => void;
+    readonly onFinished: (results: readonly ReadResult<T>[]) => ExitCode;
+  },
+): Promise<ExitCode> {
+  const scratch = scratchFolder(
+    tmpdir(),
+    'kontiki-copy-',
+    'temporary copies of the data (set TMPDIR to choose another location)',
+  );
+  const interrupt = new AbortController();
+  const stopListening = env.onInterrupt(() => interrupt.abort());
+  const progressLine = new ProgressLine(env);
+  const results: ReadResult<T>[] = [];
+  let currentDirectory = '';
+  try {
+    for (const directory of directories) {
+      currentDirectory = directory;
+      const read = await readOne(directory, context.read, {
+        scratch,
+        signal: interrupt.signal,
+        progressLine,
+      });
+      progressLine.clear();
+      results.push(read);
+      if (read.refused !== null) env.printError(`${read.refused.message}\n`);
+      context.onResult?.(read);
+    }
+    const code = context.onFinished(results);
+    return results.some(({ refused }) => refused !== null) ? exitCode.badInput : code;
+  } catch (error) {
+    progressLine.clear();
+    if (interrupt.signal.aborted) {
+      env.printError('Interrupted.\n');
+      return exitCode.interrupted;
+    }
+    env.printError(`${currentDirectory}: ${error instanceof Error ? error.message : String(error)}\n`);
+    return exitCode.machineFailed;
+  } finally {
+    rmSync(scratch, { recursive: true, force: true });
+    stopListening();
+  }
+}
+
+async function readOne<T>(
+  directory: string,
+  read: (directory: string, options: ReadingOptions) => Promise<T>,
+  context: { readonly scratch: string; readonly signal: AbortSignal; readonly progressLine: ProgressLine },
+): Promise<ReadResult<T>> {
+  try {
+    const value = await read(directory, {
+      platform: nodeStoragePlatform(),
+      scratch: join(context.scratch, 'copy'),
+      signal: context.signal,
+      onProgress: ({ doing, done, all }) =>
+        context.progressLine.update(
+          () => `${directory}: ${doing}: ${formatCount(done)} of ${formatCount(all)}`,
+        ),
+    });
+    return { directory, refused: null, value };
+  } catch (error) {
+    if (!(error instanceof InspectionRefused)) throw error;
+    return { directory, refused: error };
+  }
+}

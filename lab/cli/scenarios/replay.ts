@@ -1,0 +1,108 @@
+import { describeState } from '../../../src/raft/describe.ts';
+import type { WorldObservation } from '../../checkers/checker.ts';
+import { describeChanges, parseStateParts } from '../../report/state-parts.ts';
+import { parseDuration } from '../../scenario/values/durations.ts';
+import { describeObservation } from '../../world/results/describe-observation.ts';
+import type { Injection } from '../../world/results/run-result.ts';
+import { runScenario } from '../../world/simulated/run-scenario.ts';
+import type { CliEnvironment } from '../environment.ts';
+import { type ExitCode, exitCode } from '../exit-code.ts';
+import { loadScenario } from './load-scenario.ts';
+
+export interface ReplayArguments {
+  readonly file: string;
+  readonly seed: string;
+  readonly from: string;
+  readonly until?: string;
+}
+
+/** `kontiki replay`: runs a scenario with one seed, and prints every event. */
+export async function replayCommand(args: ReplayArguments, env: CliEnvironment): Promise<ExitCode> {
+  const problems: string[] = [];
+  const scenario = loadScenario(args.file, env, problems);
+  const fromMs = moment('--from', args.from, problems);
+  const untilMs = args.until === undefined ? undefined : moment('--until', args.until, problems);
+  if (untilMs !== undefined && untilMs <= fromMs) {
+    problems.push(
+      `--until: found ${JSON.stringify(args.until)}, expected a later time than --from ${args.from}`,
+    );
+  }
+  const seed = /^\d{1,10}$/.test(args.seed) ? Number(args.seed) : null;
+  if (seed === null)
+    problems.push(`--seed: found ${JSON.stringify(args.seed)}, expected a non-negative integer`);
+  if (scenario === null || seed === null || problems.length > 0) {
+    env.printError(`${problems.join('\n')}\nNothing was run. See \`kontiki replay --help\` for usage.\n`);
+    return exitCode.badInput;
+  }
+  const interrupt = new AbortController();
+  const stopListening = env.onInterrupt(() => interrupt.abort());
+  const printer = new StepPrinter((text) => env.print(text), fromMs);
+  try {
+    const { violation } = await runScenario(scenario, {
+      seed,
+      tellsSteps: false,
+      signal: interrupt.signal,
+      observe: (observation) => printer.observe(observation),
+      onInjection: (injection) => printer.printFault(injection),
+      ...(untilMs === undefined ? {} : { untilMs }),
+    });
+    printer.printStates();
+    const hasNoViolation = violation === null || (untilMs !== undefined && violation.atMs >= untilMs);
+    if (!hasNoViolation) env.print(`\n${violation.checker} at ${violation.atMs} ms: ${violation.message}\n`);
+    return exitCode.ok;
+  } catch (error) {
+    if (interrupt.signal.aborted) return exitCode.interrupted;
+    throw error;
+  } finally {
+    stopListening();
+  }
+}
+
+class StepPrinter {
+  readonly #print: (text: string) => void;
+  readonly #fromMs: number;
+  /** The latest description of each replica's state, by replica id. */
+  readonly #states = new Map<string, string>();
+
+  constructor(print: (text: string) => void, fromMs: number) {
+    this.#print = print;
+    this.#fromMs = fromMs;
+  }
+
+  observe(world: WorldObservation): void {
+    const isShown = world.atMs >= this.#fromMs;
+    if (world.kind !== 'replica' || world.observation.kind !== 'step') {
+      if (world.kind !== 'replica' && world.kind !== 'rotted') this.#states.delete(world.replica);
+      if (isShown) this.#print(`${world.atMs.toFixed(3)} ms  ${describeObservation(world)}\n`);
+      return;
+    }
+    const now = describeState(world.observation.state);
+    const before = this.#states.get(world.replica);
+    if (now === before) return;
+    this.#states.set(world.replica, now);
+    if (!isShown) return;
+    const changes = describeChanges(parseStateParts(before ?? ''), parseStateParts(now));
+    if (changes !== '') this.#print(`${' '.repeat(14)}${world.replica}: ${changes}\n`);
+  }
+
+  printFault({ atMs, healedAtMs, what }: Injection): void {
+    const moment = healedAtMs ?? atMs;
+    if (moment < this.#fromMs) return;
+    const ends = healedAtMs === null ? '' : ` (since ${atMs.toFixed(3)} ms) ends`;
+    this.#print(`${moment.toFixed(3)} ms  FAULT ${what}${ends}\n`);
+  }
+
+  printStates(): void {
+    this.#print('\n');
+    for (const [, state] of [...this.#states].sort()) this.#print(`${state}\n`);
+  }
+}
+
+function moment(option: string, text: string, problems: string[]): number {
+  const time = parseDuration(text);
+  if (time.ok) return time.value;
+  problems.push(`${option}: found ${JSON.stringify(text)}, expected ${time.expected}`);
+  // NaN fails every comparison, so the invalid time does not also cause an error about the order of `--from`
+  // and `--until`.
+  return Number.NaN;
+}

@@ -1,0 +1,103 @@
+import { copyFileSync, existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { createRequire } from 'node:module';
+import { basename, join, relative, resolve } from 'node:path';
+import { packageFolder } from '../../package.ts';
+import { quote } from '../../report/replay.ts';
+import type { CliEnvironment } from '../environment.ts';
+import { type ExitCode, exitCode } from '../exit-code.ts';
+import { dependencySpecifier } from './dependency-specifier.ts';
+
+const template = join(packageFolder, 'examples', 'counters');
+
+/** `kontiki init`: creates a small working project in a directory. Existing files are never changed. */
+export function initCommand(directory: string, env: CliEnvironment): ExitCode {
+  const folder = resolve(directory);
+  const programs = readdirSync(template).filter((file) => file.endsWith('.mjs'));
+  const existing = programs.filter((file) => existsSync(join(folder, file)));
+  if (existing.length > 0) {
+    env.printError(
+      `${directory} already contains ${existing.join(', ')}. Nothing was written; choose another directory.\n`,
+    );
+    return exitCode.badInput;
+  }
+  try {
+    mkdirSync(folder, { recursive: true });
+    for (const file of programs) copyFileSync(join(template, file), join(folder, file));
+    setGroupName(folder);
+    const others = writeIfMissing(folder, '.gitignore', 'node_modules/\ndata/\n');
+    if (!existsSync(join(folder, 'package.json'))) others.push(...writeManifest(folder));
+    env.print(formatNextSteps([...programs, ...others], folder));
+  } catch (error) {
+    env.printError(`cannot write to ${directory}: ${error instanceof Error ? error.message : error}\n`);
+    return exitCode.badInput;
+  }
+  return exitCode.ok;
+}
+
+/**
+ * Names the project's Raft group after its folder. Two projects on one machine use the same ports, and
+ * distinct group names keep each from mistaking the other's servers for its own.
+ */
+function setGroupName(folder: string): void {
+  const server = join(folder, 'server.mjs');
+  const name = basename(folder)
+    .replace(/[^A-Za-z0-9._-]/g, '-')
+    .slice(0, 64);
+  if (name === '') return;
+  writeFileSync(server, readFileSync(server, 'utf8').replace("group: 'counters'", `group: '${name}'`));
+}
+
+/**
+ * Writes `package.json`, and copies Kontiki's tarball if it was installed from one, so that `npm install`
+ * also works in a copy of the project.
+ *
+ * @returns The names of the files written.
+ */
+function writeManifest(folder: string): string[] {
+  const { specifier, tarball } = dependencySpecifier(folder);
+  const manifest = {
+    private: true,
+    scripts: { start: 'node cluster.mjs', test: 'node --test' },
+    dependencies: { kontiki: specifier },
+  };
+  writeFileSync(join(folder, 'package.json'), `${JSON.stringify(manifest, null, 2)}\n`);
+  if (tarball === null) return ['package.json'];
+  const copy = join(folder, basename(tarball));
+  if (!existsSync(copy)) copyFileSync(tarball, copy);
+  return ['package.json', basename(tarball)];
+}
+
+function writeIfMissing(folder: string, file: string, text: string): string[] {
+  if (existsSync(join(folder, file))) return [];
+  writeFileSync(join(folder, file), text);
+  return [file];
+}
+
+/**
+ * Whether programs in this folder can import the library, because it is installed there or in a parent
+ * folder.
+ */
+function canImportKontiki(folder: string): boolean {
+  try {
+    createRequire(join(folder, 'package.json')).resolve('kontiki');
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+function formatNextSteps(written: readonly string[], folder: string): string {
+  const here = relative('', folder);
+  const isInstalled = canImportKontiki(folder);
+  const steps = [
+    ...(here === '' ? [] : [`cd ${quote(here.startsWith('-') ? `./${here}` : here)}`]),
+    ...(isInstalled || !written.includes('package.json') ? [] : ['npm install --ignore-scripts']),
+    'node --test          # random commands, crashes and partitions, for four seconds',
+    'node cluster.mjs     # start three servers on this machine',
+  ];
+  const missing =
+    isInstalled || written.includes('package.json')
+      ? ''
+      : 'Programs in this directory cannot import kontiki yet: install it there first.\n';
+  return `Wrote ${written.join(', ')}.\n${missing}\nNext:\n${steps.map((step) => `  ${step}\n`).join('')}`;
+}

@@ -1,0 +1,69 @@
+import type { Command } from 'commander';
+import type { CliEnvironment } from '../environment.ts';
+import { type ExitCode, exitCode } from '../exit-code.ts';
+import { shippedScenarios } from '../scenarios/shipped-scenarios.ts';
+
+interface CommandCompletions {
+  readonly name: string;
+  readonly options: readonly string[];
+  /** Argument values to offer in addition to file names. */
+  readonly values: readonly string[];
+}
+
+const shells: Readonly<Record<string, (commands: readonly CommandCompletions[]) => string>> = {
+  bash: bashScript,
+  zsh: (commands) => `autoload -U +X bashcompinit && bashcompinit\n${bashScript(commands)}`,
+  fish: fishScript,
+};
+
+/** `kontiki completion`: prints the completion script for a shell. */
+export function completionCommand(shell: string, program: Command, env: CliEnvironment): ExitCode {
+  const script = shells[shell];
+  if (script === undefined) {
+    env.printError(`found the unknown shell ${shell}, expected one of ${Object.keys(shells).join(', ')}\n`);
+    return exitCode.badInput;
+  }
+  env.print(script(program.commands.map(completionsOf)));
+  return exitCode.ok;
+}
+
+function completionsOf(command: Command): CommandCompletions {
+  const [argument] = command.registeredArguments;
+  return {
+    name: command.name(),
+    options: [...command.options.flatMap(({ long }) => long ?? []), '--help'],
+    values: argument?.name().startsWith('scenario') ? shippedScenarios() : [],
+  };
+}
+
+function bashScript(commands: readonly CommandCompletions[]): string {
+  const cases = commands.map(
+    ({ name, options, values }) => `    ${name}) words='${[...options, ...values].join(' ')}' ;;`,
+  );
+  return `_kontiki() {
+  local word=\${COMP_WORDS[COMP_CWORD]} words
+  if [ "$COMP_CWORD" = 1 ]; then
+    COMPREPLY=($(compgen -W '${commands.map(({ name }) => name).join(' ')}' -- "$word"))
+    return
+  fi
+  case \${COMP_WORDS[1]} in
+${cases.join('\n')}
+  esac
+  COMPREPLY=($(compgen -W "$words" -- "$word") $(compgen -f -- "$word"))
+}
+complete -o filenames -F _kontiki kontiki
+`;
+}
+
+function fishScript(commands: readonly CommandCompletions[]): string {
+  const lines = commands.flatMap(({ name, options, values }) => [
+    `complete -c kontiki -n __fish_use_subcommand -f -a ${name}`,
+    ...options.map(
+      (option) => `complete -c kontiki -n '__fish_seen_subcommand_from ${name}' -l ${option.slice(2)}`,
+    ),
+    ...(values.length === 0
+      ? []
+      : [`complete -c kontiki -n '__fish_seen_subcommand_from ${name}' -a '${values.join(' ')}'`]),
+  ]);
+  return `${lines.join('\n')}\n`;
+}

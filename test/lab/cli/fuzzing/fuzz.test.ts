@@ -1,0 +1,119 @@
+import { readdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { expect, it } from 'vitest';
+import { exitCode } from '../../../../lab/cli/exit-code.ts';
+import { runProgram } from '../../../../lab/cli/program.ts';
+import { temporaryFolder, testMachine } from '../test-machine.ts';
+
+const noRunner = () => Promise.reject(new Error('this test must not run a scenario'));
+
+async function kontiki(...args: string[]) {
+  const machine = testMachine();
+  const code = await runProgram(args, machine, noRunner);
+  return { code, stdout: machine.printed.join(''), stderr: machine.errors.join('') };
+}
+
+it('fuzz reports all invalid options at once', async () => {
+  const { code, stderr } = await kontiki(
+    'fuzz',
+    '--time',
+    'soon',
+    '--seed',
+    'x',
+    '--jobs',
+    '0',
+    '--shard',
+    '3/2',
+  );
+  expect(code).toBe(exitCode.badInput);
+  expect(stderr).toContain('--time: found "soon", expected a duration');
+  expect(stderr).toContain('--seed: found "x", expected an integer');
+  expect(stderr).toContain('--jobs: found "0", expected an integer from 1');
+  expect(stderr).toContain('--shard: found "3/2", expected <part>/<total>');
+});
+
+it('fuzz runs random scenarios, and prints the injected faults and the command to repeat the campaign', async () => {
+  const out = join(temporaryFolder(), 'found');
+  const { code, stdout } = await kontiki('fuzz', '--runs', '16', '--seed', '5', '--jobs', '1', '--out', out);
+  expect(stdout).toMatch(
+    /^16 runs, .* of virtual time, \d+ coverage signatures .*, 0 kinds of violation; faults injected: \d+ /,
+  );
+  expect(stdout).toContain('kontiki fuzz --seed 5 --runs 16');
+  expect(code).toBe(exitCode.ok);
+  expect(() => readdirSync(out)).toThrow();
+});
+
+it('fuzz --machine finds a non-deterministic state machine, and refuses a missing module', async () => {
+  const folder = temporaryFolder();
+  const file = join(folder, 'counter.mjs');
+  const fastCheck = fileURLToPath(import.meta.resolve('fast-check'));
+  writeFileSync(
+    file,
+    `import fc from ${JSON.stringify(fastCheck)};
+    const stateMachine = () => ({ total: 0, apply(n) { return (this.total += n) * Math.random(); }, query() { return this.total; } });
+    export default { stateMachine, commands: fc.integer() };`,
+  );
+  const { code, stdout } = await kontiki('fuzz', '--machine', file, '--time', '2s');
+  expect(code).toBe(exitCode.violation);
+  expect(stdout).toContain('asks for Math.random()');
+  const other = await kontiki('fuzz', '--machine', join(folder, 'none.mjs'));
+  expect(other.code).toBe(exitCode.badInput);
+  expect(other.stderr).toContain('expected a module whose default export');
+});
+
+it('fuzz --machine prints progress while it runs', async () => {
+  const file = join(temporaryFolder(), 'counter.mjs');
+  const fastCheck = fileURLToPath(import.meta.resolve('fast-check'));
+  writeFileSync(
+    file,
+    `import fc from ${JSON.stringify(fastCheck)};
+    const stateMachine = () => ({ total: 0, apply(n) { return (this.total += n); }, query() { return this.total; } });
+    export default { stateMachine, commands: fc.nat() };`,
+  );
+  const machine = testMachine();
+  machine.now = () => (machine.nowMs += 10_000);
+  const code = await runProgram(['fuzz', '--machine', file, '--time', '2s'], machine, noRunner);
+  expect(code).toBe(exitCode.ok);
+  expect(machine.errors.at(-1)).toMatch(
+    /^fuzzing for \d+\.0 s so far, [\d,]+ state machine instances created\n$/,
+  );
+});
+
+it('fuzz --machine reports invalid options in the module as invalid input', async () => {
+  const file = join(temporaryFolder(), 'options.mjs');
+  const arbitrary = '{ generate() {} }';
+  writeFileSync(file, `export default { stateMachine: () => ({}), commands: ${arbitrary}, replicas: 99 };`);
+  const { code, stderr } = await kontiki('fuzz', '--machine', file, '--time', '2s');
+  expect([code, stderr]).toEqual([
+    2,
+    expect.stringContaining('replicas: expected a whole number from 1 to 9'),
+  ]);
+});
+
+it('replay prints the events between --from and --until, and refuses invalid arguments', async () => {
+  const file = join(temporaryFolder(), 'crash.yaml');
+  writeFileSync(file, 'duration: 4s\ntimeline:\n  - {at: 1s, for: 2s, crash: leader}\n');
+  const { code, stdout } = await kontiki('replay', file, '--seed', '3', '--from', '1s', '--until', '4.5s');
+  expect(code).toBe(exitCode.ok);
+  expect(stdout).toMatch(/\d+\.\d{3} ms {2}n\d is killed/);
+  expect(stdout).toMatch(/ n\d: leader .*leader=n\d/);
+  const moments = [...stdout.matchAll(/^(\d+\.\d+) ms/gm)].map(([, ms]) => Number(ms));
+  expect(Math.min(...moments)).toBeGreaterThanOrEqual(1_000);
+  expect(Math.max(...moments)).toBeLessThan(4_600);
+  expect(stdout.trimEnd().split('\n').at(-1)).toMatch(/^n\d \w+ term=/);
+  const refused = await kontiki('replay', join(file, 'x'), '--from', 'now');
+  expect(refused.code).toBe(exitCode.badInput);
+  expect(refused.stderr).toMatch(/no such file[\s\S]*--from: found "now"/);
+});
+
+it('replay refuses an --until that is not later than --from', async () => {
+  const from5s = ['replay', 'baseline', '--from', '5s'];
+  for (const until of ['2s', '5000ms']) {
+    const { code, stdout, stderr } = await kontiki(...from5s, '--until', until);
+    expect([code, stdout]).toEqual([exitCode.badInput, '']);
+    expect(stderr).toContain(`--until: found "${until}", expected a later time than --from 5s\n`);
+  }
+  const { stderr } = await kontiki(...from5s, '--until', 'soon');
+  expect(stderr.match(/--until/g)).toHaveLength(1);
+});

@@ -1,0 +1,24 @@
+import { readFileSync } from 'node:fs';
+import { expect, it } from 'vitest';
+import { scenarioReference } from '../../../../lab/cli/scenarios/scenario-reference.ts';
+import { faultKeys } from '../../../../lab/scenario/fault-settings.ts';
+import { parseScenario } from '../../../../lab/scenario/parse.ts';
+
+it('docs/scenario-reference.md matches the output of `npm run schema`', () => {
+  const page = readFileSync(new URL('../../../../docs/scenario-reference.md', import.meta.url), 'utf8');
+  expect(page).toBe(scenarioReference());
+});
+
+it('the scenario reference has a valid example for every kind of fault', () => {
+  const page = scenarioReference();
+  const examples = [...page.matchAll(/^### (\S+)\n[\s\S]*?```yaml\n([\s\S]*?)```/gm)];
+  const faults = examples.map(([, fault = '', example = '']) => {
+    const text = `duration: 9s\ncluster: {spares: 1}\n${example}`;
+    return { fault, step: parseScenario({ file: `${fault}.yaml`, text }).timeline[0] };
+  });
+  expect(faults.map(({ fault }) => fault)).toEqual(faultKeys);
+  expect(faults.map(({ step }) => step?.fault.kind)).toEqual(
+    faultKeys.map((key) => (key === 'transfer-leadership' ? 'hand-over' : key)),
+  );
+  expect(page).not.toContain('hand-over');
+});

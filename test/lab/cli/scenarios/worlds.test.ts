@@ -1,0 +1,91 @@
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { runProgram } from '../../../../lab/cli/program.ts';
+import { exitCodeOf } from '../../../../lab/cli/results-exit-code.ts';
+import { passedRun, violatedRun } from '../../report/run-results.ts';
+import { temporaryFolder, testMachine } from '../test-machine.ts';
+
+async function kontiki(...args: string[]) {
+  const machine = testMachine();
+  const code = await runProgram(args, machine, () =>
+    Promise.reject(new Error('this test must not run a scenario')),
+  );
+  const lines = machine.errors.join('').trimEnd().split('\n');
+  return { code, first: lines[0], last: lines.at(-1) };
+}
+
+it.each([
+  ['run baseline --world mars', '--world: found "mars", expected simulated or processes'],
+  ['run baseline --toxiproxy http://localhost:1', '--toxiproxy: requires --world processes'],
+  [
+    'run baseline --world processes --toxiproxy nowhere',
+    '--toxiproxy: found "nowhere", expected the URL of the Toxiproxy API, such as http://localhost:8474',
+  ],
+  [
+    'run baseline --world processes --replica n2',
+    '--replica: found "n2", expected <id>=<folder of another build>',
+  ],
+  [
+    'run baseline --world processes --replica n2=/nowhere',
+    '--replica n2: found no build in /nowhere, expected a folder with dist/src/index.js',
+  ],
+  [
+    'run baseline --world processes --jobs 2',
+    '--jobs: found 2, expected 1: parallel runs on real processes would slow each other down',
+  ],
+  ['parity baseline --longest soon', '--longest: found "soon", expected a number of minutes such as 2m'],
+  ['soak --time 3s', '--time: found "3s", expected 20s to 24h, such as 10m'],
+  ['soak --time 25h', '--time: found "25h", expected 20s to 24h, such as 10m'],
+  ['soak --seed x', '--seed: found "x", expected a non-negative integer'],
+])('`kontiki %s` reports the invalid option, and runs nothing', async (commandLine, problem) => {
+  expect(await kontiki(...commandLine.split(' '))).toMatchObject({ code: 2, first: problem });
+});
+
+it('--replica refuses an unusable build before anything runs', async () => {
+  const folder = temporaryFolder();
+  for (const part of ['', 'storage', 'transport']) {
+    mkdirSync(join(folder, 'dist/src', part), { recursive: true });
+    writeFileSync(join(folder, 'dist/src', part, 'index.js'), '');
+  }
+  const expected = 'expected a build of Kontiki with its dependencies installed';
+  const run = () => kontiki('run', 'baseline', '--world', 'processes', '--replica', `n2=${folder}`);
+  expect((await run()).first).toBe(
+    `--replica n2: the build in ${folder} cannot be run (it is another program): ${expected}`,
+  );
+  writeFileSync(join(folder, 'dist/src/index.js'), "require('not-installed');");
+  expect((await run()).first).toBe(
+    `--replica n2: the build in ${folder} cannot be run (Cannot find module 'not-installed'): ${expected}`,
+  );
+});
+
+it('soak exits with 3 and suggests setting TMPDIR if the temporary directory is missing', async () => {
+  const { TMPDIR } = process.env;
+  const folder = temporaryFolder();
+  process.env.TMPDIR = join(folder, 'none');
+  try {
+    const { code, first, last } = await kontiki('soak', '--time', '20s');
+    expect([code, first]).toEqual([3, expect.stringContaining('injecting faults into real processes for')]);
+    expect(last).toMatch(
+      /^a run needs a folder in .*none \(ENOENT.*\): set TMPDIR to one that can be written$/,
+    );
+  } finally {
+    if (TMPDIR === undefined) delete process.env.TMPDIR;
+    else process.env.TMPDIR = TMPDIR;
+  }
+});
+
+it('the exit code is 4 for a busy machine, but 1 for a violation or an otherwise undecided run', () => {
+  const violation = {
+    checker: 'recovery-within',
+    message: 'late',
+    sentence: 'late',
+    atMs: 1,
+    undecided: true,
+  } as const;
+  const busy = violatedRun({ world: 'processes', violation: { ...violation, withheld: true } });
+  expect(exitCodeOf([passedRun(), busy])).toBe(4);
+  expect(exitCodeOf([busy, violatedRun()])).toBe(1);
+  const idle = { ...violation, withinMs: 5 };
+  expect(exitCodeOf([violatedRun({ world: 'processes', violation: idle })])).toBe(1);
+});

@@ -1,0 +1,81 @@
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { initCommand } from '../../../../lab/cli/starting/init.ts';
+import { temporaryFolder, testMachine } from '../test-machine.ts';
+
+const project = [
+  '.gitignore',
+  'admin.mjs',
+  'cluster.mjs',
+  'counters.mjs',
+  'counters.test.mjs',
+  'members.mjs',
+  'package.json',
+  'server.mjs',
+];
+
+const dependencyIn = (folder: string): string =>
+  JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')).dependencies.kontiki;
+
+it('init creates the directory, and writes a project with start and test scripts', () => {
+  const folder = join(temporaryFolder(), 'new', 'my theatre');
+  const machine = testMachine();
+  expect(initCommand(folder, machine)).toBe(0);
+  expect(readdirSync(folder).sort()).toEqual(project);
+  expect(readFileSync(join(folder, 'server.mjs'), 'utf8')).toContain("group: 'my-theatre'");
+  expect(JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')).scripts.test).toBe('node --test');
+  expect(machine.printed.join('')).toContain('npm install --ignore-scripts');
+  // No package.json depends on Kontiki here, so the project refers to this checkout.
+  expect(readdirSync(join(folder, dependencyIn(folder).replace('file:', '')))).toContain('lab');
+});
+
+it.each([
+  ['file:../packed/kontiki-9.tgz', 'file:kontiki-9.tgz', ['kontiki-9.tgz']],
+  ['file:../packed', 'file:../../packed', []],
+  ['^9.0.0', '^9.0.0', []],
+  ['git+https://example.org/kontiki.git', 'git+https://example.org/kontiki.git', []],
+])(
+  'init derives the dependency of the new project from the enclosing dependency %s',
+  (specifier, expected, copied) => {
+    const root = temporaryFolder();
+    for (const folder of ['packed', 'first']) mkdirSync(join(root, folder));
+    writeFileSync(join(root, 'packed', 'kontiki-9.tgz'), 'packed');
+    writeFileSync(
+      join(root, 'first', 'package.json'),
+      JSON.stringify({ dependencies: { kontiki: specifier } }),
+    );
+    const folder = join(root, 'first', 'counters');
+    expect(initCommand(folder, testMachine())).toBe(0);
+    expect(dependencyIn(folder)).toBe(expected);
+    expect(readdirSync(folder).filter((file) => !project.includes(file))).toEqual(copied);
+  },
+);
+
+it('init leaves an existing package.json unchanged, and omits the install step if kontiki is installed', () => {
+  const folder = temporaryFolder();
+  mkdirSync(join(folder, 'node_modules', 'kontiki'), { recursive: true });
+  writeFileSync(join(folder, 'node_modules', 'kontiki', 'index.js'), '');
+  writeFileSync(join(folder, 'package.json'), '{"name":"mine"}');
+  const machine = testMachine();
+  expect(initCommand(folder, machine)).toBe(0);
+  expect(readFileSync(join(folder, 'package.json'), 'utf8')).toBe('{"name":"mine"}');
+  expect(machine.printed.join('')).not.toMatch(/cannot import kontiki|npm install/);
+});
+
+it('init writes nothing if one of the project files already exists', () => {
+  const folder = temporaryFolder();
+  writeFileSync(join(folder, 'server.mjs'), 'mine');
+  const machine = testMachine();
+  expect(initCommand(folder, machine)).toBe(2);
+  expect(machine.errors.join('')).toContain('already contains server.mjs. Nothing was written');
+  expect(readdirSync(folder)).toEqual(['server.mjs']);
+});
+
+it('init reports why the directory cannot be created', () => {
+  const file = join(temporaryFolder(), 'file');
+  writeFileSync(file, '');
+  const machine = testMachine();
+  expect(initCommand(join(file, 'below'), machine)).toBe(2);
+  expect(machine.errors.join('')).toContain('ENOTDIR');
+});
