@@ -2,7 +2,7 @@ import { type FileStorageOptions, fileStorage } from '../../src/storage/index.ts
 import { certify } from '../certification/certify.ts';
 import type { Detection } from './detection.ts';
 
-/** Certifies the storage that is built beside this file, with each of its backends. */
+/** Certifies this build's file storage with each backend, and stops at the first failure. */
 export async function certifyBuild(seed: number, now: () => number): Promise<Detection> {
   const startedAt = now();
   let runs = 0;

@@ -1,11 +1,11 @@
-/** What became of one search for a planted bug. */
+/** The result of one attempt to detect a mutant. */
 export interface Detection {
-  /** Runs, or states of a disk, that it took. */
+  /** The number of scenario runs, or of disk states in a certification, that were tried. */
   readonly runs: number;
   readonly wallMs: number;
-  /** null: it got away. */
+  /** The checker that detected the mutant, or null if the mutant survived. */
   readonly checker: string | null;
   readonly message: string;
-  /** Faults that its smallest scenario has; null: it was not made small. */
+  /** The number of faults in the shrunk scenario, or null if no scenario was shrunk. */
   readonly faults: number | null;
 }

@@ -6,18 +6,21 @@ import type { Detection } from './detection.ts';
 import type { Mutant } from './mutant.ts';
 import { soakBuild } from './soak-build.ts';
 
-/** What a hunt is told. */
+/** The settings of one attempt to detect a mutant. */
 export interface MutantRunRequest {
   readonly instrument: Mutant['instrument'];
   readonly seed: number;
   readonly timeMs: number;
   readonly guided: boolean;
-  /** 0: it is left as it was found. */
+  /** The time limit for shrinking the failing scenario. 0 disables shrinking. */
   readonly shrinkMs: number;
   readonly threads: number;
 }
 
-/** Searches whatever is built beside this file until something is found. */
+/**
+ * Tests the build that contains this module, normally a mutated copy, until the requested instrument finds a
+ * violation or gives up.
+ */
 export function runMutant(request: MutantRunRequest, now: () => number): Promise<Detection> {
   switch (request.instrument) {
     case 'certify':
@@ -45,20 +48,20 @@ async function fuzzAndShrink(
 ): Promise<Detection> {
   const startedAt = now();
   const { findings, runs } = await runCampaign({
-    // Once something is found, the rest of the round is of no interest any more.
+    // Skip the rest of the round after the first violation.
     pool: {
       close: () => pool.close(),
       runAll: (requests) => pool.runAll(requests, ({ violation }) => violation !== null),
     },
     seed,
     guided,
-    shouldStop: ({ findings: soFar }) => soFar.size > 0 || now() - startedAt > timeMs,
+    shouldStop: ({ findings }) => findings.size > 0 || now() - startedAt > timeMs,
   });
   const wallMs = Math.round(now() - startedAt);
   const [first] = [...findings.values()].sort((a, b) => a.afterRuns - b.afterRuns);
   if (first === undefined) return { runs, wallMs, checker: null, message: '', faults: null };
-  const until = now() + shrinkMs;
-  const { candidate, violation } = shrinkMs === 0 ? first : await shrink(pool, first, () => now() < until);
+  const deadline = now() + shrinkMs;
+  const { candidate, violation } = shrinkMs === 0 ? first : await shrink(pool, first, () => now() < deadline);
   return {
     runs: first.afterRuns,
     wallMs,

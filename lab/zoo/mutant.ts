@@ -1,24 +1,31 @@
-/** A bug that consensus implementations really had, to be planted in this one. */
+/** A known bug that can be planted (patched) into a copy of the build, to check that the lab detects it. */
 export interface Mutant {
-  /** What it is called on the command line. */
+  /** The name that selects the mutant on the command line of `kontiki zoo`. */
   readonly name: string;
-  /** What it does wrong, in a sentence. */
+  /** What the mutated code does wrong, in one sentence. */
   readonly description: string;
-  /** Who had it, or which part of the paper it breaks. */
+  /**
+   * Where the bug is known from: a project with its issue number, commit or version, or the section of the
+   * Raft paper or dissertation that the bug violates.
+   */
   readonly source: string;
   /**
-   * What has to find it: a search by chance, which is the default, the certification of the storage, or faults by chance on real
-   * processes.
+   * The tool that must detect the bug: the fuzzer (the default), storage certification, or random faults on
+   * real processes.
    */
   readonly instrument?: 'fuzz' | 'certify' | 'processes';
-  /** A built file, below the folder of the build. */
+  /** The path of the compiled file to patch, relative to the build directory. */
   readonly file: string;
-  /** What it changes there. */
   readonly edits: readonly Edit[];
 }
 
+/** One text replacement in a compiled JavaScript file. */
 export interface Edit {
-  /** Stands there once, as the compiler writes it. */
+  /** The text to replace, formatted as the compiler emits it. It must occur exactly once in the file. */
   readonly find: string;
+  /**
+   * The replacement text. The compiler does not check it, so update it by hand when an identifier that it
+   * uses is renamed.
+   */
   readonly plant: string;
 }

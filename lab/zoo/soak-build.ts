@@ -5,17 +5,20 @@ import { runOnProcesses } from '../world/processes/run-scenario.ts';
 import { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import type { Detection } from './detection.ts';
 
-/** Of one run; what it costs to start and to judge it comes on top. */
-const SECONDS = 30;
+/** The duration of one run, not counting cluster startup and the final checks. */
+const RUN_SECONDS = 30;
 
-/** Strikes real processes of what is built beside this file by chance, one short run after the other, until something breaks. */
+/**
+ * Injects random faults into real processes of this build, in a series of short runs, until a checker reports
+ * a violation or `timeMs` has passed.
+ */
 export async function soakBuild(seed: number, timeMs: number, now: () => number): Promise<Detection> {
   const startedAt = now();
   const random = SimulatedRandom.fromSeed(seed);
   let runs = 0;
   while (now() - startedAt < timeMs) {
     runs += 1;
-    const text = toYaml(soakDocument(random.stream(`run ${runs}`), SECONDS));
+    const text = toYaml(soakDocument(random.stream(`run ${runs}`), RUN_SECONDS));
     const { violation } = await runOnProcesses(parseScenario({ text, file: 'soak.yaml' }), {
       seed,
       keepOnViolation: false,

@@ -1,7 +1,8 @@
 import { tuneV8ForShortRuns } from '../short-runs.ts';
 import { runMutant } from './mutant-run.ts';
 
-/** A process of its own, in a copy with a planted bug: told by its argument, it answers on stdout. */
+// The child process that `kontiki zoo` starts inside a mutated copy of the build. It takes a
+// `MutantRunRequest` as a JSON argument, and writes the `Detection` to stdout as JSON.
 tuneV8ForShortRuns();
-const answer = await runMutant(JSON.parse(process.argv[2] ?? '{}'), () => performance.now());
-process.stdout.write(JSON.stringify(answer));
+const detection = await runMutant(JSON.parse(process.argv[2] ?? '{}'), () => performance.now());
+process.stdout.write(JSON.stringify(detection));
