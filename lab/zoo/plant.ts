@@ -3,9 +3,11 @@ import { join } from 'node:path';
 import type { Mutant } from './mutant.ts';
 
 /**
- * Copies the build, and plants the bug there; the real one is never touched, and has no hook for it.
+ * Copies the build to the directory `into`, and applies the mutant's edits to the copy. The original build is
+ * never modified, and production code needs no hooks for this.
  *
- * @throws Error when the code is not as the animal knows it: then the animal has to be looked after.
+ * @throws Error if the text that an edit replaces does not occur exactly once. The code has then changed, and
+ *   the mutant must be updated.
  */
 export function plant({ name, file, edits }: Mutant, build: string, into: string): void {
   for (const part of ['src', 'lab']) {
@@ -18,10 +20,10 @@ export function plant({ name, file, edits }: Mutant, build: string, into: string
   const path = join(into, file);
   let code = readFileSync(path, 'utf8');
   for (const { find, plant } of edits) {
-    const places = code.split(find).length - 1;
-    if (places !== 1) {
+    const count = code.split(find).length - 1;
+    if (count !== 1) {
       throw new Error(
-        `${name} has to be planted in ${file} anew: what it replaces stands there ${places} times`,
+        `mutant ${name} is out of date: the text to replace occurs ${count} times in ${file}, expected once`,
       );
     }
     code = code.replace(find, () => plant);

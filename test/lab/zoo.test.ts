@@ -8,12 +8,19 @@ import { plant } from '../../lab/zoo/plant.ts';
 
 const build = fileURLToPath(new URL('../../dist', import.meta.url));
 
-it.each(mutants)('$name finds what it replaces in the build as it is', ({ file, edits }) => {
-  const code = readFileSync(join(build, file), 'utf8');
-  for (const { find } of edits) expect(code.split(find)).toHaveLength(2);
+it.each(mutants)(
+  'the text that mutant $name replaces occurs exactly once in the build',
+  ({ file, edits }) => {
+    const code = readFileSync(join(build, file), 'utf8');
+    for (const { find } of edits) expect(code.split(find)).toHaveLength(2);
+  },
+);
+
+it('mutant names are unique', () => {
+  expect(new Set(mutants.map(({ name }) => name)).size).toBe(mutants.length);
 });
 
-it('a bug is planted in a copy, and says so when the code is another one', () => {
+it('plant() patches only the copy, and throws if the mutant no longer matches the code', () => {
   const into = mkdtempSync(join(tmpdir(), 'kontiki-zoo-'));
   onTestFinished(() => rmSync(into, { recursive: true, force: true }));
   const [mutant] = mutants;
@@ -23,8 +30,8 @@ it('a bug is planted in a copy, and says so when the code is another one', () =>
   plant(mutant, build, into);
   expect(readFileSync(path, 'utf8')).toBe(before);
   const [edit] = mutant.edits;
-  if (edit === undefined) throw new Error('an animal without a bug');
+  if (edit === undefined) throw new Error('the mutant has no edits');
   expect(readFileSync(join(into, mutant.file), 'utf8')).toBe(before.replace(edit.find, () => edit.plant));
   const edits = [{ find: 'no such code', plant: '' }];
-  expect(() => plant({ ...mutant, edits }, build, into)).toThrow(/has to be planted .* anew/);
+  expect(() => plant({ ...mutant, edits }, build, into)).toThrow(/is out of date: .* occurs 0 times/);
 });
