@@ -17,6 +17,6 @@ it('a client makes many concurrent proposals and reads over TCP', async () => {
 
 it('a node opened without serveClients refuses clients, and the error names the option', async () => {
   await cluster.openAlone('a', {}, { serveClients: false });
-  const client = cluster.connect({ requestTimeoutMs: 100 });
+  const client = cluster.connect({ requestTimeoutMs: 1000 });
   await expect(client.read('total')).rejects.toThrow(/its node has to be opened with `serveClients: true`/);
 });

@@ -117,7 +117,7 @@ describe('option validation refuses', () => {
     [
       'an unknown option',
       open({ requestTimeout: 5 }),
-      /^requestTimeout: no such option; there are .*requestTimeoutMs/,
+      /^requestTimeout: no such option; valid options are .*requestTimeoutMs/,
     ],
     [
       'an id with a forbidden character',
@@ -175,7 +175,7 @@ describe('option validation refuses', () => {
     [
       'a session limit that cannot be converted to a string',
       open({ sessionsMax: Object.create(null) }),
-      /^sessionsMax: an object is no positive integer/,
+      /^sessionsMax: an object is not a positive integer/,
     ],
     ['metadata that is null', open({ metadata: null }), /^metadata: expected an object of strings/],
     [
@@ -221,7 +221,7 @@ describe('option validation refuses', () => {
     [
       'a clock drift ratio of 1',
       core({ clockDriftMaxRatio: 1 }),
-      /^raft: clockDriftMaxRatio must be null, or from 0 to below 1; it is 1$/,
+      /^raft: clockDriftMaxRatio must be null, or at least 0 and less than 1; it is 1$/,
     ],
     [
       'a clock drift ratio that is a string',
@@ -246,12 +246,12 @@ describe('option validation refuses', () => {
     [
       'a misspelled option of the transport',
       tcp({ keepAlive: 5 }),
-      /^keepAlive: no such option; there are .*keepAliveMs/,
+      /^keepAlive: no such option; valid options are .*keepAliveMs/,
     ],
     [
       'a misspelled reconnect option',
       tcp({ reconnect: { from: 5 } }),
-      /^reconnect\.from: no such option; there are fromMs, toMs/,
+      /^reconnect\.from: no such option; valid options are fromMs, toMs/,
     ],
     ['reconnect options that are a number', tcp({ reconnect: 5 }), /^reconnect: expected an object, got 5/],
     [
@@ -260,11 +260,15 @@ describe('option validation refuses', () => {
       /^expected an object of options, found undefined/,
     ],
     ['a directory that is a number', files({ directory: 5 }), /^directory: found 5, expected a path/],
-    ['a misspelled option of the storage', files({ shard: 2 }), /^shard: no such option; there are .*shards/],
+    [
+      'a misspelled option of the storage',
+      files({ shard: 2 }),
+      /^shard: no such option; valid options are .*shards/,
+    ],
     [
       'a misspelled option of the snapshot policy',
       policy({ every: 5 }),
-      /^every: no such option; there are entries, bytes, keepEntries/,
+      /^every: no such option; valid options are entries, bytes, keepEntries/,
     ],
   ])('%s', (_what, make, expected) => {
     const problems = problemsOf(make);
@@ -279,7 +283,7 @@ describe('option validation refuses', () => {
         /^invalid options for memoryNetwork: latencyMs/,
       );
       expect(() => memoryNetwork({ latency: 5 } as Anything)).toThrow(
-        /latency: no such option; there are clock, latencyMs/,
+        /latency: no such option; valid options are clock, latencyMs/,
       );
     },
   );
@@ -380,7 +384,7 @@ describe('changeMembership', () => {
     const cases: readonly [change: Anything, told: RegExp][] = [
       [null, /expected an object such as .*, found null/],
       [[], /expected an object such as .*, found a list/],
-      [{ remvoe: ['n2'] }, /remvoe: no such option; there are add, remove, /],
+      [{ remvoe: ['n2'] }, /remvoe: no such option; valid options are add, remove, /],
       [{ add: 'n2' }, /add: expected a list, found "n2"/],
       [{ add: ['n2'] }, /add\[0\]: expected an object with an id, found "n2"/],
       [

@@ -97,7 +97,7 @@ describe('the options of RaftNode.open', () => {
     [
       'a misspelled core option',
       { raft: { heartbeatMs: 5 } },
-      /^raft\.heartbeatMs: no such option; there are .*heartbeatIntervalMs/,
+      /^raft\.heartbeatMs: no such option; valid options are .*heartbeatIntervalMs/,
     ],
     [
       'a string for a boolean option',
@@ -112,7 +112,7 @@ describe('the options of RaftNode.open', () => {
     [
       'equal minimum and maximum election timeouts',
       { raft: { electionTimeoutMaxMs: 500 } },
-      /^raft: electionTimeoutMaxMs \(500\) must be above/,
+      /^raft: electionTimeoutMaxMs \(500\) must be greater than/,
     ],
     [
       'an in-flight window smaller than one message',

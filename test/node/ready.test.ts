@@ -23,7 +23,7 @@ it('a replica without a majority is not ready, and reports what it is waiting fo
   const stopped = alone.ready({ timeoutMs: 60_000 });
   await alone.close();
   await expect(stopped).rejects.toBeInstanceOf(Closed);
-  expect(alone.status().notReady).toBe('it has stopped');
+  expect(alone.status().notReady).toBe('the replica has stopped');
 });
 
 it('a replica is no longer ready once it has lost its leader', async () => {

@@ -157,7 +157,7 @@ describe('a leadership transfer', () => {
     await closing;
     const next = await eventually(() => followers.find((node) => node.status().role === 'leader'));
     expect(await next.propose(1)).toBe(2);
-    expect(reasons).toContain(`${leader.id} hands over`);
+    expect(reasons).toContain(`leadership transfer from ${leader.id}`);
   });
 
   it('that is in progress keeps its target when the leader is closed', async () => {
@@ -172,7 +172,7 @@ describe('a leadership transfer', () => {
     await leader.close();
     await transfer;
     await eventually(() => (followers.some((node) => node.status().role === 'leader') ? true : undefined));
-    expect(campaigns).toContain(`candidate: ${leader.id} hands over`);
+    expect(campaigns).toContain(`candidate: leadership transfer from ${leader.id}`);
   });
 });
 

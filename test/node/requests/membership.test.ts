@@ -240,7 +240,7 @@ describe('a membership change', () => {
     await leader.propose(0);
     const unreachable = { id: 'n2', address: 'nowhere', incarnation: '0123456789abcdef' };
     await expect(leader.changeMembership({ add: [unreachable] })).rejects.toThrow(
-      /the membership is unchanged: n2 got no further for 50 ms/,
+      /the membership is unchanged: n2 made no progress for 50 ms/,
     );
   });
 

@@ -10,7 +10,7 @@ it('a proposal that times out before the cluster is bootstrapped names the repli
   const bootstrapNode = await nodes.open({ id: 'n1', bootstrap: { members } });
   await expect(bootstrapNode.propose(1, { whenNoLeader: 'wait', timeoutMs: 100 })).rejects.toThrow(
     'the command was not proposed: not finished within 100 ms; ' +
-      'no leader is known: no cluster is founded yet: n2, n3 did not answer yet',
+      'no leader is known: cluster not bootstrapped yet: no response yet from n2, n3',
   );
   await bootstrapNode.close();
   const other = await nodes.open({ id: 'n2', bootstrap: { members } });

@@ -26,10 +26,10 @@ const unknown = new OutcomeUnknown('lost');
 
 describe('an attempt with an unknown outcome', () => {
   it('is retried with the remaining time until the call times out', async () => {
-    expect(await run([unknown, 'result'])).toEqual({ outcome: 'result', value: [100, 60], lost: 1 });
+    expect(await run([unknown, 'result'])).toEqual({ outcome: 'result', given: [100, 60], lost: 1 });
     expect(await run([unknown, unknown, unknown, 'late'])).toEqual({
       outcome: unknown,
-      value: [100, 60, 20],
+      given: [100, 60, 20],
       lost: 2,
     });
   });

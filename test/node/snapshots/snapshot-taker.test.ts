@@ -378,8 +378,8 @@ describe('a damaged snapshot', () => {
     state.snapshot = await snapshots.latest();
     taker.afterDrain();
     await turn();
-    expect(taker.replace()).toEqual({ isNews: true, isPossible: true });
-    expect(taker.replace()).toEqual({ isNews: false, isPossible: true });
+    expect(taker.replace()).toEqual({ isNew: true, isPossible: true });
+    expect(taker.replace()).toEqual({ isNew: false, isPossible: true });
     await turn();
     taker.afterDrain();
     apply(11, 12);
