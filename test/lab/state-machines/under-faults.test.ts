@@ -36,6 +36,9 @@ async function failureOf(
   return failure;
 }
 
+/** A time budget that is never used up, so that the work done does not depend on the machine's speed. */
+const UNLIMITED_MS = 3_600_000;
+
 const sent: Order[] = [];
 
 class RandomResult extends Inventory {
@@ -185,7 +188,7 @@ describe('underFaults', () => {
       invariant,
       seed: 1,
       runs: 3,
-      timeMs: 50_000,
+      timeMs: UNLIMITED_MS,
     });
     expect(report.sequences).toBeGreaterThan(10);
     expect(report.clusters).toBe(3);
@@ -255,13 +258,13 @@ describe('underFaults', () => {
   });
 
   it('finds a bug that appears only after the long command sequences of a cluster run', async () => {
-    const failure = await failureOf(() => new RandomAfterLimit(130), { timeMs: 10_000 });
+    const failure = await failureOf(() => new RandomAfterLimit(130), { runs: 1, timeMs: UNLIMITED_MS });
     expect(failure.message).toMatch(/calls Math\.random\(\)/);
     expect(failure.message).toContain("replay: 'cluster:");
   });
 
   it('gives the same report for the same seed', async () => {
-    const options = { commands: orders, seed: 42, runs: 2, timeMs: 60_000 };
+    const options = { commands: orders, seed: 42, runs: 2, timeMs: UNLIMITED_MS };
     const tried = () => underFaults({ ...options, stateMachine: () => new Inventory() });
     expect(await tried()).toEqual(await tried());
   });

@@ -434,8 +434,8 @@ it('clients send commands throughout a long scenario', async () => {
     ...quick,
     commands: numbers,
     scenario,
-    runs: 1,
-    timeMs: 20_000,
+    // A replayed cluster ignores the time budget, so it runs to its end however slow the machine is.
+    replay: 'cluster:7',
     state: ({ total }) => total,
   });
   expect(seen.to - seen.from).toBeGreaterThan(17_000);
