@@ -56,7 +56,7 @@ it('fuzz --machine finds a non-deterministic state machine, and refuses a missin
   );
   const { code, stdout } = await kontiki('fuzz', '--machine', file, '--time', '2s');
   expect(code).toBe(exitCode.violation);
-  expect(stdout).toContain('asks for Math.random()');
+  expect(stdout).toContain('calls Math.random()');
   const other = await kontiki('fuzz', '--machine', join(folder, 'none.mjs'));
   expect(other.code).toBe(exitCode.badInput);
   expect(other.stderr).toContain('expected a module whose default export');
@@ -87,7 +87,7 @@ it('fuzz --machine reports invalid options in the module as invalid input', asyn
   const { code, stderr } = await kontiki('fuzz', '--machine', file, '--time', '2s');
   expect([code, stderr]).toEqual([
     2,
-    expect.stringContaining('replicas: expected a whole number from 1 to 9'),
+    expect.stringContaining('replicas: expected an integer from 1 to 9'),
   ]);
 });
 

@@ -73,7 +73,7 @@ describe('kontiki restore', () => {
     expect(code).toBe(2);
     for (const problem of [
       '--member: found "m1", expected <id>=<host:port>',
-      '--member m2: "nowhere" is no address',
+      '--member m2: "nowhere" is not an address',
       '--member m3: port 0 is not reachable by other members',
       '--backend: found "rocks", expected files or level',
       '--shards: found "x", expected 1 to 64',
@@ -90,7 +90,7 @@ describe('kontiki restore', () => {
     [['restore', 'b', 'c', '--out', 'o', ...two], 'too many arguments'],
     [['restore', 'none', '--out', 'o', ...two], 'none: there is no such file'],
     [['recover', '--out', 'o', ...two], "missing required argument 'directories'"],
-    [['recover', 'none', '--out', 'o', ...two], 'none is no directory of a replica'],
+    [['recover', 'none', '--out', 'o', ...two], "none is not a replica's directory"],
     [['recover', 'none', '--out', 'o', '--member', 'x'], 'expected <id>=<host:port>'],
     [['recover', 'none', '--out', 'o', '--force', ...two], "unknown option '--force'"],
   ])('%j is refused with exit code 2', async (args, message) => {
@@ -106,7 +106,7 @@ describe('kontiki restore', () => {
     writeFileSync(join(folder, 'new', 'precious'), '');
     const { code, err } = await kontiki('restore', file, '--out', join(folder, 'new'), ...two);
     expect(code).toBe(2);
-    expect(err).toContain('is there already and is not empty (precious)');
+    expect(err).toContain('already exists and is not empty (precious)');
     expect(readdirSync(folder).sort()).toEqual(['monday.backup', 'new']);
   });
 
@@ -132,7 +132,7 @@ describe('kontiki adopt', () => {
     }
     await kontiki('restore', file, '--out', made, ...two);
     const args = ['adopt', join(made, 'm1'), '--into', data];
-    expect((await kontiki(...args)).err).toContain('is no folder of a RaftHost');
+    expect((await kontiki(...args)).err).toContain('is not a RaftHost directory');
     const instance = await fileStorage({ directory: data }).open({ id: 'm1', isShared: true });
     const users = {
       group: 'users',
@@ -145,7 +145,7 @@ describe('kontiki adopt', () => {
     await instance.close();
     const refused = await kontiki(...args);
     expect(refused.code).toBe(2);
-    expect(refused.err).toContain('holds group orders already');
+    expect(refused.err).toContain('already holds group orders');
     const other = await kontiki('adopt', join(made, 'm2'), '--into', data);
     expect(other.err).toContain('is for member m2, but');
 
@@ -225,7 +225,7 @@ describe('kontiki recover', () => {
     try {
       const { code, err } = await kontiki(...args);
       expect(code).toBe(2);
-      expect(err).toContain(`${folder}/n2 is in use: a replica runs on it`);
+      expect(err).toContain(`${folder}/n2 is in use: a replica is running on it`);
     } finally {
       await instance.close();
     }

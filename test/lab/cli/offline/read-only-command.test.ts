@@ -164,7 +164,7 @@ describe.each(backends)('a replica directory with backend %s', (backend) => {
     expect({ code, err }).toEqual({ code: 0, err: '' });
     const lines = out.trimEnd().split('\n');
     expect(lines[0]).toBe(`${directory}, group orders`);
-    expect(lines[1]).toBe('5 to 6  not available: a snapshot took their place: the log begins at 7');
+    expect(lines[1]).toBe('5 to 6  not available: compacted into a snapshot: the log begins at 7');
     expect(lines[2]).toMatch(
       /^7 {2}term 1 {2}block \d+ {2}command {2}190 bytes {2}0x6f72646572.*\.\.\. and 126 more bytes$/,
     );
@@ -185,7 +185,7 @@ describe.each(backends)('a replica directory with backend %s', (backend) => {
         expect(result).toEqual({
           code: 2,
           out: '',
-          err: `${directory} is in use: a replica runs on it. Stop that replica first.\n`,
+          err: `${directory} is in use: a replica is running on it. Stop that replica first.\n`,
         });
       }
     } finally {
@@ -201,11 +201,11 @@ describe.each(backends)('a replica directory with backend %s', (backend) => {
     expect((await runReadOnly(directory, 'verify', directory)).code).toBe(0);
   });
 
-  const damages: [what: string, damage: (directory: string) => void, said: RegExp][] = [
+  const damages: [what: string, damage: (directory: string) => void, expected: RegExp][] = [
     [
       'a flipped bit in a copy of term and vote',
       (d) => flip(join(d, 'hard-state-1'), 20),
-      /hard-state-1: the copy .* slot 0 is damaged; the other one is whole/,
+      /hard-state-1: the copy .* slot 0 is damaged; the other copy is intact/,
     ],
     [
       'a flipped bit in both copies of term and vote',
@@ -241,7 +241,7 @@ describe.each(backends)('a replica directory with backend %s', (backend) => {
     [
       'a flipped bit in the durability watermark',
       (d) => flip(join(d, 'mark'), 20),
-      /mark: what it says in slot 0 .* is damaged/,
+      /mark: the durability watermark in slot 0 is damaged/,
     ],
     ['a missing durability watermark', (d) => rmSync(join(d, 'mark')), /the file mark is missing/],
     [
@@ -257,12 +257,12 @@ describe.each(backends)('a replica directory with backend %s', (backend) => {
     [
       'a flipped bit in a snapshot',
       (d) => flip(fileIn(d, 'snapshots-orders', /snapshot$/), -5),
-      /is damaged: its digest is wrong/,
+      /is damaged: its digest does not match/,
     ],
     [
       'a flipped bit in the record of a snapshot',
       (d) => flip(fileIn(d, 'snapshots-orders', /snapshot$/), 30),
-      /is damaged: its record cannot be read/,
+      /is damaged: its metadata record cannot be read/,
     ],
     [
       'a truncated snapshot',
@@ -272,12 +272,12 @@ describe.each(backends)('a replica directory with backend %s', (backend) => {
     [
       'a missing snapshot',
       (d) => rmSync(join(d, 'snapshots-orders'), { recursive: true }),
-      /the log begins after entry 6, and there is no whole snapshot/,
+      /the log begins after entry 6, but there is no intact snapshot/,
     ],
     [
       'a missing shard',
       (d) => rmSync(join(d, 'shard-0'), { recursive: true }),
-      /shard-0 is missing, and with it all of its blocks/,
+      /shard-0 is missing, along with all of its blocks/,
     ],
     [
       'an emptied shard',
@@ -285,7 +285,7 @@ describe.each(backends)('a replica directory with backend %s', (backend) => {
         rmSync(join(d, 'shard-0'), { recursive: true });
         mkdirSync(join(d, 'shard-0'));
       },
-      /group orders: missing or changed at the end of the log: blocks? /,
+      /group orders: missing or corrupt at the end of the log: blocks? /,
     ],
     ['a flipped bit in the identity', (d) => flip(join(d, 'identity'), 20), /the identity file is damaged/],
     [
@@ -313,23 +313,23 @@ const segmentDamages: [string, (directory: string) => void, RegExp][] = [
   [
     'a flipped bit in a block below the compaction point',
     (d) => flip(segment(d), 300),
-    /shard 0, group orders: block 1 was changed after it was written; it is no part of the log any more/,
+    /shard 0, group orders: block 1 was corrupted after it was written; it is no longer part of the log/,
   ],
   [
     'a flipped bit in a block',
     (d) => flip(segment(d), 800),
-    /shard 0, group orders: missing or changed in the middle of the log: entries \d+ to \d+ \(block \d\)/,
+    /shard 0, group orders: missing or corrupt in the middle of the log: entries \d+ to \d+ \(block \d\)/,
   ],
   ['a flipped bit in the last block', (d) => flip(segment(d), -2), /shard 0, group orders: /],
   [
     'a zeroed range',
     (d) => change(segment(d), (bytes) => bytes.fill(0, 250, 700)),
-    /shard 0, group orders: block 1 was changed after it was written; it is no part of the log any more/,
+    /shard 0, group orders: block 1 was corrupted after it was written; it is no longer part of the log/,
   ],
   [
     'a truncated segment',
     (d) => truncateSync(segment(d), 600),
-    /shard 0, group orders: missing or changed at the end of the log: blocks \d to \d/,
+    /shard 0, group orders: missing or corrupt at the end of the log: blocks \d to \d/,
   ],
 ];
 
@@ -347,12 +347,12 @@ const databaseDamages: [string, (directory: string) => void, RegExp][] = [
   [
     "a flipped bit in the database's log",
     (d) => flip(fileIn(d, 'shard-0', /\.log$/), 100),
-    /shard 0, group orders: missing or changed/,
+    /shard 0, group orders: missing or corrupt/,
   ],
   [
     'a database log truncated to zero bytes',
     (d) => truncateSync(fileIn(d, 'shard-0', /\.log$/), 0),
-    /shard 0, group orders: missing or changed at the end/,
+    /shard 0, group orders: missing or corrupt at the end/,
   ],
   [
     'a zeroed table',
@@ -370,7 +370,7 @@ describe('a segment with one flipped bit', () => {
       flip(path, at);
       const { code, out } = await kontiki('verify', directory);
       // Damage is attributed to a group if the block can still be identified, and otherwise to the shard.
-      expect(out, `byte ${at}`).toMatch(/group orders: |bytes in shard-0 belong to no block/);
+      expect(out, `byte ${at}`).toMatch(/group orders: |bytes in shard-0 belong to no identifiable block/);
       expect(code, `byte ${at}`).toBe(1);
       flip(path, at);
     }
@@ -392,11 +392,11 @@ describe('leftovers of a crash', () => {
     writeFileSync(join(directory, 'snapshots-orders', '.DS_Store'), 'of the Finder');
     const { code, out } = await runReadOnly(directory, 'verify', directory);
     expect(code).toBe(0);
-    expect(out).toContain('.DS_Store is nothing that a replica wrote there, and stays');
+    expect(out).toContain('.DS_Store was not written by a replica, and is left in place');
     expect(out).toContain(
-      'note: shard 0: bytes in shard-0 belong to no block that can be named: what an interrupted write',
+      'note: shard 0: bytes in shard-0 belong to no identifiable block: they were left by an interrupted write',
     );
-    expect(out).toContain('snapshot.1.new is left of a snapshot that was not finished');
+    expect(out).toContain('snapshot.1.new is left over from an unfinished snapshot');
   });
 
   it('a storage whose wipe was interrupted is reported as a note, not as damage', async () => {
@@ -411,7 +411,7 @@ describe('leftovers of a crash', () => {
     const { code, out } = await runReadOnly(directory, 'verify', directory);
     expect(code).toBe(0);
     expect(out).toContain(
-      'note: the storage is to be emptied, and nothing in it counts; opening it does that',
+      'note: the storage is being wiped and its content is obsolete; opening it will finish the wipe',
     );
   });
 });
@@ -430,7 +430,7 @@ describe('the entries of a damaged log', () => {
       'orders',
     );
     expect(code).toBe(0);
-    expect(out).toMatch(/\n21 {2}term 3 .*\n22 to 30 {2}not available: no whole block has them\n$/);
+    expect(out).toMatch(/\n21 {2}term 3 .*\n22 to 30 {2}not available: no intact block contains them\n$/);
   });
 });
 
@@ -467,12 +467,12 @@ describe('input that cannot be read', () => {
     };
     expect(await refused(join(parent, 'none'))).toBe(`${join(parent, 'none')}: there is no such directory\n`);
     expect(await refused(join(directory, 'mark'))).toContain(
-      'mark is a file. Name the directory that fileStorage was given.',
+      'mark is a file. Pass the directory that was given to fileStorage.',
     );
     mkdirSync(join(parent, 'empty'));
     expect(await refused(join(parent, 'empty'))).toContain('empty is empty: no replica ever ran on it');
     expect(await refused(join(directory, 'shard-0'))).toMatch(
-      /shard-0 is no directory of a replica: it has no identity file, but 0+1.blocks. Check the path/,
+      /shard-0 is not a replica's directory: it has no identity file, and contains 0+1.blocks. Check the path/,
     );
     expect(await refused(parent)).toContain(`Did you mean ${directory}?`);
     expect(readdirSync(join(parent, 'empty'))).toEqual([]);
@@ -519,7 +519,7 @@ describe('input that cannot be read', () => {
     expect(await unprivileged('verify', directory)).toMatchObject({
       code: 2,
       err: expect.stringMatching(
-        /cannot be read: .*ermission denied.*lock\/LOCK writable too.*Do it as the user of the replica/,
+        /cannot be read: .*ermission denied.*lock\/LOCK writable, .*Run this as the user that runs the replica/,
       ),
     });
     const lock = join(directory, 'lock', 'LOCK');

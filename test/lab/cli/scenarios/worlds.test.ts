@@ -67,7 +67,7 @@ it('soak exits with 3 and suggests setting TMPDIR if the temporary directory is 
     const { code, first, last } = await kontiki('soak', '--time', '20s');
     expect([code, first]).toEqual([3, expect.stringContaining('injecting faults into real processes for')]);
     expect(last).toMatch(
-      /^a run needs a folder in .*none \(ENOENT.*\): set TMPDIR to one that can be written$/,
+      /^cannot create the run's directory in .*none \(ENOENT.*\): set TMPDIR to a writable directory$/,
     );
   } finally {
     if (TMPDIR === undefined) delete process.env.TMPDIR;
