@@ -65,7 +65,7 @@ export function buildPageData(
     endMs,
     lanes: recording.lanesUntil(endMs).map((lane) => ({
       ...lane,
-      troubles: [...lane.impairments, ...pausesOf(lane, faults)],
+      impairments: [...lane.impairments, ...pausesOf(lane, faults)],
       indexes: downsample(lane.indexes),
     })),
     faults,
