@@ -3,7 +3,7 @@ import type { MemberId, NodeId } from '../raft/identity.ts';
 import type { ProposalBound } from '../raft/log/proposal.ts';
 import type { Metadata } from '../raft/membership/configuration.ts';
 import type { MembershipRefusal } from '../raft/membership/membership-change.ts';
-import type { PutAside } from '../storage/contract.ts';
+import type { Quarantine } from '../storage/contract.ts';
 
 /**
  * The base class of the errors that a node or client throws. `code` is a stable identifier, whereas the
@@ -334,7 +334,7 @@ export class Retired extends KontikiError {
     );
   }
 
-  static putAside(id: NodeId, { directory, why }: PutAside): Retired {
+  static putAside(id: NodeId, { directory, why }: Quarantine): Retired {
     return new Retired(
       `the storage of ${id} was quarantined in ${directory} because its record of votes and acknowledgements is lost (${why}); ` +
         'restart the process with a fresh state machine, and it will ask to join as a new member',

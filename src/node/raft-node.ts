@@ -424,6 +424,9 @@ export class RaftNode<Command, Result, Query, Answer>
       channels.event.publish({ ...this.#parts.instruments.node, name, event: args[0] });
     }
     const listeners = this.rawListeners(name) as ((...args: RaftNodeEvents[Name]) => void)[];
+    if (name === 'storage-put-aside') {
+      listeners.push(...(this.rawListeners('storage-quarantined') as typeof listeners));
+    }
     const { logger } = this.#options;
     const platform = this.#options[platformKey(this.#options)];
     // Report an event that has no user listener through process warnings and the exit code. Skip this with a

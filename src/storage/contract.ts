@@ -125,19 +125,22 @@ export interface StorageIdentity {
   /**
    * Present, permanently, if this storage was started empty after its damaged predecessor was quarantined.
    */
-  readonly putAside?: PutAside;
+  readonly putAside?: Quarantine;
 }
 
 /**
  * Describes a quarantined storage: one that was moved away because its identity, vote or compaction point was
  * lost.
  */
-export interface PutAside {
+export interface Quarantine {
   /** The directory that keeps all the quarantined data. */
   readonly directory: string;
   /** A description of what was lost, for an operator. */
   readonly why: string;
 }
+
+/** @deprecated Use `Quarantine`. */
+export type PutAside = Quarantine;
 
 /**
  * The state of a log when it was opened. For a damaged log, it describes the part before the first missing

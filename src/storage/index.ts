@@ -18,6 +18,7 @@ export type {
   LogStorage,
   OpenLogOptions,
   PutAside,
+  Quarantine,
   RecoveredLog,
   SnapshotMeta,
   SnapshotStorage,

@@ -90,7 +90,7 @@ it('a group that lost its hard state rejoins as a new server, while other groups
   const host = await world.host('n2');
   const quarantines: unknown[] = [];
   const again: Node = await world.settle(host.open('orders', options()));
-  again.on('storage-put-aside', (event) => quarantines.push(event));
+  again.on('storage-quarantined', (event) => quarantines.push(event));
   const other: Node = await world.settle(host.open('users', options()));
   await world.settle(again.ready({ timeoutMs: 30_000 }));
   expect(await world.settle(again.read('total'))).toBe(3_000_003);

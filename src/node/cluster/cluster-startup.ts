@@ -17,7 +17,7 @@ import type {
 } from '../../raft/message.ts';
 import type { RaftOptions } from '../../raft/options.ts';
 import { bootOf } from '../../raft/replication/boots.ts';
-import type { PutAside } from '../../storage/contract.ts';
+import type { Quarantine } from '../../storage/contract.ts';
 import type { Peer, Transport } from '../../transport/contract.ts';
 import type { Boot } from '../boot.ts';
 import { AddressAnnouncer } from './address-announcer.ts';
@@ -54,7 +54,7 @@ export interface ClusterStartupActions {
   bootRolledBack(): void;
   removed(): void;
   /** Called once if the previous storage was quarantined and the replica has not been readmitted yet. */
-  putAside(quarantine: PutAside): void;
+  putAside(quarantine: Quarantine): void;
   /**
    * Schedules a pass of the replica's loop at the end of this event-loop turn, because there is a new peer to
    * contact or an event to emit.

@@ -2,7 +2,7 @@ import { channel, tracingChannel } from 'node:diagnostics_channel';
 import type { ReadConsistency } from '../../common/requests/read-options.ts';
 import type { GroupId, NodeId } from '../../raft/identity.ts';
 import type { Index, Term } from '../../raft/log/entry.ts';
-import type { RaftNodeEvents } from './events.ts';
+import type { EventName, RaftNodeEvents } from './events.ts';
 
 /** Identifies the node that published a message on a diagnostics channel. */
 export interface NodeMessage {
@@ -69,13 +69,16 @@ export interface StorageWriteMessage extends NodeMessage {
   error?: unknown;
 }
 
-/** The message on `kontiki:event`: a node event with the same payload that listeners receive. */
+/**
+ * The message on `kontiki:event`: a node event with the same payload that listeners receive. The event
+ * `storage-quarantined` is published under its old name, `storage-put-aside`.
+ */
 export type EventMessage = {
-  [Name in keyof RaftNodeEvents]: NodeMessage & {
+  [Name in EventName]: NodeMessage & {
     readonly name: Name;
     readonly event: RaftNodeEvents[Name][0];
   };
-}[keyof RaftNodeEvents];
+}[EventName];
 
 /**
  * The `node:diagnostics_channel` channels on which a node publishes. No messages are created for a channel

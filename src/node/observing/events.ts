@@ -4,7 +4,7 @@ import type { Index, Term } from '../../raft/log/entry.ts';
 import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
 import type { Configuration } from '../../raft/membership/configuration.ts';
 import type { JoinOutcome } from '../../raft/message.ts';
-import type { CoveredDamage, LogDamage, PutAside, StorageSpace } from '../../storage/contract.ts';
+import type { CoveredDamage, LogDamage, Quarantine, StorageSpace } from '../../storage/contract.ts';
 import type { TransportEvent } from '../../transport/contract.ts';
 import type { BootstrapWaiting } from '../cluster/bootstrap-coordinator.ts';
 import type { LogRepaired } from '../storage/log-repair.ts';
@@ -103,7 +103,9 @@ export interface RaftNodeEvents {
    * acknowledgements cannot be trusted. The old storage is quarantined in `directory`, and the replica asks
    * to join as a new server. Emitted at every start until it is admitted.
    */
-  'storage-put-aside': [PutAside];
+  'storage-quarantined': [Quarantine];
+  /** @deprecated Use `storage-quarantined`, which is the same event. */
+  'storage-put-aside': [Quarantine];
   /** The log lacks entries that may have been acknowledged, because the disk lost or corrupted them. */
   'damage-found': [LogDamage];
   /**
@@ -126,3 +128,9 @@ export interface RaftNodeEvents {
    */
   stopped: [{ readonly error: Error | null; readonly leftBehind: readonly ('transport' | 'storage')[] }];
 }
+
+/**
+ * The names under which events are raised, logged and published on the diagnostics channel. A quarantine is
+ * raised once, as `storage-put-aside`, and reaches the listeners of both of its names.
+ */
+export type EventName = Exclude<keyof RaftNodeEvents, 'storage-quarantined'>;

@@ -85,7 +85,7 @@ async function fileDigests(id: string): Promise<Record<string, string>> {
 
 interface Started {
   readonly node: Node;
-  readonly quarantines: RaftNodeEvents['storage-put-aside'][0][];
+  readonly quarantines: RaftNodeEvents['storage-quarantined'][0][];
   /** The number of join requests that the node has sent. */
   readonly joinRequests: { count: number };
 }
@@ -98,7 +98,7 @@ async function start(id: string): Promise<Started> {
       joinRequests.count += 1;
   };
   const node = await nodes.open({ id, storage: storageOf(id), bootstrap: { members }, observer });
-  node.on('storage-put-aside', (event) => quarantines.push(event));
+  node.on('storage-quarantined', (event) => quarantines.push(event));
   return { node, quarantines, joinRequests };
 }
 

@@ -1,0 +1,96 @@
+import { subscribe, unsubscribe } from 'node:diagnostics_channel';
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { pino } from 'pino';
+import { afterEach, beforeEach, describe, expect, expectTypeOf, it, vi } from 'vitest';
+import type { EventMessage } from '../../../src/index.ts';
+import { fileStorage, type PutAside, type Quarantine } from '../../../src/storage/index.ts';
+import { eventually, type Node, Nodes, type Options, truth } from '../nodes.ts';
+
+const nodes = new Nodes();
+const published: string[] = [];
+const onMessage = (message: unknown): void => void published.push((message as EventMessage).name);
+let directory: string;
+let quarantine: unknown;
+
+// Leaves a storage that has lost both copies of its hard state.
+beforeEach(async () => {
+  directory = await mkdtemp(join(tmpdir(), 'kontiki-quarantine-'));
+  quarantine = { directory: join(directory, 'damaged-1'), why: expect.stringMatching(/hard.state/) };
+  const instance = await fileStorage({ directory }).open({ id: 'n1' });
+  await instance.adoptCluster('00000000000000cc');
+  await (await instance.openLog('default')).write({
+    writeId: { boot: 1, sequence: 1 },
+    hardState: { term: 1, votedFor: null },
+    entries: [{ kind: 'noop', index: 1, term: 1 }],
+  });
+  await instance.close();
+  for (const name of ['hard-state-1', 'hard-state-2']) await rm(join(directory, name));
+  published.length = 0;
+  subscribe('kontiki:event', onMessage);
+});
+afterEach(async () => {
+  unsubscribe('kontiki:event', onMessage);
+  vi.restoreAllMocks();
+  await nodes.close();
+  await rm(directory, { recursive: true, force: true });
+});
+
+/** Opens a node on the damaged storage, and closes it once it has reported the quarantine. */
+async function run(listen: (node: Node) => void, options: Partial<Options> = {}): Promise<void> {
+  const seeds = [{ id: 'n2', address: 'n2' }];
+  const node = await nodes.open({
+    id: 'n1',
+    storage: fileStorage({ directory }),
+    join: { seeds },
+    ...options,
+  });
+  listen(node);
+  await eventually(() => truth(published.includes('storage-put-aside')));
+  await node.close();
+}
+
+describe.each([
+  [[]],
+  [['storage-quarantined']],
+  [['storage-put-aside']],
+  [['storage-put-aside', 'storage-quarantined']],
+] as const)('a quarantine with listeners for %j', (names) => {
+  it('reaches each listener once, and causes no process warning', async () => {
+    const emitWarning = vi.spyOn(process, 'emitWarning');
+    const received: unknown[] = [];
+    await run((node) => {
+      for (const name of names) node.on(name, (event) => received.push([name, event]));
+    });
+    expect(received).toEqual(names.map((name) => [name, quarantine]));
+    expect(emitWarning).not.toHaveBeenCalled();
+  });
+
+  it('is logged once, and published once under its old name', async () => {
+    const lines: string[] = [];
+    const logger = pino({ level: 'info' }, { write: (line) => lines.push(line) });
+    await run(
+      (node) => {
+        for (const name of names) node.on(name, () => {});
+      },
+      { logger },
+    );
+    expect(lines.filter((line) => line.includes('are quarantined in'))).toHaveLength(1);
+    expect(published.filter((name) => name.startsWith('storage-'))).toEqual(['storage-put-aside']);
+  });
+});
+
+it('a `once` listener of storage-quarantined is removed after the event', async () => {
+  const listener = vi.fn();
+  let opened: Node | undefined;
+  await run((node) => {
+    opened = node.once('storage-quarantined', listener);
+  });
+  expect(listener.mock.calls).toEqual([[quarantine]]);
+  expect(opened?.listenerCount('storage-quarantined')).toBe(0);
+});
+
+it('`PutAside` is the same type as `Quarantine`', () => {
+  expectTypeOf<PutAside>().toEqualTypeOf<Quarantine>();
+});
