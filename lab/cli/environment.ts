@@ -1,3 +1,5 @@
+import { type ExitCode, exitCode } from './exit-code.ts';
+
 /**
  * A command's access to its process: output, files, time and signals. Tests substitute their own
  * implementation.
@@ -55,4 +57,52 @@ export class FileRefused extends Error {
     super(message, options);
     this.name = 'FileRefused';
   }
+}
+
+/** Runs `work` with a signal that Ctrl-C aborts. */
+export async function interruptible<T>(
+  env: CliEnvironment,
+  work: (signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const interrupt = new AbortController();
+  const stopListening = env.onInterrupt(() => interrupt.abort());
+  try {
+    return await work(interrupt.signal);
+  } finally {
+    stopListening();
+  }
+}
+
+/**
+ * Prints why a command's input is invalid, one problem per line, and returns the exit code for that.
+ *
+ * @param verb - Completes the sentence "Nothing was ...".
+ */
+export function refuse(
+  env: CliEnvironment,
+  command: string,
+  problems: readonly string[],
+  verb = 'run',
+): ExitCode {
+  env.printError(
+    `${problems.join('\n')}\nNothing was ${verb}. See \`kontiki ${command} --help\` for usage.\n`,
+  );
+  return exitCode.badInput;
+}
+
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
+}
+
+/** Like `interruptible`, but exits with `exitCode.interrupted` if `work` fails after Ctrl-C. */
+export function untilInterrupted(
+  env: CliEnvironment,
+  work: (signal: AbortSignal) => Promise<ExitCode>,
+): Promise<ExitCode> {
+  return interruptible(env, (signal) =>
+    work(signal).catch((error: unknown) => {
+      if (signal.aborted) return exitCode.interrupted;
+      throw error;
+    }),
+  );
 }

@@ -12,7 +12,7 @@ import {
 } from 'node:fs';
 import { availableParallelism } from 'node:os';
 import { dirname, join, parse } from 'node:path';
-import { type CliEnvironment, FileRefused, type PreparedFile } from './environment.ts';
+import { type CliEnvironment, FileRefused, messageOf, type PreparedFile } from './environment.ts';
 
 /** The signals sent by Ctrl-C, by a process manager, and by closing the terminal. */
 const TERMINATION_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
@@ -178,8 +178,4 @@ function describeWriteError(path: string, error: unknown): string {
 
 function codeOf(error: unknown): string | null {
   return error instanceof Error && 'code' in error && typeof error.code === 'string' ? error.code : null;
-}
-
-function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
 }

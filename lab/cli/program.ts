@@ -1,47 +1,22 @@
 import { Command, CommanderError } from 'commander';
 import { packageVersion } from '../package.ts';
 import { SandboxUnavailable } from '../world/processes/sandbox-unavailable.ts';
-import type { Cli } from './cli.ts';
-import { registerAdopt } from './commands/adopt.ts';
-import { registerCompletion } from './commands/completion.ts';
-import { registerDemo } from './commands/demo.ts';
-import { registerFuzz } from './commands/fuzz.ts';
-import { registerHelp } from './commands/help.ts';
-import { registerInit } from './commands/init.ts';
-import { registerInspect } from './commands/inspect.ts';
-import { registerList } from './commands/list.ts';
-import { registerParity } from './commands/parity.ts';
-import { registerPlayground } from './commands/playground.ts';
-import { registerRecover } from './commands/recover.ts';
-import { registerReplay } from './commands/replay.ts';
-import { registerRestore } from './commands/restore.ts';
-import { registerRun } from './commands/run.ts';
-import { registerSchema } from './commands/schema.ts';
-import { registerSoak } from './commands/soak.ts';
-import { registerToxiproxy } from './commands/toxiproxy.ts';
-import { registerVerify } from './commands/verify.ts';
-import { registerZoo } from './commands/zoo.ts';
+import { type ArgumentsOf, addCommand, type CommandDefinition } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
-import type { Runner } from './scenarios/runner.ts';
+import { fuzz, soak, zoo } from './fuzzing/commands.ts';
+import { adopt, inspect, recover, restore, verify } from './offline/commands.ts';
+import { list, parity, replay, run, schema } from './scenarios/commands.ts';
+import type { Runner } from './scenarios/world.ts';
+import { demo, init, playground } from './starting/commands.ts';
+import { completion, help, toxiproxy } from './tools/commands.ts';
 
-/**
- * The commands, grouped as in `kontiki --help`. Each command imports its implementation only when it runs.
- */
-const commands: Readonly<Record<string, readonly ((cli: Cli) => void)[]>> = {
-  'Getting started:': [registerDemo, registerPlayground, registerInit],
-  'Fault injection:': [registerRun, registerList, registerReplay, registerSchema],
-  'Fuzzing:': [registerFuzz, registerZoo],
-  'Testing with real processes and networks:': [registerParity, registerSoak, registerToxiproxy],
-  'Tools for stopped replicas:': [
-    registerInspect,
-    registerVerify,
-    registerRestore,
-    registerRecover,
-    registerAdopt,
-  ],
-  'Help:': [registerHelp, registerCompletion],
-};
+/** The code that runs a command. `simulate` runs one scenario in the simulator. */
+type Implementation<Args> = (
+  args: Args,
+  env: CliEnvironment,
+  simulate: Runner,
+) => ExitCode | Promise<ExitCode>;
 
 /** Runs the `kontiki` CLI with the given arguments (without the program name), and returns the exit code. */
 export async function runProgram(
@@ -61,18 +36,47 @@ export async function runProgram(
       writeOut: (text) => env.print(text),
       writeErr: (text) => env.printError(text),
     });
-  const cli: Cli = {
-    env,
-    loadRunner,
-    command: (name) => program.command(name).showHelpAfterError(`See \`kontiki ${name} --help\` for usage.`),
-    exitWith(result) {
-      code = result;
-    },
-  };
-  for (const [heading, group] of Object.entries(commands)) {
-    program.commandsGroup(heading);
-    for (const register of group) register(cli);
-  }
+  const simulate: Runner = async (scenario, options) => (await loadRunner())(scenario, options);
+  // Each command imports its implementation only when it runs, which keeps the start-up short.
+  const add = <Definition extends CommandDefinition>(
+    definition: Definition,
+    load: (args: ArgumentsOf<Definition>) => Promise<Implementation<ArgumentsOf<Definition>>>,
+  ): void =>
+    addCommand(program, definition, async (args) => {
+      code = await (await load(args))(args, env, simulate);
+    });
+  program.commandsGroup('Getting started:');
+  add(demo, async () => (await import('./starting/demo.ts')).demoCommand);
+  add(playground, async () => (await import('./starting/playground.ts')).playgroundCommand);
+  add(init, async () => (await import('./starting/init.ts')).initCommand);
+  program.commandsGroup('Fault injection:');
+  add(run, async () => (await import('./scenarios/run.ts')).runCommand);
+  add(list, async () => (await import('./scenarios/list.ts')).listCommand);
+  add(replay, async () => (await import('./scenarios/replay.ts')).replayCommand);
+  add(schema, async () => (await import('./scenarios/schema.ts')).schemaCommand);
+  program.commandsGroup('Fuzzing:');
+  add(fuzz, async ({ machine }) =>
+    machine === undefined
+      ? (await import('./fuzzing/fuzz.ts')).fuzzCommand
+      : (await import('./fuzzing/fuzz-machine.ts')).fuzzMachineCommand,
+  );
+  add(zoo, async () => (await import('./fuzzing/zoo.ts')).zooCommand);
+  program.commandsGroup('Testing with real processes and networks:');
+  add(parity, async () => (await import('./scenarios/parity.ts')).parityCommand);
+  add(soak, async () => (await import('./fuzzing/soak.ts')).soakCommand);
+  add(toxiproxy, async () => (await import('./tools/toxiproxy.ts')).toxiproxyCommand);
+  program.commandsGroup('Tools for stopped replicas:');
+  add(inspect, async () => (await import('./offline/inspect.ts')).inspectCommand);
+  add(verify, async () => (await import('./offline/verify.ts')).verifyCommand);
+  add(restore, async () => (await import('./offline/restore.ts')).restoreCommand);
+  add(recover, async () => (await import('./offline/recover.ts')).recoverCommand);
+  add(adopt, async () => (await import('./offline/adopt.ts')).adoptCommand);
+  program.commandsGroup('Help:');
+  addCommand(program, help, async ({ command }) => printHelp(program, command));
+  add(completion, async () => {
+    const { completionCommand } = await import('./tools/completion.ts');
+    return ({ shell }) => completionCommand(shell, program, env);
+  });
 
   try {
     if (args.length === 0) {
@@ -95,4 +99,10 @@ export async function runProgram(
     if (!(error instanceof CommanderError)) throw error;
     return error.exitCode === 0 ? exitCode.ok : exitCode.badInput;
   }
+}
+
+function printHelp(program: Command, name: string | undefined): void {
+  const command = name === undefined ? program : program.commands.find((one) => one.name() === name);
+  if (command === undefined) program.error(`error: unknown command '${name}'`);
+  command.outputHelp();
 }

@@ -10,7 +10,7 @@ import type { CandidateOutcome, CandidateRequest } from './run-candidate.ts';
 import type { WorkerPool } from './worker-pool.ts';
 
 export interface CampaignOptions {
-  readonly pool: WorkerPool;
+  readonly pool: Pick<WorkerPool, 'runAll'>;
   readonly seed: number;
   /** Whether to mutate scenarios that reached new coverage, as well as generating new ones. Default: true. */
   readonly guided?: boolean;

@@ -1,4 +1,4 @@
-import { Worker } from 'node:worker_threads';
+import { WorkerThreads } from '../worker-threads.ts';
 import { type CandidateOutcome, type CandidateRequest, runCandidate } from './run-candidate.ts';
 
 /** Runs fuzzer inputs. Outcomes are returned in request order, regardless of the number of workers. */
@@ -16,42 +16,31 @@ export interface WorkerPool {
 
 /** Runs the requests one after another in the current thread. */
 export const inlinePool: WorkerPool = {
-  runAll: (requests, shouldStop) => distribute([runCandidate], requests, shouldStop),
+  runAll: (requests, shouldStop) => distribute(1, runCandidate, requests, shouldStop),
   close: () => Promise.resolve(),
 };
 
-/** Runs requests on `jobs` worker threads. Each thread takes the next request as soon as it is free. */
-export class ThreadPool implements WorkerPool {
-  readonly #workers: readonly Worker[];
-
-  constructor(jobs: number) {
-    this.#workers = Array.from({ length: jobs }, () => new Worker(new URL('./worker.js', import.meta.url)));
-  }
-
-  runAll(
-    requests: readonly CandidateRequest[],
-    shouldStop?: (outcome: CandidateOutcome) => boolean,
-  ): Promise<CandidateOutcome[]> {
-    const runners = this.#workers.map(
-      (worker) => (request: CandidateRequest) => runOnWorker(worker, request),
-    );
-    return distribute(runners, requests, shouldStop);
-  }
-
-  async close(): Promise<void> {
-    await Promise.all(this.#workers.map((worker) => worker.terminate()));
-  }
+/** Runs requests on `jobs` worker threads, or in the current thread if `jobs` is 1. */
+export function workerPool(jobs: number): WorkerPool {
+  if (jobs === 1) return inlinePool;
+  const threads = new WorkerThreads<typeof runCandidate>(new URL('./worker.js', import.meta.url), jobs);
+  return {
+    runAll: (requests, shouldStop) => distribute(jobs, (one) => threads.run(one), requests, shouldStop),
+    close: () => threads.close(),
+  };
 }
 
+/** Runs up to `jobs` requests at a time, in request order. */
 async function distribute(
-  workers: readonly ((request: CandidateRequest) => Promise<CandidateOutcome>)[],
+  jobs: number,
+  runOne: typeof runCandidate,
   requests: readonly CandidateRequest[],
   shouldStop: (outcome: CandidateOutcome) => boolean = () => false,
 ): Promise<CandidateOutcome[]> {
   const outcomes: CandidateOutcome[] = [];
   const waiting = requests.entries();
   let isStopped = false;
-  const work = async (runOne: (request: CandidateRequest) => Promise<CandidateOutcome>): Promise<void> => {
+  const work = async (): Promise<void> => {
     while (!isStopped) {
       const { value, done } = waiting.next();
       if (done) return;
@@ -61,24 +50,6 @@ async function distribute(
       isStopped ||= shouldStop(outcome);
     }
   };
-  await Promise.all(workers.map(work));
+  await Promise.all(Array.from({ length: jobs }, work));
   return outcomes;
-}
-
-/** The message that a worker thread sends back for a request. */
-export type WorkerResponse = { readonly outcome: CandidateOutcome } | { readonly error: unknown };
-
-function runOnWorker(worker: Worker, request: CandidateRequest): Promise<CandidateOutcome> {
-  return new Promise((resolve, reject) => {
-    const done = (answer: () => void): void => {
-      worker.off('message', onMessage).off('error', onError).off('exit', onExit);
-      answer();
-    };
-    const onMessage = (answer: WorkerResponse): void =>
-      done(() => ('outcome' in answer ? resolve(answer.outcome) : reject(answer.error)));
-    const onError = (error: unknown): void => done(() => reject(error));
-    const onExit = (): void => done(() => reject(new Error('a fuzzer worker exited unexpectedly')));
-    worker.on('message', onMessage).on('error', onError).on('exit', onExit);
-    worker.postMessage(request);
-  });
 }

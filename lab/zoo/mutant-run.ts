@@ -1,6 +1,6 @@
 import { runCampaign } from '../fuzz/campaign.ts';
 import { shrink } from '../fuzz/shrink.ts';
-import { inlinePool, ThreadPool, type WorkerPool } from '../fuzz/worker-pool.ts';
+import { type WorkerPool, workerPool } from '../fuzz/worker-pool.ts';
 import { certifyBuild } from './certify-build.ts';
 import type { Detection } from './detection.ts';
 import type { Mutant } from './mutant.ts';
@@ -33,7 +33,7 @@ export function runMutant(request: MutantRunRequest, now: () => number): Promise
 }
 
 async function fuzzBuild(request: MutantRunRequest, now: () => number): Promise<Detection> {
-  const pool = request.threads === 1 ? inlinePool : new ThreadPool(request.threads);
+  const pool = workerPool(request.threads);
   try {
     return await fuzzAndShrink(request, pool, now);
   } finally {
@@ -50,7 +50,6 @@ async function fuzzAndShrink(
   const { findings, runs } = await runCampaign({
     // Skip the rest of the round after the first violation.
     pool: {
-      close: () => pool.close(),
       runAll: (requests) => pool.runAll(requests, ({ violation }) => violation !== null),
     },
     seed,

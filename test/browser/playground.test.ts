@@ -9,7 +9,7 @@ import { itInBrowser } from './browser.ts';
 /** Returns the path of the page that `kontiki playground` prints. `npm run build` creates that file. */
 function pageFile(): string {
   const machine = testMachine();
-  expect(playgroundCommand(machine)).toBe(0);
+  expect(playgroundCommand({}, machine)).toBe(0);
   return fileURLToPath(/file:\S+/.exec(machine.printed.join(''))?.[0] ?? '');
 }
 

@@ -5,7 +5,7 @@ import { formatCount, formatWall } from '../../report/quantities.ts';
 import type { AnyStateMachine, UnderFaultsOptions } from '../../state-machines/options.ts';
 import { StateMachineAtFault } from '../../state-machines/state-machine-at-fault.ts';
 import { underFaults } from '../../state-machines/under-faults.ts';
-import type { CliEnvironment } from '../environment.ts';
+import { type CliEnvironment, messageOf, refuse } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
 import { ProgressLine } from '../progress-line.ts';
 import { type FuzzArguments, readFuzzRequest } from './fuzz-request.ts';
@@ -13,28 +13,20 @@ import { type FuzzArguments, readFuzzRequest } from './fuzz-request.ts';
 const PROGRESS_INTERVAL_MS = 100;
 
 /** `kontiki fuzz --machine`: runs `underFaults` on the user's state machine for the requested time. */
-export async function fuzzMachineCommand(
-  args: FuzzArguments & { readonly machine: string },
-  env: CliEnvironment,
-): Promise<ExitCode> {
-  const parsed = readFuzzRequest(args, Math.floor(env.now() * 1000) % 1_000_000);
-  const options = await load(args.machine);
-  const problems = [
-    ...(parsed.ok ? [] : parsed.problems),
-    ...(typeof options === 'string' ? [options] : []),
-    ...(['jobs', 'shard'] as const)
-      .filter((option) => args[option] !== undefined)
-      .map(
-        (option) =>
-          `--${option}: cannot be combined with --machine, which runs in one thread; start several processes with different --seed values instead`,
-      ),
-  ];
-  if (!parsed.ok || typeof options === 'string' || problems.length > 0) {
-    env.printError(`${problems.join('\n')}\nNothing was run. See \`kontiki fuzz --help\` for usage.\n`);
-    return exitCode.badInput;
+export async function fuzzMachineCommand(args: FuzzArguments, env: CliEnvironment): Promise<ExitCode> {
+  const problems: string[] = [];
+  const request = readFuzzRequest(args, env, problems);
+  const options = await load(args.machine ?? '');
+  if (typeof options === 'string') problems.push(options);
+  for (const option of ['jobs', 'shard'] as const) {
+    if (args[option] === undefined) continue;
+    problems.push(
+      `--${option}: cannot be combined with --machine, which runs in one thread; start several processes with different --seed values instead`,
+    );
   }
-  const { timeMs, runs } = parsed.request;
-  const seed = args.seed === undefined ? (options.seed ?? parsed.request.seed) : parsed.request.seed;
+  if (typeof options === 'string' || problems.length > 0) return refuse(env, 'fuzz', problems);
+  const { timeMs, runs } = request;
+  const seed = args.seed === undefined ? (options.seed ?? request.seed) : request.seed;
   env.printError(`fuzzing the state machine in ${args.machine}, seed ${seed}\n`);
   const progressLine = new ProgressLine(env);
   const beganAt = env.now();
@@ -86,6 +78,6 @@ async function load(file: string): Promise<UnderFaultsOptions<AnyStateMachine> |
     const isOptions = typeof options?.stateMachine === 'function' && typeof options.commands === 'object';
     return isOptions ? options : `--machine ${file}: ${expected}`;
   } catch (error) {
-    return `--machine ${file}: cannot be loaded (${error instanceof Error ? error.message : String(error)}); ${expected}`;
+    return `--machine ${file}: cannot be loaded (${messageOf(error)}); ${expected}`;
   }
 }

@@ -5,11 +5,11 @@ import { toYaml } from '../../fuzz/candidate.ts';
 import { counterexampleFile } from '../../fuzz/counterexample-file.ts';
 import { readDocument } from '../../fuzz/read-document.ts';
 import { type Shrunk, shrink } from '../../fuzz/shrink.ts';
-import { inlinePool, ThreadPool, type WorkerPool } from '../../fuzz/worker-pool.ts';
+import { type WorkerPool, workerPool } from '../../fuzz/worker-pool.ts';
 import { packageFolder } from '../../package.ts';
 import { formatCount, formatMoment } from '../../report/quantities.ts';
 import { replayCommand } from '../../report/replay.ts';
-import { type CliEnvironment, FileRefused } from '../environment.ts';
+import { type CliEnvironment, FileRefused, interruptible, refuse } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
 import { ProgressLine } from '../progress-line.ts';
 import { type FuzzArguments, type FuzzRequest, readFuzzRequest } from './fuzz-request.ts';
@@ -23,26 +23,16 @@ const REPEATED_SEEDS = 20;
 
 /** `kontiki fuzz`: runs random scenarios until the time is up, then shrinks and saves the failing ones. */
 export async function fuzzCommand(args: FuzzArguments, env: CliEnvironment): Promise<ExitCode> {
-  const parsed = readFuzzRequest(args, Math.floor(env.now() * 1000) % 1_000_000);
-  if (!parsed.ok) {
-    env.printError(
-      `${parsed.problems.join('\n')}\nNothing was run. See \`kontiki fuzz --help\` for usage.\n`,
-    );
-    return exitCode.badInput;
-  }
-  const { request } = parsed;
-  const interrupt = new AbortController();
-  const stopListening = env.onInterrupt(() => interrupt.abort());
-  const pool = request.jobs === 1 ? inlinePool : new ThreadPool(request.jobs);
-  try {
-    const { findings } = await fuzz(request, args.guided, { pool, env, signal: interrupt.signal });
-    if (findings.size === 0) return interrupt.signal.aborted ? exitCode.interrupted : exitCode.ok;
-    await shrinkAndSave(findings, request, args.out, { pool, env, signal: interrupt.signal });
+  const problems: string[] = [];
+  const request = readFuzzRequest(args, env, problems);
+  if (problems.length > 0) return refuse(env, 'fuzz', problems);
+  const pool = workerPool(request.jobs);
+  return interruptible(env, async (signal) => {
+    const { findings } = await fuzz(request, args.guided ?? true, { pool, env, signal });
+    if (findings.size === 0) return signal.aborted ? exitCode.interrupted : exitCode.ok;
+    await shrinkAndSave(findings, request, args.out, { pool, env, signal });
     return exitCode.violation;
-  } finally {
-    stopListening();
-    await pool.close();
-  }
+  }).finally(() => pool.close());
 }
 
 interface FuzzContext {
@@ -61,10 +51,7 @@ async function fuzz(
   progressLine.begin(`fuzzing random scenarios for ${formatMoment(timeMs)}, seed ${seed}${part}`);
   const beganAt = env.now();
   const progress = await runCampaign({
-    pool: {
-      close: () => pool.close(),
-      runAll: (requests) => pool.runAll(requests, () => signal.aborted),
-    },
+    pool: { runAll: (requests) => pool.runAll(requests, () => signal.aborted) },
     // Each shard of a campaign gets a different seed.
     seed: seed * shard.of + shard.part - 1,
     guided,

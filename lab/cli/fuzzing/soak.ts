@@ -7,16 +7,13 @@ import { parseScenario } from '../../scenario/parse.ts';
 import { soakDocument } from '../../soak/soak-document.ts';
 import { runOnProcesses } from '../../world/processes/run-scenario.ts';
 import { SimulatedRandom } from '../../world/simulated/engine/random.ts';
-import { type CliEnvironment, FileRefused } from '../environment.ts';
+import type { ArgumentsOf } from '../command.ts';
+import { type CliEnvironment, FileRefused, interruptible, refuse } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
+import { invalidOption } from '../option-values.ts';
 import { ProgressLine } from '../progress-line.ts';
 import { exitCodeOf } from '../results-exit-code.ts';
-
-/** The command-line options of `kontiki soak`, before validation. */
-export interface SoakArguments {
-  readonly time: string;
-  readonly seed: string;
-}
+import type { soak } from './commands.ts';
 
 const SECONDS_MIN = 20;
 /** One day, the longest duration that a scenario allows. */
@@ -27,34 +24,28 @@ const UNITS: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3600 };
  * `kontiki soak`: injects random faults into real processes for the requested time or until Ctrl-C, then
  * prints the verdict.
  */
-export async function soakCommand({ time, seed }: SoakArguments, env: CliEnvironment): Promise<ExitCode> {
+export async function soakCommand(
+  { time, seed }: ArgumentsOf<typeof soak>,
+  env: CliEnvironment,
+): Promise<ExitCode> {
   const [, count = '', unit = ''] = /^(\d{1,5})([smh])$/.exec(time) ?? [];
   const seconds = Number(count) * (UNITS[unit] ?? 0);
-  const problems = [
-    ...(seconds >= SECONDS_MIN && seconds <= SECONDS_MAX
-      ? []
-      : [`--time: found ${JSON.stringify(time)}, expected ${SECONDS_MIN}s to 24h, such as 10m`]),
-    ...(/^\d{1,9}$/.test(seed)
-      ? []
-      : [`--seed: found ${JSON.stringify(seed)}, expected a non-negative integer`]),
-  ];
-  if (problems.length > 0) {
-    env.printError(`${problems.join('\n')}\nNothing was run. See \`kontiki soak --help\` for usage.\n`);
-    return exitCode.badInput;
-  }
+  const problems: string[] = [];
+  if (seconds < SECONDS_MIN || seconds > SECONDS_MAX)
+    problems.push(invalidOption('--time', time, `${SECONDS_MIN}s to 24h, such as 10m`));
+  if (!/^\d{1,9}$/.test(seed)) problems.push(invalidOption('--seed', seed, 'a non-negative integer'));
+  if (problems.length > 0) return refuse(env, 'soak', problems);
   const yaml = toYaml(soakDocument(SimulatedRandom.fromSeed(Number(seed)).stream('soak'), seconds));
   const scenario = parseScenario({ text: yaml, file: 'soak.yaml', charactersMax: yaml.length });
-  const interrupt = new AbortController();
-  const stopListening = env.onInterrupt(() => interrupt.abort());
   const progressLine = new ProgressLine(env);
   progressLine.begin(
     `injecting faults into real processes for ${formatMoment(seconds * 1000)}, seed ${seed}; Ctrl-C stops early and prints the verdict`,
   );
   let faults = 0;
-  try {
+  return interruptible(env, async (signal) => {
     const result = await runOnProcesses(scenario, {
       seed: Number(seed),
-      endEarly: interrupt.signal,
+      endEarly: signal,
       onInjection: ({ healedAtMs }) => {
         if (healedAtMs === null) faults += 1;
       },
@@ -65,7 +56,7 @@ export async function soakCommand({ time, seed }: SoakArguments, env: CliEnviron
         ),
     });
     progressLine.clear();
-    if (interrupt.signal.aborted && faults === 0 && result.violation === null) {
+    if (signal.aborted && faults === 0 && result.violation === null) {
       env.printError('Interrupted before the first fault, so there is no verdict.\n');
       return exitCode.interrupted;
     }
@@ -76,10 +67,7 @@ export async function soakCommand({ time, seed }: SoakArguments, env: CliEnviron
     if (growth !== null) env.print(`\nRESOURCE GROWTH: ${growth}\n`);
     if (result.kept) saveScenario(result.kept, yaml, env);
     return growth === null ? exitCodeOf([result]) : exitCode.violation;
-  } finally {
-    progressLine.clear();
-    stopListening();
-  }
+  }).finally(() => progressLine.clear());
 }
 
 function saveScenario(folder: string, yaml: string, env: CliEnvironment): void {

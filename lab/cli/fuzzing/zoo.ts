@@ -10,21 +10,13 @@ import type { Mutant } from '../../zoo/mutant.ts';
 import type { MutantRunRequest } from '../../zoo/mutant-run.ts';
 import { mutants } from '../../zoo/mutants.ts';
 import { plant } from '../../zoo/plant.ts';
-import type { CliEnvironment } from '../environment.ts';
+import type { ArgumentsOf } from '../command.ts';
+import { type CliEnvironment, interruptible, refuse } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
 import { ProgressLine } from '../progress-line.ts';
 import { scratchFolder } from '../scratch-folder.ts';
+import type { zoo } from './commands.ts';
 import { zooHeading, zooRow, zooSummary } from './zoo-table.ts';
-
-export interface ZooArguments {
-  readonly names: readonly string[];
-  readonly campaigns: string;
-  readonly time: string;
-  readonly seed: string;
-  readonly jobs: string;
-  readonly guided: boolean;
-  readonly shrink: boolean;
-}
 
 const SHRINK_MS = 20_000;
 /**
@@ -37,7 +29,7 @@ const build = fileURLToPath(new URL('../../..', import.meta.url));
  * `kontiki zoo`: plants each known bug in a copy of the build, and checks whether the general-purpose fuzzer
  * finds it.
  */
-export async function zooCommand(args: ZooArguments, env: CliEnvironment): Promise<ExitCode> {
+export async function zooCommand(args: ArgumentsOf<typeof zoo>, env: CliEnvironment): Promise<ExitCode> {
   const problems: string[] = [];
   const parseInteger = (option: string, text: string): number => {
     if (!/^[1-9]\d{0,8}$/.test(text)) {
@@ -49,45 +41,35 @@ export async function zooCommand(args: ZooArguments, env: CliEnvironment): Promi
   const timeMs = parseInteger('--time', args.time.replace(/s$/, '')) * 1_000;
   const seed = parseInteger('--seed', args.seed);
   const jobs = parseInteger('--jobs', args.jobs);
-  for (const name of args.names) {
-    if (mutants.some((mutant) => mutant.name === name)) continue;
-    const suggestion = didYouMean(
-      name,
-      mutants.map((mutant) => mutant.name),
-    );
+  const known = mutants.map(({ name }) => name);
+  for (const name of args.mutants) {
+    if (known.includes(name)) continue;
+    const suggestion = didYouMean(name, known);
     problems.push(
       `there is no mutant named ${name}${suggestion === null ? '' : `; did you mean ${suggestion}?`}`,
     );
   }
-  if (problems.length > 0) {
-    env.printError(`${problems.join('\n')}\nNothing was run. See \`kontiki zoo --help\` for usage.\n`);
-    return exitCode.badInput;
-  }
-  const selected = mutants.filter(({ name }) => args.names.length === 0 || args.names.includes(name));
+  if (problems.length > 0) return refuse(env, 'zoo', problems);
+  const selected = mutants.filter(({ name }) => args.mutants.length === 0 || args.mutants.includes(name));
   const folder = scratchFolder(join(build, '..', '.kontiki'), 'zoo-', 'mutated copies of the build');
-  const interrupt = new AbortController();
-  const stopListening = env.onInterrupt(() => interrupt.abort());
-  try {
+  return interruptible(env, async (signal) => {
     const survivors = await fuzzMutants(selected, env, {
       folder,
       jobs,
-      signal: interrupt.signal,
+      signal,
       requests: Array.from({ length: campaigns }, (_, at) => ({
         seed: seed + at,
         timeMs,
-        guided: args.guided,
-        shrinkMs: at === 0 && args.shrink ? SHRINK_MS : 0,
+        guided: args.guided ?? true,
+        shrinkMs: at === 0 && args.shrink !== false ? SHRINK_MS : 0,
         threads: Math.max(1, Math.floor(availableParallelism() / jobs)),
       })),
     });
-    if (interrupt.signal.aborted) return exitCode.interrupted;
+    if (signal.aborted) return exitCode.interrupted;
     if (survivors.length === 0) return exitCode.ok;
     env.print(`\n${survivors.length} not caught in every campaign: ${survivors.join(', ')}\n`);
     return exitCode.violation;
-  } finally {
-    stopListening();
-    rmSync(folder, { recursive: true, force: true });
-  }
+  }).finally(() => rmSync(folder, { recursive: true, force: true }));
 }
 
 interface ZooPlan {

@@ -1,19 +1,15 @@
 import { adoptGroup } from '../../../src/host/adopt-group.ts';
+import type { ArgumentsOf } from '../command.ts';
 import type { CliEnvironment } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
+import type { adopt } from './commands.ts';
 import { offlineCommand } from './offline-command.ts';
 
-export interface AdoptArguments {
-  readonly made: string;
-  readonly into: string;
-  readonly replace: boolean;
-}
-
 /** `kontiki adopt`: moves a restored or recovered group into a directory that holds other groups. */
-export function adoptCommand(args: AdoptArguments, env: CliEnvironment): Promise<ExitCode> {
-  const { made, into } = args;
+export function adoptCommand(args: ArgumentsOf<typeof adopt>, env: CliEnvironment): Promise<ExitCode> {
+  const { 'source-dir': made, into, replace = false } = args;
   return offlineCommand('adopt', env, async (signal) => {
-    const { group, id, clusterId, hasReplaced } = await adoptGroup({ ...args, signal });
+    const { group, id, clusterId, hasReplaced } = await adoptGroup({ made, into, replace, signal });
     const replaced = hasReplaced ? ' Its previous data for that group was removed.' : '';
     env.print(
       `${into} now holds group ${group} of cluster ${clusterId}, as member ${id}.${replaced} ${made} was removed.\n` +

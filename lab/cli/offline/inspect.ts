@@ -7,23 +7,22 @@ import {
   type UnidentifiedDirectory,
   withStoppedDirectory,
 } from '../../../src/storage/offline/stopped-directory.ts';
-import type { CliEnvironment } from '../environment.ts';
+import type { ArgumentsOf } from '../command.ts';
+import { type CliEnvironment, refuse } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
+import type { inspect } from './commands.ts';
 import { formatFoundEntry } from './entry-line.ts';
 import { formatInspection } from './inspection-report.ts';
 import { readOnlyCommand } from './read-only-command.ts';
-
-export interface InspectArguments {
-  readonly directories: readonly string[];
-  readonly entries?: string;
-  readonly group?: string;
-}
 
 /**
  * `kontiki inspect`: prints a summary of the data directories of stopped replicas, or entries from their
  * logs.
  */
-export async function inspectCommand(args: InspectArguments, env: CliEnvironment): Promise<ExitCode> {
+export async function inspectCommand(
+  args: ArgumentsOf<typeof inspect>,
+  env: CliEnvironment,
+): Promise<ExitCode> {
   const { directories, entries, group } = args;
   if (entries === undefined) {
     return readOnlyCommand(directories, env, {
@@ -38,7 +37,7 @@ export async function inspectCommand(args: InspectArguments, env: CliEnvironment
     });
   }
   const range = parseRange(entries);
-  if (typeof range === 'string') return refuse(env, range);
+  if (typeof range === 'string') return refuse(env, 'inspect', [range], 'read');
   return readOnlyCommand(directories, env, {
     read: (directory, options) =>
       withStoppedDirectory(directory, options, (found) => printEntries(found, { range, group, env })),
@@ -94,9 +93,4 @@ function parseRange(text: string): EntryRange | string {
   const range = { from: Number(from), to: Number(to) };
   if (range.from >= 1 && range.from <= range.to) return range;
   return `--entries: found ${JSON.stringify(text)}, expected <from>..<to> with 1 <= from <= to, such as 100..120`;
-}
-
-function refuse(env: CliEnvironment, problem: string): ExitCode {
-  env.printError(`${problem}\nNothing was read. See \`kontiki inspect --help\` for usage.\n`);
-  return exitCode.badInput;
 }

@@ -1,5 +1,5 @@
 import { RecoveryRefused } from '../../../src/storage/index.ts';
-import type { CliEnvironment } from '../environment.ts';
+import { type CliEnvironment, interruptible, messageOf, refuse } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
 
 /**
@@ -11,19 +11,14 @@ export async function offlineCommand(
   env: CliEnvironment,
   work: (signal: AbortSignal) => Promise<ExitCode>,
 ): Promise<ExitCode> {
-  const interrupt = new AbortController();
-  const stopListening = env.onInterrupt(() => interrupt.abort());
-  try {
-    return await work(interrupt.signal);
-  } catch (error) {
-    if (interrupt.signal.aborted) {
-      env.printError('Interrupted. Nothing was created.\n');
-      return exitCode.interrupted;
-    }
-    const reason = error instanceof Error ? error.message : String(error);
-    env.printError(`${reason}\nNothing was created. See \`kontiki ${name} --help\` for usage.\n`);
-    return error instanceof RecoveryRefused ? exitCode.badInput : exitCode.machineFailed;
-  } finally {
-    stopListening();
-  }
+  return interruptible(env, (signal) =>
+    work(signal).catch((error: unknown) => {
+      if (signal.aborted) {
+        env.printError('Interrupted. Nothing was created.\n');
+        return exitCode.interrupted;
+      }
+      const code = refuse(env, name, [messageOf(error)], 'created');
+      return error instanceof RecoveryRefused ? code : exitCode.machineFailed;
+    }),
+  );
 }

@@ -5,7 +5,7 @@ import { nodeStoragePlatform } from '../../../src/storage/disk/storage-platform.
 import { InspectionRefused } from '../../../src/storage/errors.ts';
 import type { ReadingOptions } from '../../../src/storage/offline/stopped-directory.ts';
 import { formatCount } from '../../report/quantities.ts';
-import type { CliEnvironment } from '../environment.ts';
+import { type CliEnvironment, interruptible, messageOf } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
 import { ProgressLine } from '../progress-line.ts';
 import { scratchFolder } from '../scratch-folder.ts';
@@ -35,38 +35,33 @@ export async function readOnlyCommand<T>(
     'kontiki-copy-',
     'temporary copies of the data (set TMPDIR to choose another location)',
   );
-  const interrupt = new AbortController();
-  const stopListening = env.onInterrupt(() => interrupt.abort());
   const progressLine = new ProgressLine(env);
   const results: ReadResult<T>[] = [];
   let currentDirectory = '';
-  try {
-    for (const directory of directories) {
-      currentDirectory = directory;
-      const read = await readOne(directory, context.read, {
-        scratch,
-        signal: interrupt.signal,
-        progressLine,
-      });
+  return interruptible(env, async (signal) => {
+    try {
+      for (const directory of directories) {
+        currentDirectory = directory;
+        const read = await readOne(directory, context.read, { scratch, signal, progressLine });
+        progressLine.clear();
+        results.push(read);
+        if (read.refused !== null) env.printError(`${read.refused.message}\n`);
+        context.onResult?.(read);
+      }
+      const code = context.onFinished(results);
+      return results.some(({ refused }) => refused !== null) ? exitCode.badInput : code;
+    } catch (error) {
       progressLine.clear();
-      results.push(read);
-      if (read.refused !== null) env.printError(`${read.refused.message}\n`);
-      context.onResult?.(read);
+      if (signal.aborted) {
+        env.printError('Interrupted.\n');
+        return exitCode.interrupted;
+      }
+      env.printError(`${currentDirectory}: ${messageOf(error)}\n`);
+      return exitCode.machineFailed;
+    } finally {
+      rmSync(scratch, { recursive: true, force: true });
     }
-    const code = context.onFinished(results);
-    return results.some(({ refused }) => refused !== null) ? exitCode.badInput : code;
-  } catch (error) {
-    progressLine.clear();
-    if (interrupt.signal.aborted) {
-      env.printError('Interrupted.\n');
-      return exitCode.interrupted;
-    }
-    env.printError(`${currentDirectory}: ${error instanceof Error ? error.message : String(error)}\n`);
-    return exitCode.machineFailed;
-  } finally {
-    rmSync(scratch, { recursive: true, force: true });
-    stopListening();
-  }
+  });
 }
 
 async function readOne<T>(

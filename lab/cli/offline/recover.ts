@@ -1,34 +1,25 @@
 import { recoverCluster } from '../../../src/storage/index.ts';
-import type { CliEnvironment } from '../environment.ts';
+import type { ArgumentsOf } from '../command.ts';
+import { type CliEnvironment, refuse } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
-import { parseMembers } from './member-arguments.ts';
-import { formatNewCluster } from './new-cluster-report.ts';
+import type { recover } from './commands.ts';
+import { formatNewCluster, parseMembers } from './new-cluster.ts';
 import { offlineCommand } from './offline-command.ts';
 import { formatRecoveryReport } from './recovery-report.ts';
-
-export interface RecoverArguments {
-  readonly directories: readonly string[];
-  readonly out: string;
-  readonly member: readonly string[];
-  readonly group?: string;
-  readonly confirm?: string;
-}
 
 /**
  * `kontiki recover`: reports which data may be lost and, once the operator confirms, creates a new cluster
  * from the surviving directories.
  */
-export async function recoverCommand(args: RecoverArguments, env: CliEnvironment): Promise<ExitCode> {
+export async function recoverCommand(
+  args: ArgumentsOf<typeof recover>,
+  env: CliEnvironment,
+): Promise<ExitCode> {
   const { directories: survivors, out, group, confirm } = args;
-  const parsed = parseMembers(args.member);
-  if ('problems' in parsed) {
-    env.printError(
-      `${parsed.problems.join('\n')}\nNothing was created. See \`kontiki recover --help\` for usage.\n`,
-    );
-    return exitCode.badInput;
-  }
+  const problems: string[] = [];
+  const members = parseMembers(args.member, problems);
+  if (problems.length > 0) return refuse(env, 'recover', problems, 'created');
   return offlineCommand('recover', env, async (signal) => {
-    const { members } = parsed;
     const { account, cluster } = await recoverCluster({ survivors, out, members, signal, group, confirm });
     env.print(formatRecoveryReport(account));
     if (cluster === null) {

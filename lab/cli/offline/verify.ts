@@ -1,16 +1,16 @@
 import { type Inspection, inspectDirectory } from '../../../src/storage/offline/inspection.ts';
+import type { ArgumentsOf } from '../command.ts';
 import type { CliEnvironment } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
+import type { verify } from './commands.ts';
 import { formatVerification } from './inspection-report.ts';
 import { type ReadResult, readOnlyCommand } from './read-only-command.ts';
 
-export interface VerifyArguments {
-  readonly directories: readonly string[];
-  readonly json: boolean;
-}
-
 /** `kontiki verify`: checks every byte in the data directories of stopped replicas. */
-export async function verifyCommand(args: VerifyArguments, env: CliEnvironment): Promise<ExitCode> {
+export async function verifyCommand(
+  args: ArgumentsOf<typeof verify>,
+  env: CliEnvironment,
+): Promise<ExitCode> {
   const { directories, json } = args;
   return readOnlyCommand(directories, env, {
     read: (directory, options) => inspectDirectory(directory, { ...options, decode: true }),

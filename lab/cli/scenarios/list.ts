@@ -4,7 +4,7 @@ import { type ExitCode, exitCode } from '../exit-code.ts';
 import { shippedScenarioFile, shippedScenarios } from './shipped-scenarios.ts';
 
 /** `kontiki list`: prints the name and description of each built-in scenario. */
-export function listCommand(env: CliEnvironment): ExitCode {
+export function listCommand(_args: unknown, env: CliEnvironment): ExitCode {
   const names = shippedScenarios();
   const width = Math.max(...names.map((name) => name.length));
   for (const name of names) {

@@ -2,47 +2,34 @@ import { comparisonOf, formatPair, type ParityResult } from '../../report/parity
 import { formatMoment } from '../../report/quantities.ts';
 import { style } from '../../report/style.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
-import type { CliEnvironment } from '../environment.ts';
+import type { ArgumentsOf } from '../command.ts';
+import { type CliEnvironment, interruptible, refuse } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
+import { invalidOption } from '../option-values.ts';
 import { ProgressLine } from '../progress-line.ts';
+import type { parity } from './commands.ts';
 import { readRunRequest } from './run-request.ts';
-import type { Runner } from './runner.ts';
-import { chooseWorld } from './world.ts';
-
-/** The command-line options of `kontiki parity`, before validation. */
-export interface ParityArguments {
-  readonly seed?: string;
-  readonly longest: string;
-  readonly toxiproxy?: string;
-}
+import { chooseWorld, type Runner } from './world.ts';
 
 /** `kontiki parity`: runs each scenario in the simulator and on real processes, and compares the results. */
 export async function parityCommand(
-  positionals: readonly string[],
-  { seed, longest, toxiproxy }: ParityArguments,
+  { scenarios: names, seed, longest, toxiproxy }: ArgumentsOf<typeof parity>,
   env: CliEnvironment,
   simulated: Runner,
 ): Promise<ExitCode> {
-  const parsed = readRunRequest({ positionals, seed, runs: undefined, json: undefined }, env);
-  const world = await chooseWorld(
-    { world: 'processes', ...(toxiproxy === undefined ? {} : { toxiproxy }) },
-    simulated,
-  );
+  const problems: string[] = [];
+  const request = readRunRequest({ scenarios: names, seed }, env, problems);
+  const world = await chooseWorld({ world: 'processes', toxiproxy }, simulated, problems);
   const [, minutes] = /^(\d{1,4})m$/.exec(longest) ?? [];
-  const problems = [
-    ...[parsed, world].flatMap((part) => (part.ok ? [] : part.problems)),
-    ...(minutes === undefined
-      ? [`--longest: found ${JSON.stringify(longest)}, expected a number of minutes such as 2m`]
-      : []),
-  ];
-  if (!parsed.ok || !world.ok || minutes === undefined) {
-    env.printError(`${problems.join('\n')}\nNothing was run. See \`kontiki parity --help\` for usage.\n`);
-    return exitCode.badInput;
-  }
-  const { scenarios, seeds } = parsed.request;
+  if (minutes === undefined)
+    problems.push(invalidOption('--longest', longest, 'a number of minutes such as 2m'));
+  if (request === null || world === null || problems.length > 0) return refuse(env, 'parity', problems);
+  const { scenarios, seeds } = request;
   const isShort = ({ durationMs }: Scenario): boolean => durationMs <= Number(minutes) * 60_000;
   const short = scenarios.filter(isShort);
-  const pairs = await runBoth(short, seeds[0] ?? 1, { env, simulated, processes: world.runner });
+  const pairs = await interruptible(env, (signal) =>
+    runBoth(short, { seed: seeds[0] ?? 1, signal }, { simulated, processes: world.runner }, env),
+  );
   for (const { name, durationMs } of scenarios.filter((scenario) => !isShort(scenario))) {
     env.print(`skipped  ${name}: it lasts ${formatMoment(durationMs)}; raise --longest to include it\n`);
   }
@@ -74,21 +61,18 @@ function summaryOf(pairs: readonly ParityResult[]): string {
  */
 async function runBoth(
   scenarios: readonly Scenario[],
-  seed: number,
-  context: { readonly env: CliEnvironment; readonly simulated: Runner; readonly processes: Runner },
+  options: { readonly seed: number; readonly signal: AbortSignal },
+  runners: { readonly simulated: Runner; readonly processes: Runner },
+  env: CliEnvironment,
 ): Promise<ParityResult[]> {
-  const { env } = context;
-  const interrupt = new AbortController();
-  const stopListening = env.onInterrupt(() => interrupt.abort());
   const progressLine = new ProgressLine(env);
   const pairs: ParityResult[] = [];
   try {
     for (const [at, scenario] of scenarios.entries()) {
       const label = `${scenario.name}, ${at + 1} of ${scenarios.length}`;
       progressLine.begin(`running ${label}, in real time: at least ${formatMoment(scenario.durationMs)}`);
-      const options = { seed, signal: interrupt.signal };
-      const simulated = await context.simulated(scenario, options);
-      const processes = await context.processes(scenario, {
+      const simulated = await runners.simulated(scenario, options);
+      const processes = await runners.processes(scenario, {
         ...options,
         onProgress: ({ virtualMs }) =>
           progressLine.update(() => `running ${label}: ${formatMoment(virtualMs)}`),
@@ -99,10 +83,8 @@ async function runBoth(
     }
   } catch (error) {
     progressLine.clear();
-    if (!interrupt.signal.aborted) throw error;
+    if (!options.signal.aborted) throw error;
     env.printError(`Interrupted after ${pairs.length} of ${scenarios.length} scenarios.\n`);
-  } finally {
-    stopListening();
   }
   return pairs;
 }

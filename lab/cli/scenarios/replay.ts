@@ -1,47 +1,37 @@
 import { describeState } from '../../../src/raft/describe.ts';
 import type { WorldObservation } from '../../checkers/checker.ts';
 import { describeChanges, parseStateParts } from '../../report/state-parts.ts';
-import { parseDuration } from '../../scenario/values/durations.ts';
 import { describeObservation } from '../../world/results/describe-observation.ts';
 import type { Injection } from '../../world/results/run-result.ts';
 import { runScenario } from '../../world/simulated/run-scenario.ts';
-import type { CliEnvironment } from '../environment.ts';
+import type { ArgumentsOf } from '../command.ts';
+import { type CliEnvironment, refuse, untilInterrupted } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
+import { durationOption, invalidOption } from '../option-values.ts';
+import type { replay } from './commands.ts';
 import { loadScenario } from './load-scenario.ts';
 
-export interface ReplayArguments {
-  readonly file: string;
-  readonly seed: string;
-  readonly from: string;
-  readonly until?: string;
-}
-
 /** `kontiki replay`: runs a scenario with one seed, and prints every event. */
-export async function replayCommand(args: ReplayArguments, env: CliEnvironment): Promise<ExitCode> {
+export async function replayCommand(
+  args: ArgumentsOf<typeof replay>,
+  env: CliEnvironment,
+): Promise<ExitCode> {
   const problems: string[] = [];
-  const scenario = loadScenario(args.file, env, problems);
-  const fromMs = moment('--from', args.from, problems);
-  const untilMs = args.until === undefined ? undefined : moment('--until', args.until, problems);
+  const scenario = loadScenario(args.scenario, env, problems);
+  const fromMs = durationOption('--from', args.from, problems);
+  const untilMs = args.until === undefined ? undefined : durationOption('--until', args.until, problems);
   if (untilMs !== undefined && untilMs <= fromMs) {
-    problems.push(
-      `--until: found ${JSON.stringify(args.until)}, expected a later time than --from ${args.from}`,
-    );
+    problems.push(invalidOption('--until', args.until, `a later time than --from ${args.from}`));
   }
   const seed = /^\d{1,10}$/.test(args.seed) ? Number(args.seed) : null;
-  if (seed === null)
-    problems.push(`--seed: found ${JSON.stringify(args.seed)}, expected a non-negative integer`);
-  if (scenario === null || seed === null || problems.length > 0) {
-    env.printError(`${problems.join('\n')}\nNothing was run. See \`kontiki replay --help\` for usage.\n`);
-    return exitCode.badInput;
-  }
-  const interrupt = new AbortController();
-  const stopListening = env.onInterrupt(() => interrupt.abort());
+  if (seed === null) problems.push(invalidOption('--seed', args.seed, 'a non-negative integer'));
+  if (scenario === null || seed === null || problems.length > 0) return refuse(env, 'replay', problems);
   const printer = new StepPrinter((text) => env.print(text), fromMs);
-  try {
+  return untilInterrupted(env, async (signal) => {
     const { violation } = await runScenario(scenario, {
       seed,
       tellsSteps: false,
-      signal: interrupt.signal,
+      signal,
       observe: (observation) => printer.observe(observation),
       onInjection: (injection) => printer.printFault(injection),
       ...(untilMs === undefined ? {} : { untilMs }),
@@ -50,12 +40,7 @@ export async function replayCommand(args: ReplayArguments, env: CliEnvironment):
     const hasNoViolation = violation === null || (untilMs !== undefined && violation.atMs >= untilMs);
     if (!hasNoViolation) env.print(`\n${violation.checker} at ${violation.atMs} ms: ${violation.message}\n`);
     return exitCode.ok;
-  } catch (error) {
-    if (interrupt.signal.aborted) return exitCode.interrupted;
-    throw error;
-  } finally {
-    stopListening();
-  }
+  });
 }
 
 class StepPrinter {
@@ -96,13 +81,4 @@ class StepPrinter {
     this.#print('\n');
     for (const [, state] of [...this.#states].sort()) this.#print(`${state}\n`);
   }
-}
-
-function moment(option: string, text: string, problems: string[]): number {
-  const time = parseDuration(text);
-  if (time.ok) return time.value;
-  problems.push(`${option}: found ${JSON.stringify(text)}, expected ${time.expected}`);
-  // NaN fails every comparison, so the invalid time does not also cause an error about the order of `--from`
-  // and `--until`.
-  return Number.NaN;
 }

@@ -3,13 +3,8 @@ import { RunRecording } from '../../report/page/run-recording.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import type { RunResult } from '../../world/results/run-result.ts';
 import { verdicts } from '../../world/results/verdict.ts';
-import type { ChosenWorld, Runner } from './runner.ts';
-
-/**
- * Which runs get an HTML report: `one` selects the worst run, and `violations` the first violation found by
- * each checker.
- */
-export type ReportMode = 'one' | 'violations';
+import type { ReportMode } from './run-request.ts';
+import type { ChosenWorld, Runner } from './world.ts';
 
 /** Selects the runs that get an HTML report. */
 export function runsToReport(results: readonly RunResult[], mode: ReportMode): readonly RunResult[] {

@@ -1,23 +1,20 @@
 import { didYouMean } from '../../scenario/did-you-mean.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
+import type { ArgumentsOf } from '../command.ts';
 import type { CliEnvironment } from '../environment.ts';
+import { integerOption, JOBS_MAX, SEED_MAX } from '../option-values.ts';
+import { run } from './commands.ts';
 import { loadScenario } from './load-scenario.ts';
 import { ResultFile } from './result-file.ts';
-import type { ReportMode } from './run-recorder.ts';
-import type { WorldArguments } from './world.ts';
 
 /** The command-line arguments of `kontiki run`, before validation. */
-export interface RunArguments extends WorldArguments {
-  /** Scenario files and names, and any unknown options. */
-  readonly positionals: readonly string[];
-  readonly seed: string | undefined;
-  readonly runs: string | undefined;
-  readonly json: string | undefined;
-  readonly junit?: string | undefined;
-  /** The path of the HTML report. False disables reports, even for violations. */
-  readonly report?: string | false | undefined;
-  readonly jobs?: string | undefined;
-}
+export type RunArguments = ArgumentsOf<typeof run>;
+
+/**
+ * Which runs get an HTML report: `one` selects the worst run, and `violations` the first violation found by
+ * each checker.
+ */
+export type ReportMode = 'one' | 'violations';
 
 export interface RunRequest {
   readonly scenarios: readonly Scenario[];
@@ -32,44 +29,35 @@ export interface RunRequest {
   readonly printsResults: boolean;
 }
 
-export const SEED_DEFAULT = 1;
-const SEED_MAX = 2 ** 32 - 1;
 const RUNS_MAX = 1_000_000;
-const JOBS_MAX = 256;
-const OPTIONS = [
-  '--seed',
-  '--runs',
-  '--jobs',
-  '--json',
-  '--junit',
-  '--report',
-  '--no-report',
-  '--world',
-  '--toxiproxy',
-  '--replica',
-  '--help',
-];
+const OPTIONS = [...Object.keys(run.parameters).flatMap((syntax) => /^--\S+/.exec(syntax) ?? []), '--help'];
 
 /**
- * Validates all arguments before anything runs, and returns either the request or all problems, one line
- * each.
+ * Validates all arguments before anything runs, and returns the request. If any is invalid, appends all
+ * errors to `problems` and returns null.
  */
 export function readRunRequest(
-  { positionals, seed, runs, jobs, json, junit, report, world }: RunArguments,
+  { scenarios: positionals, seed, runs, jobs, json, junit, report, world }: RunArguments,
   env: CliEnvironment,
-): { ok: true; request: RunRequest } | { ok: false; problems: readonly string[] } {
-  const problems: string[] = [];
-  const first = parseInteger('--seed', seed ?? String(SEED_DEFAULT), 0, SEED_MAX, problems);
-  const count = parseInteger('--runs', runs ?? '1', 1, RUNS_MAX, problems);
+  problems: string[],
+): RunRequest | null {
+  const first = integerOption('--seed', seed ?? '1', 0, SEED_MAX, problems);
+  const count = integerOption('--runs', runs ?? '1', 1, RUNS_MAX, problems);
   // Parallel runs on real processes would compete for the CPU, which makes their time bounds meaningless.
   const jobsMax = world === 'processes' ? 1 : JOBS_MAX;
-  const threads = parseInteger('--jobs', jobs ?? String(Math.min(env.cores, jobsMax)), 1, JOBS_MAX, problems);
-  if (threads !== null && threads > jobsMax) {
+  const threads = integerOption(
+    '--jobs',
+    jobs ?? String(Math.min(env.cores, jobsMax)),
+    1,
+    JOBS_MAX,
+    problems,
+  );
+  if (threads > jobsMax) {
     problems.push(
       `--jobs: found ${threads}, expected 1: parallel runs on real processes would slow each other down`,
     );
   }
-  if (first !== null && count !== null && first + count - 1 > SEED_MAX) {
+  if (first + count - 1 > SEED_MAX) {
     problems.push(`--runs: found ${count} from seed ${first}, expected a last seed of at most ${SEED_MAX}`);
   }
 
@@ -95,7 +83,7 @@ export function readRunRequest(
   const outputs = [
     ['--json', json],
     ['--junit', junit],
-    ['--report', report === false ? undefined : report],
+    ['--report', typeof report === 'string' ? report : undefined],
   ] as const;
   const [printed, ...more] = outputs.flatMap(([option, path]) => (path === '-' ? [option] : []));
   for (const option of more) {
@@ -106,35 +94,19 @@ export function readRunRequest(
       ? []
       : (ResultFile.prepare(option, path, { scenarios: positionals, env, problems }) ?? []),
   );
-  if (problems.length > 0 || first === null || count === null || threads === null) {
+  if (problems.length > 0) {
     for (const file of files) file.abandon();
-    return { ok: false, problems };
+    return null;
   }
   const seeds = Array.from({ length: count }, (_, i) => first + i);
   return {
-    ok: true,
-    request: {
-      scenarios,
-      seeds,
-      jobs: Math.min(threads, scenarios.length * count),
-      files,
-      reportMode: report === false ? null : report === undefined ? 'violations' : 'one',
-      printsResults: printed !== undefined,
-    },
+    scenarios,
+    seeds,
+    jobs: Math.min(threads, scenarios.length * count),
+    files,
+    reportMode: report === false ? null : report === undefined ? 'violations' : 'one',
+    printsResults: printed !== undefined,
   };
-}
-
-function parseInteger(
-  option: string,
-  found: string,
-  from: number,
-  to: number,
-  problems: string[],
-): number | null {
-  const value = /^\d{1,16}$/.test(found) ? Number(found) : Number.NaN;
-  if (value >= from && value <= to) return value;
-  problems.push(`${option}: found ${JSON.stringify(found)}, expected an integer from ${from} to ${to}`);
-  return null;
 }
 
 function isOption(argument: string): boolean {

@@ -1,13 +1,11 @@
-import { parentPort } from 'node:worker_threads';
 import type { Scenario } from '../../scenario/scenario.ts';
+import { serveRequests } from '../../worker-threads.ts';
 import { runScenario } from '../../world/simulated/run-scenario.ts';
-import type { ThreadMessage } from './run-threads.ts';
 
-/** The worker thread for `kontiki run --jobs`. It runs the scenarios that it receives, one at a time. */
-parentPort?.on('message', ({ scenario, seed }: { scenario: Scenario; seed: number }) => {
-  const post = (message: ThreadMessage): void => parentPort?.postMessage(message);
-  runScenario(scenario, { seed, onProgress: (progress) => post({ progress }) }).then(
-    (result) => post({ result }),
-    (error: unknown) => post({ error }),
-  );
-});
+/** Runs one scenario in a worker thread of `kontiki run --jobs`. This file is the thread's entry point. */
+export const runInThread = (
+  { scenario, seed }: { readonly scenario: Scenario; readonly seed: number },
+  onProgress: (progress: { readonly virtualMs: number; readonly operations: number }) => void,
+) => runScenario(scenario, { seed, onProgress });
+
+serveRequests(runInThread);

@@ -5,44 +5,45 @@ import { replayCommand } from '../../report/replay.ts';
 import { type Style, style } from '../../report/style.ts';
 import { formatVerdict, titleOf } from '../../report/terminal.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
+import { WorkerThreads } from '../../worker-threads.ts';
 import { SandboxUnavailable } from '../../world/processes/sandbox-unavailable.ts';
 import type { RunResult } from '../../world/results/run-result.ts';
-import type { CliEnvironment } from '../environment.ts';
+import { type CliEnvironment, interruptible, refuse } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
 import { ProgressLine } from '../progress-line.ts';
 import { exitCodeOf } from '../results-exit-code.ts';
 import { RunRecorder, runsToReport } from './run-recorder.ts';
 import { type RunArguments, type RunRequest, readRunRequest } from './run-request.ts';
-import { RunThreads } from './run-threads.ts';
-import type { ChosenWorld, Runner } from './runner.ts';
+import type { runInThread } from './run-thread.ts';
 import { type FinishedRun, RunsInOrder } from './runs-in-order.ts';
 import { reportViolations } from './violation-reports.ts';
-import { chooseWorld } from './world.ts';
+import { type ChosenWorld, chooseWorld, type Runner } from './world.ts';
+
+const THREAD_SCRIPT = new URL('./run-thread.js', import.meta.url);
 
 /**
  * `kontiki run`: runs every scenario with every seed, prints a verdict per scenario, and returns the exit
  * code.
  */
 export async function runCommand(args: RunArguments, env: CliEnvironment, runner: Runner): Promise<ExitCode> {
-  const parsed = readRunRequest(args, env);
-  const world = await chooseWorld(args, runner);
-  const mismatches = parsed.ok && world.ok ? parsed.request.scenarios.flatMap(world.mismatches) : [];
-  if (!parsed.ok || !world.ok || mismatches.length > 0) {
-    if (parsed.ok) for (const file of parsed.request.files) file.abandon();
-    const problems = [...[parsed, world].flatMap((part) => (part.ok ? [] : part.problems)), ...mismatches];
-    env.printError(`${problems.join('\n')}\nNothing was run. See \`kontiki run --help\` for usage.\n`);
-    return exitCode.badInput;
+  const problems: string[] = [];
+  const request = readRunRequest(args, env, problems);
+  const world = await chooseWorld(args, runner, problems);
+  if (request !== null && world !== null) problems.push(...request.scenarios.flatMap(world.mismatches));
+  if (request === null || world === null || problems.length > 0) {
+    for (const file of request?.files ?? []) file.abandon();
+    return refuse(env, 'run', problems);
   }
-  const { request } = parsed;
-  const interrupt = new AbortController();
-  const stopListening = env.onInterrupt(() => interrupt.abort());
-  const threads = request.jobs === 1 ? null : new RunThreads(request.jobs);
+  const threads =
+    request.jobs === 1 ? null : new WorkerThreads<typeof runInThread>(THREAD_SCRIPT, request.jobs);
   try {
     const recorder = request.reportMode === null ? null : new RunRecorder(world, request.reportMode);
-    const runner = threads?.run ?? recorder?.runner ?? world.runner;
-    return await runAll(request, env, { world: { ...world, runner }, recorder }, interrupt.signal);
+    const runner: Runner =
+      threads === null
+        ? (recorder?.runner ?? world.runner)
+        : (scenario, { seed, onProgress }) => threads.run({ scenario, seed }, onProgress);
+    return await interruptible(env, (signal) => runAll(request, env, { ...world, runner }, recorder, signal));
   } finally {
-    stopListening();
     for (const file of request.files) file.abandon();
     await threads?.close();
   }
@@ -51,7 +52,8 @@ export async function runCommand(args: RunArguments, env: CliEnvironment, runner
 async function runAll(
   request: RunRequest,
   env: CliEnvironment,
-  { world, recorder }: { world: ChosenWorld; recorder: RunRecorder | null },
+  world: ChosenWorld,
+  recorder: RunRecorder | null,
   signal: AbortSignal,
 ): Promise<ExitCode> {
   const palette = style(env.colour && !request.printsResults);
@@ -59,7 +61,7 @@ async function runAll(
     request.printsResults ? env.printError(text) : env.print(text);
   const progressLine = new ProgressLine(env);
   const results: RunResult[] = [];
-  const runs = new RunsInOrder(request, { world, progressLine, env }, signal);
+  const runs = new RunsInOrder(request, world, progressLine, env, signal);
   for (const scenario of request.scenarios) {
     const finished = await finishedRuns(scenario, request.seeds, { runs, progressLine, world });
     progressLine.clear();

@@ -3,7 +3,7 @@ import type { RunResult } from '../../world/results/run-result.ts';
 import type { CliEnvironment } from '../environment.ts';
 import type { ProgressLine } from '../progress-line.ts';
 import type { RunRequest } from './run-request.ts';
-import type { ChosenWorld } from './runner.ts';
+import type { ChosenWorld } from './world.ts';
 
 /**
  * The number of runs started ahead for each job. The queued runs keep all threads busy while an earlier, long
@@ -25,7 +25,7 @@ export class RunsInOrder {
   readonly #request: RunRequest;
   readonly #world: ChosenWorld;
   readonly #progressLine: ProgressLine;
-  readonly #env: Pick<CliEnvironment, 'now'>;
+  readonly #env: CliEnvironment;
   readonly #signal: AbortSignal;
   readonly #aborted: Promise<null>;
   readonly #inProgress: Promise<FinishedRun>[] = [];
@@ -33,11 +33,9 @@ export class RunsInOrder {
 
   constructor(
     request: RunRequest,
-    {
-      world,
-      progressLine,
-      env,
-    }: { world: ChosenWorld; progressLine: ProgressLine; env: Pick<CliEnvironment, 'now'> },
+    world: ChosenWorld,
+    progressLine: ProgressLine,
+    env: CliEnvironment,
     signal: AbortSignal,
   ) {
     this.#request = request;

@@ -3,32 +3,44 @@ import { join, resolve } from 'node:path';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import { replayCommand } from '../../report/replay.ts';
 import { idsUpTo } from '../../scenario/checks/membership-checks.ts';
-import type { ChosenWorld, InvalidWorld, Runner } from './runner.ts';
+import type { Scenario } from '../../scenario/scenario.ts';
+import type { RunResult } from '../../world/results/run-result.ts';
+import type { PlayOptions } from '../../world/scenario-run.ts';
+import type { RunArguments } from './run-request.ts';
 
-/** The command-line options that choose between the simulator and real processes, before validation. */
-export interface WorldArguments {
-  readonly world?: string | undefined;
-  readonly toxiproxy?: string | undefined;
-  readonly replica?: readonly string[] | undefined;
+/** Runs one scenario with one seed. Rejects only if the lab itself fails or the run is aborted. */
+export type Runner = (
+  scenario: Scenario,
+  options: { readonly seed: number; readonly tellsSteps?: boolean } & Pick<
+    PlayOptions,
+    'onProgress' | 'signal' | 'observe' | 'onOperations'
+  >,
+) => Promise<RunResult>;
+
+/** Where scenarios run: in the simulator, or on real processes on this machine. */
+export interface ChosenWorld {
+  readonly runner: Runner;
+  readonly time: 'virtual' | 'real';
+  /** The command-line options that select this world again. */
+  readonly options: readonly string[];
+  /** Returns a message for each command-line option that does not fit the scenario. */
+  readonly mismatches: (scenario: Scenario) => readonly string[];
 }
 
 const TOXIPROXY_TIMEOUT_MS = 5_000;
 
+/** Returns the world that the options select. If any is invalid, appends to `problems` and returns null. */
 export async function chooseWorld(
-  { world = 'simulated', toxiproxy, replica = [] }: WorldArguments,
+  { world = 'simulated', toxiproxy, replica = [] }: Pick<RunArguments, 'world' | 'toxiproxy' | 'replica'>,
   simulated: Runner,
-): Promise<ChosenWorld | InvalidWorld> {
-  const problems: string[] = [];
+  problems: string[],
+): Promise<ChosenWorld | null> {
+  const problemsBefore = problems.length;
   if (world === 'simulated') {
-    for (const [option, given] of [
-      ['--toxiproxy', toxiproxy !== undefined],
-      ['--replica', replica.length > 0],
-    ] as const) {
-      if (given) problems.push(`${option}: requires --world processes`);
-    }
-    return problems.length > 0
-      ? { ok: false, problems }
-      : { ok: true, runner: simulated, time: 'virtual', options: [], mismatches: () => [] };
+    if (toxiproxy !== undefined) problems.push('--toxiproxy: requires --world processes');
+    if (replica.length > 0) problems.push('--replica: requires --world processes');
+    if (problems.length > problemsBefore) return null;
+    return { runner: simulated, time: 'virtual', options: [], mismatches: () => [] };
   }
   if (world !== 'processes') {
     problems.push(`--world: found ${JSON.stringify(world)}, expected simulated or processes`);
@@ -48,7 +60,7 @@ export async function chooseWorld(
     if (problem === null) builds.set(id, [...(builds.get(id) ?? []), build]);
     else problems.push(`--replica ${id}: ${problem}`);
   }
-  if (problems.length > 0) return { ok: false, problems };
+  if (problems.length > problemsBefore) return null;
   const repeatOptions = [
     '--world',
     'processes',
@@ -57,7 +69,6 @@ export async function chooseWorld(
   ];
   const { runOnProcesses } = await import('../../world/processes/run-scenario.ts');
   return {
-    ok: true,
     time: 'real',
     options: repeatOptions,
     mismatches: ({ name, cluster }) => {

@@ -5,7 +5,7 @@ import { formatVerdict } from '../../report/terminal.ts';
 import { parseScenario } from '../../scenario/parse.ts';
 import type { Injection, RunResult } from '../../world/results/run-result.ts';
 import { runScenario } from '../../world/simulated/run-scenario.ts';
-import type { CliEnvironment } from '../environment.ts';
+import { type CliEnvironment, untilInterrupted } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
 
 const SCENARIO = `
@@ -31,16 +31,14 @@ Next:
 `;
 
 /** `kontiki demo`: simulates a partition and a crash, and prints the events as they happen. */
-export async function demoCommand(env: CliEnvironment): Promise<ExitCode> {
+export async function demoCommand(_args: unknown, env: CliEnvironment): Promise<ExitCode> {
   const palette = style(env.colour);
-  const interrupt = new AbortController();
-  const stopListening = env.onInterrupt(() => interrupt.abort());
   const narrator = new Narrator(env, palette);
   env.print(INTRODUCTION);
-  try {
+  return untilInterrupted(env, async (signal) => {
     const result = await runScenario(parseScenario({ text: SCENARIO, file: 'demo' }), {
       seed: 1,
-      signal: interrupt.signal,
+      signal,
       observe: (observation) => narrator.observe(observation),
       onInjection: (injection) => narrator.printFault(injection),
     });
@@ -48,12 +46,7 @@ export async function demoCommand(env: CliEnvironment): Promise<ExitCode> {
       result.verdict === 'passed' ? `${formatSummary(result)}${NEXT_STEPS}` : formatVerdict(result, palette),
     );
     return result.verdict === 'passed' ? exitCode.ok : exitCode.violation;
-  } catch (error) {
-    if (interrupt.signal.aborted) return exitCode.interrupted;
-    throw error;
-  } finally {
-    stopListening();
-  }
+  });
 }
 
 function formatSummary({ operations, longestUnavailableMs, checkers }: RunResult): string {

@@ -3,14 +3,16 @@ import { createRequire } from 'node:module';
 import { basename, join, relative, resolve } from 'node:path';
 import { packageFolder } from '../../package.ts';
 import { quote } from '../../report/replay.ts';
-import type { CliEnvironment } from '../environment.ts';
+import type { ArgumentsOf } from '../command.ts';
+import { type CliEnvironment, messageOf } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
+import type { init } from './commands.ts';
 import { dependencySpecifier } from './dependency-specifier.ts';
 
 const template = join(packageFolder, 'examples', 'counters');
 
 /** `kontiki init`: creates a small working project in a directory. Existing files are never changed. */
-export function initCommand(directory: string, env: CliEnvironment): ExitCode {
+export function initCommand({ folder: directory }: ArgumentsOf<typeof init>, env: CliEnvironment): ExitCode {
   const folder = resolve(directory);
   const programs = readdirSync(template).filter((file) => file.endsWith('.mjs'));
   const existing = programs.filter((file) => existsSync(join(folder, file)));
@@ -28,7 +30,7 @@ export function initCommand(directory: string, env: CliEnvironment): ExitCode {
     if (!existsSync(join(folder, 'package.json'))) others.push(...writeManifest(folder));
     env.print(formatNextSteps([...programs, ...others], folder));
   } catch (error) {
-    env.printError(`cannot write to ${directory}: ${error instanceof Error ? error.message : error}\n`);
+    env.printError(`cannot write to ${directory}: ${messageOf(error)}\n`);
     return exitCode.badInput;
   }
   return exitCode.ok;

@@ -9,7 +9,7 @@ import { type ExitCode, exitCode } from '../exit-code.ts';
  * `kontiki playground`: prints the URL of the playground page. Browsers open it as a local file, so no server
  * is needed.
  */
-export function playgroundCommand(env: CliEnvironment): ExitCode {
+export function playgroundCommand(_args: unknown, env: CliEnvironment): ExitCode {
   const page = join(packageFolder, 'docs', 'playground.html');
   if (!existsSync(page)) {
     env.printError(`${page} does not exist yet; run \`npm run build\` to create it.\n`);

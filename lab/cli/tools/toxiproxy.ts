@@ -1,34 +1,27 @@
+import { once } from 'node:events';
 import { BadBody, decode } from '../../toxiproxy/go-json.ts';
 import { Refusal } from '../../toxiproxy/refusal.ts';
 import { Toxiproxy } from '../../toxiproxy/server.ts';
 import { SimulatedRandom } from '../../world/simulated/engine/random.ts';
-import { type CliEnvironment, FileRefused } from '../environment.ts';
+import type { ArgumentsOf } from '../command.ts';
+import { type CliEnvironment, FileRefused, interruptible, messageOf, refuse } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
-
-export interface ToxiproxyArguments {
-  readonly host: string;
-  readonly port: string;
-  readonly config?: string;
-  readonly seed?: string;
-}
+import type { toxiproxy as definition } from './commands.ts';
 
 const STEPS = 2 ** 30;
 const EXAMPLE = '[{"name": "database", "listen": "127.0.0.1:5433", "upstream": "127.0.0.1:5432"}]';
 
 /** `kontiki toxiproxy`: serves the Toxiproxy API until Ctrl-C. */
 export async function toxiproxyCommand(
-  { host, port, config, seed }: ToxiproxyArguments,
+  { host, port, config, seed }: ArgumentsOf<typeof definition>,
   env: CliEnvironment,
 ): Promise<ExitCode> {
-  const refuse = (reason: string): ExitCode => {
-    env.printError(`${reason}\nNothing was started. See \`kontiki toxiproxy --help\` for usage.\n`);
-    return exitCode.badInput;
-  };
+  const fail = (reason: string): ExitCode => refuse(env, 'toxiproxy', [reason], 'started');
   if (!/^\d{1,5}$/.test(port) || Number(port) > 65_535) {
-    return refuse(`--port: found ${JSON.stringify(port)}, expected a number up to 65535`);
+    return fail(`--port: found ${JSON.stringify(port)}, expected a number up to 65535`);
   }
   if (seed !== undefined && !/^\d{1,9}$/.test(seed)) {
-    return refuse(`--seed: found ${JSON.stringify(seed)}, expected a non-negative integer`);
+    return fail(`--seed: found ${JSON.stringify(seed)}, expected a non-negative integer`);
   }
   const random = seed === undefined ? null : SimulatedRandom.fromSeed(Number(seed)).stream('toxiproxy');
   let toxiproxy: Toxiproxy;
@@ -39,25 +32,20 @@ export async function toxiproxyCommand(
       ...(random === null ? {} : { random: () => random.integer(0, STEPS) / STEPS }),
     });
   } catch (error) {
-    return refuse(describeListenError({ host, port }, error));
+    return fail(describeListenError({ host, port }, error));
   }
   try {
     if (config !== undefined) await toxiproxy.populate(decode(env.readText(config)));
   } catch (error) {
     await toxiproxy.close();
-    if (error instanceof FileRefused) return refuse(error.message);
-    if (error instanceof Refusal && error.status >= 500) return refuse(`${config}: ${error.message}`);
+    if (error instanceof FileRefused) return fail(error.message);
+    if (error instanceof Refusal && error.status >= 500) return fail(`${config}: ${error.message}`);
     if (error instanceof BadBody || error instanceof Refusal)
-      return refuse(`${config}: ${error.message}; expected a list such as ${EXAMPLE}`);
+      return fail(`${config}: ${error.message}; expected a list such as ${EXAMPLE}`);
     throw error;
   }
   env.print(`Toxiproxy's API is at ${toxiproxy.url}. Press Ctrl-C to stop.\n`);
-  await new Promise<void>((resolve) => {
-    const stopListening = env.onInterrupt(() => {
-      stopListening();
-      resolve();
-    });
-  });
+  await interruptible(env, (signal) => once(signal, 'abort'));
   await toxiproxy.close();
   return exitCode.interrupted;
 }
@@ -75,6 +63,6 @@ function describeListenError(
     case 'EADDRNOTAVAIL':
       return `--host: found ${JSON.stringify(host)}, expected a name or an address of this machine`;
     default:
-      return `the API cannot listen on ${host}, port ${port}: ${error instanceof Error ? error.message : error}`;
+      return `the API cannot listen on ${host}, port ${port}: ${messageOf(error)}`;
   }
 }

@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { runProgram } from '../../../lab/cli/program.ts';
-import type { Runner } from '../../../lab/cli/scenarios/runner.ts';
+import type { Runner } from '../../../lab/cli/scenarios/world.ts';
 import { scenarioJsonSchema } from '../../../lab/scenario/json-schema.ts';
 import { passedRun } from '../report/run-results.ts';
 import { temporaryFolder, testMachine } from './test-machine.ts';

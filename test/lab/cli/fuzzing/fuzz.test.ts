@@ -85,10 +85,7 @@ it('fuzz --machine reports invalid options in the module as invalid input', asyn
   const arbitrary = '{ generate() {} }';
   writeFileSync(file, `export default { stateMachine: () => ({}), commands: ${arbitrary}, replicas: 99 };`);
   const { code, stderr } = await kontiki('fuzz', '--machine', file, '--time', '2s');
-  expect([code, stderr]).toEqual([
-    2,
-    expect.stringContaining('replicas: expected an integer from 1 to 9'),
-  ]);
+  expect([code, stderr]).toEqual([2, expect.stringContaining('replicas: expected an integer from 1 to 9')]);
 });
 
 it('replay prints the events between --from and --until, and refuses invalid arguments', async () => {

@@ -7,7 +7,7 @@ import { promisify } from 'node:util';
 import { describe, expect, it } from 'vitest';
 import { runCommand } from '../../../../lab/cli/scenarios/run.ts';
 import type { RunArguments } from '../../../../lab/cli/scenarios/run-request.ts';
-import type { Runner } from '../../../../lab/cli/scenarios/runner.ts';
+import type { Runner } from '../../../../lab/cli/scenarios/world.ts';
 import type { RunResult } from '../../../../lab/world/results/run-result.ts';
 import { runScenario } from '../../../../lab/world/simulated/run-scenario.ts';
 import { passedRun, undecidedRun, violatedRun } from '../../report/run-results.ts';
@@ -37,11 +37,8 @@ function files(): { one: string; two: string; folder: string } {
   return { folder, one: write('one.yaml'), two: write('two.yaml') };
 }
 
-const runArguments = (positionals: string[], options: Partial<RunArguments> = {}): RunArguments => ({
-  positionals,
-  seed: undefined,
-  runs: undefined,
-  json: undefined,
+const runArguments = (scenarios: string[], options: Partial<RunArguments> = {}): RunArguments => ({
+  scenarios,
   report: false,
   ...options,
 });

@@ -21,7 +21,7 @@ const dependencyIn = (folder: string): string =>
 it('init creates the directory, and writes a project with start and test scripts', () => {
   const folder = join(temporaryFolder(), 'new', 'my theatre');
   const machine = testMachine();
-  expect(initCommand(folder, machine)).toBe(0);
+  expect(initCommand({ folder }, machine)).toBe(0);
   expect(readdirSync(folder).sort()).toEqual(project);
   expect(readFileSync(join(folder, 'server.mjs'), 'utf8')).toContain("group: 'my-theatre'");
   expect(JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8')).scripts.test).toBe('node --test');
@@ -46,7 +46,7 @@ it.each([
       JSON.stringify({ dependencies: { kontiki: specifier } }),
     );
     const folder = join(root, 'first', 'counters');
-    expect(initCommand(folder, testMachine())).toBe(0);
+    expect(initCommand({ folder }, testMachine())).toBe(0);
     expect(dependencyIn(folder)).toBe(expected);
     expect(readdirSync(folder).filter((file) => !project.includes(file))).toEqual(copied);
   },
@@ -58,7 +58,7 @@ it('init leaves an existing package.json unchanged, and omits the install step i
   writeFileSync(join(folder, 'node_modules', 'kontiki', 'index.js'), '');
   writeFileSync(join(folder, 'package.json'), '{"name":"mine"}');
   const machine = testMachine();
-  expect(initCommand(folder, machine)).toBe(0);
+  expect(initCommand({ folder }, machine)).toBe(0);
   expect(readFileSync(join(folder, 'package.json'), 'utf8')).toBe('{"name":"mine"}');
   expect(machine.printed.join('')).not.toMatch(/cannot import kontiki|npm install/);
 });
@@ -67,7 +67,7 @@ it('init writes nothing if one of the project files already exists', () => {
   const folder = temporaryFolder();
   writeFileSync(join(folder, 'server.mjs'), 'mine');
   const machine = testMachine();
-  expect(initCommand(folder, machine)).toBe(2);
+  expect(initCommand({ folder }, machine)).toBe(2);
   expect(machine.errors.join('')).toContain('already contains server.mjs. Nothing was written');
   expect(readdirSync(folder)).toEqual(['server.mjs']);
 });
@@ -76,6 +76,6 @@ it('init reports why the directory cannot be created', () => {
   const file = join(temporaryFolder(), 'file');
   writeFileSync(file, '');
   const machine = testMachine();
-  expect(initCommand(join(file, 'below'), machine)).toBe(2);
+  expect(initCommand({ folder: join(file, 'below') }, machine)).toBe(2);
   expect(machine.errors.join('')).toContain('ENOTDIR');
 });

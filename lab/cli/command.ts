@@ -1,0 +1,94 @@
+import type { Command } from 'commander';
+
+/**
+ * The syntax and help of a subcommand. Definitions are plain data, kept apart from the code that runs them, so
+ * that `kontiki --help` does not load the scenario parser or the simulator.
+ */
+export interface CommandDefinition {
+  readonly name: string;
+  readonly description: string;
+  readonly usage?: string;
+  /**
+   * The positional arguments and options, keyed by their commander syntax, such as `<files...>`, `--seed <n>`
+   * or `--no-shrink`. A string value is the help text.
+   */
+  readonly parameters?: Readonly<Record<string, string | Parameter>>;
+  /** Whether unknown options are passed on as positional arguments instead of being refused. */
+  readonly allowsUnknownOptions?: true;
+  /** The help text that follows the list of options. */
+  readonly help?: string;
+}
+
+interface Parameter {
+  readonly help: string;
+  readonly default?: string;
+  /** Whether the option must be given. */
+  readonly required?: true;
+  /** Whether the option may be given more than once. Its value is then a list. */
+  readonly repeats?: true;
+}
+
+/**
+ * The unvalidated arguments of a command, derived from its definition. For example, `<files...>` becomes
+ * `files: readonly string[]`, `--seed <n>` becomes `seed?: string`, and `--no-shrink` becomes
+ * `shrink?: boolean`.
+ */
+export type ArgumentsOf<Definition extends CommandDefinition, P = Definition['parameters']> = {
+  readonly [S in keyof P as NameOf<S>]?: ValueOf<S, P[S]> | undefined;
+} & { readonly [S in keyof P as [S, P[S]] extends AlwaysSet ? NameOf<S> : never]: ValueOf<S, P[S]> };
+
+type AlwaysSet =
+  | [`<${string}>` | `[${string}...]`, unknown]
+  | [unknown, { default: string } | { required: true }];
+
+type NameOf<Syntax> = Syntax extends `${'--no-' | '<' | '['}${infer Rest}`
+  ? NameOf<Rest>
+  : Syntax extends `--${infer Rest}`
+    ? NameOf<Rest>
+    : Syntax extends `${infer Name} ${string}`
+      ? Name
+      : Syntax extends `${infer Rest}${'>' | ']' | '...'}`
+        ? NameOf<Rest>
+        : Syntax;
+
+type ValueOf<Syntax, P> = [Syntax, P] extends
+  | [`${string}...${string}`, unknown]
+  | [unknown, { repeats: true }]
+  ? readonly string[]
+  : Syntax extends `${string}${'>' | ']'}`
+    ? string
+    : boolean;
+
+/** Adds a subcommand to the program. `action` receives its positional arguments and options by name. */
+export function addCommand<Definition extends CommandDefinition>(
+  program: Command,
+  definition: Definition,
+  action: (args: ArgumentsOf<Definition>) => Promise<void>,
+): void {
+  const { name, description, usage, parameters = {}, allowsUnknownOptions = false, help } = definition;
+  const command = program
+    .command(name)
+    .description(description)
+    .allowUnknownOption(allowsUnknownOptions)
+    .showHelpAfterError(`See \`kontiki ${name} --help\` for usage.`);
+  if (usage !== undefined) command.usage(usage);
+  if (help !== undefined) command.addHelpText('after', help);
+  for (const [syntax, parameter] of Object.entries(parameters)) {
+    addParameter(command, syntax, typeof parameter === 'string' ? { help: parameter } : parameter);
+  }
+  command.action(() => {
+    const positionals = command.registeredArguments.map((one, at) => [one.name(), command.processedArgs[at]]);
+    return action({ ...command.opts(), ...Object.fromEntries(positionals) });
+  });
+}
+
+function addParameter(command: Command, syntax: string, parameter: Parameter): void {
+  if (!syntax.startsWith('--')) {
+    command.argument(syntax, parameter.help, parameter.default);
+    return;
+  }
+  const option = command.createOption(syntax, parameter.help).default(parameter.default);
+  if (parameter.required) option.makeOptionMandatory();
+  if (parameter.repeats) option.argParser((text, previous: readonly string[] = []) => [...previous, text]);
+  command.addOption(option);
+}

@@ -1,0 +1,84 @@
+import type { CommandDefinition } from '../command.ts';
+
+export const fuzz = {
+  name: 'fuzz',
+  description: 'Run random scenarios, and shrink and save those that violate a property.',
+  parameters: {
+    '--time <duration>': {
+      help: 'how long to fuzz, not counting the time spent shrinking failures',
+      default: '60s',
+    },
+    '--seed <n>': 'seed for the whole fuzzing campaign (default: a new one each time)',
+    '--jobs <n>': 'number of threads (default: one per core); does not affect which scenarios run',
+    '--runs <n>': 'stop after this many runs, unless --time expires first',
+    '--shard <i/n>': 'run part i of a campaign split across n machines, such as 1/4',
+    '--out <dir>': { help: 'directory for failing scenarios', default: 'scenarios/found' },
+    '--machine <file>':
+      'fuzz your own state machine: a module whose default export is the options of `underFaults`',
+    '--no-guided': 'generate every scenario from scratch instead of mutating those that reached new states',
+  },
+  help: `
+Generates clusters of 1 to 5 replicas with random clients and faults of every
+kind, and runs them in the simulator. Scenarios that reach new states are kept
+and mutated into further scenarios. Each kind of violation is reported once,
+with its scenario shrunk as far as possible. Ctrl-C stops fuzzing and saves the
+failures found so far.
+
+  kontiki fuzz --time 10m
+  kontiki fuzz --time 8m --shard 2/4 --seed 7
+  kontiki fuzz --machine ./test/inventory.faults.js --time 5m
+
+Exit codes:
+  0    no violation found
+  1    violation found
+  2    invalid input
+  3    the lab itself failed
+  130  interrupted`,
+} as const satisfies CommandDefinition;
+
+export const zoo = {
+  name: 'zoo',
+  description:
+    'Mutation testing: plant known bugs in copies of this build, and check that `fuzz` finds them.',
+  parameters: {
+    '[mutants...]': 'names of the mutants (known bugs) to test (default: all)',
+    '--campaigns <n>': {
+      help: 'number of fuzzing campaigns per mutant, each with its own seed',
+      default: '5',
+    },
+    '--time <seconds>': { help: 'time limit of each campaign', default: '60s' },
+    '--seed <n>': { help: 'seed of the first campaign', default: '1' },
+    '--jobs <n>': { help: 'number of mutants to test in parallel', default: '1' },
+    '--no-guided': 'generate every scenario from scratch, as in `kontiki fuzz`',
+    '--no-shrink': 'do not shrink the scenario that caught a mutant',
+  },
+  help: `
+Exit codes:
+  0    every campaign caught its mutant
+  1    a mutant survived a campaign
+  2    invalid input
+  130  interrupted`,
+} as const satisfies CommandDefinition;
+
+export const soak = {
+  name: 'soak',
+  description: 'Inject random faults into real processes over a long period, and track their resource use.',
+  parameters: {
+    '--time <duration>': { help: 'how long to run, such as 30s, 10m or 8h', default: '10m' },
+    '--seed <n>': { help: 'seed for the choice and timing of faults', default: '1' },
+  },
+  help: `
+Runs three replicas under load, each in its own process with its own data
+directory, connected through proxies, and injects a fault every few seconds.
+At the end, or after Ctrl-C, checks the recorded history and prints each
+replica's memory, open files and disk use over time. The load is light, but the
+machine needs some spare capacity.
+
+Exit codes:
+  0    all checks passed
+  1    violation, or growing resource use
+  2    invalid input
+  3    the lab itself failed
+  4    the machine was too busy to check time bounds; all other checks passed
+  130  interrupted before the first fault`,
+} as const satisfies CommandDefinition;
