@@ -87,8 +87,8 @@ function ranLine(results: readonly RunResult[], tookMs: number): string {
   if (results.some(({ world }) => world !== undefined)) {
     return `${formatCount(Math.round(virtualMs / 1000))} s of real time`;
   }
-  const speed =
-    tookMs > 0 ? `, ${formatCount(Math.round(virtualMs / tookMs))} times faster than real time` : '';
+  const speedup = tookMs > 0 ? Math.round(virtualMs / tookMs) : 0;
+  const speed = speedup > 1 ? `, ${formatCount(speedup)} times faster than real time` : '';
   return `${formatCount(Math.round(virtualMs / 1000))} s of virtual time in ${formatWall(tookMs)}${speed}`;
 }
 

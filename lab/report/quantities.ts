@@ -4,8 +4,8 @@ export function formatCount(count: number): string {
 }
 
 /** Formats a count with its noun in singular or plural: `1 replica`, `2 replicas`. */
-export function formatCounted(count: number, noun: string): string {
-  return `${formatCount(count)} ${noun}${count === 1 ? '' : 's'}`;
+export function formatCounted(count: number, noun: string, plural = `${noun}s`): string {
+  return `${formatCount(count)} ${count === 1 ? noun : plural}`;
 }
 
 /** Formats milliseconds of virtual time as seconds with three decimals: `12.345 s`. */

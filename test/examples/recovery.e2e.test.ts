@@ -160,7 +160,7 @@ describe('disaster recovery with real processes', () => {
     const args = ['recover', survivor, '--out', out, ...memberFlags(old.members)];
     const dryRun = await kontiki(...args);
     expect(dryRun).toMatchObject({ code: 4, err: '' });
-    expect(dryRun.out).toContain('Of the 3 voters in its configuration, 1 are among the undamaged survivors');
+    expect(dryRun.out).toContain('Of the 3 voters in its configuration, 1 is among the undamaged survivors');
     const phrase = /--confirm (\S+)\n$/.exec(dryRun.out)?.[1] ?? '';
     expect(await kontiki(...args, '--confirm', 'lose-what-n3-lacks-00000000')).toMatchObject({ code: 4 });
     expect((await readdir(directory)).sort()).toEqual(['n3']);

@@ -1,7 +1,7 @@
 import { resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { InvalidOptions } from '../../../src/common/errors.ts';
-import { formatCount, formatWall } from '../../report/quantities.ts';
+import { formatCounted, formatWall } from '../../report/quantities.ts';
 import type { AnyStateMachine, UnderFaultsOptions } from '../../state-machines/options.ts';
 import { StateMachineAtFault } from '../../state-machines/state-machine-at-fault.ts';
 import { underFaults } from '../../state-machines/under-faults.ts';
@@ -36,7 +36,7 @@ export async function fuzzMachineCommand(args: FuzzArguments, env: CliEnvironmen
   const progressTimer = setInterval(() => {
     progressLine.update(
       () =>
-        `fuzzing for ${formatWall(env.now() - beganAt)} so far, ${formatCount(started)} state machine instances created`,
+        `fuzzing for ${formatWall(env.now() - beganAt)} so far, ${formatCounted(started, 'state machine instance')} created`,
     );
   }, PROGRESS_INTERVAL_MS);
   try {
@@ -54,8 +54,8 @@ export async function fuzzMachineCommand(args: FuzzArguments, env: CliEnvironmen
       progressLine.clear();
     });
     env.print(
-      `passed: ${formatCount(sequences)} command sequences without a cluster, and ${formatCount(clusters)} clusters with ` +
-        `${formatCount(commands)} commands and ${formatCount(faults)} faults\n`,
+      `passed: ${formatCounted(sequences, 'command sequence')} without a cluster, and ${formatCounted(clusters, 'cluster')} with ` +
+        `${formatCounted(commands, 'command')} and ${formatCounted(faults, 'fault')}\n`,
     );
     return exitCode.ok;
   } catch (error) {

@@ -7,7 +7,7 @@ import { readDocument } from '../../fuzz/read-document.ts';
 import { type Shrunk, shrink } from '../../fuzz/shrink.ts';
 import { type WorkerPool, workerPool } from '../../fuzz/worker-pool.ts';
 import { packageFolder } from '../../package.ts';
-import { formatCount, formatMoment } from '../../report/quantities.ts';
+import { formatCount, formatCounted, formatMoment } from '../../report/quantities.ts';
 import { replayCommand } from '../../report/replay.ts';
 import { type CliEnvironment, FileRefused, interruptible, refuse } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
@@ -77,8 +77,8 @@ function formatProgress(
     .map(([kind, times]) => `${formatCount(times)} ${kind}`);
   const perMinute = Math.round(signatures / Math.max(wallMs / 60_000, 1 / 60));
   return (
-    `${formatCount(runs)} runs, ${formatMoment(virtualMs)} of virtual time, ${formatCount(signatures)} coverage signatures ` +
-    `(${formatCount(perMinute)} per minute), ${findings.size} kinds of violation; faults injected: ${kinds.join(', ') || 'none'}`
+    `${formatCounted(runs, 'run')}, ${formatMoment(virtualMs)} of virtual time, ${formatCounted(signatures, 'coverage signature')} ` +
+    `(${formatCount(perMinute)} per minute), ${formatCounted(findings.size, 'kind')} of violation; faults injected: ${kinds.join(', ') || 'none'}`
   );
 }
 
@@ -93,7 +93,7 @@ async function shrinkAndSave(
   for (const one of found.values()) {
     const { checker, message } = one.violation;
     env.print(
-      `\nVIOLATION ${checker}, first seen after ${formatCount(one.afterRuns)} runs, ${one.times} times in total\n`,
+      `\nVIOLATION ${checker}, first seen after ${formatCounted(one.afterRuns, 'run')}, ${formatCounted(one.times, 'time')} in total\n`,
     );
     env.print(`  ${message.split('\n')[0]}\n`);
     progressLine.begin('shrinking the scenario; press Ctrl-C to save it as it is');
@@ -104,7 +104,7 @@ async function shrinkAndSave(
     const { candidate, runs } = smallest;
     const name = unusedName(folder, `${checker}-${candidate.seed}`);
     const file = join(folder, `${name}.yaml`);
-    const shrunk = `shrunk to ${candidate.document.timeline.length} faults in ${formatCount(runs)} runs`;
+    const shrunk = `shrunk to ${formatCounted(candidate.document.timeline.length, 'fault')} in ${formatCounted(runs, 'run')}`;
     try {
       mkdirSync(folder, { recursive: true });
       const schema = relative(folder, join(packageFolder, 'schema', 'scenario.schema.json'));

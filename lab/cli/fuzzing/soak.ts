@@ -1,5 +1,5 @@
 import { toYaml } from '../../fuzz/candidate.ts';
-import { formatCount, formatMoment } from '../../report/quantities.ts';
+import { formatCounted, formatMoment } from '../../report/quantities.ts';
 import { findGrowth, formatResources } from '../../report/resources.ts';
 import { style } from '../../report/style.ts';
 import { formatVerdict } from '../../report/terminal.ts';
@@ -52,7 +52,7 @@ export async function soakCommand(
       onProgress: ({ virtualMs, operations }) =>
         progressLine.update(
           () =>
-            `${formatMoment(virtualMs)}: ${formatCount(faults)} faults, ${formatCount(operations)} operations`,
+            `${formatMoment(virtualMs)}: ${formatCounted(faults, 'fault')}, ${formatCounted(operations, 'operation')}`,
         ),
     });
     progressLine.clear();

@@ -1,4 +1,4 @@
-import { formatCount } from '../../report/quantities.ts';
+import { formatCount, formatCounted } from '../../report/quantities.ts';
 import type { Detection } from '../../zoo/detection.ts';
 
 /** The heading of the table that `kontiki zoo` prints, with one row per mutant. */
@@ -29,7 +29,8 @@ export function zooSummary(all: readonly (readonly Detection[])[]): string {
   const campaigns = all.flat();
   const seconds = campaigns.map(secondsOf);
   const faults = all.map(faultsAfterShrinking).filter((count) => count !== null);
-  const faultsNote = faults.length === 0 ? '' : `; the median shrunk scenario has ${median(faults)} faults`;
+  const faultsNote =
+    faults.length === 0 ? '' : `; the median shrunk scenario has ${formatCounted(median(faults), 'fault')}`;
   return (
     `\n${campaigns.filter(isCaught).length} of ${campaigns.length} campaigns caught their mutant; median time ` +
     `${median(seconds).toFixed(1)} s, slowest ${Math.max(...seconds).toFixed(1)} s${faultsNote}\n`

@@ -85,7 +85,7 @@ function isJsonValue(value: unknown): boolean {
 function formatHex(bytes: Uint8Array): string {
   const hex = Buffer.from(bytes.subarray(0, HEX_BYTES_SHOWN)).toString('hex');
   const omitted = bytes.length - HEX_BYTES_SHOWN;
-  return omitted > 0 ? `0x${hex}... and ${formatCount(omitted)} more bytes` : `0x${hex}`;
+  return omitted > 0 ? `0x${hex}... and ${formatCounted(omitted, 'more byte')}` : `0x${hex}`;
 }
 
 function truncate(text: string): string {

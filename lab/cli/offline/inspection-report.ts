@@ -120,7 +120,7 @@ function formatBlocks({ count, entries, bytes, codecs }: BlockSummary): string {
     return `${formatCount(blocks)} ${codec}${ratio}`;
   });
   const codecsOf = perCodec.length === 0 ? '' : ` (${perCodec.join('; ')})`;
-  return `${formatCounted(count, 'block')}${codecsOf}, ${formatCount(entries)} entries, ${formatCounted(bytes, 'byte')}`;
+  return `${formatCounted(count, 'block')}${codecsOf}, ${formatCounted(entries, 'entry', 'entries')}, ${formatCounted(bytes, 'byte')}`;
 }
 
 function formatSnapshot({ index, term, size, damage }: SnapshotSummary): string {

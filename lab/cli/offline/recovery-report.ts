@@ -1,5 +1,5 @@
 import type { RecoveryAccount } from '../../../src/storage/index.ts';
-import { formatCount } from '../../report/quantities.ts';
+import { formatCount, formatCounted } from '../../report/quantities.ts';
 
 type Survivor = RecoveryAccount['survivors'][number];
 
@@ -36,7 +36,7 @@ function formatSurvivor({ directory, identity, held, damage }: Survivor): string
     `  term ${hardState.term}, ${vote}; log from ${log.floor.index + 1} to ${log.lastIndex}, last entry in term ${last}`,
     snapshot === null
       ? '  no snapshot'
-      : `  snapshot at entry ${snapshot.index} (term ${snapshot.term}), ${formatCount(snapshot.size)} bytes`,
+      : `  snapshot at entry ${snapshot.index} (term ${snapshot.term}), ${formatCounted(snapshot.size, 'byte')}`,
     ...lost,
   ];
 }
@@ -48,7 +48,7 @@ function formatChoice({ chosen, last, leftOut, voters, isQuorum }: RecoveryAccou
     leftOut.length === 0
       ? 'It holds everything that the other undamaged survivors hold.'
       : 'It does not hold everything that the others hold; see below.',
-    `Of the ${formatCount(voters.all)} voters in its configuration, ${formatCount(voters.surviving)} are among the undamaged survivors.`,
+    `Of the ${formatCounted(voters.all, 'voter')} in its configuration, ${formatCount(voters.surviving)} ${voters.surviving === 1 ? 'is' : 'are'} among the undamaged survivors.`,
   ];
   if (!isQuorum) return lines;
   return [
@@ -90,7 +90,7 @@ function formatNewlyCommitted({ chosen, last }: RecoveryAccount): string[] {
   if (count === 0)
     return ['- Nothing: all retained entries are in the snapshot, and were already committed.'];
   return [
-    `- ${formatCount(count)} entries after entry ${committedIndex}, up to ${last.index}. Most were already committed. The last ones may`,
+    `- ${formatCounted(count, 'entry', 'entries')} after entry ${committedIndex}, up to ${last.index}. Most were already committed. The last ones may`,
     '  not have been, but will be now: a command whose proposal ended with OutcomeUnknown may be applied.',
   ];
 }

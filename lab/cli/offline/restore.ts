@@ -1,5 +1,5 @@
 import { restoreBackup } from '../../../src/storage/index.ts';
-import { formatCount } from '../../report/quantities.ts';
+import { formatCounted } from '../../report/quantities.ts';
 import type { ArgumentsOf } from '../command.ts';
 import { type CliEnvironment, refuse } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
@@ -25,7 +25,7 @@ export async function restoreCommand(
     const cluster = await restoreBackup({ backup, out, members, ...settings, signal });
     const { clusterId, index, term, size } = cluster.backup;
     env.print(
-      `Restored the state after entry ${index} (term ${term}) of cluster ${clusterId}, ${formatCount(size)} bytes.\n` +
+      `Restored the state after entry ${index} (term ${term}) of cluster ${clusterId}, ${formatCounted(size, 'byte')}.\n` +
         formatNewCluster(cluster, { out, ...settings }),
     );
     return exitCode.ok;

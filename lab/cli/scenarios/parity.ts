@@ -1,5 +1,5 @@
 import { comparisonOf, formatPair, type ParityResult } from '../../report/parity.ts';
-import { formatMoment } from '../../report/quantities.ts';
+import { formatCounted, formatMoment } from '../../report/quantities.ts';
 import { style } from '../../report/style.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import type { ArgumentsOf } from '../command.ts';
@@ -47,7 +47,7 @@ function summaryOf(pairs: readonly ParityResult[]): string {
   const [different, undecided] = [named('different'), named('undecided')];
   const agreed = pairs.length - different.length - undecided.length;
   return [
-    `${agreed} of ${pairs.length} scenarios agree`,
+    `${agreed} of ${formatCounted(pairs.length, 'scenario')} ${pairs.length === 1 ? 'agrees' : 'agree'}`,
     ...(different.length === 0 ? [] : [`different: ${different.join(', ')}`]),
     ...(undecided.length === 0
       ? []
@@ -84,7 +84,7 @@ async function runBoth(
   } catch (error) {
     progressLine.clear();
     if (!options.signal.aborted) throw error;
-    env.printError(`Interrupted after ${pairs.length} of ${scenarios.length} scenarios.\n`);
+    env.printError(`Interrupted after ${pairs.length} of ${formatCounted(scenarios.length, 'scenario')}.\n`);
   }
   return pairs;
 }

@@ -1,6 +1,6 @@
 import { formatAggregate } from '../../report/aggregate.ts';
 import type { RecordedRun } from '../../report/page/page.ts';
-import { formatCount } from '../../report/quantities.ts';
+import { formatCount, formatCounted } from '../../report/quantities.ts';
 import { replayCommand } from '../../report/replay.ts';
 import { type Style, style } from '../../report/style.ts';
 import { formatVerdict, titleOf } from '../../report/terminal.ts';
@@ -157,7 +157,7 @@ function interrupted(request: RunRequest, results: readonly RunResult[], env: Cl
   const all = request.scenarios.length * request.seeds.length;
   const kept = request.files.length > 0 && results.length > 0 && writeResults(request, results, env);
   const writtenNote = kept ? ' Their results were written.' : '';
-  env.printError(`Interrupted after ${results.length} of ${all} runs.${writtenNote}\n`);
+  env.printError(`Interrupted after ${results.length} of ${formatCounted(all, 'run')}.${writtenNote}\n`);
   return exitCode.interrupted;
 }
 

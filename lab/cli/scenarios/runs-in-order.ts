@@ -1,4 +1,4 @@
-import { formatCount, formatMoment } from '../../report/quantities.ts';
+import { formatCount, formatCounted, formatMoment } from '../../report/quantities.ts';
 import type { RunResult } from '../../world/results/run-result.ts';
 import type { CliEnvironment } from '../environment.ts';
 import type { ProgressLine } from '../progress-line.ts';
@@ -80,7 +80,7 @@ export class RunsInOrder {
         this.#progressLine.update(
           () =>
             `running ${scenario.name}, seed ${seed}${counter}: ${formatMoment(virtualMs)} of ${this.#world.time} time, ` +
-            `${formatCount(operations)} operations`,
+            `${formatCounted(operations, 'operation')}`,
         ),
     });
     const run = running.then((result) => ({ result, endedAtMs: this.#env.now() }));

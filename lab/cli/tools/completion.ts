@@ -18,7 +18,7 @@ const shells: Readonly<Record<string, (commands: readonly CommandCompletions[]) 
 
 /** `kontiki completion`: prints the completion script for a shell. */
 export function completionCommand(shell: string, program: Command, env: CliEnvironment): ExitCode {
-  const script = shells[shell];
+  const script = Object.hasOwn(shells, shell) ? shells[shell] : undefined;
   if (script === undefined) {
     env.printError(`found the unknown shell ${shell}, expected one of ${Object.keys(shells).join(', ')}\n`);
     return exitCode.badInput;

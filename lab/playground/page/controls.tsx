@@ -68,7 +68,7 @@ export function Controls({ player, change }: ControlsProps) {
           History {player.name}. Go to
           {player.savedHistories.map(({ name, steps: length }, at) => (
             <button key={name} type="button" onClick={() => change((it) => it.switchHistory(at))}>
-              {name} ({length} steps)
+              {name} ({length} {length === 1 ? 'step' : 'steps'})
             </button>
           ))}
         </p>

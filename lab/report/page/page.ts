@@ -2,7 +2,7 @@ import { deflateSync } from 'node:zlib';
 import type { RunResult } from '../../world/results/run-result.ts';
 import { verdicts } from '../../world/results/verdict.ts';
 import { wasMachineTooBusy } from '../machine-too-busy.ts';
-import { formatCount, formatMoment } from '../quantities.ts';
+import { formatCount, formatCounted, formatMoment } from '../quantities.ts';
 import { rerunCommand } from '../replay.ts';
 import { operationsLine } from '../terminal.ts';
 import { evidenceMarkup } from './evidence-markup.ts';
@@ -28,7 +28,7 @@ export interface RecordedRun {
 export function formatPage(results: readonly RunResult[], recorded: RecordedRun | null): string {
   const title =
     recorded === null
-      ? `${results.length} runs`
+      ? `${formatCounted(results.length, 'run')}`
       : `${recorded.result.scenario}, seed ${recorded.result.seed}`;
   return `<!doctype html>
 <html lang="en">

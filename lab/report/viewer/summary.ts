@@ -1,4 +1,5 @@
 import type { TimelineData } from '../page/timeline.ts';
+import { formatCounted } from '../quantities.ts';
 import type { Operations } from './operations.ts';
 import type { Span } from './span.ts';
 
@@ -14,7 +15,10 @@ export function summarize({ lanes, faults }: TimelineData, operations: Operation
     const descriptions = visible
       .filter((interval) => longest.has(interval))
       .map(({ role, term }) => (term === 0 ? role : `${role} in term ${term}`));
-    const more = visible.length > ITEMS_MAX ? [`${visible.length - ITEMS_MAX} shorter periods omitted`] : [];
+    const more =
+      visible.length > ITEMS_MAX
+        ? [`${formatCounted(visible.length - ITEMS_MAX, 'shorter period')} omitted`]
+        : [];
     const impairmentKinds = new Set(impairments.filter(isVisible).map(({ kind }) => kind));
     return `${replica}: ${[...descriptions, ...more, ...impairmentKinds].join(', ')}`;
   });

@@ -59,6 +59,7 @@ describe('the command line', () => {
     [['run', '--json'], "option '--json <file>' argument missing"],
     [['schema', 'extra'], 'too many arguments'],
     [['help', 'walk'], "unknown command 'walk'"],
+    [['completion', 'constructor'], 'found the unknown shell constructor, expected one of bash, zsh, fish'],
     [['init', ''], 'found an empty argument after init'],
     [['restore', 'monday.backup', '--out', '', '--member', 'n1=n1:1'], 'found an empty argument after --out'],
   ])('%j is refused with exit code 2', async (args, message) => {

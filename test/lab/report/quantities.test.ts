@@ -13,6 +13,7 @@ describe('formatting quantities', () => {
   });
 
   it('uses the plural unless the count is one', () => {
+    expect([1, 2].map((count) => formatCounted(count, 'entry', 'entries'))).toEqual(['1 entry', '2 entries']);
     expect([0, 1, 2000].map((count) => formatCounted(count, 'seed'))).toEqual([
       '0 seeds',
       '1 seed',

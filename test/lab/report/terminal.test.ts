@@ -105,6 +105,7 @@ describe('the verdict for many runs', () => {
   it('omits the speed if the runs took no wall time', () => {
     const instant = runs.slice(0, 2).map((run) => ({ ...run, wallMs: 0 }));
     expect(formatAggregate(instant, plain)).toContain('131 s of virtual time in 0 ms\n');
+    expect(formatAggregate(instant, plain, 120_000)).toContain('131 s of virtual time in 120.0 s\n');
   });
 
   it('for real processes, shows the rerun command, the unsupported features and all kept folders', () => {

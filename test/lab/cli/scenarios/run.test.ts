@@ -339,7 +339,7 @@ describe('kontiki run, stopped early', () => {
       return new Promise(() => {});
     };
     expect(await runCommand(runArguments([one], { json }), env, runner)).toBe(130);
-    expect(stderrOf(env)).toMatch(/Interrupted after 0 of 1 runs\.\n$/);
+    expect(stderrOf(env)).toMatch(/Interrupted after 0 of 1 run\.\n$/);
     expect(readFileSync(json, 'utf8')).toBe('previous results');
   });
 
@@ -364,7 +364,7 @@ describe('kontiki run, stopped early', () => {
       return passedRun();
     };
     expect(await runCommand(runArguments([files().one]), env, runner)).toBe(130);
-    expect(stderrOf(env)).toMatch(/Interrupted after 0 of 1 runs\.\n$/);
+    expect(stderrOf(env)).toMatch(/Interrupted after 0 of 1 run\.\n$/);
     expect(stdoutOf(env)).toBe('');
   });
 
