@@ -179,7 +179,7 @@ export class ProcessMachine implements Machine {
     this.#after(() => this.#options.moved(this.id));
   }
 
-  closing(withinMs: number, ended: (lingers: string | null) => void): ClosingProcess | null {
+  closing(withinMs: number, ended: (whyStillAlive: string | null) => void): ClosingProcess | null {
     const process = this.#process;
     if (process === null) return null;
     return {
@@ -297,7 +297,7 @@ export class ProcessMachine implements Machine {
     const checksDone = new Promise<void>((resolve) => {
       this.#onChecksDone = resolve;
     });
-    process.send({ kind: 'judge' });
+    process.send({ kind: 'run-final-checks' });
     await Promise.race([checksDone, process.ended]);
   }
 
@@ -374,7 +374,7 @@ export class ProcessMachine implements Machine {
       case 'seen':
         this.#onObservation(fromRecorded(report.observation));
         break;
-      case 'struck':
+      case 'fault-fired':
         this.#faults.countDown(report.id);
         break;
       case 'refused': {
@@ -386,7 +386,7 @@ export class ProcessMachine implements Machine {
       case 'no-route':
         this.#options.failed(`${this.id} tried to reach ${report.address}, which has no proxy`);
         break;
-      case 'judged':
+      case 'final-checks-done':
         this.#onChecksDone();
         break;
       default:
@@ -402,7 +402,7 @@ export class ProcessMachine implements Machine {
 
   #inject(fault: FaultName, args: readonly unknown[] = [], times: number | null = null): () => void {
     const request = this.#faults.add(fault, args, times);
-    this.#process?.send({ kind: 'trouble', ...request });
+    this.#process?.send({ kind: 'inject', ...request });
     return () => {
       this.#faults.end(request.id);
       this.#process?.send({ kind: 'heal', id: request.id });

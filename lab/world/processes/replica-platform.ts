@@ -46,7 +46,7 @@ export class ReplicaPlatform {
       rangeUs(scenario.cluster.applyLatency ?? { fromMs: 0, toMs: 0 }),
     );
     this.#faults = new ActiveFaults(new ReplicaFaults(this.#disk, this.#stateMachine), (faultId) =>
-      send({ kind: 'struck', id: faultId }),
+      send({ kind: 'fault-fired', id: faultId }),
     );
     this.#routing = new Routing(routes, (address) => send({ kind: 'no-route', address }));
   }
@@ -72,7 +72,7 @@ export class ReplicaPlatform {
    */
   handle(message: RunnerMessage): boolean {
     switch (message.kind) {
-      case 'trouble':
+      case 'inject':
         this.#faults.begin(message);
         return true;
       case 'heal':

@@ -74,10 +74,10 @@ class ReplicaProgram {
   handle(message: RunnerMessage): void {
     const node = this.#node;
     if (this.#platform.handle(message)) return;
-    if (message.kind === 'judge') {
+    if (message.kind === 'run-final-checks') {
       const violation = this.#checkers.finish(this.#now());
       if (violation !== null) this.#recorder.write({ kind: 'found', atMs: this.#now(), violation });
-      send({ kind: 'judged' });
+      send({ kind: 'final-checks-done' });
     } else if (node !== null && message.kind === 'call') handleCall(node, message).then(send);
     else if (node !== null && message.kind === 'close') {
       // After the node has closed, the process must exit by itself, which shows that nothing keeps it alive.
@@ -175,7 +175,7 @@ process.on('message', (message: RunnerMessage) => {
   const { user, system } = process.cpuUsage();
   send({ kind: 'begun', cpuMs: (user + system) / 1000 });
   program = new ReplicaProgram(message.setup);
-  for (const fault of message.faults) program.handle({ kind: 'trouble', ...fault });
+  for (const fault of message.faults) program.handle({ kind: 'inject', ...fault });
   program.open().catch((error: unknown) => send({ kind: 'refused', error: serializeError(error) }));
 });
 // The runner has exited.

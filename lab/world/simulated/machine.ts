@@ -226,7 +226,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
   }
 
   /** Creates a watcher for the process's graceful exit. Returns null if the process is down. */
-  closing(withinMs: number, ended: (lingers: string | null) => void): Closing | null {
+  closing(withinMs: number, ended: (whyStillAlive: string | null) => void): Closing | null {
     const process = this.#process;
     return process === null ? null : new Closing({ process, clock: this.clock }, withinMs, ended);
   }

@@ -17,10 +17,10 @@ export const callHandlers = {
     (await node.session({ resume })).propose(command, options),
   retryInSession: async (node: Node, resume: SessionToken, command: KvCommand, options: WriteOptions) =>
     (await node.session({ resume })).retry(command, options),
-  changeMembership: (node: Node, ...asked: Parameters<Node['changeMembership']>) =>
-    node.changeMembership(...asked),
-  transferLeadership: (node: Node, ...asked: Parameters<Node['transferLeadership']>) =>
-    node.transferLeadership(...asked),
+  changeMembership: (node: Node, ...args: Parameters<Node['changeMembership']>) =>
+    node.changeMembership(...args),
+  transferLeadership: (node: Node, ...args: Parameters<Node['transferLeadership']>) =>
+    node.transferLeadership(...args),
 };
 
 export type CallHandlers = typeof callHandlers;
@@ -33,8 +33,8 @@ export async function handleCall(
   node: Node,
   { id, method, args }: Extract<RunnerMessage, { kind: 'call' }>,
 ): Promise<ReplicaMessage> {
-  const asked = callHandlers[method] as (node: Node, ...args: readonly unknown[]) => Promise<unknown>;
-  const outcome = await asked(node, ...args).then(
+  const handler = callHandlers[method] as (node: Node, ...args: readonly unknown[]) => Promise<unknown>;
+  const outcome = await handler(node, ...args).then(
     (result) => ({ result }),
     (error: unknown) => ({ error: serializeError(error) }),
   );

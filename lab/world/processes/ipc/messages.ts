@@ -67,13 +67,13 @@ export type RunnerMessage =
       readonly method: CalledMethod;
       readonly args: readonly unknown[];
     }
-  | ({ readonly kind: 'trouble' } & FaultRequest)
+  | ({ readonly kind: 'inject' } & FaultRequest)
   | { readonly kind: 'heal'; readonly id: number }
   /** The machine's clock has jumped or changed its rate. */
   | { readonly kind: 'clock-changed' }
   | { readonly kind: 'routes'; readonly routes: Routes }
   /** The run is over: the process must run its final checks and record any violation. */
-  | { readonly kind: 'judge' }
+  | { readonly kind: 'run-final-checks' }
   | { readonly kind: 'close' };
 
 /** A message from a replica process to the runner. */
@@ -90,8 +90,8 @@ export type ReplicaMessage =
       readonly status: NodeStatus;
       readonly outcome: { readonly result: unknown } | { readonly error: SerializedError };
     }
-  | { readonly kind: 'judged' }
+  | { readonly kind: 'final-checks-done' }
   /** An injected disk fault made one operation fail. */
-  | { readonly kind: 'struck'; readonly id: number }
+  | { readonly kind: 'fault-fired'; readonly id: number }
   /** The replica tried to reach an address that has no proxy, which would have bypassed the partitions. */
   | { readonly kind: 'no-route'; readonly address: string };
