@@ -10,9 +10,9 @@ export function injectClockFault(
   world: World,
 ): ActiveFault {
   const { offsetMs, ratePerMille } = fault;
-  for (const id of on) world.jumpClock(id, offsetMs);
+  for (const id of on) world.machine(id).jumpClock(offsetMs);
   const restoreRate = healAll(
-    ratePerMille === 1000 ? [] : on.map((id) => world.setClockRate(id, ratePerMille)),
+    ratePerMille === 1000 ? [] : on.map((id) => world.machine(id).setClockRate(ratePerMille)),
   );
   const parts = [
     offsetMs === 0 ? null : `${offsetMs > 0 ? 'forwards' : 'backwards'} by ${Math.abs(offsetMs)} ms`,
@@ -21,7 +21,7 @@ export function injectClockFault(
   return {
     what: `clock: ${on.join(', ')} ${parts.join(', ')}`,
     heal: () => {
-      for (const id of on) world.jumpClock(id, -offsetMs);
+      for (const id of on) world.machine(id).jumpClock(-offsetMs);
       restoreRate();
     },
   };

@@ -11,7 +11,7 @@ export function injectDiskFault(fault: DiskFaultSpec, on: readonly NodeId[], wor
   switch (fault.how) {
     case 'fails': {
       const { operation, times } = fault;
-      for (const id of on) world.failDisk(id, operation, times);
+      for (const id of on) world.machine(id).failDisk(operation, times);
       const which = times === 1 ? `next ${operation}` : `next ${times} ${operation}s`;
       return { what: `disk: the ${which} of ${on.join(', ')} fails`, heal: () => {} };
     }
@@ -26,16 +26,19 @@ export function injectDiskFault(fault: DiskFaultSpec, on: readonly NodeId[], wor
       const left = bytesLeft === 0 ? 'is full' : `has ${bytesLeft} bytes left`;
       return {
         what: `disk: ${on.join(', ')} ${left}`,
-        heal: healAll(on.map((id) => world.fillDisk(id, bytesLeft))),
+        heal: healAll(on.map((id) => world.machine(id).fillDisk(bytesLeft))),
       };
     }
     case 'hangs':
-      return { what: `disk: ${on.join(', ')} hangs`, heal: healAll(on.map((id) => world.hangDisk(id))) };
+      return {
+        what: `disk: ${on.join(', ')} hangs`,
+        heal: healAll(on.map((id) => world.machine(id).hangDisk())),
+      };
     case 'slows': {
       const { latency } = fault;
       return {
         what: `disk: ${on.join(', ')} takes ${latency.fromMs}..${latency.toMs} ms`,
-        heal: healAll(on.map((id) => world.slowDisk(id, latency))),
+        heal: healAll(on.map((id) => world.machine(id).slowDisk(latency))),
       };
     }
   }

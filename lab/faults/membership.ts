@@ -25,6 +25,11 @@ export function namedIn(change: ResolvedChange): NodeId[] {
   ];
 }
 
+/** Returns the ids that the change adds to the cluster. */
+export function newcomersOf({ add, addLearners, replace }: ResolvedChange): NodeId[] {
+  return [...add, ...addLearners, ...replace.map(({ by }) => by)];
+}
+
 /** Describes a change, for example `add n4, n5; remove n1`. */
 export function describeChange(change: ResolvedChange): string {
   const { add, addLearners, promote, demote, remove, replace, update = [] } = change;

@@ -27,10 +27,10 @@ export function injectClose(on: readonly NodeId[], world: World): ActiveFault {
 
 /** Pauses the replicas' processes, as SIGSTOP does. */
 export function injectPause(on: readonly NodeId[], world: World): ActiveFault {
-  return { what: `pause: ${on.join(', ')}`, heal: healAll(on.map((id) => world.pause(id))) };
+  return { what: `pause: ${on.join(', ')}`, heal: healAll(on.map((id) => world.machine(id).pause())) };
 }
 
 /** Suspends the replicas' machines, as closing a laptop's lid does. */
 export function injectSuspend(on: readonly NodeId[], world: World): ActiveFault {
-  return { what: `suspend: ${on.join(', ')}`, heal: healAll(on.map((id) => world.suspend(id))) };
+  return { what: `suspend: ${on.join(', ')}`, heal: healAll(on.map((id) => world.machine(id).suspend())) };
 }

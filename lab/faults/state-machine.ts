@@ -15,16 +15,16 @@ export function injectStateMachineFault(
   switch (fault.how) {
     case 'throws': {
       const { times } = fault;
-      for (const id of on) world.failStateMachine(id, times);
+      for (const id of on) world.machine(id).failStateMachine(times);
       return { what: `${prefix} throws${times === 1 ? '' : ` ${times} times`}`, heal: () => {} };
     }
     case 'hangs':
-      return { what: `${prefix} hangs`, heal: healAll(on.map((id) => world.hangStateMachine(id))) };
+      return { what: `${prefix} hangs`, heal: healAll(on.map((id) => world.machine(id).hangStateMachine())) };
     case 'slows': {
       const { latency } = fault;
       return {
         what: `${prefix} takes ${latency.fromMs}..${latency.toMs} ms for each command`,
-        heal: healAll(on.map((id) => world.slowStateMachine(id, latency))),
+        heal: healAll(on.map((id) => world.machine(id).slowStateMachine(latency))),
       };
     }
   }

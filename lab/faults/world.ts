@@ -29,8 +29,7 @@ export interface World {
   readonly machineIds: readonly NodeId[];
   /** Returns the running replica that leads in the highest term, or null if there is none. */
   leader(): NodeId | null;
-  /** Whether a process ran on this machine at any time since `atMs`. */
-  ranSince(machine: NodeId, atMs: number): boolean;
+  machine(id: NodeId): FaultableMachine;
   /**
    * Partitions these links until the returned function is called. A link stays down until all of its
    * partitions have healed.
@@ -40,43 +39,13 @@ export interface World {
   flap(links: readonly Link[], period: DurationRange): () => void;
   /** Degrades these links until the returned function is called. If such faults overlap, the latest wins. */
   degrade(links: readonly Link[], degradation: LinkDegradation): () => void;
-  /** Fails the next `times` reads, writes or syncs on the replica's disk. */
-  failDisk(replica: NodeId, operation: DiskOperation, times: number): void;
-  /** Hangs all pending and new operations on the replica's disk until the returned function is called. */
-  hangDisk(replica: NodeId): () => void;
-  /**
-   * Sets the latency of the replica's disk until the returned function is called. If such faults overlap, the
-   * latest wins.
-   */
-  slowDisk(replica: NodeId, latency: DurationRange): () => void;
-  /** Leaves only `bytesLeft` bytes free on the replica's disk until the returned function is called. */
-  fillDisk(replica: NodeId, bytesLeft: number): () => void;
   /**
    * Corrupts `places` durable locations in the given files, or all of their contents, whether or not the
    * replica is running.
    */
   rotDisk(replica: NodeId, what: RotTarget, places: number | 'all'): void;
-  /** Blocks every command in the replica's state machine until the returned function is called. */
-  hangStateMachine(replica: NodeId): () => void;
-  /**
-   * Sets the time to apply each command until the returned function is called. If such faults overlap, the
-   * latest wins.
-   */
-  slowStateMachine(replica: NodeId, latency: DurationRange): () => void;
-  /**
-   * Makes the state machine throw on the next `times` commands. Each throw stops the replica, which is then
-   * restarted.
-   */
-  failStateMachine(replica: NodeId, times: number): void;
   /** Asks the leader, once, to transfer leadership to this replica. */
   transferLeadership(replica: NodeId): void;
-  /** Moves both the monotonic clock and the wall clock of the replica's machine. */
-  jumpClock(replica: NodeId, byMs: number): void;
-  /**
-   * Runs the machine's clocks fast or slow until the returned function is called. If such faults overlap, the
-   * latest wins.
-   */
-  setClockRate(replica: NodeId, perMille: number): () => void;
   /** Kills the process. With `power`, unsynced disk writes can also be lost. */
   crash(replica: NodeId, options: { readonly power: boolean }): void;
   /** Closes the replica gracefully, as for an upgrade. Its process exits once the replica has closed. */
@@ -94,20 +63,56 @@ export interface World {
   /** Makes the replica listen on a new, unused address from its next start on. */
   move(replica: NodeId): void;
   /**
-   * Pauses the current process until the returned function is called. It resumes when all overlapping pauses
-   * have ended.
-   */
-  pause(replica: NodeId): () => void;
-  /**
-   * Suspends the machine, which stops its current process and its monotonic clock, until the returned
-   * function is called. The wall clock then jumps ahead by the time spent suspended.
-   */
-  suspend(replica: NodeId): () => void;
-  /**
    * Has the operator request a membership change and retry until it completes or times out, and then calls
    * `onDone`. Only one change may be in progress at a time.
    */
   changeMembership(change: ResolvedChange, onDone: () => void): void;
+}
+
+/** The faults that affect only one machine, and need no action from the rest of the cluster. */
+export interface FaultableMachine {
+  /** Whether a process was alive on this machine at any time since `atMs`. A death at exactly `atMs` counts. */
+  livedSince(atMs: number): boolean;
+  /** Fails the next `times` reads, writes or syncs on the disk. */
+  failDisk(operation: DiskOperation, times: number): void;
+  /** Hangs all pending and new operations on the disk until the returned function is called. */
+  hangDisk(): () => void;
+  /**
+   * Sets the latency of the disk until the returned function is called. If such faults overlap, the
+   * latest wins.
+   */
+  slowDisk(latency: DurationRange): () => void;
+  /** Leaves only `bytesLeft` bytes free on the disk until the returned function is called. */
+  fillDisk(bytesLeft: number): () => void;
+  /** Blocks every command in the state machine until the returned function is called. */
+  hangStateMachine(): () => void;
+  /**
+   * Sets the time to apply each command until the returned function is called. If such faults overlap, the
+   * latest wins.
+   */
+  slowStateMachine(latency: DurationRange): () => void;
+  /**
+   * Makes the state machine throw on the next `times` commands. Each throw stops the replica, which is then
+   * restarted.
+   */
+  failStateMachine(times: number): void;
+  /** Moves both the monotonic clock and the wall clock of the machine. */
+  jumpClock(byMs: number): void;
+  /**
+   * Runs the machine's clocks fast or slow until the returned function is called. If such faults overlap, the
+   * latest wins.
+   */
+  setClockRate(perMille: number): () => void;
+  /**
+   * Pauses the current process until the returned function is called. It resumes when all overlapping pauses
+   * have ended.
+   */
+  pause(): () => void;
+  /**
+   * Suspends the machine, which stops its current process and its monotonic clock, until the returned
+   * function is called. The wall clock then jumps ahead by the time spent suspended.
+   */
+  suspend(): () => void;
 }
 
 /** A membership change in which all selectors have been resolved to ids. */

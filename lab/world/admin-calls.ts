@@ -1,6 +1,5 @@
 import { Closed, OutcomeUnknown, TransferFailed } from '../../src/common/errors.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
-import type { Index } from '../../src/raft/log/entry.ts';
 import type { Configuration } from '../../src/raft/membership/configuration.ts';
 import type { ResolvedChange } from '../faults/world.ts';
 import type { Machine } from './machine.ts';
@@ -36,13 +35,6 @@ export function requestMembershipChange(
       { timeoutMs },
     ),
   );
-}
-
-/** Returns the configuration and commit index that a replica reports in its status, or null if it is down. */
-export function localConfiguration(
-  machine: Machine,
-): { readonly configuration: Configuration; readonly commitIndex: Index } | null {
-  return machine.node?.status() ?? null;
 }
 
 /**

@@ -3,17 +3,13 @@ import type { Observation } from '../../src/node/observing/observation.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import { type Configuration, type Member, membersWithId } from '../../src/raft/membership/configuration.ts';
 import type { Violation, WorldObservation } from '../checkers/checker.ts';
+import { newcomersOf } from '../faults/membership.ts';
 import type { Link, LinkDegradation, ResolvedChange, World } from '../faults/world.ts';
 import { idsUpTo } from '../scenario/checks/membership-checks.ts';
 import { holdsDurableState } from '../scenario/fault-traits.ts';
-import type { DiskOperation, DurationRange, RotTarget, Scenario } from '../scenario/scenario.ts';
-import {
-  localConfiguration,
-  requestLeadershipTransfer,
-  requestMembershipChange,
-  settledConfiguration,
-} from './admin-calls.ts';
-import { GroupView, type Leadership } from './group-view.ts';
+import type { DurationRange, RotTarget, Scenario } from '../scenario/scenario.ts';
+import { requestLeadershipTransfer, requestMembershipChange, settledConfiguration } from './admin-calls.ts';
+import { GroupView } from './group-view.ts';
 import type { Machine, MachineHooks, StartupFlags } from './machine.ts';
 import { Operator } from './operator.ts';
 import { Supervisor } from './supervisor.ts';
@@ -54,17 +50,15 @@ const CLOSE_TIMEOUT_MS = 12_000;
  * A set of replicas on networked machines, with the operations that faults perform on them. Shared by the
  * simulated world and the world of real processes.
  */
-export class Cluster<AnyMachine extends Machine> implements World {
+export class Cluster<AnyMachine extends Machine> extends GroupView implements World {
   static readonly membership = 'membership';
   static readonly membershipWithin = 'membership-within';
   static readonly closes = 'closes';
-  readonly machineIds: readonly NodeId[];
   readonly machines: ReadonlyMap<NodeId, AnyMachine>;
   readonly #options: ClusterOptions<AnyMachine>;
   readonly #operator: Operator;
   readonly #supervisor: Supervisor;
   readonly #bootstrapIds: readonly NodeId[];
-  readonly #view: GroupView;
   /**
    * Ids that were removed and later added again as a new server. A leader may have heard from both
    * incarnations.
@@ -76,17 +70,13 @@ export class Cluster<AnyMachine extends Machine> implements World {
   readonly #durableStateRotted = new Set<NodeId>();
 
   constructor(options: ClusterOptions<AnyMachine>) {
+    const { scenario, nowMs, schedule, found } = options;
+    const { cluster, expect } = scenario;
+    const bootstrapIds = idsUpTo(cluster.replicas);
+    const machineIds = idsUpTo(cluster.replicas + cluster.spares);
+    super({ machineIds, bootstrapIds, nowMs, isRunning: (id) => this.machine(id).running });
     this.#options = options;
-    const { found } = options;
-    const { cluster, expect } = options.scenario;
-    this.#bootstrapIds = idsUpTo(cluster.replicas);
-    this.machineIds = idsUpTo(cluster.replicas + cluster.spares);
-    this.#view = new GroupView({
-      machineIds: this.machineIds,
-      bootstrapIds: this.#bootstrapIds,
-      nowMs: () => this.nowMs,
-      isRunning: (id) => this.machine(id).running,
-    });
+    this.#bootstrapIds = bootstrapIds;
     this.machines = new Map(
       this.machineIds.map((id) => [
         id,
@@ -102,9 +92,8 @@ export class Cluster<AnyMachine extends Machine> implements World {
         found({ checker, message, atMs: this.nowMs, ...(withinMs === undefined ? {} : { withinMs }) });
     const closesWithinMs = CLOSE_TIMEOUT_MS + 2 * cluster.electionTimeout.toMs;
     const membershipWithinMs = expect.membershipWithinMs ?? MEMBERSHIP_TIMEOUT_MS;
-    const schedule: typeof options.schedule = (...when) => options.schedule(...when);
     this.#supervisor = new Supervisor({
-      mayBeNeeded: (id) => this.#view.mayBeNeeded(id),
+      mayBeNeeded: (id) => this.mayBeNeeded(id),
       machine: (id) => this.machine(id),
       kill: (id) => this.crash(id, { power: false }),
       schedule,
@@ -124,10 +113,10 @@ export class Cluster<AnyMachine extends Machine> implements World {
               )
             : Promise.reject(new MembershipRefused('newcomer-not-heard', `${starting} is starting`));
         },
-        localConfiguration: (replica) => localConfiguration(this.machine(replica)),
+        localConfiguration: (replica) => this.machine(replica).node?.status() ?? null,
         settled: () => this.settled(),
       },
-      nowMs: () => this.nowMs,
+      nowMs,
       schedule,
       withinMs: membershipWithinMs,
       onTimeout: reporterFor(Cluster.membershipWithin, membershipWithinMs),
@@ -140,30 +129,6 @@ export class Cluster<AnyMachine extends Machine> implements World {
     return this.#options.nowMs();
   }
 
-  get leaderships(): readonly Leadership[] {
-    return this.#view.leaderships;
-  }
-
-  get replicas(): readonly NodeId[] {
-    return this.#view.replicas;
-  }
-
-  get learners(): readonly NodeId[] {
-    return this.#view.learners;
-  }
-
-  get configuration(): Configuration | null {
-    return this.#view.configuration;
-  }
-
-  get configurations(): readonly Configuration[] {
-    return this.#view.configurations;
-  }
-
-  get members(): readonly NodeId[] {
-    return this.#view.members;
-  }
-
   /** Starts the members that bootstrap the cluster. Spare machines stay down until they are added. */
   start(): void {
     for (const id of this.#bootstrapIds) this.machine(id).start();
@@ -173,14 +138,6 @@ export class Cluster<AnyMachine extends Machine> implements World {
     const machine = this.machines.get(id);
     if (machine === undefined) throw new RangeError(`there is no machine ${id}`);
     return machine;
-  }
-
-  leader(): NodeId | null {
-    return this.#view.leader();
-  }
-
-  termLedBy(id: NodeId): number {
-    return this.#view.termLedBy(id);
   }
 
   /**
@@ -222,10 +179,6 @@ export class Cluster<AnyMachine extends Machine> implements World {
     return machine.address === address && machine.healthyIncarnation === incarnation;
   }
 
-  knowsAddressOf(one: NodeId, member: Member): boolean {
-    return this.#view.knowsAddressOf(one, member);
-  }
-
   get leaderAppliesSlowly(): boolean {
     const leader = this.leader();
     return leader !== null && !this.machine(leader).appliesAtFullSpeed;
@@ -243,10 +196,6 @@ export class Cluster<AnyMachine extends Machine> implements World {
     ].every((link) => this.#options.links.isHealthy(link, latencyMaxMs));
   }
 
-  ranSince(machine: NodeId, atMs: number): boolean {
-    return this.machine(machine).livedSince(atMs);
-  }
-
   cut(links: readonly Link[]): () => void {
     return this.#options.links.cut(links);
   }
@@ -259,44 +208,16 @@ export class Cluster<AnyMachine extends Machine> implements World {
     return this.#options.links.degrade(links, degradation);
   }
 
-  failDisk(replica: NodeId, operation: DiskOperation, times: number): void {
-    this.machine(replica).failDisk(operation, times);
-  }
-
-  hangDisk(replica: NodeId): () => void {
-    return this.machine(replica).hangDisk();
-  }
-
-  slowDisk(replica: NodeId, latency: DurationRange): () => void {
-    return this.machine(replica).slowDisk(latency);
-  }
-
-  fillDisk(replica: NodeId, bytesLeft: number): () => void {
-    return this.machine(replica).fillDisk(bytesLeft);
-  }
-
   /**
    * Causes bit rot on a replica's disk. Does nothing before the first commit in a cluster of several members:
    * the disk may hold the only copy of the bootstrap entry, which could not be repaired.
    */
   rotDisk(replica: NodeId, what: RotTarget, places: number | 'all'): void {
-    if (this.#bootstrapIds.length > 1 && !this.#view.hasCommitted) return;
+    if (this.#bootstrapIds.length > 1 && !this.hasCommitted) return;
     const damagedCount = this.machine(replica).rotDisk(what, places);
     if (damagedCount === 0) return;
     if (holdsDurableState(what)) this.#durableStateRotted.add(replica);
     this.#options.onMachineEvent({ atMs: this.nowMs, replica, kind: 'rotted', what, places: damagedCount });
-  }
-
-  hangStateMachine(replica: NodeId): () => void {
-    return this.machine(replica).hangStateMachine();
-  }
-
-  slowStateMachine(replica: NodeId, latency: DurationRange): () => void {
-    return this.machine(replica).slowStateMachine(latency);
-  }
-
-  failStateMachine(replica: NodeId, times: number): void {
-    this.machine(replica).failStateMachine(times);
   }
 
   transferLeadership(replica: NodeId): void {
@@ -305,17 +226,9 @@ export class Cluster<AnyMachine extends Machine> implements World {
     transfer?.catch((error: unknown) => this.#options.failed(error, `a leadership transfer to ${replica}`));
   }
 
-  jumpClock(replica: NodeId, byMs: number): void {
-    this.machine(replica).jumpClock(byMs);
-  }
-
-  setClockRate(replica: NodeId, perMille: number): () => void {
-    return this.machine(replica).setClockRate(perMille);
-  }
-
   crash(replica: NodeId, options: { readonly power: boolean }): void {
     this.machine(replica).crash(options);
-    this.#view.ended(replica);
+    this.ended(replica);
     this.#options.onMachineEvent({ atMs: this.nowMs, replica, kind: 'crashed', power: options.power });
     this.#supervisor.ended(replica);
   }
@@ -348,14 +261,6 @@ export class Cluster<AnyMachine extends Machine> implements World {
 
   keepDown(replica: NodeId): () => void {
     return this.#supervisor.keepDown(replica);
-  }
-
-  pause(replica: NodeId): () => void {
-    return this.machine(replica).pause();
-  }
-
-  suspend(replica: NodeId): () => void {
-    return this.machine(replica).suspend();
   }
 
   changeMembership(change: ResolvedChange, onOver: () => void): void {
@@ -412,7 +317,7 @@ export class Cluster<AnyMachine extends Machine> implements World {
   }
 
   #onObservation(replica: NodeId, observation: Observation): void {
-    this.#view.observe(replica, observation);
+    this.observe(replica, observation);
     // Restart in a separate event, so that the replica can first emit its remaining observations.
     if (observation.kind === 'stopped' && this.#needsRestart(replica, observation.error)) {
       this.#options.schedule(0, `${replica} ends`, () => this.#supervisor.killAndRestart(replica));
@@ -431,8 +336,4 @@ export class Cluster<AnyMachine extends Machine> implements World {
       (error instanceof Removed && this.#joining.has(machine));
     return requiresRestart && this.mayStop(machine, error) && this.machines.has(machine);
   }
-}
-
-function newcomersOf({ add, addLearners, replace }: ResolvedChange): NodeId[] {
-  return [...add, ...addLearners, ...replace.map(({ by }) => by)];
 }

@@ -22,6 +22,7 @@ export interface GroupViewOptions {
  * leader's configuration.
  */
 export class GroupView {
+  readonly machineIds: readonly NodeId[];
   /** Every leadership so far, in the order they began. */
   readonly leaderships: Leadership[] = [];
   /** Whether any entry has been committed, so that a quorum holds the start of the log. */
@@ -41,6 +42,7 @@ export class GroupView {
 
   constructor(options: GroupViewOptions) {
     this.#options = options;
+    this.machineIds = options.machineIds;
     this.#voters = options.bootstrapIds;
   }
 
@@ -99,7 +101,7 @@ export class GroupView {
   leader(): NodeId | null {
     let found: NodeId | null = null;
     let term = 0;
-    for (const id of this.#options.machineIds) {
+    for (const id of this.machineIds) {
       const leads = this.#termsLed.get(id) ?? 0;
       if (leads > term && this.#options.isRunning(id)) {
         found = id;
@@ -151,6 +153,6 @@ export class GroupView {
   }
 
   #inOrder(some: readonly { readonly id: NodeId }[]): readonly NodeId[] {
-    return this.#options.machineIds.filter((id) => some.some((member) => member.id === id));
+    return this.machineIds.filter((id) => some.some((member) => member.id === id));
   }
 }

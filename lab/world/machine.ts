@@ -1,7 +1,8 @@
 import type { Observation } from '../../src/node/observing/observation.ts';
 import type { RaftNode } from '../../src/node/raft-node.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
-import type { DiskOperation, DurationRange, RotTarget } from '../scenario/scenario.ts';
+import type { FaultableMachine } from '../faults/world.ts';
+import type { RotTarget } from '../scenario/scenario.ts';
 import type { SupervisedMachine } from './supervisor.ts';
 
 /**
@@ -20,7 +21,7 @@ export type OperatedNode = Pick<
  * One machine of a cluster, with the faults that can be injected into it. Its clock and disk outlive the
  * replica processes that run on it.
  */
-export interface Machine extends SupervisedMachine {
+export interface Machine extends SupervisedMachine, FaultableMachine {
   readonly id: NodeId;
   readonly address: string;
   /** The running replica. Null while the process is down or its storage is being opened. */
@@ -34,11 +35,6 @@ export interface Machine extends SupervisedMachine {
   readonly hasThrown: boolean;
   /** Whether the state machine applies commands without an injected delay or hang. */
   readonly appliesAtFullSpeed: boolean;
-  /**
-   * Whether a process was alive on this machine at any time since `atMs`. A process that died exactly at
-   * `atMs` counts.
-   */
-  livedSince(atMs: number): boolean;
   /** Sets how the replica bootstraps or joins from its next start on. `flags` is evaluated at that start. */
   setStartupFlags(flags: () => StartupFlags): void;
   /** Makes the replica listen on a new address from its next start on. */
@@ -59,19 +55,8 @@ export interface Machine extends SupervisedMachine {
     make: (node: Pick<OperatedNode, 'changeMembership' | 'transferLeadership'>) => Promise<T>,
   ): Promise<T> | null;
 
-  failDisk(operation: DiskOperation, times: number): void;
-  hangDisk(): () => void;
-  slowDisk(latency: DurationRange): () => void;
-  fillDisk(bytesLeft: number): () => void;
   /** Causes bit rot in the given files, and returns the number of locations damaged. */
   rotDisk(what: RotTarget, places: number | 'all'): number;
-  hangStateMachine(): () => void;
-  slowStateMachine(latency: DurationRange): () => void;
-  failStateMachine(times: number): void;
-  jumpClock(byMs: number): void;
-  setClockRate(perMille: number): () => void;
-  pause(): () => void;
-  suspend(): () => void;
 }
 
 /** Callbacks from a machine to the cluster that owns it. */

@@ -9,7 +9,7 @@ import {
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { Index } from '../../src/raft/log/entry.ts';
 import { type Configuration, members } from '../../src/raft/membership/configuration.ts';
-import { describeChange } from '../faults/membership.ts';
+import { describeChange, newcomersOf } from '../faults/membership.ts';
 import type { ResolvedChange } from '../faults/world.ts';
 
 /** The view of a cluster that the operator needs. */
@@ -183,11 +183,10 @@ function isOutdated(change: ResolvedChange, error: unknown, configuration: Confi
   const isListed = (id: NodeId): boolean => members(configuration).some((one) => one.id === id);
   const { promote, demote, remove, replace, update = [] } = change;
   const existing = [...promote, ...demote, ...remove, ...[...replace, ...update].map(({ id }) => id)];
-  const added = [...change.add, ...change.addLearners, ...replace.map(({ by }) => by)];
   const reason = error instanceof MembershipRefused ? error.reason : null;
   return (
     (reason === 'unknown-member' && !existing.every(isListed)) ||
-    (reason === 'already-member' && added.some(isListed))
+    (reason === 'already-member' && newcomersOf(change).some(isListed))
   );
 }
 

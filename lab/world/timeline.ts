@@ -240,7 +240,7 @@ export class Timeline {
     injected.heal = null;
     const { on, atMs } = injected.injection;
     const { world, onMissed, nowMs } = this.#options;
-    if (needsProcess(step.fault) && !on.some((id) => world.ranSince(id, atMs))) {
+    if (needsProcess(step.fault) && !on.some((id) => world.machine(id).livedSince(atMs))) {
       onMissed(step, `had no effect: no process ran on ${on.join(', ')} while it lasted`, nowMs() - atMs);
     }
     heal();

@@ -12,7 +12,6 @@ import type { SimulatedMachine } from './machine.ts';
  */
 export class HostedGroup<Command, Result, Query, Answer> extends GroupView implements ObservedReplicas {
   readonly name: GroupId;
-  readonly machineIds: readonly NodeId[];
   readonly #cluster: SimulatedCluster<Command, Result, Query, Answer>;
 
   constructor(name: GroupId, cluster: SimulatedCluster<Command, Result, Query, Answer>) {
@@ -24,7 +23,6 @@ export class HostedGroup<Command, Result, Query, Answer> extends GroupView imple
       isRunning: (id) => cluster.machine(id).running,
     });
     this.name = name;
-    this.machineIds = machineIds;
     this.#cluster = cluster;
   }
 

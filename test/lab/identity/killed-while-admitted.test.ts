@@ -20,7 +20,7 @@ describe('the only initial member is wiped, and is killed while rejoining, just 
       cluster.restart('n1');
       await world.until('n1 is running', () => cluster.machine('n1').node !== null);
       // Slow the disk, so that the test can kill n1 after it learns the cluster id and before its next write.
-      const heal = cluster.slowDisk('n1', { fromMs: 150, toMs: 150 });
+      const heal = cluster.machine('n1').slowDisk({ fromMs: 150, toMs: 150 });
       await world.until('n1 has learned the cluster id', () => world.status('n1').clusterId !== null);
       expect(world.status('n1').lastIndex).toBe(0);
       cluster.crash('n1', { power: false });

@@ -20,7 +20,7 @@ it('a replica with a hung disk still closes, reports that it abandoned its stora
   await checked.runUntil(5_000, () => cluster.leader() !== null);
   clients.start();
   const [follower = ''] = cluster.replicas.filter((id) => id !== cluster.leader());
-  cluster.hangDisk(follower);
+  cluster.machine(follower).hangDisk();
   await checked.runUntil(checked.nowMs + 1_000, () => false);
   const stoppedEvents: unknown[] = [];
   cluster.machine(follower).node?.on('stopped', (event) => stoppedEvents.push(event));
@@ -57,14 +57,14 @@ async function closedBy(event: keyof RaftNodeEvents): Promise<CheckedCluster & {
   cluster.machine(cluster.leader() ?? 'n1').node?.stepDown();
   await pass(2_000);
   const hung = cluster.replicas.filter((id) => id !== cluster.leader());
-  const heals = hung.map((id) => cluster.hangDisk(id));
+  const heals = hung.map((id) => cluster.machine(id).hangDisk());
   await pass(3_000);
   for (const heal of heals) heal();
   await pass(1_000);
-  const freeDisk = cluster.fillDisk('n2', 1_000);
+  const freeDisk = cluster.machine('n2').fillDisk(1_000);
   await pass(2_000);
   freeDisk();
-  for (const operation of ['write', 'read'] as const) cluster.failDisk('n3', operation, 5);
+  for (const operation of ['write', 'read'] as const) cluster.machine('n3').failDisk(operation, 5);
   await pass(4_000);
   await checked.runUntil(
     checked.nowMs + 20_000,

@@ -17,7 +17,7 @@ it.each(['read', 'write', 'sync'] as const)(
   'a replica that fails to open because of a failing disk %s is restarted until it opens',
   async (operation) => {
     const { checked, cluster, pass } = await begin();
-    cluster.failDisk('n2', operation, 3);
+    cluster.machine('n2').failDisk(operation, 3);
     cluster.restart('n2');
     await pass(8_000);
     expect(checked.violation).toBeNull();
@@ -28,7 +28,7 @@ it.each(['read', 'write', 'sync'] as const)(
 
 it('a replica that fails to open on a full disk is restarted, but not while a fault keeps it down', async () => {
   const { checked, cluster, pass } = await begin();
-  const endFull = cluster.fillDisk('n2', 0);
+  const endFull = cluster.machine('n2').fillDisk(0);
   cluster.restart('n2');
   await pass(100);
   const endCrash = cluster.keepDown('n2');
