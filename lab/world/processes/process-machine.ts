@@ -5,7 +5,6 @@ import type { Observation } from '../../../src/node/observing/observation.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { BootstrapMember } from '../../../src/raft/message.ts';
 import type { DiskOperation, DurationRange, RotTarget, Scenario } from '../../scenario/scenario.ts';
-import type { ServingNode } from '../client-target.ts';
 import type { Machine, MachineHooks, OperatedNode, StartupFlags } from '../machine.ts';
 import { SimulatedRandom } from '../simulated/engine/random.ts';
 import type { ClosingProcess } from '../supervisor.ts';
@@ -15,8 +14,8 @@ import { FaultRegistry } from './faults/fault-registry.ts';
 import { rot } from './faults/rot.ts';
 import { loseUnsynced } from './faults/undo-log.ts';
 import type { Guardian } from './guardian.ts';
-import type { FaultName, ReplicaMessage, ReplicaSetup, Routes } from './ipc/messages.ts';
-import { RemoteNode } from './ipc/remote-node.ts';
+import type { ReplicaFault, ReplicaMessage, ReplicaSetup, Routes } from './ipc/messages.ts';
+import { type RemoteNode, remoteNode } from './ipc/remote-node.ts';
 import { ownBuild } from './own-build.ts';
 import { fromRecorded } from './recording/observation-record.ts';
 import type { SchedulingDelay } from './recording/scheduling-delay.ts';
@@ -61,9 +60,6 @@ export interface ProcessMachineOptions extends MachineHooks {
 }
 
 const POLL_INTERVAL_MS = 100;
-
-/** All the node methods that the lab calls. */
-type CallableNode = Pick<OperatedNode, 'changeMembership' | 'transferLeadership'> & ServingNode;
 
 /** A machine that runs its replica in an operating-system process, with its own directory and address. */
 export class ProcessMachine implements Machine {
@@ -205,25 +201,25 @@ export class ProcessMachine implements Machine {
     };
   }
 
-  call<T>(make: (node: CallableNode) => Promise<T>): Promise<T> | null {
+  call<T>(make: (node: RemoteNode) => Promise<T>): Promise<T> | null {
     const process = this.#process;
-    return process?.status ? make(new RemoteNode(process)) : null;
+    return process?.status ? make(remoteNode(process)) : null;
   }
 
   failDisk(operation: DiskOperation, times: number): void {
-    this.#inject('failDisk', [operation, times], times);
+    this.#inject({ kind: 'failDisk', operation, times });
   }
 
   hangDisk(): () => void {
-    return this.#inject('hangDisk');
+    return this.#inject({ kind: 'hangDisk' });
   }
 
   slowDisk(latency: DurationRange): () => void {
-    return this.#inject('slowDisk', [latency]);
+    return this.#inject({ kind: 'slowDisk', latency });
   }
 
   fillDisk(bytesLeft: number): () => void {
-    return this.#inject('fillDisk', [bytesIn(this.#storage) + bytesLeft]);
+    return this.#inject({ kind: 'fillDisk', capacityBytes: bytesIn(this.#storage) + bytesLeft });
   }
 
   rotDisk(what: RotTarget, places: number | 'all'): number {
@@ -232,15 +228,15 @@ export class ProcessMachine implements Machine {
   }
 
   hangStateMachine(): () => void {
-    return this.#inject('hangStateMachine');
+    return this.#inject({ kind: 'hangStateMachine' });
   }
 
   slowStateMachine(latency: DurationRange): () => void {
-    return this.#inject('slowStateMachine', [latency]);
+    return this.#inject({ kind: 'slowStateMachine', latency });
   }
 
   failStateMachine(times: number): void {
-    this.#inject('failStateMachine', [times], times);
+    this.#inject({ kind: 'failStateMachine', times });
   }
 
   jumpClock(byMs: number): void {
@@ -400,12 +396,12 @@ export class ProcessMachine implements Machine {
     this.#options.observe(observation);
   }
 
-  #inject(fault: FaultName, args: readonly unknown[] = [], times: number | null = null): () => void {
-    const request = this.#faults.add(fault, args, times);
-    this.#process?.send({ kind: 'inject', ...request });
+  #inject(fault: ReplicaFault): () => void {
+    const id = this.#faults.add(fault);
+    this.#process?.send({ kind: 'inject', id, fault });
     return () => {
-      this.#faults.end(request.id);
-      this.#process?.send({ kind: 'heal', id: request.id });
+      this.#faults.end(id);
+      this.#process?.send({ kind: 'heal', id });
     };
   }
 

@@ -1,6 +1,5 @@
 import type { StateMachine } from '../../../src/node/state-machine.ts';
 import { nodeDisk } from '../../../src/platform/node-disk.ts';
-import type { Transport } from '../../../src/transport/contract.ts';
 import type { KvResult } from '../../workload/history.ts';
 import { type KvCommand, type KvQuery, KvStateMachine } from '../../workload/kv.ts';
 import { SimulatedRandom } from '../simulated/engine/random.ts';
@@ -8,10 +7,9 @@ import { rangeUs } from '../simulated/machine.ts';
 import { StateMachineFaults } from '../simulated/state-machine-faults.ts';
 import { DiskFaults } from './faults/disk-faults.ts';
 import { MachineClock } from './faults/machine-clock.ts';
-import { ActiveFaults, ReplicaFaults } from './faults/replica-faults.ts';
 import { Routing } from './faults/routed-transport.ts';
 import { UndoLog } from './faults/undo-log.ts';
-import type { ReplicaMessage, ReplicaSetup, RunnerMessage } from './ipc/messages.ts';
+import type { FaultRequest, ReplicaMessage, ReplicaSetup, RunnerMessage } from './ipc/messages.ts';
 
 /**
  * The platform interfaces and state machine of a replica process, wrapped so that faults can be injected into
@@ -24,8 +22,10 @@ export class ReplicaPlatform {
   readonly #id: string;
   readonly #disk: DiskFaults;
   readonly #stateMachine: StateMachineFaults;
-  readonly #faults: ActiveFaults;
-  readonly #routing: Routing;
+  /** The functions that end the active faults, by fault id. */
+  readonly #heals = new Map<number, () => void>();
+  readonly #send: (report: ReplicaMessage) => void;
+  readonly routing: Routing;
 
   constructor(
     { id, scenario, paths, random, routes }: ReplicaSetup,
@@ -45,10 +45,8 @@ export class ReplicaPlatform {
       this.random.stream('state machine'),
       rangeUs(scenario.cluster.applyLatency ?? { fromMs: 0, toMs: 0 }),
     );
-    this.#faults = new ActiveFaults(new ReplicaFaults(this.#disk, this.#stateMachine), (faultId) =>
-      send({ kind: 'fault-fired', id: faultId }),
-    );
-    this.#routing = new Routing(routes, (address) => send({ kind: 'no-route', address }));
+    this.#send = send;
+    this.routing = new Routing(routes, (address) => send({ kind: 'no-route', address }));
   }
 
   get disk(): ReturnType<DiskFaults['door']> {
@@ -62,10 +60,6 @@ export class ReplicaPlatform {
     });
   }
 
-  wrapTransport(transport: Transport): Transport {
-    return this.#routing.wrap(transport);
-  }
-
   /**
    * Handles a message about faults, the clock or routes, and returns whether it was such a message. This also
    * works while the replica is opening, which may be waiting for a fault to end.
@@ -73,19 +67,43 @@ export class ReplicaPlatform {
   handle(message: RunnerMessage): boolean {
     switch (message.kind) {
       case 'inject':
-        this.#faults.begin(message);
+        this.#heals.set(message.id, this.#inject(message));
         return true;
       case 'heal':
-        this.#faults.end(message.id);
+        this.#heals.get(message.id)?.();
+        this.#heals.delete(message.id);
         return true;
       case 'clock-changed':
         this.clock.changed();
         return true;
       case 'routes':
-        this.#routing.change(message.routes);
+        this.routing.change(message.routes);
         return true;
       default:
         return false;
+    }
+  }
+
+  /** Injects a fault, and returns the function that ends it. */
+  #inject({ id, fault }: FaultRequest): () => void {
+    const onFailure = (): void => this.#send({ kind: 'fault-fired', id });
+    switch (fault.kind) {
+      case 'failDisk':
+        return this.#disk.failNext(fault.operation, fault.times, onFailure);
+      case 'hangDisk':
+        return this.#disk.hang();
+      case 'slowDisk':
+        return this.#disk.slow(fault.latency);
+      case 'fillDisk':
+        return this.#disk.fill(fault.capacityBytes, onFailure);
+      case 'hangStateMachine':
+        return this.#stateMachine.hang();
+      case 'slowStateMachine':
+        return this.#stateMachine.slow(rangeUs(fault.latency));
+      case 'failStateMachine':
+        // A throw needs no report: the replica stops, and the runner observes that.
+        this.#stateMachine.throwNext(fault.times);
+        return () => {};
     }
   }
 }

@@ -108,7 +108,7 @@ class ReplicaProgram {
           openDatabase: nodeOpenDatabase(),
         },
       }),
-      transport: this.#platform.wrapTransport(
+      transport: this.#platform.routing.wrap(
         transport.tcpTransport({
           listen: address,
           ...FAST_TCP_TIMINGS,

@@ -1,16 +1,11 @@
-import type { FaultName, FaultRequest } from '../ipc/messages.ts';
-
-interface RegisteredFault extends FaultRequest {
-  /** How many more times the fault fires before it expires. Null if it lasts until it is ended. */
-  times: number | null;
-}
+import type { FaultRequest, ReplicaFault } from '../ipc/messages.ts';
 
 /**
  * The faults that are active on one machine. They outlive its processes, so each new process is sent the
  * list.
  */
 export class FaultRegistry {
-  readonly #faults = new Map<number, RegisteredFault>();
+  readonly #faults = new Map<number, ReplicaFault>();
   #lastId = 0;
   #failures = 0;
 
@@ -26,28 +21,20 @@ export class FaultRegistry {
   /** Whether a fault is hanging or slowing the state machine. */
   get delaysStateMachine(): boolean {
     return [...this.#faults.values()].some(
-      ({ fault }) => fault === 'hangStateMachine' || fault === 'slowStateMachine',
+      ({ kind }) => kind === 'hangStateMachine' || kind === 'slowStateMachine',
     );
   }
 
   /** The active faults with their remaining counts, in order, to send to a new process. */
   get requests(): FaultRequest[] {
-    return [...this.#faults.values()].map(({ times, ...request }) =>
-      times === null ? request : { ...request, args: [...request.args.slice(0, -1), times] },
-    );
+    return [...this.#faults].map(([id, fault]) => ({ id, fault }));
   }
 
-  /**
-   * Registers a fault.
-   *
-   * @param times - For a fault that expires after a number of failures, that number, which must also be the
-   *   last of `args`.
-   */
-  add(fault: FaultName, args: readonly unknown[], times: number | null): FaultRequest {
+  /** Registers a fault, and returns its id. */
+  add(fault: ReplicaFault): number {
     this.#lastId += 1;
-    const request: FaultRequest = { id: this.#lastId, fault, args };
-    this.#faults.set(request.id, { ...request, times });
-    return request;
+    this.#faults.set(this.#lastId, fault);
+    return this.#lastId;
   }
 
   end(id: number): void {
@@ -58,14 +45,14 @@ export class FaultRegistry {
   countDown(id: number): void {
     this.#failures += 1;
     const fault = this.#faults.get(id);
-    if (!fault?.times) return;
-    fault.times -= 1;
-    if (fault.times === 0) this.end(id);
+    if (fault === undefined || !('times' in fault)) return;
+    if (fault.times === 1) this.end(id);
+    else this.#faults.set(id, { ...fault, times: fault.times - 1 });
   }
 
   /** Records that the state machine threw, and returns whether an active fault caused that. */
   countThrow(): boolean {
-    const thrown = [...this.#faults.values()].find(({ fault }) => fault === 'failStateMachine');
+    const thrown = this.requests.find(({ fault }) => fault.kind === 'failStateMachine');
     if (thrown !== undefined) this.countDown(thrown.id);
     return thrown !== undefined;
   }

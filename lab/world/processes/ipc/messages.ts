@@ -1,7 +1,7 @@
 import type { NodeStatus } from '../../../../src/node/observing/status.ts';
 import type { NodeId } from '../../../../src/raft/identity.ts';
 import type { BootstrapMember } from '../../../../src/raft/message.ts';
-import type { Scenario } from '../../../scenario/scenario.ts';
+import type { DiskOperation, DurationRange, Scenario } from '../../../scenario/scenario.ts';
 import type { RecordedObservation } from '../recording/observation-record.ts';
 import type { SerializedError } from './serialized-error.ts';
 
@@ -34,14 +34,13 @@ export interface ReplicaSetup {
 /** Maps each replica address to the proxy through which this machine reaches it. */
 export type Routes = Readonly<Record<string, string>>;
 
-export type FaultName =
-  | 'failDisk'
-  | 'hangDisk'
-  | 'slowDisk'
-  | 'fillDisk'
-  | 'hangStateMachine'
-  | 'slowStateMachine'
-  | 'failStateMachine';
+/** A fault that is injected from inside a replica's process. One with `times` expires after that many failures. */
+export type ReplicaFault =
+  | { readonly kind: 'failDisk'; readonly operation: DiskOperation; readonly times: number }
+  | { readonly kind: 'hangDisk' | 'hangStateMachine' }
+  | { readonly kind: 'slowDisk' | 'slowStateMachine'; readonly latency: DurationRange }
+  | { readonly kind: 'fillDisk'; readonly capacityBytes: number }
+  | { readonly kind: 'failStateMachine'; readonly times: number };
 
 export type CalledMethod =
   | 'propose'
@@ -54,8 +53,7 @@ export type CalledMethod =
 
 export interface FaultRequest {
   readonly id: number;
-  readonly fault: FaultName;
-  readonly args: readonly unknown[];
+  readonly fault: ReplicaFault;
 }
 
 /** A message from the runner to a replica process. */
