@@ -5,8 +5,7 @@ import type { Random } from '../../src/platform/random.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { OverloadSpec, WorkloadSpec } from '../scenario/scenario.ts';
 import { type ExternalClient, isExternal } from './external-clients.ts';
-import type { KvCall, KvResult, Operation } from './history.ts';
-import { History } from './history.ts';
+import { History, type KvCall, type KvResult, type Operation } from './history.ts';
 import type { KvCommand, KvQuery } from './kv.ts';
 import { KvCalls } from './kv-calls.ts';
 
@@ -122,17 +121,8 @@ export class KvClients {
     const replicas = this.#options.target.replicas();
     for (let number = 0; number < spec.clients; number += 1) {
       const replica = random.integer(0, replicas.length);
-      const client: Client = {
-        number,
-        replica,
-        shouldSwitchReplica: false,
-        dueAt: clock.now(),
-        operation: null,
-        timer: null,
-        session: null,
-        external: isExternal(number, spec) ? (this.#options.connect?.(number) ?? null) : null,
-        purpose: null,
-      };
+      const external = isExternal(number, spec) ? (this.#options.connect?.(number) ?? null) : null;
+      const client = newClient({ number, replica, dueAt: clock.now(), external, purpose: null });
       this.#clients.push(client);
       this.#scheduleNext(client);
     }
@@ -185,17 +175,7 @@ export class KvClients {
     const { number } = this.#lastOneShot;
     if (purpose === 'overload') this.#overloadClients.add(number);
     const dueAt = this.#options.clock.now();
-    const oneShot: Client = {
-      number,
-      replica,
-      shouldSwitchReplica: false,
-      dueAt,
-      operation: null,
-      timer: null,
-      session: null,
-      external: null,
-      purpose,
-    };
+    const oneShot = newClient({ number, replica, dueAt, external: null, purpose });
     this.#oneShotClients.add(oneShot);
     this.#begin(oneShot, call);
   }
@@ -209,7 +189,7 @@ export class KvClients {
     const { clock, random } = this.#options;
     this.#startOneShot('overload', this.#lastOneShot.replica, this.#nextCall());
     const meanUs = Math.ceil(1_000_000 / overload.operationsPerSecond);
-    const next = dueAt + random.integer(Math.ceil(meanUs / 2), Math.ceil((meanUs * 3) / 2) + 1) / 1000;
+    const next = dueAt + sampleIntervalMs(meanUs, random);
     if (next >= fromMs + overload.forMs) return;
     const now = clock.now();
     clock.setTimer(next > now ? next - now : 0, () => this.#generateOverload(overload, fromMs, next));
@@ -217,10 +197,8 @@ export class KvClients {
 
   #scheduleNext(client: Client): void {
     const { clock, random, spec } = this.#options;
-    // Use microseconds, so that rounding does not distort short intervals. Vary the interval from 0.5 to 1.5
-    // times its mean, so that the clients do not run in lockstep.
     const meanUs = Math.ceil((spec.clients * 1_000_000) / spec.operationsPerSecond);
-    client.dueAt += random.integer(Math.ceil(meanUs / 2), Math.ceil((meanUs * 3) / 2) + 1) / 1000;
+    client.dueAt += sampleIntervalMs(meanUs, random);
     const now = clock.now();
     // Do not catch up in a burst on the operations that were missed while one was hanging.
     if (client.dueAt < now) client.dueAt = now;
@@ -493,6 +471,19 @@ interface Client {
   readonly external: ExternalClient | null;
   /** Why a one-shot client, which makes a single operation, was started. Null for a regular client. */
   readonly purpose: OneShotPurpose | null;
+}
+
+function newClient(given: Pick<Client, 'number' | 'replica' | 'dueAt' | 'external' | 'purpose'>): Client {
+  return { ...given, shouldSwitchReplica: false, operation: null, timer: null, session: null };
+}
+
+/**
+ * Samples the interval between two operations, in milliseconds. It varies from 0.5 to 1.5 times its mean, so
+ * that clients do not run in lockstep. The mean is in microseconds, so that rounding does not distort short
+ * intervals.
+ */
+function sampleIntervalMs(meanUs: number, random: Random): number {
+  return random.integer(Math.ceil(meanUs / 2), Math.ceil((meanUs * 3) / 2) + 1) / 1000;
 }
 
 /**

@@ -27,3 +27,15 @@ export class Holds {
     };
   }
 }
+
+/**
+ * Appends a fault's settings to a list of overlapping faults, and returns a function that removes them.
+ * Calling that function again has no effect. Each fault must pass its own object.
+ */
+export function addUntilHealed<Entry extends object>(list: Entry[], entry: Entry): () => void {
+  list.push(entry);
+  return () => {
+    const at = list.indexOf(entry);
+    if (at >= 0) list.splice(at, 1);
+  };
+}

@@ -70,7 +70,7 @@ export class ScenarioRun<AnyStage extends Stage> {
     this.#scenario = scenario;
     this.#options = options;
     const storageReopened = new StorageReopened();
-    const stepsAside = new LowDiskSpace(scenario.cluster.reserveBytes);
+    const lowDiskSpace = new LowDiskSpace(scenario.cluster.reserveBytes);
     const stage = makeStage({
       observe: (observation) => {
         this.#timeline.observe(observation);
@@ -78,7 +78,7 @@ export class ScenarioRun<AnyStage extends Stage> {
       },
       checkers: [
         ...(scenario.expect.storageReopened ? [storageReopened] : []),
-        ...(scenario.expect.stepsAside ? [stepsAside] : []),
+        ...(scenario.expect.stepsAside ? [lowDiskSpace] : []),
         ...(scenario.expect.snapshotResumed ? [new SnapshotResumed()] : []),
         ...(scenario.expect.damageRepaired ? [new DamageRepaired()] : []),
       ],
@@ -110,7 +110,7 @@ export class ScenarioRun<AnyStage extends Stage> {
         const { fault } = fired.step;
         stage.notifyCheckers(() => {
           if (failsWrites(fault)) storageReopened.onInject(fired.on);
-          if (fillsDisk(fault)) stepsAside.onInject(fired.on);
+          if (fillsDisk(fault)) lowDiskSpace.onInject(fired.on);
         });
       },
       onInjection: options.onInjection,
@@ -201,8 +201,8 @@ export class ScenarioRun<AnyStage extends Stage> {
       nowMs: this.#nowMs,
     };
     for (const monitor of this.#monitors) monitor.runFinalChecks(evidence);
-    const nothing = this.#nothingShown();
-    if (nothing !== null) stage.found(nothing);
+    const vacuous = this.#findVacuousRun();
+    if (vacuous !== null) stage.found(vacuous);
   }
 
   /**
@@ -223,7 +223,7 @@ export class ScenarioRun<AnyStage extends Stage> {
     return stale ?? { checker: staleRead, message: 'no read was stale', atMs: this.#nowMs };
   }
 
-  #nothingShown(): Violation | null {
+  #findVacuousRun(): Violation | null {
     // A run that the caller ended early is not expected to have injected every fault.
     if (this.#options.endEarly?.aborted === true) return null;
     return findVacuousRun({

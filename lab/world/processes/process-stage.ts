@@ -57,13 +57,10 @@ export class ProcessStage implements Stage {
     const random = SimulatedRandom.fromSeed(seed);
     this.timelineRandom = random.stream('timeline');
     const nowMs = (): number => sandbox.nowMs();
-    const schedule = (delayMs: number, _label: string, callback: () => void): void => {
-      sandbox.schedule(delayMs, callback);
-    };
     this.cluster = new Cluster<ProcessMachine>({
       scenario,
       nowMs,
-      schedule,
+      schedule: (...when) => this.schedule(...when),
       links: sandbox.links,
       build: (id, hooks) => {
         const folder = join(sandbox.folder, id);

@@ -13,7 +13,7 @@ import { Cluster, type Links } from '../cluster.ts';
 import type { MachineHooks, StartupFlags } from '../machine.ts';
 import type { Simulation } from './engine/simulation.ts';
 import { type DiskCopy, type GroupOnMachines, rangeUs, SimulatedMachine } from './machine.ts';
-import { type EnvelopeCodec, type LinkQuality, SimulatedNetwork } from './network/network.ts';
+import { type EnvelopeCodec, type LinkQuality, SimulatedNetwork, wireCodec } from './network/network.ts';
 
 export interface SimulatedClusterOptions<Command, Result, Query, Answer> {
   readonly simulation: Simulation;
@@ -167,7 +167,7 @@ function networkOf(simulation: Simulation, { network }: Scenario): SimulatedNetw
   return new SimulatedNetwork({
     simulation,
     random: simulation.random.stream('network'),
-    codec: decodes ? { encode: encodeEnvelope, decode: decodeEnvelope } : cachingCodec(),
+    codec: decodes ? wireCodec : cachingCodec(),
     quality: {
       latency: rangeUs(network.latency),
       lossPerMille: network.lossPerMille,

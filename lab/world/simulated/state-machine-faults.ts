@@ -1,5 +1,5 @@
 import type { StateMachine } from '../../../src/node/state-machine.ts';
-import { Holds } from '../holds.ts';
+import { addUntilHealed, Holds } from '../holds.ts';
 import type { RangeUs, SimulatedRandom } from './engine/random.ts';
 
 /** The process in which a state machine runs. */
@@ -12,7 +12,7 @@ export interface ApplyingProcess {
 export class StateMachineFaults {
   readonly #random: SimulatedRandom;
   readonly #latency: RangeUs;
-  #slowdowns: { readonly latency: RangeUs }[] = [];
+  readonly #slowdowns: { readonly latency: RangeUs }[] = [];
   #pendingThrows = 0;
   #thrown = 0;
   #waiting: (() => void)[] = [];
@@ -40,11 +40,7 @@ export class StateMachineFaults {
    * wins.
    */
   slow(latency: RangeUs): () => void {
-    const slowdown = { latency };
-    this.#slowdowns.push(slowdown);
-    return () => {
-      this.#slowdowns = this.#slowdowns.filter((other) => other !== slowdown);
-    };
+    return addUntilHealed(this.#slowdowns, { latency });
   }
 
   /** Blocks every command until the returned function is called. */

@@ -2,7 +2,7 @@ import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Disk, DiskFile } from '../../../../src/platform/disk.ts';
 import type { DiskOperation, DurationRange } from '../../../scenario/scenario.ts';
-import { Holds } from '../../holds.ts';
+import { addUntilHealed, Holds } from '../../holds.ts';
 import { deviceError } from '../../simulated/disk/device.ts';
 import type { SimulatedRandom } from '../../simulated/engine/random.ts';
 import { rangeUs } from '../../simulated/machine.ts';
@@ -19,10 +19,11 @@ export interface DiskFaultsOptions {
 /** Wraps the real disk so that it can be made to fail, hang, slow down or fill up. */
 export class DiskFaults {
   readonly #options: DiskFaultsOptions;
-  #slowdowns: { readonly latency: DurationRange }[] = [];
-  #failures: { readonly operation: DiskOperation; times: number; readonly onFailure: () => void }[] = [];
+  readonly #slowdowns: { readonly latency: DurationRange }[] = [];
+  readonly #failures: { readonly operation: DiskOperation; times: number; readonly onFailure: () => void }[] =
+    [];
   /** The capacity limits of the active faults. The smallest applies. */
-  #capacities: { readonly bytes: number; readonly onFailure: () => void }[] = [];
+  readonly #capacities: { readonly bytes: number; readonly onFailure: () => void }[] = [];
   #waiting: (() => void)[] = [];
   readonly #hangs = new Holds(() => {
     for (const resume of this.#waiting.splice(0)) resume();
@@ -34,11 +35,7 @@ export class DiskFaults {
 
   /** Fails the next `times` operations of this kind, and calls `onFailure` for each. */
   failNext(operation: DiskOperation, times: number, onFailure: () => void): () => void {
-    const failure = { operation, times, onFailure };
-    this.#failures.push(failure);
-    return () => {
-      this.#failures = this.#failures.filter((other) => other !== failure);
-    };
+    return addUntilHealed(this.#failures, { operation, times, onFailure });
   }
 
   hang(): () => void {
@@ -46,20 +43,12 @@ export class DiskFaults {
   }
 
   slow(latency: DurationRange): () => void {
-    const slowdown = { latency };
-    this.#slowdowns.push(slowdown);
-    return () => {
-      this.#slowdowns = this.#slowdowns.filter((other) => other !== slowdown);
-    };
+    return addUntilHealed(this.#slowdowns, { latency });
   }
 
   /** Limits the disk to `bytes` in total, and calls `onFailure` for each write that does not fit. */
   fill(bytes: number, onFailure: () => void): () => void {
-    const capacity = { bytes, onFailure };
-    this.#capacities.push(capacity);
-    return () => {
-      this.#capacities = this.#capacities.filter((other) => other !== capacity);
-    };
+    return addUntilHealed(this.#capacities, { bytes, onFailure });
   }
 
   door(): Disk {
@@ -93,7 +82,8 @@ export class DiskFaults {
     let size = openedBytes;
     const grow = (end: number): void => {
       const growth = end - size;
-      if (growth > 0 && bytesIn(this.#options.directory) + growth > this.#capacity) {
+      const isLimited = this.#capacities.length > 0;
+      if (isLimited && growth > 0 && bytesIn(this.#options.directory) + growth > this.#capacity) {
         for (const { onFailure } of this.#capacities) onFailure();
         throw deviceError('ENOSPC', `write '${path}'`);
       }
@@ -104,14 +94,12 @@ export class DiskFaults {
       read: (offset, length) => this.#intercept('read', () => file.read(offset, length)),
       append: (data) =>
         this.#intercept('write', () => {
-          if (this.#capacities.length > 0) grow(size + data.length);
-          else size += data.length;
+          grow(size + data.length);
           return file.append(data);
         }),
       write: (offset, data) =>
         this.#intercept('write', () => {
-          if (this.#capacities.length > 0) grow(offset + data.length);
-          else size = Math.max(size, offset + data.length);
+          grow(offset + data.length);
           return file.write(offset, data);
         }),
       truncate: (length) =>
@@ -140,7 +128,7 @@ export class DiskFaults {
     const failure = this.#failures.find((one) => one.operation === operation);
     if (failure === undefined) return;
     failure.times -= 1;
-    if (failure.times === 0) this.#failures = this.#failures.filter((other) => other !== failure);
+    if (failure.times === 0) this.#failures.splice(this.#failures.indexOf(failure), 1);
     failure.onFailure();
     throw deviceError('EIO', `${operation}, injected by the lab`);
   }

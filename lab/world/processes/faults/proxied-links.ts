@@ -227,16 +227,12 @@ export class ProxiedLinks implements Links {
 
   /** Returns the link's effective latency and bandwidth. For each, the latest fault that sets it wins. */
   #qualityOf({ degradations }: ProxiedLink): { latency: DurationRange; bytesPerSecond: number | null } {
-    const { network } = this.#options;
-    const latency = degradations.findLast(({ degradation }) => degradation.latency !== null)?.degradation
-      .latency;
-    const limited = degradations.findLast(
-      ({ degradation }) => (degradation.bytesPerSecond ?? null) !== null,
-    )?.degradation;
-    return {
-      latency: latency ?? network.latency,
-      bytesPerSecond: limited?.bytesPerSecond ?? network.bytesPerSecond ?? null,
-    };
+    let { latency, bytesPerSecond = null } = this.#options.network;
+    for (const { degradation } of degradations) {
+      latency = degradation.latency ?? latency;
+      bytesPerSecond = degradation.bytesPerSecond ?? bytesPerSecond;
+    }
+    return { latency, bytesPerSecond };
   }
 
   #toxicsOf(link: ProxiedLink): Map<string, WantedToxic> {

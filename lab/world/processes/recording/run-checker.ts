@@ -79,9 +79,9 @@ export class RunChecker {
   }
 
   /** Records that the host did not schedule this process during the given interval. */
-  recordDelay(process: string, withheld: SchedulingDelay): void {
+  recordDelay(process: string, delay: SchedulingDelay): void {
     const all = this.#delays.get(process) ?? [];
-    this.#delays.set(process, [...all, withheld]);
+    this.#delays.set(process, [...all, delay]);
   }
 
   /**
@@ -135,8 +135,8 @@ export class RunChecker {
         return null;
       }
       case 'late': {
-        const withheld = { fromMs: record.fromMs, toMs: record.atMs };
-        if (!this.#wasPaused(machine, withheld)) this.recordDelay(machine, withheld);
+        const delay = { fromMs: record.fromMs, toMs: record.atMs };
+        if (!this.#wasPaused(machine, delay)) this.recordDelay(machine, delay);
         return null;
       }
       case 'seen': {

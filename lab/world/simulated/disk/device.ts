@@ -1,5 +1,5 @@
 import type { DiskSpace } from '../../../../src/platform/disk.ts';
-import { Holds } from '../../holds.ts';
+import { addUntilHealed, Holds } from '../../holds.ts';
 import type { ScheduledEvent } from '../engine/event-queue.ts';
 import type { SimulatedProcess } from '../engine/process.ts';
 import { checkRange, type RangeUs, type SimulatedRandom } from '../engine/random.ts';
@@ -61,9 +61,9 @@ export class SimulatedDevice {
   readonly random: SimulatedRandom;
   readonly #latencyRandom: SimulatedRandom;
   #latency: DeviceLatency;
-  #slowdowns: { readonly latency: DeviceLatency }[] = [];
+  readonly #slowdowns: { readonly latency: DeviceLatency }[] = [];
   readonly #inFlight = new Set<InFlightOperation>();
-  #faults: { readonly kind: DeviceOperationKind; readonly code: string; times: number }[] = [];
+  readonly #faults: { readonly kind: DeviceOperationKind; readonly code: string; times: number }[] = [];
   readonly #stalls = new Holds(() => {
     for (const one of this.#inFlight) {
       if (one.event === null) one.event = this.simulation.schedule(0, one.label, one.finish);
@@ -72,7 +72,7 @@ export class SimulatedDevice {
   #failed = 0;
   readonly #usages: (() => number)[] = [];
   /** The capacity limits of the active faults. The smallest applies. */
-  #capacities: { readonly bytes: number }[] = [];
+  readonly #capacities: { readonly bytes: number }[] = [];
 
   constructor(options: {
     readonly simulation: Simulation;
@@ -97,11 +97,7 @@ export class SimulatedDevice {
    * overlap, the latest wins.
    */
   slow(latency: DeviceLatency): () => void {
-    const slowdown = { latency: checkLatency(latency) };
-    this.#slowdowns.push(slowdown);
-    return () => {
-      this.#slowdowns = this.#slowdowns.filter((other) => other !== slowdown);
-    };
+    return addUntilHealed(this.#slowdowns, { latency: checkLatency(latency) });
   }
 
   /**
@@ -115,11 +111,7 @@ export class SimulatedDevice {
     if (!Number.isSafeInteger(times) || times < 1) {
       throw new RangeError(`the number of operations to fail must be an integer, 1 or more, got ${times}`);
     }
-    const fault = { kind, code, times };
-    this.#faults.push(fault);
-    return () => {
-      this.#faults = this.#faults.filter((other) => other !== fault);
-    };
+    return addUntilHealed(this.#faults, { kind, code, times });
   }
 
   /** Registers a function that returns how many bytes one user of this device (files or databases) stores. */
@@ -129,11 +121,7 @@ export class SimulatedDevice {
 
   /** Leaves only `bytesLeft` bytes free until the returned function is called. Deleting data frees space. */
   fill(bytesLeft: number): () => void {
-    const capacity = { bytes: this.#used() + bytesLeft };
-    this.#capacities.push(capacity);
-    return () => {
-      this.#capacities = this.#capacities.filter((other) => other !== capacity);
-    };
+    return addUntilHealed(this.#capacities, { bytes: this.#used() + bytesLeft });
   }
 
   /** The number of free bytes. */
@@ -244,7 +232,7 @@ export class SimulatedDevice {
     const fault = this.#faults.find((one) => kinds.includes(one.kind));
     if (fault === undefined) return null;
     fault.times -= 1;
-    if (fault.times === 0) this.#faults = this.#faults.filter((other) => other !== fault);
+    if (fault.times === 0) this.#faults.splice(this.#faults.indexOf(fault), 1);
     return fault.code;
   }
 }

@@ -4,6 +4,7 @@ import type { ConnectResult } from '../../../../src/transport/channel-pair.ts';
 import type { TransportIdentity } from '../../../../src/transport/contract.ts';
 import type { Lane } from '../../../../src/transport/lane.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../../src/transport/wire.ts';
+import type { Link } from '../../../faults/world.ts';
 import type { SimulatedProcess } from '../engine/process.ts';
 import { checkRange, type RangeUs, type SimulatedRandom } from '../engine/random.ts';
 import type { Simulation } from '../engine/simulation.ts';
@@ -26,12 +27,6 @@ export interface LinkQuality {
    * undefined means no limit.
    */
   readonly bytesPerSecond?: number | null;
-}
-
-/** One direction of the link between two machines. */
-export interface Link {
-  readonly from: NodeId;
-  readonly to: NodeId;
 }
 
 /** The source machine and destination address of a frame. */
@@ -305,10 +300,7 @@ const LOSS_PER_MILLE_MAX = 100;
 /** The size limit of a link's send queue, equal to the TCP transport's `queueBytesMax`. */
 const QUEUE_BYTES_MAX = 16 * 1024 * 1024;
 
-const wireCodec: EnvelopeCodec = {
-  encode: (envelope) => encodeEnvelope(envelope),
-  decode: decodeEnvelope,
-};
+export const wireCodec: EnvelopeCodec = { encode: encodeEnvelope, decode: decodeEnvelope };
 
 interface LinkState {
   readonly label: string;

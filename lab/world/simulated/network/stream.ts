@@ -1,4 +1,5 @@
-import type { Link, SimulatedNetwork } from './network.ts';
+import type { Link } from '../../../faults/world.ts';
+import type { SimulatedNetwork } from './network.ts';
 
 /**
  * One direction of a simulated TCP connection between two machines. Data arrives exactly once and in order.
