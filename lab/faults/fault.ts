@@ -1,13 +1,9 @@
 import type { Random } from '../../src/platform/random.ts';
 import type { ActiveFault, InjectableFault, Targets } from './active-fault.ts';
-import { injectClockFault } from './clock.ts';
-import { injectDiskFault } from './disk.ts';
-import { injectNetworkFault } from './network.ts';
-import { injectPartition } from './partition.ts';
-import { injectClose, injectCrash, injectPause, injectSuspend } from './process.ts';
-import { resolveSelector } from './resolve-selector.ts';
-import { injectStateMachineFault } from './state-machine.ts';
-import { injectWipe } from './wipe.ts';
+import { injectClockFault, injectDiskFault, injectStateMachineFault } from './machine.ts';
+import { injectNetworkFault, injectPartition } from './network.ts';
+import { injectClose, injectCrash, injectPause, injectSuspend, injectWipe } from './process.ts';
+import { resolveSelector } from './selectors.ts';
 import type { World } from './world.ts';
 
 /**

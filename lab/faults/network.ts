@@ -1,7 +1,105 @@
+import type { Random } from '../../src/platform/random.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
-import type { Fault } from '../scenario/scenario.ts';
+import type { DurationRange, Fault, PartitionShape } from '../scenario/scenario.ts';
 import type { ActiveFault, Targets } from './active-fault.ts';
-import type { World } from './world.ts';
+import type { Link, World } from './world.ts';
+
+/** Partitions the network in the given shape until the fault heals. */
+export function injectPartition(
+  fault: PartitionShape & { readonly flap?: DurationRange },
+  targets: Targets,
+  target: World,
+  random: Random,
+): ActiveFault {
+  const { flap } = fault;
+  if (flap === undefined) return partitionByShape(fault, targets, target, random);
+  const cuts: Link[] = [];
+  const world: Partitionable = {
+    replicas: target.replicas,
+    machineIds: target.machineIds,
+    cut: (links) => {
+      cuts.push(...links);
+      return () => {};
+    },
+  };
+  const { what } = partitionByShape(fault, targets, world, random);
+  return { what: `${what}, flapping every ${flap.fromMs}..${flap.toMs} ms`, heal: target.flap(cuts, flap) };
+}
+
+type Partitionable = Pick<World, 'replicas' | 'machineIds' | 'cut'>;
+
+function partitionByShape(
+  fault: PartitionShape,
+  targets: Targets,
+  world: Partitionable,
+  random: Random,
+): ActiveFault {
+  switch (fault.shape) {
+    case 'cut-off':
+      return cutOff(fault.direction, targets, world);
+    case 'bridge':
+      return bridge(targets.on, world, random);
+    case 'ring':
+      return ring(targets.on, world);
+  }
+}
+
+/**
+ * Cuts the target replicas off from the others. The targets can still reach each other, unless `from`
+ * includes them.
+ */
+function cutOff(
+  direction: Extract<PartitionShape, { shape: 'cut-off' }>['direction'],
+  { on, from }: Targets,
+  world: Partitionable,
+): ActiveFault {
+  const others = from ?? world.replicas.filter((id) => !on.includes(id));
+  // Include spare machines, so that a member added during the partition is on the other side too.
+  const outside = from ?? world.machineIds.filter((id) => !on.includes(id));
+  const links = on.flatMap((inside) =>
+    outside.flatMap((other) => [
+      ...(direction === 'incoming' || other === inside ? [] : [{ from: inside, to: other }]),
+      ...(direction === 'outgoing' || other === inside ? [] : [{ from: other, to: inside }]),
+    ]),
+  );
+  const directionText = direction === 'both' ? '' : `, ${direction} only`;
+  return {
+    what: `partition: ${on.join(', ')} cut off from ${others.join(', ')}${directionText}`,
+    heal: world.cut(links),
+  };
+}
+
+/**
+ * Splits the other voters into two random halves, as equal as possible, that cannot reach each other. The
+ * bridge replica reaches both.
+ */
+function bridge(on: readonly NodeId[], world: Partitionable, random: Random): ActiveFault {
+  const left = world.replicas.filter((id) => !on.includes(id));
+  const right: NodeId[] = [];
+  while (right.length < left.length) right.push(...left.splice(random.integer(0, left.length), 1));
+  const heal = world.cut(left.flatMap((one) => right.flatMap((other) => bothWays(one, other))));
+  return {
+    what: `partition: a bridge, ${left.join(', ')} | ${on.join(', ')} | ${right.join(', ')}`,
+    heal,
+  };
+}
+
+/** Arranges the replicas in a ring, in machine order, so that each reaches only its two neighbours. */
+function ring(on: readonly NodeId[], world: Partitionable): ActiveFault {
+  const isNeighbour = (one: number, other: number): boolean =>
+    Math.abs(one - other) === 1 || Math.abs(one - other) === on.length - 1;
+  const links = on.flatMap((one, at) =>
+    on.flatMap((other, otherAt) => (otherAt <= at || isNeighbour(at, otherAt) ? [] : bothWays(one, other))),
+  );
+  return { what: `partition: a ring, ${on.join(' - ')} -`, heal: world.cut(links) };
+}
+
+function bothWays(one: NodeId, other: NodeId): Link[] {
+  return [
+    { from: one, to: other },
+    { from: other, to: one },
+  ];
+}
 
 /**
  * Degrades the links between the target replicas and all other machines, or only those in `from`. If faults

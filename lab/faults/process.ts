@@ -34,3 +34,17 @@ export function injectPause(on: readonly NodeId[], world: World): ActiveFault {
 export function injectSuspend(on: readonly NodeId[], world: World): ActiveFault {
   return { what: `suspend: ${on.join(', ')}`, heal: healAll(on.map((id) => world.machine(id).suspend())) };
 }
+
+/**
+ * Kills the replicas' processes and erases their disks. Healing restarts them with their previous startup
+ * flags or, with `joins`, with only a list of members to join.
+ */
+export function injectWipe(
+  { joins = false }: Extract<Fault, { kind: 'wipe' }>,
+  on: readonly NodeId[],
+  world: World,
+): ActiveFault {
+  const heal = healAll(on.map((id) => world.keepDown(id)));
+  for (const id of on) world.wipe(id, { joins });
+  return { what: `wipe: ${on.join(', ')}${joins ? ', to rejoin as a new server' : ''}`, heal };
+}

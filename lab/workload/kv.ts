@@ -1,7 +1,6 @@
 import type { ApplyMeta, StateMachine } from '../../src/node/state-machine.ts';
 import type { Index } from '../../src/raft/log/entry.ts';
-import { ContentDigest } from './content-digest.ts';
-import { digestValue, mixNumber, mixString, startDigest } from './digest.ts';
+import { ContentDigest, digestValue, mixNumber, mixString, startDigest } from './digest.ts';
 import type { KvCall, KvResult } from './history.ts';
 import { decodeKvSnapshot, encodeKvSnapshot } from './kv-snapshot.ts';
 

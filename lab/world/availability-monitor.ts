@@ -19,8 +19,8 @@ import {
 } from '../workload/external-clients.ts';
 import type { Operation } from '../workload/history.ts';
 import { allAgree, describeMembers } from './agreement.ts';
-import type { GroupUnderTest } from './group-under-test.ts';
 import { findHealthyQuorum } from './healthy-quorum.ts';
+import type { GroupUnderTest } from './stage.ts';
 
 /** The timing of a run's faults, which is the same for all groups. */
 export interface FaultTimes {

@@ -12,10 +12,8 @@ import { latenciesOf } from '../workload/latencies.ts';
 import { AvailabilityMonitor } from './availability-monitor.ts';
 import { blameDrift } from './blame-drift.ts';
 import { expectationsOf, staleRead } from './expectations.ts';
-import type { GroupUnderTest } from './group-under-test.ts';
-import type { Injection, RunResult } from './results/run-result.ts';
-import { verdictOf } from './results/verdict.ts';
-import type { Stage, StageHooks } from './stage.ts';
+import { type Injection, type RunResult, verdictOf } from './results/run-result.ts';
+import type { GroupUnderTest, Stage, StageHooks } from './stage.ts';
 import { Timeline } from './timeline.ts';
 
 /** Options for observing and stopping a scenario while it runs. */

@@ -1,9 +1,14 @@
 import type { Random } from '../../src/platform/random.ts';
+import type { NodeId } from '../../src/raft/identity.ts';
 import type { Checker, Violation, WorldObservation } from '../checkers/checker.ts';
 import type { CheckerResult } from '../checkers/checker-set.ts';
+import type { Leaders } from '../checkers/liveness/leadership-bounds.ts';
+import type { Scenario } from '../scenario/scenario.ts';
 import type { KvClients } from '../workload/kv-clients.ts';
+import type { ConvergingCluster } from './agreement.ts';
 import type { Cluster } from './cluster.ts';
-import type { GroupUnderTest } from './group-under-test.ts';
+import type { Leadership } from './group-view.ts';
+import type { ClusterHealth } from './healthy-quorum.ts';
 import type { Machine } from './machine.ts';
 
 /** The hooks that a scenario run passes to the stage on which it runs. */
@@ -42,4 +47,19 @@ export interface Stage {
   /** Runs the checks that need the complete run, and returns the first violation, if any. */
   finish(): Violation | null | Promise<Violation | null>;
   readonly results: readonly CheckerResult[];
+}
+
+/** The replicas of one Raft group, as the availability and convergence checks see them. */
+export interface ObservedReplicas extends Leaders, ClusterHealth, ConvergingCluster {
+  readonly machineIds: readonly NodeId[];
+  readonly leaderships: readonly Leadership[];
+}
+
+/** One replicated key-value map (a Raft group) with its clients. Most clusters have only one. */
+export interface GroupUnderTest {
+  /** The scenario, adjusted for this group. */
+  readonly scenario: Scenario;
+  readonly replicas: ObservedReplicas;
+  readonly clients: KvClients;
+  found(violation: Violation): void;
 }

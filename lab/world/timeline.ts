@@ -4,7 +4,7 @@ import type { InjectableFault } from '../faults/active-fault.ts';
 import { injectFault, resolveTargets } from '../faults/fault.ts';
 import { legalPart } from '../faults/legal-change.ts';
 import { describeChange, namedIn } from '../faults/membership.ts';
-import { resolveChange } from '../faults/resolve-change.ts';
+import { resolveChange } from '../faults/selectors.ts';
 import { bindTriggerReplica, triggerOf } from '../faults/trigger.ts';
 import type { ResolvedChange, World } from '../faults/world.ts';
 import { needsProcess, whyEndsByItself } from '../scenario/fault-traits.ts';

@@ -1,8 +1,7 @@
 import type { RecordedRun } from '../../report/page/page.ts';
 import { RunRecording } from '../../report/page/run-recording.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
-import type { RunResult } from '../../world/results/run-result.ts';
-import { verdicts } from '../../world/results/verdict.ts';
+import { type RunResult, verdicts } from '../../world/results/run-result.ts';
 import type { ReportMode } from './run-request.ts';
 import type { ChosenWorld, Runner } from './world.ts';
 

@@ -89,7 +89,7 @@ export async function chooseWorld(
 async function validateBuild(path: string, build: string): Promise<string | null> {
   if (!existsSync(join(build, 'src', 'index.js')))
     return `found no build in ${path}, expected a folder with dist/src/index.js`;
-  const { checkBuildLoads } = await import('../../world/processes/check-build.ts');
+  const { checkBuildLoads } = await import('../../world/processes/builds.ts');
   const problem = await checkBuildLoads(build);
   if (problem === null) return null;
   return `the build in ${path} cannot be run (${problem}): expected a build of Kontiki with its dependencies installed`;

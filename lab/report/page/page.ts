@@ -1,6 +1,5 @@
 import { deflateSync } from 'node:zlib';
-import type { RunResult } from '../../world/results/run-result.ts';
-import { verdicts } from '../../world/results/verdict.ts';
+import { type RunResult, verdicts } from '../../world/results/run-result.ts';
 import { wasMachineTooBusy } from '../machine-too-busy.ts';
 import { formatCount, formatCounted, formatMoment } from '../quantities.ts';
 import { rerunCommand } from '../replay.ts';

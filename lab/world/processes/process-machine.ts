@@ -8,6 +8,7 @@ import type { DiskOperation, DurationRange, RotTarget, Scenario } from '../../sc
 import type { Machine, MachineHooks, OperatedNode, StartupFlags } from '../machine.ts';
 import { SimulatedRandom } from '../simulated/engine/random.ts';
 import type { ClosingProcess } from '../supervisor.ts';
+import { ownBuild } from './builds.ts';
 import { ClockSetter } from './faults/clock-setter.ts';
 import { bytesIn } from './faults/disk-faults.ts';
 import { FaultRegistry } from './faults/fault-registry.ts';
@@ -16,7 +17,6 @@ import { loseUnsynced } from './faults/undo-log.ts';
 import type { Guardian } from './guardian.ts';
 import type { ReplicaFault, ReplicaMessage, ReplicaSetup, Routes } from './ipc/messages.ts';
 import { type RemoteNode, remoteNode } from './ipc/remote-node.ts';
-import { ownBuild } from './own-build.ts';
 import { fromRecorded } from './recording/observation-record.ts';
 import type { SchedulingDelay } from './recording/scheduling-delay.ts';
 import { ReplicaProcess } from './replica-process.ts';

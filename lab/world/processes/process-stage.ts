@@ -16,7 +16,7 @@ import { Cluster } from '../cluster.ts';
 import { externalClient } from '../external-client.ts';
 import { SimulatedRandom } from '../simulated/engine/random.ts';
 import type { Stage, StageHooks } from '../stage.ts';
-import { ownBuild } from './own-build.ts';
+import { ownBuild } from './builds.ts';
 import { ProcessMachine } from './process-machine.ts';
 import { RunChecker } from './recording/run-checker.ts';
 import { RunLog } from './recording/run-log.ts';

@@ -5,7 +5,7 @@ import type { Scenario } from '../../scenario/scenario.ts';
 import type { Operation } from '../../workload/history.ts';
 import type { RunResult } from '../results/run-result.ts';
 import { type PlayOptions, ScenarioRun } from '../scenario-run.ts';
-import { ownBuild } from './own-build.ts';
+import { ownBuild } from './builds.ts';
 import { ProcessStage } from './process-stage.ts';
 import { Sandbox } from './sandbox.ts';
 import { notExpressed } from './unsupported-features.ts';

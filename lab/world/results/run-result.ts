@@ -1,4 +1,5 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
+import type { Violation } from '../../checkers/checker.ts';
 import type { ReportedViolation } from '../../checkers/public-types.ts';
 import type { Latencies } from '../../workload/latencies.ts';
 
@@ -84,3 +85,12 @@ export interface Injection {
   readonly what: string;
   readonly on: readonly NodeId[];
 }
+
+/** Returns the verdict for a run, given its first violation or null. */
+export function verdictOf(violation: Violation | null): RunResult['verdict'] {
+  if (violation === null) return 'passed';
+  return violation.undecided === true ? 'undecided' : 'violated';
+}
+
+/** All verdicts, ordered from worst to best. */
+export const verdicts: readonly RunResult['verdict'][] = ['violated', 'undecided', 'passed'];

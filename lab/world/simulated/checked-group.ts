@@ -9,8 +9,8 @@ import { type KvCommand, type KvQuery, KvStateMachine } from '../../workload/kv.
 import { KvClients } from '../../workload/kv-clients.ts';
 import { clientTarget, type ServingCluster } from '../client-target.ts';
 import { externalClient } from '../external-client.ts';
-import type { GroupUnderTest, ObservedReplicas } from '../group-under-test.ts';
 import { StepTrace } from '../results/step-trace.ts';
+import type { GroupUnderTest, ObservedReplicas } from '../stage.ts';
 import type { SimulatedCluster } from './cluster.ts';
 import { SimulatedClock } from './engine/clock.ts';
 import { SimulatedProcess } from './engine/process.ts';

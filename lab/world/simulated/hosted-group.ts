@@ -1,8 +1,8 @@
 import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
 import type { Configuration, Member } from '../../../src/raft/membership/configuration.ts';
 import { settledConfiguration } from '../admin-calls.ts';
-import type { ObservedReplicas } from '../group-under-test.ts';
 import { GroupView } from '../group-view.ts';
+import type { ObservedReplicas } from '../stage.ts';
 import type { SimulatedCluster } from './cluster.ts';
 import type { SimulatedMachine } from './machine.ts';
 

@@ -1,8 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { injectFault, resolveTargets } from '../../../lab/faults/fault.ts';
 import { describeChange, namedIn } from '../../../lab/faults/membership.ts';
-import { resolveChange } from '../../../lab/faults/resolve-change.ts';
-import { resolveSelector } from '../../../lab/faults/resolve-selector.ts';
+import { resolveChange, resolveSelector } from '../../../lab/faults/selectors.ts';
 import type { Link, World } from '../../../lab/faults/world.ts';
 import type { Fault, MembershipWish, PartitionShape, Selector } from '../../../lab/scenario/scenario.ts';
 import { parseSelector } from '../../../lab/scenario/values/selectors.ts';

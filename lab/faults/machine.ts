@@ -1,5 +1,5 @@
 import type { NodeId } from '../../src/raft/identity.ts';
-import type { DiskFaultSpec, RotTarget } from '../scenario/scenario.ts';
+import type { DiskFaultSpec, Fault, RotTarget, StateMachineFaultSpec } from '../scenario/scenario.ts';
 import { type ActiveFault, healAll } from './active-fault.ts';
 import type { World } from './world.ts';
 
@@ -52,3 +52,54 @@ const NAMES: Readonly<Record<RotTarget, string>> = {
   floor: 'floor',
   snapshots: 'snapshots',
 };
+
+/**
+ * Makes the replicas' state machines throw a number of times, or hang or run slowly until the fault heals.
+ */
+export function injectStateMachineFault(
+  fault: StateMachineFaultSpec,
+  on: readonly NodeId[],
+  world: World,
+): ActiveFault {
+  const prefix = `state machine: ${on.join(', ')}`;
+  switch (fault.how) {
+    case 'throws': {
+      const { times } = fault;
+      for (const id of on) world.machine(id).failStateMachine(times);
+      return { what: `${prefix} throws${times === 1 ? '' : ` ${times} times`}`, heal: () => {} };
+    }
+    case 'hangs':
+      return { what: `${prefix} hangs`, heal: healAll(on.map((id) => world.machine(id).hangStateMachine())) };
+    case 'slows': {
+      const { latency } = fault;
+      return {
+        what: `${prefix} takes ${latency.fromMs}..${latency.toMs} ms for each command`,
+        heal: healAll(on.map((id) => world.machine(id).slowStateMachine(latency))),
+      };
+    }
+  }
+}
+
+/** Shifts the replicas' clocks by an offset and runs them fast or slow. Healing reverts both. */
+export function injectClockFault(
+  fault: Extract<Fault, { kind: 'clock' }>,
+  on: readonly NodeId[],
+  world: World,
+): ActiveFault {
+  const { offsetMs, ratePerMille } = fault;
+  for (const id of on) world.machine(id).jumpClock(offsetMs);
+  const restoreRate = healAll(
+    ratePerMille === 1000 ? [] : on.map((id) => world.machine(id).setClockRate(ratePerMille)),
+  );
+  const parts = [
+    offsetMs === 0 ? null : `${offsetMs > 0 ? 'forwards' : 'backwards'} by ${Math.abs(offsetMs)} ms`,
+    ratePerMille === 1000 ? null : `at ${ratePerMille / 1000} of true speed`,
+  ].filter((part) => part !== null);
+  return {
+    what: `clock: ${on.join(', ')} ${parts.join(', ')}`,
+    heal: () => {
+      for (const id of on) world.machine(id).jumpClock(-offsetMs);
+      restoreRate();
+    },
+  };
+}

@@ -1,6 +1,9 @@
 import { execFile } from 'node:child_process';
-import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
+import { join, resolve } from 'node:path';
+import { fileURLToPath, pathToFileURL } from 'node:url';
+
+/** The root directory of the build that is currently running. */
+export const ownBuild = resolve(fileURLToPath(new URL('../../../', import.meta.url)));
 
 const LOAD_TIMEOUT_MS = 30_000;
 const PROGRAM = `
