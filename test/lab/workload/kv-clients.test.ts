@@ -96,11 +96,11 @@ describe('an overload', () => {
     await world.run(2000);
     await stopped;
     const oneShots = world.clients.history.operations.filter(({ client }) => client >= spec.clients);
-    return { guests: oneShots, attempts: world.attempts };
+    return { oneShots, attempts: world.attempts };
   };
 
   test('keeps its rate even without responses, and uses a new client for each operation', async () => {
-    const { guests: oneShots } = await played(() => 'no-response');
+    const { oneShots } = await played(() => 'no-response');
     expect(oneShots.length).toBeGreaterThan(450);
     expect(oneShots.length).toBeLessThan(550);
     expect(new Set(oneShots.map(({ client }) => client)).size).toBe(oneShots.length);
@@ -110,7 +110,7 @@ describe('an overload', () => {
   });
 
   test('records an operation that is refused as overloaded as failed, and does not retry it', async () => {
-    const { guests: oneShots, attempts } = await played(() => ({
+    const { oneShots, attempts } = await played(() => ({
       afterMs: 2,
       error: new Overloaded('uncommitted-bytes', 'full'),
     }));
@@ -137,7 +137,7 @@ describe('an overload', () => {
   });
 
   test('has its operations acknowledged like any others, and writes no value twice', async () => {
-    const { guests: oneShots } = await played(() => ({ afterMs: 2 }));
+    const { oneShots } = await played(() => ({ afterMs: 2 }));
     expect(oneShots.length).toBeGreaterThan(450);
     expect(oneShots.every(({ outcome }) => outcome?.kind === 'ok')).toBe(true);
     const values = oneShots.map(({ call }) => (call.kind === 'write' ? call.value : 0));

@@ -28,7 +28,7 @@ describe('a run that tests nothing is undecided instead of passing:', () => {
       expect(missed.violation).toMatchObject({
         undecided: true,
         message:
-          'the run shows nothing: the fault on line 4 had no effect: no process ran on n2 while it lasted',
+          'the run is inconclusive: the fault on line 4 had no effect: no process ran on n2 while it lasted',
       });
       // Here the replica restarts while the fault is still active, so the fault has an effect.
       const effective = await run(`timeline:\n  - ${down}\n  - { at: 2s, for: 7s, ${fault} }`);

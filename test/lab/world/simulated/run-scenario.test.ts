@@ -76,7 +76,7 @@ describe('every shipped scenario', () => {
     expect(await found(brief)).toBeNull();
     const withoutReserve = { ...brief, cluster: { ...one.cluster, reserveBytes: 0 } };
     expect((await found(withoutReserve))?.message).toMatch(
-      /^the disk of n[123] was filled, and nobody stepped aside$/,
+      /^the disk of n[123] was filled, but no replica stopped accepting entries$/,
     );
     const atOnce = brief.timeline.map((step) => ({
       ...step,

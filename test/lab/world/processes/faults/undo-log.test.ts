@@ -64,7 +64,7 @@ it('a power loss restores a file that was replaced or removed without a director
   await door.remove(at('gone'));
   expect(contents()).toEqual({ state: 'new' });
   losePower();
-  expect(contents()).toEqual({ state: 'old', unusedLogs: 'still here' });
+  expect(contents()).toEqual({ state: 'old', gone: 'still here' });
 });
 
 it("a power loss also undoes an earlier process's unsynced writes, and the undo log then starts again", async () => {
