@@ -21,7 +21,7 @@ const long = [
   'test/lab/faults/more-faults.test.ts',
   'test/lab/world/situations.test.ts',
   'test/lab/world/simulated/run-scenario.test.ts',
-  'test/lab/world/simulated/judging.test.ts',
+  'test/lab/world/simulated/verdicts.test.ts',
   'test/lab/world/processes/cluster.test.ts',
   'test/node/storage/lost-storage.test.ts',
   'test/raft/random-cluster.test.ts',

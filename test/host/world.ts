@@ -163,11 +163,11 @@ class Machine {
   #platformOf(process: SimulatedProcess): StoragePlatform {
     const random = this.#world.simulation.random.stream(process.name);
     return {
-      clock: this.clock.door(process),
+      clock: this.clock.forProcess(process),
       random: random.stream('storage'),
-      disk: this.disk.door(process),
+      disk: this.disk.forProcess(process),
       work: simulatedWork(process, random.stream('work')),
-      openDatabase: this.#databases.door(process),
+      openDatabase: this.#databases.forProcess(process),
     };
   }
 

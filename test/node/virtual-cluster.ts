@@ -26,7 +26,7 @@ export class VirtualCluster {
 
   constructor() {
     const clock = new SimulatedClock({ simulation: this.#simulation, name: 'everywhere' });
-    this.#clock = clock.door(new SimulatedProcess(this.#simulation, 'all'));
+    this.#clock = clock.forProcess(new SimulatedProcess(this.#simulation, 'all'));
     this.#network = memoryNetwork({ clock: this.#clock, latencyMs: 1 });
   }
 

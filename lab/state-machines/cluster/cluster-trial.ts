@@ -127,7 +127,7 @@ class ClusterRun {
     });
     const process = new SimulatedProcess(simulation, 'clients');
     this.#clients = new Clients({
-      clock: new SimulatedClock({ simulation, name: 'clients', originUs: 0 }).door(process),
+      clock: new SimulatedClock({ simulation, name: 'clients', originUs: 0 }).forProcess(process),
       random: simulation.random.stream('clients'),
       machines: this.#cluster.machineIds,
       steps,

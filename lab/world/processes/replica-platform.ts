@@ -1,4 +1,5 @@
 import type { StateMachine } from '../../../src/node/state-machine.ts';
+import type { Disk } from '../../../src/platform/disk.ts';
 import { nodeDisk } from '../../../src/platform/node-disk.ts';
 import type { KvResult } from '../../workload/history.ts';
 import { type KvCommand, type KvQuery, KvStateMachine } from '../../workload/kv.ts';
@@ -49,8 +50,8 @@ export class ReplicaPlatform {
     this.routing = new Routing(routes, (address) => send({ kind: 'no-route', address }));
   }
 
-  get disk(): ReturnType<DiskFaults['door']> {
-    return this.#disk.door();
+  get disk(): Disk {
+    return this.#disk.wrap();
   }
 
   get stateMachine(): StateMachine<KvCommand, KvResult, KvQuery, KvResult> {

@@ -61,7 +61,7 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
     this.clients = new KvClients({
       // Start the clients' clock at zero, like the world's, because operation times are compared with fault
       // times.
-      clock: new SimulatedClock({ simulation, name: clients, originUs: 0 }).door(process),
+      clock: new SimulatedClock({ simulation, name: clients, originUs: 0 }).forProcess(process),
       random: simulation.random.stream(clients),
       spec: scenario.workload,
       target: clientTarget(replicas, scenario.workload.reads),
@@ -108,7 +108,7 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
     const { network, machineIds } = cluster;
     const name = this.#withGroupPrefix(`client ${client}`);
     const process = new SimulatedProcess(simulation, name);
-    const clock = new SimulatedClock({ simulation, name }).door(process);
+    const clock = new SimulatedClock({ simulation, name }).forProcess(process);
     const random = simulation.random.stream(name);
     const dial = simulatedDial({
       network,

@@ -384,7 +384,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
   #sharedOptions(process: SimulatedProcess): RaftHostOptions {
     const { simulation, network, id, cluster } = this.#options;
     const random = simulation.random.stream(process.name);
-    const clock = this.clock.door(process);
+    const clock = this.clock.forProcess(process);
     return {
       id,
       platform: { clock, random: random.stream('node') },
@@ -394,9 +394,9 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
         platform: {
           clock,
           random: random.stream('storage'),
-          disk: this.#disk.door(process),
+          disk: this.#disk.forProcess(process),
           work: simulatedWork(process, random.stream('work')),
-          openDatabase: this.#databases.door(process),
+          openDatabase: this.#databases.forProcess(process),
         },
       }),
       transport: simulatedTransport(network, process, this.name, this.address),

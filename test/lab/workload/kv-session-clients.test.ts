@@ -28,7 +28,7 @@ function world(
     });
   const process = new SimulatedProcess(simulation, 'clients');
   const clients = new KvClients({
-    clock: new SimulatedClock({ simulation, name: 'clients', originUs: 0 }).door(process),
+    clock: new SimulatedClock({ simulation, name: 'clients', originUs: 0 }).forProcess(process),
     random: simulation.random.stream('clients'),
     spec: {
       ...spec,

@@ -1,9 +1,7 @@
 import type { WorkloadSpec } from '../../../lab/scenario/scenario.ts';
 import type { KvResult } from '../../../lab/workload/history.ts';
-import type { KvCommand, KvQuery } from '../../../lab/workload/kv.ts';
-import { KvStateMachine } from '../../../lab/workload/kv.ts';
-import type { ClientTarget } from '../../../lab/workload/kv-clients.ts';
-import { KvClients } from '../../../lab/workload/kv-clients.ts';
+import { type KvCommand, type KvQuery, KvStateMachine } from '../../../lab/workload/kv.ts';
+import { type ClientTarget, KvClients } from '../../../lab/workload/kv-clients.ts';
 import { SimulatedClock } from '../../../lab/world/simulated/engine/clock.ts';
 import { SimulatedProcess } from '../../../lab/world/simulated/engine/process.ts';
 import { Simulation } from '../../../lab/world/simulated/engine/simulation.ts';
@@ -76,7 +74,7 @@ export class OneRegister {
       proposeIn: () => Promise.reject(new Error('this register has no sessions')),
     };
     this.clients = new KvClients({
-      clock: clock.door(process),
+      clock: clock.forProcess(process),
       random: this.simulation.random.stream('clients'),
       spec: { ...spec, ...options.spec },
       target,

@@ -98,13 +98,13 @@ export class Machine {
     this.#processCount += 1;
     const process = new SimulatedProcess(this.simulation, `life ${this.#processCount}`);
     const random = this.simulation.random.stream(`life ${this.#processCount}`);
-    const disk = this.#disk.door(process);
+    const disk = this.#disk.forProcess(process);
     const platform: StorageDoors = {
-      clock: this.#clock.door(process),
+      clock: this.#clock.forProcess(process),
       random: random.stream('storage'),
       disk,
       work: simulatedWork(process, random.stream('work')),
-      openDatabase: this.#databases.door(process),
+      openDatabase: this.#databases.forProcess(process),
     };
     const storage = fileStorage({ directory: '/data', backend: this.#backend, segmentBytes: 4096, platform });
     const end: { ended: boolean; error?: unknown } = { ended: false };

@@ -56,11 +56,11 @@ export async function storm(options: StormOptions): Promise<Map<string, number>>
       shards: options.shards,
       segmentBytes: sizes.segmentBytes,
       platform: {
-        clock: clock.door(process),
+        clock: clock.forProcess(process),
         random: random.stream(`storage ${round}`),
-        disk: { ...disk.door(process), zerosAheadBytes: sizes.zerosAheadBytes },
+        disk: { ...disk.forProcess(process), zerosAheadBytes: sizes.zerosAheadBytes },
         work: simulatedWork(process, random.stream(`work ${round}`)),
-        openDatabase: databases.door(process),
+        openDatabase: databases.forProcess(process),
       },
     });
     const open = async (): Promise<StorageInstance | null> => {
@@ -75,7 +75,12 @@ export async function storm(options: StormOptions): Promise<Map<string, number>>
         throw error;
       }
     };
-    const processRun = new ProcessRun(random.stream(`life ${round}`), clock.door(process), models, count);
+    const processRun = new ProcessRun(
+      random.stream(`life ${round}`),
+      clock.forProcess(process),
+      models,
+      count,
+    );
     if (random.chance(400)) {
       const kind = random.chance(500) ? 'sync' : 'write';
       const [fault, atUs] = [kind, random.integer(0, 30_000)] as const;

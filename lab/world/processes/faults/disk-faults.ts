@@ -51,7 +51,8 @@ export class DiskFaults {
     return addUntilHealed(this.#capacities, { bytes, onFailure });
   }
 
-  door(): Disk {
+  /** Returns a `Disk` whose operations are subject to the active faults. */
+  wrap(): Disk {
     const { disk, directory } = this.#options;
     return {
       open: async (path, options) => {

@@ -26,7 +26,7 @@ export class SimulatedDatabases {
   }
 
   /** Returns the `OpenDatabase` function for one process. */
-  door(process: SimulatedProcess): OpenDatabase {
+  forProcess(process: SimulatedProcess): OpenDatabase {
     this.#processes.add(process);
     process.onKill(() => this.#onProcessDeath(process));
     return (given) => {

@@ -24,7 +24,7 @@ export class SimulatedDisk {
   }
 
   /** Returns the `Disk` interface for one process. */
-  door(process: SimulatedProcess): Disk {
+  forProcess(process: SimulatedProcess): Disk {
     this.#processes.add(process);
     process.onKill(() => this.#onProcessDeath(process));
     const device = this.#device;

@@ -138,7 +138,7 @@ export class SimulatedClock {
   }
 
   /** Returns the `Clock` interface for one process. The process's timers are cancelled when it dies. */
-  door(process: SimulatedProcess): Clock {
+  forProcess(process: SimulatedProcess): Clock {
     const timerLabel = `${process.name} timer`;
     const endOfTurnLabel = `${process.name} end of turn`;
     process.onKill(() => this.#dropTimers(process));

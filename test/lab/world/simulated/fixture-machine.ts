@@ -61,7 +61,11 @@ export class Machine {
   #start(): { program: SimulatedProcess; disk: Disk; openDatabase: (directory: string) => Database } {
     this.#boot += 1;
     const program = new SimulatedProcess(this.simulation, `n1#${this.#boot}`);
-    return { program, disk: this.files.door(program), openDatabase: this.databases.door(program) };
+    return {
+      program,
+      disk: this.files.forProcess(program),
+      openDatabase: this.databases.forProcess(program),
+    };
   }
 }
 

@@ -285,7 +285,7 @@ describe('a crash while snapshots are being written', () => {
       let next = 1;
       for (let processNumber = 0; processNumber < 4; processNumber += 1) {
         const process = new SimulatedProcess(simulation, `life ${processNumber}`);
-        const processDisk = disk.door(process);
+        const processDisk = disk.forProcess(process);
         let error: unknown;
         const runProcess = async (): Promise<void> => {
           await processDisk.makeDirectory('/data');

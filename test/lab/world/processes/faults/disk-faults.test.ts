@@ -10,9 +10,9 @@ async function machine() {
   const random = SimulatedRandom.fromSeed(1);
   const latency = { fromMs: 0, toMs: 0 };
   const faults = new DiskFaults({ disk: nodeDisk(), directory, random, latency });
-  const door = faults.door();
-  const file = await door.open(join(directory, 'log'), { create: true });
-  return { directory, faults, door, file };
+  const wrapped = faults.wrap();
+  const file = await wrapped.open(join(directory, 'log'), { create: true });
+  return { directory, faults, wrapped, file };
 }
 
 it('a failing disk fails the requested number of operations, and reports each failure', async () => {
@@ -42,13 +42,13 @@ it('a hung disk completes no write until the hang ends', async () => {
 });
 
 it('a full disk accepts writes up to its capacity, and reports its free space', async () => {
-  const { directory, faults, door, file } = await machine();
+  const { directory, faults, wrapped, file } = await machine();
   await file.append(new Uint8Array(10));
   let failures = 0;
   const end = faults.fill(15, () => {
     failures += 1;
   });
-  expect(await door.space(directory)).toEqual({ totalBytes: 15, freeBytes: 5 });
+  expect(await wrapped.space(directory)).toEqual({ totalBytes: 15, freeBytes: 5 });
   await expect(file.append(new Uint8Array(6))).rejects.toMatchObject({ code: 'ENOSPC' });
   expect(failures).toBe(1);
   await file.append(new Uint8Array(5));

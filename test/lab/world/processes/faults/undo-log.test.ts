@@ -26,9 +26,9 @@ function machine() {
 
 it('a power loss keeps synced writes and undoes all later ones', async () => {
   const { at, disk, losePower, contents, sync } = machine();
-  const door = disk();
-  const log = await door.open(at('log'), { create: true });
-  await sync(door);
+  const wrapped = disk();
+  const log = await wrapped.open(at('log'), { create: true });
+  await sync(wrapped);
   await log.append(text('one '));
   await log.sync();
   await log.append(text('two '));
@@ -40,13 +40,13 @@ it('a power loss keeps synced writes and undoes all later ones', async () => {
 
 it('a power loss removes a new file whose directory was not synced, even if its contents were', async () => {
   const { at, disk, losePower, contents, sync } = machine();
-  const door = disk();
+  const wrapped = disk();
   for (const name of ['kept', 'lost']) {
-    const file = await door.open(at(name), { create: true });
+    const file = await wrapped.open(at(name), { create: true });
     await file.append(text(name));
     await file.sync();
     await file.close();
-    if (name === 'kept') await sync(door);
+    if (name === 'kept') await sync(wrapped);
   }
   losePower();
   expect(contents()).toEqual({ kept: 'kept' });
@@ -56,12 +56,12 @@ it('a power loss restores a file that was replaced or removed without a director
   const { at, disk, losePower, contents } = machine();
   writeFileSync(at('state'), 'old');
   writeFileSync(at('gone'), 'still here');
-  const door = disk();
-  const next = await door.open(at('next'), { create: true });
+  const wrapped = disk();
+  const next = await wrapped.open(at('next'), { create: true });
   await next.append(text('new'));
   await next.sync();
-  await door.rename(at('next'), at('state'));
-  await door.remove(at('gone'));
+  await wrapped.rename(at('next'), at('state'));
+  await wrapped.remove(at('gone'));
   expect(contents()).toEqual({ state: 'new' });
   losePower();
   expect(contents()).toEqual({ state: 'old', gone: 'still here' });

@@ -18,7 +18,7 @@ function begin(): {
   const simulation = new Simulation({ seed: 1 });
   const machine = new SimulatedClock({ simulation, name: 'n1', originUs: 1_000_000 });
   const program = new SimulatedProcess(simulation, 'n1');
-  const clock = machine.door(program);
+  const clock = machine.forProcess(program);
   const fired: [string, number][] = [];
   const timer = (name: string, delayMs: number) =>
     clock.setTimer(delayMs, () => fired.push([name, simulation.nowUs]));
@@ -191,7 +191,7 @@ describe('a simulated clock', () => {
     clock.endOfTurn(() => fired.push(['never', 0]));
     timer('never either', 1);
     machine.jump(100_000);
-    const next = machine.door(new SimulatedProcess(simulation, 'n1 again'));
+    const next = machine.forProcess(new SimulatedProcess(simulation, 'n1 again'));
     next.setTimer(10, () => fired.push(['next', simulation.nowUs]));
     await simulation.run();
     expect(next.now()).toBe(1115);
