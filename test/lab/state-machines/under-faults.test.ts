@@ -258,7 +258,7 @@ describe('underFaults', () => {
   });
 
   it('finds a bug that appears only after the long command sequences of a cluster run', async () => {
-    const failure = await failureOf(() => new RandomAfterLimit(130), { runs: 1, timeMs: UNLIMITED_MS });
+    const failure = await failureOf(() => new RandomAfterLimit(130), { runs: 20, timeMs: UNLIMITED_MS });
     expect(failure.message).toMatch(/calls Math\.random\(\)/);
     expect(failure.message).toContain("replay: 'cluster:");
   });
