@@ -1,7 +1,6 @@
 import type { Observation } from '../../src/node/observing/observation.ts';
 import type { Checker, Violation, WorldObservation } from './checker.ts';
-import { ShadowStates } from './shadow-state.ts';
-import { ShadowStateChecker } from './shadow-state-checker.ts';
+import { ShadowStateChecker, ShadowStates } from './shadow-state.ts';
 
 /** The result of one checker in one run. */
 export interface CheckerResult {
@@ -38,9 +37,9 @@ export class CheckerSet {
   observe(observation: WorldObservation): Violation | null {
     let first: Violation | null = null;
     for (const checker of this.#checkersFor(observation)) {
-      const violation = checker.observe(observation);
-      if (violation === null) continue;
-      this.#recordViolation(checker, violation);
+      const finding = checker.observe?.(observation) ?? null;
+      if (finding === null) continue;
+      const violation = this.#recordViolation(checker, finding, observation.atMs);
       first ??= violation;
     }
     this.#shadows.observe(observation);
@@ -55,9 +54,9 @@ export class CheckerSet {
   finish(atMs: number): Violation | null {
     let first: Violation | null = null;
     for (const checker of this.#active) {
-      const violation = checker.finish(atMs);
-      if (violation === null) continue;
-      this.#recordViolation(checker, violation);
+      const finding = checker.finish?.(atMs) ?? null;
+      if (finding === null) continue;
+      const violation = this.#recordViolation(checker, finding, atMs);
       first ??= violation;
     }
     return first;
@@ -87,9 +86,12 @@ export class CheckerSet {
    * Records a violation and deactivates its checker. The list of active checkers is replaced, not mutated,
    * because the caller is iterating over it.
    */
-  #recordViolation(checker: Checker, violation: Violation): void {
+  #recordViolation(checker: Checker, finding: string | Violation, atMs: number): Violation {
+    const violation =
+      typeof finding === 'string' ? { checker: checker.name, message: finding, atMs } : finding;
     this.#violations.push(violation);
     this.#active = this.#active.filter((other) => other !== checker);
     this.#byObservationKind.clear();
+    return violation;
   }
 }

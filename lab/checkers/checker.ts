@@ -65,7 +65,7 @@ export interface Violation {
  * Checks one property after every step of a cluster. Checking is incremental: the cost of one observation
  * does not grow with the length of the run. A checker that reports a violation is not called again.
  */
-export interface Checker<Found = Violation> {
+export interface Checker {
   /** The checker's name in kebab-case, for example `election-safety`. */
   readonly name: string;
   /** The checked property in one sentence, with a reference to its source. */
@@ -75,7 +75,14 @@ export interface Checker<Found = Violation> {
    * crashes and wipes, are always delivered.
    */
   readonly watches?: readonly Observation['kind'][];
-  observe(observation: WorldObservation): Found | null;
+  observe?(observation: WorldObservation): Finding;
   /** Runs the final check. Called after the run, when all faults are healed and the cluster is idle. */
-  finish(atMs: number): Found | null;
+  finish?(atMs: number): Finding;
 }
+
+/**
+ * The result of one check: null if the property holds, and otherwise a message that describes the violation.
+ * The `CheckerSet` adds the checker's name and the current time. A checker returns a complete `Violation`
+ * only to set another time or to mark the result as undecided.
+ */
+export type Finding = string | Violation | null;

@@ -1,7 +1,6 @@
 import type { Entry } from '../../src/raft/log/entry.ts';
 import type { Configuration } from '../../src/raft/membership/configuration.ts';
-import type { Digest } from '../workload/digest.ts';
-import { digestValue, mixBytes, mixString, startDigest } from '../workload/digest.ts';
+import { type Digest, digestValue, mixBytes, mixString, startDigest } from '../workload/digest.ts';
 
 /** Hashes the content of an entry, excluding its index and term, to a safe integer. */
 export function entryDigest(entry: Entry): number {

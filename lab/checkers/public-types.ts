@@ -10,4 +10,8 @@ export interface ReportedViolation extends internal.Violation {
 export type Violation = Omit<ReportedViolation, 'message'> & { readonly message?: string };
 
 /** Checks one property after every step of a cluster. */
-export type Checker = internal.Checker<Violation>;
+export interface Checker extends Omit<internal.Checker, 'observe' | 'finish'> {
+  observe(observation: internal.WorldObservation): Violation | null;
+  /** Runs the final check. Called after the run, when all faults are healed and the cluster is idle. */
+  finish(atMs: number): Violation | null;
+}

@@ -1,6 +1,11 @@
 import type { HardState, WriteEffect } from '../../src/raft/effect.ts';
-import type { Incarnation, MemberId, NodeId, RequestId } from '../../src/raft/identity.ts';
-import { sameMember } from '../../src/raft/identity.ts';
+import {
+  type Incarnation,
+  type MemberId,
+  type NodeId,
+  type RequestId,
+  sameMember,
+} from '../../src/raft/identity.ts';
 import type { Index, Term } from '../../src/raft/log/entry.ts';
 import type { LogPosition, RecoveredLog, StorageIdentity } from '../../src/storage/contract.ts';
 import type { WorldObservation } from './checker.ts';
@@ -326,4 +331,16 @@ export class ShadowStates {
     const others = shadows.filter((other) => other.machine !== machine || other.identity.id !== id);
     this.#byIncarnation.set(incarnation, [...others, shadow]);
   }
+}
+
+/**
+ * The base class of checkers that compare a replica's actions with its shadow state: the lab's own record of
+ * the writes issued to the replica's storage.
+ */
+export abstract class ShadowStateChecker {
+  /**
+   * The shadow states of all replicas, as they were before the observation being checked. The `CheckerSet`
+   * updates them and shares one instance among all of its checkers.
+   */
+  shadows = new ShadowStates();
 }

@@ -1,11 +1,10 @@
 import type { NodeId } from '../../src/raft/identity.ts';
-import type { History } from '../workload/history.ts';
 import type { Checker } from './checker.ts';
 import { DamageRemembered } from './durability/damage-remembered.ts';
 import { DurableBeforeSend } from './durability/durable-before-send.ts';
 import { PersistedSurvives } from './durability/persisted-survives.ts';
 import { AcknowledgedWrites } from './history/acknowledged-writes.ts';
-import { ExactlyOnce } from './history/exactly-once.ts';
+import { ExactlyOnce, type ExactlyOnceOptions } from './history/exactly-once.ts';
 import { Linearizability } from './history/linearizability.ts';
 import { CommitQuorum } from './raft/commit-quorum.ts';
 import { ConfigurationOverlap } from './raft/configuration-overlap.ts';
@@ -14,15 +13,11 @@ import { LeaderAppendOnly } from './raft/leader-append-only.ts';
 import { LeaderCompleteness } from './raft/leader-completeness.ts';
 import { LogMatching } from './raft/log-matching.ts';
 import { Monotone } from './raft/monotone.ts';
-import type { StateDigest } from './raft/replica-equality.ts';
-import { ReplicaEquality } from './raft/replica-equality.ts';
+import { ReplicaEquality, type StateDigest } from './raft/replica-equality.ts';
 import { StateMachineSafety } from './raft/state-machine-safety.ts';
 
 /** The inputs that the checkers of the key-value workload need in addition to the observations. */
-export interface StandardCheckersOptions {
-  readonly history: History;
-  /** Decodes a command with the codec that the replicas use. */
-  readonly decodeCommand: (payload: Uint8Array) => unknown;
+export interface StandardCheckersOptions extends Pick<ExactlyOnceOptions, 'history' | 'decodeCommand'> {
   /** Decodes a result that a session stored for retries. Null if the clients do not use sessions. */
   readonly decodeResult: ((result: Uint8Array) => unknown) | null;
   /** Returns the digest of the replica's current state machine, or null if the replica is not running one. */

@@ -1,9 +1,9 @@
-import type { NodeId } from '../../../src/raft/identity.ts';
+import type { MemberId, NodeId } from '../../../src/raft/identity.ts';
 import type { Envelope } from '../../../src/raft/message.ts';
 import type { LogPosition } from '../../../src/storage/contract.ts';
-import type { Checker, Violation, WorldObservation } from '../checker.ts';
+import type { Checker, WorldObservation } from '../checker.ts';
 import { isLessUpToDate } from '../log-terms.ts';
-import { ShadowStateChecker } from '../shadow-state-checker.ts';
+import { ShadowStateChecker } from '../shadow-state.ts';
 
 /**
  * Checks that a replica whose disk lost entries still votes according to the log that it had before. Until
@@ -21,18 +21,12 @@ export class DamageRemembered extends ShadowStateChecker implements Checker {
   /** The last log position of each candidate that requested a vote, keyed by voter, candidate and term. */
   readonly #candidacies = new Map<string, LogPosition>();
 
-  observe(world: WorldObservation): Violation | null {
-    const { replica, atMs } = world;
+  observe(world: WorldObservation): string | null {
+    const { replica } = world;
     if (world.kind !== 'replica') return null;
     const { observation } = world;
-    let message: string | null = null;
     if (observation.kind === 'received') this.#recordCandidate(replica, observation.envelope);
-    else if (observation.kind === 'sent') message = this.#checkSent(replica, observation.envelope);
-    return message === null ? null : { checker: this.name, message, atMs };
-  }
-
-  finish(): Violation | null {
-    return null;
+    return observation.kind === 'sent' ? this.#checkSent(replica, observation.envelope) : null;
   }
 
   #recordCandidate(replica: NodeId, { from, message }: Envelope): void {
@@ -55,10 +49,6 @@ export class DamageRemembered extends ShadowStateChecker implements Checker {
   }
 }
 
-function candidacyKey(
-  voter: NodeId,
-  { id, incarnation }: { id: NodeId; incarnation: string },
-  term: number,
-): string {
+function candidacyKey(voter: NodeId, { id, incarnation }: MemberId, term: number): string {
   return `${voter} ${id}/${incarnation} ${term}`;
 }

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
-import type { Checker, Violation, WorldObservation } from '../checker.ts';
-import { ShadowStateChecker } from '../shadow-state-checker.ts';
+import type { Checker, WorldObservation } from '../checker.ts';
+import { ShadowStateChecker } from '../shadow-state.ts';
 
 /**
  * Checks that at least one replica detected damage in its log, and that by the end of the run every such
@@ -14,7 +14,7 @@ export class DamageRepaired extends ShadowStateChecker implements Checker {
   /** The replicas whose hard state reported missing entries at their last step. */
   readonly #reportingMissing = new Set<NodeId>();
 
-  observe(world: WorldObservation): Violation | null {
+  observe(world: WorldObservation): string | null {
     const { replica } = world;
     if (world.kind === 'wiped') {
       this.#damaged.delete(replica);
@@ -29,13 +29,8 @@ export class DamageRepaired extends ShadowStateChecker implements Checker {
     return null;
   }
 
-  finish(atMs: number): Violation | null {
-    const message =
-      this.#damaged.size === 0 ? 'no replica ever detected damage in its log' : this.#unrepaired();
-    return message === null ? null : { checker: this.name, message, atMs };
-  }
-
-  #unrepaired(): string | null {
+  finish(): string | null {
+    if (this.#damaged.size === 0) return 'no replica ever detected damage in its log';
     for (const replica of this.#damaged) {
       const lost = this.shadows.of(replica)?.lost;
       if (lost) {

@@ -1,10 +1,8 @@
-import type { MemberId, NodeId } from '../../../src/raft/identity.ts';
-import { sameMember } from '../../../src/raft/identity.ts';
+import { type MemberId, type NodeId, sameMember } from '../../../src/raft/identity.ts';
 import type { Index, Term } from '../../../src/raft/log/entry.ts';
 import type { Envelope } from '../../../src/raft/message.ts';
-import { type Checker, endsProcess, type Violation, type WorldObservation } from '../checker.ts';
-import type { ShadowState } from '../shadow-state.ts';
-import { ShadowStateChecker } from '../shadow-state-checker.ts';
+import { type Checker, endsProcess, type WorldObservation } from '../checker.ts';
+import { type ShadowState, ShadowStateChecker } from '../shadow-state.ts';
 
 /**
  * Checks every vote and acknowledgement in a message against the writes that the sender's storage had
@@ -27,12 +25,10 @@ export class DurableBeforeSend extends ShadowStateChecker implements Checker {
   readonly watches = ['opened', 'sent', 'step'] as const;
   readonly #leading = new Map<NodeId, Term>();
 
-  observe(world: WorldObservation): Violation | null {
-    const { replica, atMs } = world;
-    if (world.kind !== 'replica') {
-      if (endsProcess(world)) this.#leading.delete(replica);
-      return null;
-    }
+  observe(world: WorldObservation): string | null {
+    const { replica } = world;
+    if (endsProcess(world)) this.#leading.delete(replica);
+    if (world.kind !== 'replica') return null;
     const { observation } = world;
     switch (observation.kind) {
       case 'opened':
@@ -44,17 +40,11 @@ export class DurableBeforeSend extends ShadowStateChecker implements Checker {
         else this.#leading.delete(replica);
         return null;
       }
-      case 'sent': {
-        const message = this.#checkSent(replica, observation.envelope);
-        return message === null ? null : { checker: this.name, message, atMs };
-      }
+      case 'sent':
+        return this.#checkSent(replica, observation.envelope);
       default:
         return null;
     }
-  }
-
-  finish(): Violation | null {
-    return null;
   }
 
   #checkSent(replica: NodeId, { from, to, message }: Envelope): string | null {

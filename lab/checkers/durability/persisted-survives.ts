@@ -1,15 +1,13 @@
 import type { Observation } from '../../../src/node/observing/observation.ts';
 import type { HardState, MissingEntries } from '../../../src/raft/effect.ts';
-import type { NodeId } from '../../../src/raft/identity.ts';
-import { sameMember } from '../../../src/raft/identity.ts';
+import { type NodeId, sameMember } from '../../../src/raft/identity.ts';
 import type { Index } from '../../../src/raft/log/entry.ts';
 import type { Envelope } from '../../../src/raft/message.ts';
 import type { LogDamage, LogPosition, RecoveredLog } from '../../../src/storage/contract.ts';
 import { holdsDurableState } from '../../scenario/fault-traits.ts';
-import type { Checker, Violation, WorldObservation } from '../checker.ts';
+import type { Checker, WorldObservation } from '../checker.ts';
 import { isLessUpToDate, LogTerms } from '../log-terms.ts';
-import type { ShadowState } from '../shadow-state.ts';
-import { ShadowStateChecker } from '../shadow-state-checker.ts';
+import { type ShadowState, ShadowStateChecker } from '../shadow-state.ts';
 import { findFalseClaim } from './damage-claim.ts';
 
 /**
@@ -45,7 +43,7 @@ export class PersistedSurvives extends ShadowStateChecker implements Checker {
   readonly #rot = new Map<NodeId, RotState>();
   readonly #incarnations = new Set<string>();
 
-  observe(world: WorldObservation): Violation | null {
+  observe(world: WorldObservation): string | null {
     const { replica } = world;
     let message: string | null = null;
     if (world.kind === 'rolled-back') this.#rolledBack.add(replica);
@@ -65,11 +63,7 @@ export class PersistedSurvives extends ShadowStateChecker implements Checker {
     } else if (world.kind === 'replica' && world.observation.kind === 'received') {
       if (permitsWipe(world.observation.envelope, this.shadows.of(replica))) this.#mayWipe.add(replica);
     }
-    return message === null ? null : { checker: this.name, message, atMs: world.atMs };
-  }
-
-  finish(): Violation | null {
-    return null;
+    return message;
   }
 
   /**

@@ -4,7 +4,7 @@ import { describeOperation } from '../../workload/describe-operation.ts';
 import type { History } from '../../workload/history.ts';
 import { isKvCommand } from '../../workload/kv.ts';
 import { type Applied as AppliedEntry, appliedCommand } from '../applied-command.ts';
-import { type Checker, endsProcess, type Violation, type WorldObservation } from '../checker.ts';
+import { type Checker, endsProcess, type WorldObservation } from '../checker.ts';
 
 /**
  * Checks that no acknowledged write is lost. At the end of the run, the running replicas must have applied
@@ -33,12 +33,10 @@ export class AcknowledgedWrites implements Checker {
     this.#decode = decode;
   }
 
-  observe(world: WorldObservation): Violation | null {
-    const { replica, atMs } = world;
-    if (world.kind !== 'replica') {
-      if (endsProcess(world)) this.#applied.delete(replica);
-      return null;
-    }
+  observe(world: WorldObservation): string | null {
+    const { replica } = world;
+    if (endsProcess(world)) this.#applied.delete(replica);
+    if (world.kind !== 'replica') return null;
     const { observation } = world;
     switch (observation.kind) {
       case 'opened':
@@ -50,24 +48,21 @@ export class AcknowledgedWrites implements Checker {
       case 'stopped':
         this.#applied.delete(replica);
         return null;
-      case 'applied': {
-        const message = this.#apply(replica, observation);
-        return message === null ? null : { checker: this.name, message, atMs };
-      }
+      case 'applied':
+        return this.#apply(replica, observation);
       default:
         return null;
     }
   }
 
-  finish(atMs: number): Violation | null {
+  finish(): string | null {
     if (this.#applied.size === 0) return null;
     for (const operation of this.#history.operations) {
       const { call, outcome } = operation;
       if (call.kind === 'read' || outcome?.kind !== 'ok') continue;
       const lost = this.#explainLoss(call.value);
       if (lost !== null) {
-        const message = `${describeOperation(operation)} was acknowledged at ${outcome.atMs} ms and is lost: ${lost}`;
-        return { checker: this.name, message, atMs };
+        return `${describeOperation(operation)} was acknowledged at ${outcome.atMs} ms and is lost: ${lost}`;
       }
     }
     return null;

@@ -5,7 +5,7 @@ import { describeOperation } from '../../workload/describe-operation.ts';
 import type { History } from '../../workload/history.ts';
 import { isKvCommand } from '../../workload/kv.ts';
 import { type Applied, commandIn } from '../applied-command.ts';
-import type { Checker, Violation, WorldObservation } from '../checker.ts';
+import type { Checker, WorldObservation } from '../checker.ts';
 import type { StateDigest } from '../raft/replica-equality.ts';
 
 export interface ExactlyOnceOptions {
@@ -55,30 +55,28 @@ export class ExactlyOnce implements Checker {
     this.#options = options;
   }
 
-  observe(world: WorldObservation): Violation | null {
+  observe(world: WorldObservation): string | null {
     if (world.kind !== 'replica' || world.observation.kind !== 'applied') return null;
-    const message = this.#checkApplied(world.replica, world.observation);
-    return message === null ? null : { checker: this.name, message, atMs: world.atMs };
+    return this.#checkApplied(world.replica, world.observation);
   }
 
-  finish(atMs: number): Violation | null {
+  finish(): string | null {
     for (const operation of this.#options.history.operations) {
       const { call, outcome } = operation;
       if (call.kind === 'read') continue;
       const effect = this.#effects.get(call.value);
       const description = describeOperation(operation);
-      let message: string | null = null;
       if (outcome?.kind === 'failed' && effect !== undefined) {
-        message = `${description} was reported as having no effect, but ${effect.firstBy} applied it as entry ${effect.index}`;
-      } else if (outcome?.kind === 'ok') {
+        return `${description} was reported as having no effect, but ${effect.firstBy} applied it as entry ${effect.index}`;
+      }
+      if (outcome?.kind === 'ok') {
         const returned = JSON.stringify(outcome.result);
         if (effect === undefined && this.#writtenWithoutSession.has(call.value)) continue;
-        if (effect === undefined) message = `${description} was acknowledged, but no replica applied it`;
-        else if (returned !== effect.result) {
-          message = `${description} returned ${returned}; its first result was ${effect.result}, from entry ${effect.index}`;
+        if (effect === undefined) return `${description} was acknowledged, but no replica applied it`;
+        if (returned !== effect.result) {
+          return `${description} returned ${returned}; its first result was ${effect.result}, from entry ${effect.index}`;
         }
       }
-      if (message !== null) return { checker: this.name, message, atMs };
     }
     return null;
   }

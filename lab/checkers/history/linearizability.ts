@@ -2,8 +2,7 @@ import type { History, Operation } from '../../workload/history.ts';
 import type { Checker, Violation } from '../checker.ts';
 import { registerHistory } from './register-history.ts';
 import { searchRegister } from './register-search.ts';
-import type { Unorderable } from './unorderable.ts';
-import { localUnorderable, smallestUnorderable } from './unorderable.ts';
+import { localUnorderable, smallestUnorderable, type Unorderable } from './unorderable.ts';
 
 /**
  * The maximum number of states that one search may visit. A correct history needs about one per operation.
@@ -49,10 +48,6 @@ export class Linearizability implements Checker {
 
   constructor(history: History) {
     this.#history = history;
-  }
-
-  observe(): Violation | null {
-    return null;
   }
 
   finish(atMs: number): Violation | null {

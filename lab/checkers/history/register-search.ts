@@ -1,5 +1,11 @@
-import type { CertainOperation, RegisterHistory, Value } from './register-history.ts';
-import { ABSENT, JUNK, NONE } from './register-history.ts';
+import {
+  ABSENT,
+  type CertainOperation,
+  JUNK,
+  NONE,
+  type RegisterHistory,
+  type Value,
+} from './register-history.ts';
 
 export type SearchResult = 'linearizable' | 'not-linearizable' | 'undecided';
 
@@ -47,8 +53,7 @@ interface SearchNode {
  */
 export function searchRegister(history: RegisterHistory, stepsMax: number): SearchResult {
   const hasty = run(new Search(history, 'hasty'), stepsMax);
-  if (hasty === 'linearizable') return hasty;
-  if (history.possible.length === 0) return hasty;
+  if (hasty === 'linearizable' || history.possible.length === 0) return hasty;
   const generous = run(new Search(history, 'generous'), stepsMax);
   if (generous === 'not-linearizable') return generous;
   return run(new Search(history, 'exact'), stepsMax);

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
-import type { Checker, Violation, WorldObservation } from '../checker.ts';
-import { ShadowStateChecker } from '../shadow-state-checker.ts';
+import type { Checker, WorldObservation } from '../checker.ts';
+import { ShadowStateChecker } from '../shadow-state.ts';
 
 export interface LogBounds {
   /**
@@ -33,22 +33,19 @@ export class LogBounded extends ShadowStateChecker implements Checker {
     this.#bounds = bounds;
   }
 
-  observe(world: WorldObservation): Violation | null {
+  observe(world: WorldObservation): string | null {
     if (world.kind !== 'replica') return null;
-    const { replica, atMs, observation } = world;
+    const { replica, observation } = world;
     this.#machines.add(replica);
-    let message: string | null = null;
-    if (observation.kind === 'step') message = this.#checkLog(replica);
-    else if (observation.kind === 'raft-event' && observation.event.kind === 'log-compacted') {
-      message = this.#checkDisk(replica);
-    }
-    return message === null ? null : { checker: this.name, message, atMs };
+    if (observation.kind === 'step') return this.#checkLog(replica);
+    const isCompacted = observation.kind === 'raft-event' && observation.event.kind === 'log-compacted';
+    return isCompacted ? this.#checkDisk(replica) : null;
   }
 
-  finish(atMs: number): Violation | null {
+  finish(): string | null {
     for (const machine of this.#machines) {
       const message = this.#checkDisk(machine);
-      if (message !== null) return { checker: this.name, message, atMs };
+      if (message !== null) return message;
     }
     return null;
   }

@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import { entryBytes } from '../../../src/raft/log/entry-size.ts';
-import type { Checker, Violation, WorldObservation } from '../checker.ts';
+import type { Checker, WorldObservation } from '../checker.ts';
 
 interface DiskFill {
   readonly on: readonly NodeId[];
@@ -38,35 +38,31 @@ export class LowDiskSpace implements Checker {
     this.#fills.push({ on, noticed: false });
   }
 
-  observe(world: WorldObservation): Violation | null {
-    const { replica, atMs } = world;
+  observe(world: WorldObservation): string | null {
+    const { replica } = world;
     if (world.kind !== 'replica' || !this.#fills.some(({ on }) => on.includes(replica))) return null;
     const { observation } = world;
     if (observation.kind === 'write-failed') {
-      const message = `a write of ${replica} failed, although its disk had enough space for its remaining writes`;
-      return { checker: this.name, message, atMs };
+      return `a write of ${replica} failed, although its disk had enough space for its remaining writes`;
     }
     const written = this.#writtenWhileLow.get(replica);
     if (observation.kind === 'write' && written !== undefined) {
       const bytes = observation.write.entries.reduce((sum, entry) => sum + entryBytes(entry), written);
       this.#writtenWhileLow.set(replica, bytes);
       if (bytes <= this.#writtenWhileLowMax) return null;
-      const message = `${replica} wrote ${bytes} bytes of entries after it reported that its disk is nearly full`;
-      return { checker: this.name, message, atMs };
+      return `${replica} wrote ${bytes} bytes of entries after it reported that its disk is nearly full`;
     }
     if (observation.kind === 'step') this.#onStep(replica, observation.state.stall.diskNearlyFull);
     return null;
   }
 
-  finish(atMs: number): Violation | null {
+  finish(): string | null {
     const [stillLow] = this.#writtenWhileLow.keys();
+    if (stillLow !== undefined)
+      return `${stillLow} stopped accepting entries because its disk was nearly full, and never resumed`;
     const unnoticed = this.#fills.find(({ noticed }) => !noticed);
-    if (stillLow === undefined && unnoticed === undefined) return null;
-    const message =
-      stillLow === undefined
-        ? `the disk of ${unnoticed?.on.join(', ')} was filled, but no replica stopped accepting entries`
-        : `${stillLow} stopped accepting entries because its disk was nearly full, and never resumed`;
-    return { checker: this.name, message, atMs };
+    if (unnoticed === undefined) return null;
+    return `the disk of ${unnoticed.on.join(', ')} was filled, but no replica stopped accepting entries`;
   }
 
   #onStep(replica: NodeId, nearlyFull: boolean): void {

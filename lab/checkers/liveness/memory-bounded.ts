@@ -4,7 +4,7 @@ import { MEMORY_OVERHEAD_BYTES } from '../../../src/raft/log/entry-size.ts';
 import { cacheBytes } from '../../../src/raft/log/log.ts';
 import { uncommittedBytes } from '../../../src/raft/log/proposals.ts';
 import type { RaftState } from '../../../src/raft/state.ts';
-import type { Checker, Violation, WorldObservation } from '../checker.ts';
+import type { Checker, WorldObservation } from '../checker.ts';
 
 export interface MemoryBounds {
   readonly pendingRequestsMax: number;
@@ -31,21 +31,16 @@ export class MemoryBounded implements Checker {
     this.#bounds = bounds;
   }
 
-  observe(world: WorldObservation): Violation | null {
+  observe(world: WorldObservation): string | null {
     if (world.kind !== 'replica' || world.observation.kind !== 'step') return null;
-    const { replica, atMs } = world;
+    const { replica } = world;
     const pending = this.#bounds.pendingRequests(replica);
     const found: QueueUsage | undefined = [
       ...queueUsage(world.observation.state),
       { what: 'pending requests', holds: pending, atMost: this.#bounds.pendingRequestsMax },
     ].find(({ holds, atMost }) => holds > atMost);
     if (found === undefined) return null;
-    const message = `${replica} holds ${found.holds} ${found.what}; at most ${found.atMost} were allowed`;
-    return { checker: this.name, message, atMs };
-  }
-
-  finish(): Violation | null {
-    return null;
+    return `${replica} holds ${found.holds} ${found.what}; at most ${found.atMost} were allowed`;
   }
 }
 

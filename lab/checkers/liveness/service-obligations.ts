@@ -14,7 +14,7 @@ export interface ServiceBounds {
   readonly noticesWithinMs?: number;
 }
 
-interface Interval {
+export interface Interval {
   readonly fromMs: number;
   readonly toMs: number;
 }
@@ -144,10 +144,7 @@ export function findUnstableLeadership(
   return { checker: serviceChecker, message, atMs, withinMs: afterMs };
 }
 
-export function findUnserved(
-  wait: { readonly fromMs: number; readonly toMs: number } | null,
-  bounds: ServiceBounds,
-): Violation | null {
+export function findUnserved(wait: Interval | null, bounds: ServiceBounds): Violation | null {
   const boundMs = longestWaitMs(bounds);
   if (wait === null || wait.toMs - wait.fromMs <= boundMs) return null;
   const message =

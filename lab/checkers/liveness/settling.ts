@@ -2,6 +2,7 @@ import type { NodeId } from '../../../src/raft/identity.ts';
 import { outages } from '../../workload/availability.ts';
 import type { Operation } from '../../workload/history.ts';
 import type { Violation } from '../checker.ts';
+import type { Interval } from './service-obligations.ts';
 
 /** The data from a finished run that is needed to check whether leadership settled. */
 export interface SettlingEvidence {
@@ -60,11 +61,7 @@ export function findUnsettled(evidence: SettlingEvidence, bounds: SettlingBounds
 
 export const settlingChecker = 'settles-within';
 
-function overlapMs(
-  gap: { readonly fromMs: number; readonly toMs: number },
-  fromMs: number,
-  toMs: number,
-): number {
+function overlapMs(gap: Interval, fromMs: number, toMs: number): number {
   return Math.min(gap.toMs, toMs) - Math.max(gap.fromMs, fromMs);
 }
 

@@ -1,4 +1,4 @@
-import type { Checker, Violation, WorldObservation } from '../checker.ts';
+import type { Checker, WorldObservation } from '../checker.ts';
 
 /**
  * Checks that at least once during the run a leader resumed a snapshot transfer at the offset where an
@@ -11,7 +11,7 @@ export class SnapshotResumed implements Checker {
   #begun = 0;
   #resumed = false;
 
-  observe(world: WorldObservation): Violation | null {
+  observe(world: WorldObservation): string | null {
     if (world.kind !== 'replica' || world.observation.kind !== 'raft-event') return null;
     const { event } = world.observation;
     if (event.kind !== 'snapshot-transfer') return null;
@@ -20,9 +20,8 @@ export class SnapshotResumed implements Checker {
     return null;
   }
 
-  finish(atMs: number): Violation | null {
+  finish(): string | null {
     if (this.#resumed) return null;
-    const message = `no snapshot transfer was ever resumed; ${this.#begun} started from the beginning`;
-    return { checker: this.name, message, atMs };
+    return `no snapshot transfer was ever resumed; ${this.#begun} started from the beginning`;
   }
 }

@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
-import type { Checker, Violation, WorldObservation } from '../checker.ts';
+import type { Checker, WorldObservation } from '../checker.ts';
 
 /**
  * Checks that each replica with an injected disk error sees a write fail, reopens its storage with a higher
@@ -15,7 +15,7 @@ export class StorageReopened implements Checker {
     for (const id of on) this.#stages.set(id, 'injected');
   }
 
-  observe(world: WorldObservation): Violation | null {
+  observe(world: WorldObservation): string | null {
     const stage = this.#stages.get(world.replica);
     if (stage === undefined || world.kind !== 'replica') return null;
     const { kind } = world.observation;
@@ -25,7 +25,7 @@ export class StorageReopened implements Checker {
     return null;
   }
 
-  finish(atMs: number): Violation | null {
+  finish(): string | null {
     for (const [replica, stage] of this.#stages) {
       if (stage === 'rejoined') continue;
       const missing = {
@@ -33,11 +33,7 @@ export class StorageReopened implements Checker {
         failed: 'it never reopened its storage',
         reopened: 'it never applied an entry after it reopened its storage',
       }[stage];
-      return {
-        checker: this.name,
-        message: `a disk error was injected on ${replica}, but ${missing}`,
-        atMs,
-      };
+      return `a disk error was injected on ${replica}, but ${missing}`;
     }
     return null;
   }

@@ -2,10 +2,9 @@ import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Index, Term } from '../../../src/raft/log/entry.ts';
 import type { Configuration, Member } from '../../../src/raft/membership/configuration.ts';
 import type { RaftState } from '../../../src/raft/state.ts';
-import { type Checker, endsProcess, type Violation, type WorldObservation } from '../checker.ts';
+import { type Checker, endsProcess, type WorldObservation } from '../checker.ts';
 import { LogTerms } from '../log-terms.ts';
-import type { ShadowState } from '../shadow-state.ts';
-import { ShadowStateChecker } from '../shadow-state-checker.ts';
+import { type ShadowState, ShadowStateChecker } from '../shadow-state.ts';
 
 /**
  * Checks the commit rule. A replica that advances the commit index beyond the highest known committed index
@@ -28,12 +27,10 @@ export class CommitQuorum extends ShadowStateChecker implements Checker {
   readonly #committed = new LogTerms();
   readonly #previous = new Map<NodeId, PreviousStep>();
 
-  observe(world: WorldObservation): Violation | null {
-    const { replica, atMs } = world;
-    if (world.kind !== 'replica') {
-      if (endsProcess(world)) this.#previous.delete(replica);
-      return null;
-    }
+  observe(world: WorldObservation): string | null {
+    const { replica } = world;
+    if (endsProcess(world)) this.#previous.delete(replica);
+    if (world.kind !== 'replica') return null;
     const { observation } = world;
     if (observation.kind === 'opened') {
       const { appliedIndex } = observation;
@@ -65,11 +62,7 @@ export class CommitQuorum extends ShadowStateChecker implements Checker {
     previous.configurationIndex = state.configurations.at(-1)?.index ?? 0;
     previous.ledTerm = ledTerm;
     previous.commitIndex = state.commitIndex;
-    return message === null ? null : { checker: this.name, message, atMs };
-  }
-
-  finish(): Violation | null {
-    return null;
+    return message;
   }
 
   /**

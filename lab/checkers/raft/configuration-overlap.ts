@@ -1,17 +1,18 @@
 import type { WriteEffect } from '../../../src/raft/effect.ts';
 import type { NodeId, ReplicaId } from '../../../src/raft/identity.ts';
 import type { Index, Term } from '../../../src/raft/log/entry.ts';
-import type { Configuration, ConfigurationId } from '../../../src/raft/membership/configuration.ts';
 import {
+  type Configuration,
+  type ConfigurationId,
   configurationIdOf,
   emptyConfiguration,
   members,
 } from '../../../src/raft/membership/configuration.ts';
 import type { Envelope } from '../../../src/raft/message.ts';
 import type { RaftState } from '../../../src/raft/state.ts';
-import { type Checker, endsProcess, type Violation, type WorldObservation } from '../checker.ts';
+import { type Checker, endsProcess, type WorldObservation } from '../checker.ts';
 import { configurationDigest } from '../entry-digest.ts';
-import { ShadowStateChecker } from '../shadow-state-checker.ts';
+import { ShadowStateChecker } from '../shadow-state.ts';
 import { ConfigurationLog, type LoggedConfiguration } from './configuration-log.ts';
 import { disjointQuorums, identityKey, isQuorum, mayFollow } from './quorums.ts';
 
@@ -47,21 +48,12 @@ export class ConfigurationOverlap extends ShadowStateChecker implements Checker 
   readonly #votes = new Map<string, Set<string>>();
   readonly #seen = new Map<NodeId, LastStep>();
 
-  observe(world: WorldObservation): Violation | null {
-    const { replica, atMs } = world;
-    const message = this.#check(world);
+  observe(world: WorldObservation): string | null {
+    const { replica } = world;
     if (endsProcess(world)) this.#seen.delete(replica);
     if (world.kind === 'wiped' || world.kind === 'rolled-back') this.#logs.delete(replica);
-    return message === null ? null : { checker: this.name, message, atMs };
-  }
-
-  finish(): Violation | null {
-    return null;
-  }
-
-  #check(world: WorldObservation): string | null {
     if (world.kind !== 'replica') return null;
-    const { replica, observation } = world;
+    const { observation } = world;
     switch (observation.kind) {
       case 'opened': {
         const { recovered, appliedIndex } = observation;

@@ -1,5 +1,5 @@
 import { checkInvariants } from '../../../src/raft/invariants.ts';
-import type { Checker, Violation, WorldObservation } from '../checker.ts';
+import type { Checker, WorldObservation } from '../checker.ts';
 
 /**
  * Checks the internal invariants of one Raft core after every step, using only the state that the core
@@ -11,13 +11,8 @@ export class CoreInvariants implements Checker {
   readonly property = "A replica's state is internally consistent after every step (src/raft/invariants.ts).";
   readonly watches = ['step'] as const;
 
-  observe(world: WorldObservation): Violation | null {
+  observe(world: WorldObservation): string | null {
     if (world.kind !== 'replica' || world.observation.kind !== 'step') return null;
-    const [finding] = checkInvariants(world.observation.state);
-    return finding === undefined ? null : { checker: this.name, message: finding, atMs: world.atMs };
-  }
-
-  finish(): null {
-    return null;
+    return checkInvariants(world.observation.state)[0] ?? null;
   }
 }

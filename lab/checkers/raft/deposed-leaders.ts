@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Term } from '../../../src/raft/log/entry.ts';
-import type { Checker, Violation, WorldObservation } from '../checker.ts';
+import type { Checker, WorldObservation } from '../checker.ts';
 
 /** The time within which a deposed leader must step down, in maximum election timeouts on its own clock. */
 const STEPS_DOWN_WITHIN = 2;
@@ -24,9 +24,9 @@ export class DeposedLeaders implements Checker {
     { readonly term: Term; readonly now: number; readonly anomalies: number }
   >();
 
-  observe(world: WorldObservation): Violation | null {
+  observe(world: WorldObservation): string | null {
     if (world.kind !== 'replica' || world.observation.kind !== 'step') return null;
-    const { replica, atMs } = world;
+    const { replica } = world;
     const { role, hardState, now, clockAnomalies, options } = world.observation.state;
     const { term } = hardState;
     if (role !== 'leader' || term >= this.#latestTerm) {
@@ -41,11 +41,6 @@ export class DeposedLeaders implements Checker {
     }
     const allowedMs = STEPS_DOWN_WITHIN * options.electionTimeoutMaxMs;
     if (!options.checkQuorum || now - since.now <= allowedMs) return null;
-    const message = `${replica} still leads term ${term}, ${allowedMs} ms after another leader was elected in term ${this.#latestTerm}`;
-    return { checker: this.name, message, atMs };
-  }
-
-  finish(): null {
-    return null;
+    return `${replica} still leads term ${term}, ${allowedMs} ms after another leader was elected in term ${this.#latestTerm}`;
   }
 }

@@ -1,6 +1,6 @@
 import type { NodeId, ReplicaId } from '../../../src/raft/identity.ts';
 import type { Term } from '../../../src/raft/log/entry.ts';
-import type { Checker, Violation, WorldObservation } from '../checker.ts';
+import type { Checker, WorldObservation } from '../checker.ts';
 
 /**
  * Checks that each term has at most one leader. A replica that restarts and leads the same term again counts
@@ -15,7 +15,7 @@ export class ElectionSafety implements Checker {
   readonly #leaders = new Map<Term, { readonly leader: ReplicaId; readonly sinceMs: number }>();
   readonly #running = new Map<NodeId, ReplicaId>();
 
-  observe(world: WorldObservation): Violation | null {
+  observe(world: WorldObservation): string | null {
     if (world.kind !== 'replica') return null;
     const { observation, replica, atMs } = world;
     switch (observation.kind) {
@@ -37,11 +37,7 @@ export class ElectionSafety implements Checker {
     }
   }
 
-  finish(): Violation | null {
-    return null;
-  }
-
-  #checkLeader(leader: ReplicaId, term: Term, atMs: number): Violation | null {
+  #checkLeader(leader: ReplicaId, term: Term, atMs: number): string | null {
     const known = this.#leaders.get(term);
     if (!known) {
       const { id, incarnation, boot } = leader;
@@ -53,8 +49,7 @@ export class ElectionSafety implements Checker {
       return null;
     }
     const since = `${describeReplica(first)} has led since ${sinceMs} ms`;
-    const message = `two leaders in term ${term}: ${describeReplica(leader)} leads, and ${since}`;
-    return { checker: this.name, message, atMs };
+    return `two leaders in term ${term}: ${describeReplica(leader)} leads, and ${since}`;
   }
 }
 

@@ -1,8 +1,8 @@
 import type { WriteEffect } from '../../../src/raft/effect.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Index, Term } from '../../../src/raft/log/entry.ts';
-import { type Checker, endsProcess, type Violation, type WorldObservation } from '../checker.ts';
-import { ShadowStateChecker } from '../shadow-state-checker.ts';
+import { type Checker, endsProcess, type WorldObservation } from '../checker.ts';
+import { ShadowStateChecker } from '../shadow-state.ts';
 
 /**
  * Checks that a leader only appends to its log. A truncation is a violation only if the replica leads the
@@ -18,12 +18,10 @@ export class LeaderAppendOnly extends ShadowStateChecker implements Checker {
   readonly watches = ['opened', 'write', 'step'] as const;
   readonly #leading = new Map<NodeId, { readonly term: Term; cutFrom: Index | null }>();
 
-  observe(world: WorldObservation): Violation | null {
-    const { replica, atMs } = world;
-    if (world.kind !== 'replica') {
-      if (endsProcess(world)) this.#leading.delete(replica);
-      return null;
-    }
+  observe(world: WorldObservation): string | null {
+    const { replica } = world;
+    if (endsProcess(world)) this.#leading.delete(replica);
+    if (world.kind !== 'replica') return null;
     const { observation } = world;
     if (observation.kind === 'opened') this.#leading.delete(replica);
     if (observation.kind === 'write') this.#recordTruncation(replica, observation.write);
@@ -40,12 +38,7 @@ export class LeaderAppendOnly extends ShadowStateChecker implements Checker {
       return null;
     }
     if (leading.cutFrom === null) return null;
-    const message = `${replica} truncated its log from entry ${leading.cutFrom} while it led term ${leading.term}`;
-    return { checker: this.name, message, atMs };
-  }
-
-  finish(): Violation | null {
-    return null;
+    return `${replica} truncated its log from entry ${leading.cutFrom} while it led term ${leading.term}`;
   }
 
   #recordTruncation(replica: NodeId, { cutFrom, floor }: WriteEffect): void {

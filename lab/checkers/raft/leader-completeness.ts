@@ -1,8 +1,8 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Index, Term } from '../../../src/raft/log/entry.ts';
-import { type Checker, endsProcess, type Violation, type WorldObservation } from '../checker.ts';
+import { type Checker, endsProcess, type WorldObservation } from '../checker.ts';
 import { LogTerms } from '../log-terms.ts';
-import { ShadowStateChecker } from '../shadow-state-checker.ts';
+import { ShadowStateChecker } from '../shadow-state.ts';
 
 /**
  * Checks that leaders hold all entries committed in earlier terms. The checker keeps one log of every entry
@@ -25,12 +25,10 @@ export class LeaderCompleteness extends ShadowStateChecker implements Checker {
   readonly #commitTerms: { readonly term: Term; through: Index }[] = [];
   readonly #leaders = new Map<NodeId, Term>();
 
-  observe(world: WorldObservation): Violation | null {
-    const { replica, atMs } = world;
-    if (world.kind !== 'replica') {
-      if (endsProcess(world)) this.#leaders.delete(replica);
-      return null;
-    }
+  observe(world: WorldObservation): string | null {
+    const { replica } = world;
+    if (endsProcess(world)) this.#leaders.delete(replica);
+    if (world.kind !== 'replica') return null;
     const { observation } = world;
     if (observation.kind === 'opened') this.#leaders.delete(replica);
     if (observation.kind !== 'step') return null;
@@ -49,11 +47,7 @@ export class LeaderCompleteness extends ShadowStateChecker implements Checker {
     if (commitIndex > this.#committed.lastIndex) {
       message ??= this.#commit(log, commitIndex, term);
     }
-    return message === null ? null : { checker: this.name, message, atMs };
-  }
-
-  finish(): Violation | null {
-    return null;
+    return message;
   }
 
   #checkNewLeader(leader: NodeId, term: Term, log: LogTerms): string | null {

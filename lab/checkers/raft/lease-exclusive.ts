@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Term } from '../../../src/raft/log/entry.ts';
 import { holdsLease } from '../../../src/raft/reads/lease.ts';
-import type { Checker, Violation, WorldObservation } from '../checker.ts';
+import type { Checker, WorldObservation } from '../checker.ts';
 
 /**
  * Checks that leader leases do not overlap with a newer leader. A lease that lasts too long causes a stale
@@ -19,7 +19,7 @@ export class LeaseExclusive implements Checker {
   #latest: { readonly term: Term; readonly leader: NodeId } | null = null;
   readonly #steps = new Map<NodeId, Step>();
 
-  observe(world: WorldObservation): Violation | null {
+  observe(world: WorldObservation): string | null {
     if (world.kind !== 'replica' || world.observation.kind !== 'step') return null;
     const { state } = world.observation;
     const isCurrent = this.#hasCurrentTime(world.replica, { atMs: world.atMs, now: state.now });
@@ -29,13 +29,8 @@ export class LeaseExclusive implements Checker {
       this.#latest = { term, leader: world.replica };
     } else if (term < this.#latest.term && isCurrent && holdsLease(state)) {
       const other = `${this.#latest.leader} leads term ${this.#latest.term}`;
-      const message = `${world.replica} of term ${term} still considers its read lease valid, but ${other}`;
-      return { checker: this.name, message, atMs: world.atMs };
+      return `${world.replica} of term ${term} still considers its read lease valid, but ${other}`;
     }
-    return null;
-  }
-
-  finish(): null {
     return null;
   }
 

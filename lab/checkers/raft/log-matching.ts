@@ -1,10 +1,10 @@
 import type { LogFloor, WriteEffect } from '../../../src/raft/effect.ts';
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Entry, Index, Term } from '../../../src/raft/log/entry.ts';
-import type { Checker, Violation, WorldObservation } from '../checker.ts';
+import type { Checker, WorldObservation } from '../checker.ts';
 import { entryDigest } from '../entry-digest.ts';
 import { LogTerms } from '../log-terms.ts';
-import { ShadowStateChecker } from '../shadow-state-checker.ts';
+import { ShadowStateChecker } from '../shadow-state.ts';
 
 interface KnownEntry {
   readonly term: Term;
@@ -42,30 +42,25 @@ export class LogMatching extends ShadowStateChecker implements Checker {
    */
   readonly #replaced = new Map<NodeId, LogTerms>();
 
-  observe(world: WorldObservation): Violation | null {
+  observe(world: WorldObservation): string | null {
     if (world.kind === 'wiped' || world.kind === 'rolled-back') {
       const issued = this.shadows.of(world.replica)?.issued;
       if (issued) this.#replaced.set(world.replica, issued);
     }
     if (world.kind !== 'replica') return null;
-    const { observation, replica, atMs } = world;
-    let message: string | null = null;
+    const { observation, replica } = world;
     if (observation.kind === 'opened') {
       const recovered = new LogTerms(observation.recovered);
       // The missing entries of a damaged log stay on record, because peers may hold them and repair the log.
       if (observation.recovered.damage === null) this.#removeLostEntries(replica, recovered);
       this.#replaced.delete(replica);
-      message = this.#checkRecovered(replica, recovered);
-    } else if (observation.kind === 'write') {
-      message = this.#checkWrite(replica, observation.write);
-    } else if (observation.kind === 'snapshot-stored') {
+      return this.#checkRecovered(replica, recovered);
+    }
+    if (observation.kind === 'write') return this.#checkWrite(replica, observation.write);
+    if (observation.kind === 'snapshot-stored') {
       const covered = this.#find(observation.meta.index, observation.meta.term);
       if (covered) covered.isKept = true;
     }
-    return message === null ? null : { checker: this.name, message, atMs };
-  }
-
-  finish(): Violation | null {
     return null;
   }
 
@@ -104,12 +99,8 @@ export class LogMatching extends ShadowStateChecker implements Checker {
     const digest = entryDigest(entry);
     const known = this.#find(index, term);
     if (!known) {
-      let atIndex = this.#known[index];
-      if (!atIndex) {
-        atIndex = [];
-        this.#known[index] = atIndex;
-      }
-      atIndex.push({ term, previousTerm, digest, firstWriter: replica, isKept: false });
+      this.#known[index] ??= [];
+      this.#known[index].push({ term, previousTerm, digest, firstWriter: replica, isKept: false });
       return null;
     }
     const both = `${replica} and ${known.firstWriter} both hold entry ${index} of term ${term}`;

@@ -1,10 +1,10 @@
-import type { Incarnation, MemberId, NodeId } from '../../../src/raft/identity.ts';
-import { sameMember } from '../../../src/raft/identity.ts';
+import type { HardState } from '../../../src/raft/effect.ts';
+import { type Incarnation, type MemberId, type NodeId, sameMember } from '../../../src/raft/identity.ts';
 import type { Index, Term } from '../../../src/raft/log/entry.ts';
 import type { Envelope } from '../../../src/raft/message.ts';
 import type { RaftState } from '../../../src/raft/state.ts';
-import type { RecoveredLog, StorageIdentity } from '../../../src/storage/contract.ts';
-import { type Checker, endsProcess, type Violation, type WorldObservation } from '../checker.ts';
+import type { StorageIdentity } from '../../../src/storage/contract.ts';
+import { type Checker, endsProcess, type WorldObservation } from '../checker.ts';
 
 /** The state that a replica had at its last observed step in the current boot. */
 interface Reached {
@@ -50,37 +50,22 @@ export class Monotone implements Checker {
   /** The vote of each member identity in each term, regardless of the machine from which it was sent. */
   readonly #votes = new Map<string, Map<Term, MemberId>>();
 
-  observe(world: WorldObservation): Violation | null {
-    const { replica, atMs } = world;
-    if (world.kind !== 'replica') {
-      if (endsProcess(world)) this.#reached.delete(replica);
-      if (world.kind === 'rolled-back') this.#sentStates.delete(replica);
-      return null;
-    }
+  observe(world: WorldObservation): string | null {
+    const { replica } = world;
+    if (endsProcess(world)) this.#reached.delete(replica);
+    if (world.kind === 'rolled-back') this.#sentStates.delete(replica);
+    if (world.kind !== 'replica') return null;
     const { observation } = world;
-    let message: string | null = null;
-    if (observation.kind === 'opened') {
-      const { identity, recovered, appliedIndex } = observation;
-      message = this.#checkOpened(replica, identity, recovered);
-      const { term, votedFor } = recovered.hardState;
-      this.#reached.set(replica, { term, vote: votedFor, commitIndex: appliedIndex, appliedIndex });
-    } else if (observation.kind === 'sent') {
-      message = this.#recordSent(replica, observation.envelope);
-    } else if (observation.kind === 'step') {
-      message = this.#checkStep(replica, observation.state);
-    }
-    return message === null ? null : { checker: this.name, message, atMs };
+    if (observation.kind === 'sent') return this.#recordSent(replica, observation.envelope);
+    if (observation.kind === 'step') return this.#checkStep(replica, observation.state);
+    if (observation.kind !== 'opened') return null;
+    const { identity, recovered, appliedIndex } = observation;
+    const { term, votedFor } = recovered.hardState;
+    this.#reached.set(replica, { term, vote: votedFor, commitIndex: appliedIndex, appliedIndex });
+    return this.#checkOpened(replica, identity, recovered.hardState);
   }
 
-  finish(): Violation | null {
-    return null;
-  }
-
-  #checkOpened(
-    replica: NodeId,
-    identity: StorageIdentity,
-    { hardState }: Pick<RecoveredLog, 'hardState'>,
-  ): string | null {
+  #checkOpened(replica: NodeId, identity: StorageIdentity, hardState: HardState): string | null {
     const sent = this.#sentStateOf(replica, identity);
     const { boot: earlierBoot } = sent;
     sent.boot = identity.boot;

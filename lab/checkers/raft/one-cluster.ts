@@ -66,8 +66,4 @@ export class OneCluster implements Checker {
     }
     return null;
   }
-
-  finish(): null {
-    return null;
-  }
 }

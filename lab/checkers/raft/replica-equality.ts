@@ -1,7 +1,7 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Index } from '../../../src/raft/log/entry.ts';
 import { appliedCommand } from '../applied-command.ts';
-import type { Checker, Violation, WorldObservation } from '../checker.ts';
+import type { Checker, WorldObservation } from '../checker.ts';
 
 /** The digests that a running state machine reports about its state. */
 export interface StateDigest {
@@ -37,22 +37,16 @@ export class ReplicaEquality implements Checker {
     this.#digestOf = digestOf;
   }
 
-  observe(world: WorldObservation): Violation | null {
+  observe(world: WorldObservation): string | null {
     if (world.kind !== 'replica') return null;
-    const { replica, atMs, observation } = world;
+    const { replica, observation } = world;
     let restoredIndex: Index | null = null;
     if (observation.kind === 'restored') restoredIndex = observation.meta.index;
     else if (observation.kind !== 'applied' || appliedCommand(observation) === null) return null;
     const state = this.#digestOf(replica);
     if (!state) return null;
-    const message =
-      (restoredIndex === null ? null : this.#checkRestoredIndex(replica, state, restoredIndex)) ??
-      this.#compare(replica, state);
-    return message === null ? null : { checker: this.name, message, atMs };
-  }
-
-  finish(): Violation | null {
-    return null;
+    if (restoredIndex === null) return this.#compare(replica, state);
+    return this.#checkRestoredIndex(replica, state, restoredIndex) ?? this.#compare(replica, state);
   }
 
   /**

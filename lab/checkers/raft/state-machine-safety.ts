@@ -1,6 +1,6 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Entry, Index, Term } from '../../../src/raft/log/entry.ts';
-import { type Checker, endsProcess, type Violation, type WorldObservation } from '../checker.ts';
+import { type Checker, endsProcess, type WorldObservation } from '../checker.ts';
 import { entryDigest } from '../entry-digest.ts';
 
 interface AppliedEntry {
@@ -30,12 +30,10 @@ export class StateMachineSafety implements Checker {
    */
   readonly #last = new Map<NodeId, Index>();
 
-  observe(world: WorldObservation): Violation | null {
+  observe(world: WorldObservation): string | null {
     const { replica, atMs } = world;
-    if (world.kind !== 'replica') {
-      if (endsProcess(world)) this.#last.delete(replica);
-      return null;
-    }
+    if (endsProcess(world)) this.#last.delete(replica);
+    if (world.kind !== 'replica') return null;
     const { observation } = world;
     switch (observation.kind) {
       case 'opened':
@@ -44,21 +42,13 @@ export class StateMachineSafety implements Checker {
       case 'stopped':
         this.#last.delete(replica);
         return null;
-      case 'restored': {
-        const message = this.#restore(replica, observation.meta.index);
-        return message === null ? null : { checker: this.name, message, atMs };
-      }
-      case 'applied': {
-        const message = this.#apply(replica, observation.entry, atMs);
-        return message === null ? null : { checker: this.name, message, atMs };
-      }
+      case 'restored':
+        return this.#restore(replica, observation.meta.index);
+      case 'applied':
+        return this.#apply(replica, observation.entry, atMs);
       default:
         return null;
     }
-  }
-
-  finish(): Violation | null {
-    return null;
   }
 
   #restore(replica: NodeId, index: Index): string | null {

@@ -79,12 +79,12 @@ class SessionFixture {
    * The message of the first exactly-once violation, including the end-of-run check. Null if there is none.
    */
   get message(): string | null {
-    return this.violations[0] ?? this.checkers[0].finish(99)?.message ?? null;
+    return this.violations[0] ?? this.checkers[0].finish();
   }
 
   #observe(world: WorldObservation): this {
     for (const [at, checker] of this.checkers.entries()) {
-      this.violations[at] ??= checker.observe(world)?.message;
+      this.violations[at] ??= checker.observe(world) ?? undefined;
     }
     return this;
   }

@@ -1,5 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { CheckerSet } from '../../../../lab/checkers/checker-set.ts';
 import { checkLinearizable, Linearizability } from '../../../../lab/checkers/history/linearizability.ts';
 import { registerHistory } from '../../../../lab/checkers/history/register-history.ts';
 import { searchRegister } from '../../../../lab/checkers/history/register-search.ts';
@@ -336,11 +337,11 @@ test('the linearizability checker reports a violation only at the end of the run
   const checker = new Linearizability(history);
   expect(checker.finish(100)).toBe(null);
   history.ok(history.call(3, { kind: 'read', key: 'k' }, 40), { kind: 'read', value: 1 }, 50);
-  expect(checker.observe()).toBe(null);
+  expect(new CheckerSet([checker]).observe({ atMs: 60, replica: 'n1', kind: 'wiped' })).toBe(null);
   expect(checker.finish(100)).toMatchObject({
     checker: 'linearizability',
     atMs: 50,
-    messageOf: expect.stringContaining('client 3 read 1 from k (operation 0, 40..50 ms)'),
+    message: expect.stringContaining('client 3 read 1 from k (operation 0, 40..50 ms)'),
   });
 });
 

@@ -44,7 +44,7 @@ const stepOf = (state: RaftState): WorldObservation => ({
 });
 const check = (state: RaftState, pending = 0): string | null => {
   const checker = new MemoryBounded({ pendingRequestsMax: 7, pendingRequests: () => pending });
-  return checker.observe(stepOf(state))?.message ?? null;
+  return checker.observe(stepOf(state));
 };
 
 describe('memory-bounded', () => {

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { CheckerSet } from '../../../../lab/checkers/checker-set.ts';
 import { DeposedLeaders } from '../../../../lab/checkers/raft/deposed-leaders.ts';
 import type { RaftState } from '../../../../src/raft/state.ts';
 
@@ -13,9 +14,9 @@ const leading = (term: number, now: number, clockAnomalies = 0): RaftState =>
   }) as unknown as RaftState;
 
 it('deposed-leaders reports a leader that keeps leading long after another leader was elected', () => {
-  const checker = new DeposedLeaders();
+  const checkers = new CheckerSet([new DeposedLeaders()]);
   const step = (replica: string, state: RaftState) =>
-    checker.observe({ kind: 'replica', replica, atMs: 7, observation: { kind: 'step', state } });
+    checkers.observe({ kind: 'replica', replica, atMs: 7, observation: { kind: 'step', state } });
   expect(step('n1', leading(1, 0))).toBeNull();
   expect(step('n1', leading(1, 5_000))).toBeNull();
   expect(step('n2', leading(3, 0))).toBeNull();
@@ -33,9 +34,9 @@ it('deposed-leaders reports a leader that keeps leading long after another leade
 });
 
 it('deposed-leaders accepts a briefly stale leader that is elected again in a later term', () => {
-  const checker = new DeposedLeaders();
+  const checkers = new CheckerSet([new DeposedLeaders()]);
   const step = (replica: string, state: RaftState) =>
-    checker.observe({ kind: 'replica', replica, atMs: 7, observation: { kind: 'step', state } });
+    checkers.observe({ kind: 'replica', replica, atMs: 7, observation: { kind: 'step', state } });
   step('n1', leading(1, 0));
   step('n2', leading(2, 0));
   step('n1', leading(1, 100));

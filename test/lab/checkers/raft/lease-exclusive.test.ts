@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { CheckerSet } from '../../../../lab/checkers/checker-set.ts';
 import { LeaseExclusive } from '../../../../lab/checkers/raft/lease-exclusive.ts';
 import { staysWithinDrift } from '../../../../lab/scenario/checks/lease-checks.ts';
 import { parseScenario } from '../../../../lab/scenario/parse.ts';
@@ -23,9 +24,9 @@ const leaderOf = (term: number, promisedUntil: number): RaftState => {
 };
 
 it('lease-exclusive reports a leader whose lease is still valid after another leader was elected, even without a read', () => {
-  const checker = new LeaseExclusive();
+  const checkers = new CheckerSet([new LeaseExclusive()]);
   const step = (replica: string, state: RaftState, atMs = 7) =>
-    checker.observe({ kind: 'replica', replica, atMs, observation: { kind: 'step', state } });
+    checkers.observe({ kind: 'replica', replica, atMs, observation: { kind: 'step', state } });
   expect(step('n1', leaderOf(1, 1_400))).toBeNull();
   expect(step('n2', leaderOf(2, 1_400))).toBeNull();
   // The lease of n1 has expired, so it is harmless that n1 does not know of the new leader yet.
