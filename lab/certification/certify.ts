@@ -1,13 +1,13 @@
 import { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import type { Certification, CertificationFailure } from './certification.ts';
-import { describeRecord, type JournalRecord } from './disk-model/journal.ts';
+import { describeRecord } from './disk-model/journal.ts';
 import type { StorageFactory } from './disk-model/storage-process.ts';
 import type { Damage, DamageKind } from './faults/damage.ts';
 import { bitFlips, largeDamages, missingFiles } from './faults/file-damages.ts';
 import { asCheckFailed, type CheckFailed } from './verification/check-failed.ts';
 import { checkCrashRecovery, checkDamageRecovery, type Verdict } from './verification/check-recovery.ts';
 import { ImageReader } from './verification/image-reader.ts';
-import { type Recording, record } from './verification/recording.ts';
+import { Recorder, type Recording } from './verification/recording.ts';
 import { describeWorkload, isUseful, type Step, steps, type Workload } from './verification/workload.ts';
 
 export interface CertifyOptions {
@@ -27,8 +27,6 @@ interface Settings extends Required<{ [Name in keyof CertifyOptions]: number }> 
   readonly after: Workload;
 }
 
-/** The maximum number of states to try at one crash point. If there are more, they are sampled. */
-const STATES_PER_CRASH_POINT = 48;
 /** The maximum number of bit flips to try per stopped storage, for short and for long workloads. */
 const FLIPS_OF_SHORT = 100;
 const FLIPS_OF_LONG = 400;
@@ -152,14 +150,13 @@ class Certifier {
 
   async #record(workload: Workload): Promise<Recording> {
     this.#workloads += 1;
-    const { seed } = this.#options;
-    const recording = await record(this.#factory, workload, { seed, statesMax: STATES_PER_CRASH_POINT });
+    const recording = await new Recorder(this.#factory, workload, this.#options.seed).run();
     if (recording.failure === null) return recording;
     throw failed(recording, 'none; the storage was only closed, killed and reopened', recording.failure);
   }
 
   async #checkCrashStates(recording: Recording): Promise<void> {
-    for (const { position, states, complete, expectation } of recording.moments) {
+    for (const { position, states, complete, expectation } of recording.crashPoints) {
       this.#crashes.moments += 1;
       if (complete) this.#crashes.completeMoments += 1;
       for (const state of states) {
@@ -167,9 +164,9 @@ class Certifier {
         try {
           checkCrashRecovery(await this.#reader.read(state.image), expectation);
         } catch (error) {
-          const of = recording.journal.length;
-          const struck = `power loss after record ${position} of ${of} leaves: ${state.describe()}`;
-          throw failed(recording, struck, asCheckFailed(error), position);
+          const { length } = recording.journal;
+          const fault = `power loss after record ${position} of ${length} leaves: ${state.describe()}`;
+          throw failed(recording, fault, asCheckFailed(error), position);
         }
       }
     }
@@ -212,7 +209,7 @@ class Certifier {
     const { image, kind, path, description } = damage;
     try {
       const result = await this.#reader.read(image);
-      if (result.isSecond) this.#foundByReading += 1;
+      if (result.isSecondOpen) this.#foundByReading += 1;
       const verdict = checkDamageRecovery(result, recording[how].expectation);
       if (verdict !== 'clean' && dispensable.has(path))
         this.#needlessReports.set(path, (this.#needlessReports.get(path) ?? 0) + 1);
@@ -226,8 +223,8 @@ class Certifier {
 }
 
 function failed(
-  { workload, journal }: { readonly workload: Workload; readonly journal: readonly JournalRecord[] },
-  struck: string,
+  { workload, journal }: Recording,
+  fault: string,
   { expected, found }: CheckFailed,
   position = journal.length,
 ): CertificationFailed {
@@ -237,7 +234,7 @@ function failed(
     .map((one, offset) => `${from + offset + 1} ${describeRecord(one)}`);
   return new CertificationFailed({
     workload: describeWorkload(workload),
-    struck,
+    struck: fault,
     journal: lines,
     expected,
     found,

@@ -1,6 +1,6 @@
+import { deviceError } from '../../world/simulated/disk/device.ts';
 import type { DatabaseImage, Image } from './image.ts';
 import type { JournalRecord } from './journal.ts';
-import { modelError } from './model-error.ts';
 import { ModelFile } from './model-file.ts';
 import { RecordedDatabase } from './recorded-database.ts';
 
@@ -32,6 +32,12 @@ export interface NameStep {
   readonly name: string;
   /** The node that the name now refers to, or null if the name is removed. */
   readonly node: ModelNode | null;
+}
+
+/** A file, and the path at which a process opened it. */
+export interface OpenFile {
+  readonly file: ModelFile;
+  readonly path: string;
 }
 
 /**
@@ -131,26 +137,22 @@ export class DiskModel {
     this.#changeNames({ kind: 'remove folder', path }, [{ ...this.#locate(path), node: null }]);
   }
 
-  write(
-    location: { readonly file: ModelFile; readonly path: string },
-    offset: number,
-    data: Uint8Array,
-  ): void {
-    location.file.change({ number: this.#next(), kind: 'write', offset, data: Buffer.from(data) });
-    this.unsyncedFiles.add(location.file);
-    this.#record({ kind: 'write', path: location.path, offset, length: data.length });
+  write({ file, path }: OpenFile, offset: number, data: Uint8Array): void {
+    file.change({ number: this.#next(), kind: 'write', offset, data: Buffer.from(data) });
+    this.unsyncedFiles.add(file);
+    this.onRecord?.({ kind: 'write', path, offset, length: data.length });
   }
 
-  truncate(location: { readonly file: ModelFile; readonly path: string }, length: number): void {
-    location.file.change({ number: this.#next(), kind: 'resize', length });
-    this.unsyncedFiles.add(location.file);
-    this.#record({ kind: 'truncate', path: location.path });
+  truncate({ file, path }: OpenFile, length: number): void {
+    file.change({ number: this.#next(), kind: 'resize', length });
+    this.unsyncedFiles.add(file);
+    this.onRecord?.({ kind: 'truncate', path });
   }
 
-  sync(location: { readonly file: ModelFile; readonly path: string }, upTo: number): void {
-    location.file.sync(upTo);
-    if (location.file.unsynced.length === 0) this.unsyncedFiles.delete(location.file);
-    this.#record({ kind: 'sync', path: location.path });
+  sync({ file, path }: OpenFile, upTo: number): void {
+    file.sync(upTo);
+    if (file.unsynced.length === 0) this.unsyncedFiles.delete(file);
+    this.onRecord?.({ kind: 'sync', path });
   }
 
   /**
@@ -163,11 +165,11 @@ export class DiskModel {
       number <= upTo && steps[0]?.folder === folder;
     for (const { steps } of this.unsyncedNames.filter(isCovered)) apply(steps, 'durable');
     this.unsyncedNames = this.unsyncedNames.filter((change) => !isCovered(change));
-    this.#record({ kind: 'sync folder', path });
+    this.onRecord?.({ kind: 'sync folder', path });
   }
 
   writtenToDatabase(path: string, write: { readonly changes: number; readonly synced: boolean }): void {
-    this.#record({ kind: 'database write', path, ...write });
+    this.onRecord?.({ kind: 'database write', path, ...write });
   }
 
   /** Returns the disk as programs see it, including unsynced changes. */
@@ -199,16 +201,12 @@ export class DiskModel {
   #changeNames(record: JournalRecord, steps: readonly NameStep[]): void {
     apply(steps, 'names');
     this.unsyncedNames.push({ number: this.#next(), record, steps });
-    this.#record(record);
+    this.onRecord?.(record);
   }
 
   #next(): number {
     this.#lastChange += 1;
     return this.#lastChange;
-  }
-
-  #record(record: JournalRecord): void {
-    this.onRecord?.(record);
   }
 
   #find(path: string): ModelNode {
@@ -257,7 +255,7 @@ export function imageOf(view: {
   return { folders, files, databases };
 }
 
-export function apply(steps: readonly NameStep[], view: 'names' | 'durable'): void {
+function apply(steps: readonly NameStep[], view: 'names' | 'durable'): void {
   for (const { folder, name, node } of steps) {
     if (node === null) folder[view].delete(name);
     else folder[view].set(name, node);
@@ -266,4 +264,18 @@ export function apply(steps: readonly NameStep[], view: 'names' | 'durable'): vo
 
 function segments(path: string): string[] {
   return path.split('/').filter((name) => name !== '');
+}
+
+/**
+ * Creates a file system error without a stack trace. Every open of a storage probes for files that do not
+ * exist, and capturing the stacks would cost more than all the other work.
+ */
+export function modelError(code: string, what: string): NodeJS.ErrnoException {
+  const { stackTraceLimit } = Error;
+  Error.stackTraceLimit = 0;
+  try {
+    return deviceError(code, what);
+  } finally {
+    Error.stackTraceLimit = stackTraceLimit;
+  }
 }

@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto';
 import type { TableChange } from '../../world/simulated/database/database-content.ts';
 
 /**
@@ -19,3 +20,37 @@ export interface DatabaseImage {
 }
 
 export const emptyImage: Image = { folders: [], files: new Map(), databases: new Map() };
+
+type Batch = readonly TableChange[];
+
+const digests = new WeakMap<Uint8Array | Batch, string>();
+
+/**
+ * Returns a hash of an image's content. Images share their byte arrays, so most per-file digests come from a
+ * cache.
+ */
+export function imageKey({ folders, files, databases }: Image): string {
+  const hash = createHash('sha256').update(folders.join('\n'));
+  for (const [path, bytes] of files) hash.update(`\n${path} ${digestOf(bytes)}`);
+  for (const [path, { batches, opens }] of databases) {
+    hash.update(`\n${path} ${opens} ${batches.map(digestOf).join(' ')}`);
+  }
+  return hash.digest('base64');
+}
+
+function digestOf(content: Uint8Array | Batch): string {
+  let digest = digests.get(content);
+  if (digest === undefined) {
+    const hash = createHash('sha256');
+    if (content instanceof Uint8Array) hash.update(content);
+    else {
+      for (const { key, value } of content) {
+        hash.update(`${key.length} ${value?.length ?? 'deleted'} ${key}`, 'latin1');
+        if (value !== null) hash.update(value);
+      }
+    }
+    digest = hash.digest('base64');
+    digests.set(content, digest);
+  }
+  return digest;
+}

@@ -1,9 +1,7 @@
 import type { Disk, DiskFile } from '../../../src/platform/disk.ts';
 import { readOnlyFile } from '../../world/simulated/disk/disk-file.ts';
 import { normalizePath } from '../../world/simulated/disk/file-tree.ts';
-import type { DiskModel } from './disk-model.ts';
-import { modelError } from './model-error.ts';
-import type { ModelFile } from './model-file.ts';
+import { type DiskModel, modelError, type OpenFile } from './disk-model.ts';
 import type { Process } from './process.ts';
 
 /**
@@ -26,10 +24,7 @@ export function modelDisk(model: DiskModel, process: Process): Disk {
         const exists = model.has(path);
         if (exists && options.exclusive === true) throw modelError('EEXIST', `open '${path}'`);
         const isNew = !exists && options.create === true;
-        const file = openFile(model, process, {
-          path,
-          file: isNew ? model.create(path) : model.file(path),
-        });
+        const file = openFile(model, process, { path, file: isNew ? model.create(path) : model.file(path) });
         return options.readOnly === true ? readOnlyFile(file, path) : file;
       }),
     list: (given) => process.run(() => [...model.folder(normalizePath(given)).names.keys()].sort()),
@@ -59,11 +54,7 @@ export function modelDisk(model: DiskModel, process: Process): Disk {
 }
 
 /** Returns a file handle. As in POSIX, the handle keeps working after the file is removed or renamed. */
-function openFile(
-  model: DiskModel,
-  process: Process,
-  target: { readonly path: string; readonly file: ModelFile },
-): DiskFile {
+function openFile(model: DiskModel, process: Process, target: OpenFile): DiskFile {
   const { file, path } = target;
   const takesTime = model.onRecord !== null;
   let isOpen = true;

@@ -59,6 +59,6 @@ export class Turn {
   }
 }
 
-export function never(): Promise<never> {
+function never(): Promise<never> {
   return new Promise(() => {});
 }

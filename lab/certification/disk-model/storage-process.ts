@@ -1,3 +1,4 @@
+import type { Compressor, Work } from '../../../src/platform/work.ts';
 import type {
   Storage,
   StorageDoors,
@@ -5,8 +6,8 @@ import type {
   StorageOpenRequest,
 } from '../../../src/storage/index.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
+import { frame, magics, unframe } from '../../world/simulated/engine/run-length-codec.ts';
 import type { DiskModel } from './disk-model.ts';
-import { inlineWork } from './inline-work.ts';
 import { modelDatabases } from './model-databases.ts';
 import { modelDisk } from './model-disk.ts';
 import { Process, Turn } from './process.ts';
@@ -32,8 +33,8 @@ export class StorageProcess {
   readonly #storage: Storage;
   #resolveKilled: () => void = () => {};
   /** Resolves when the process is killed. */
-  readonly #killed = new Promise<typeof DEAD>((resolve) => {
-    this.#resolveKilled = () => resolve(DEAD);
+  readonly #killed = new Promise<void>((resolve) => {
+    this.#resolveKilled = resolve;
   });
 
   constructor(factory: StorageFactory, model: DiskModel, random: SimulatedRandom) {
@@ -82,7 +83,16 @@ export class StorageProcess {
   }
 }
 
-const DEAD = Symbol('dead');
-
 /** Thrown when the simulated process is killed before an operation completes. */
 export class Killed extends Error {}
+
+const compressor = (magic: number): Compressor => ({
+  compress: async (data) => frame(data, magic),
+  decompress: async (data, length) => unframe(data, magic, length),
+});
+
+/**
+ * Implements the `Work` platform interface without threads. Its compressors shorten long entries, as real
+ * ones do.
+ */
+const inlineWork: Work = { gzip: compressor(magics.gzip), zstd: compressor(magics.zstd) };

@@ -6,10 +6,10 @@ import {
   type ModelNode,
   type NameChange,
 } from '../disk-model/disk-model.ts';
-import type { DatabaseImage, Image } from '../disk-model/image.ts';
+import type { Image } from '../disk-model/image.ts';
 import { describeRecord } from '../disk-model/journal.ts';
 import type { ModelFile } from '../disk-model/model-file.ts';
-import { outcomesOf } from './torn-write.ts';
+import { everySubsetOf, outcomesOf } from './torn-write.ts';
 
 export interface CrashState {
   readonly image: Image;
@@ -47,10 +47,10 @@ interface Decision {
 export function crashStates(model: DiskModel, random: SimulatedRandom, statesMax: number): CrashStates {
   const files = [...model.unsyncedFiles].map((file) => new FileDecision(file, random));
   const names = nameDecisions(model);
-  const databases = [...model.databases]
-    .filter(([, { unsynced }]) => unsynced > 0)
-    .map(([path, database]) => new DatabaseDecision(path, (kept) => database.image(kept), database.unsynced));
-  const decisions: Decision[] = [...files, ...names, ...databases];
+  const databases = new Map<string, Decision>();
+  for (const [path, { unsynced }] of model.databases)
+    if (unsynced > 0) databases.set(path, databaseDecision(path, unsynced));
+  const decisions: Decision[] = [...files, ...names, ...databases.values()];
   const vectors = choicesOf(decisions, random, statesMax);
   const states = vectors.map((vector): CrashState => {
     const choiceOf = new Map(decisions.map((decision, position) => [decision, vector[position] ?? 0]));
@@ -59,13 +59,10 @@ export function crashStates(model: DiskModel, random: SimulatedRandom, statesMax
     const happened = names.flatMap((decision) => decision.happened(choiceOf.get(decision) ?? 0));
     for (const { steps } of happened.sort((a, b) => a.number - b.number)) {
       for (const { folder, name, node } of steps) {
-        let now = overlay.get(folder);
-        if (now === undefined) {
-          now = new Map(folder.durable);
-          overlay.set(folder, now);
-        }
-        if (node === null) now.delete(name);
-        else now.set(name, node);
+        const entries = overlay.get(folder) ?? new Map(folder.durable);
+        overlay.set(folder, entries);
+        if (node === null) entries.delete(name);
+        else entries.set(name, node);
       }
     }
     const image = imageOf({
@@ -73,8 +70,8 @@ export function crashStates(model: DiskModel, random: SimulatedRandom, statesMax
       namesOf: (folder) => overlay.get(folder) ?? folder.durable,
       bytesOf: (file) => contents.get(file) ?? file.durable,
       databases: [...model.databases].map(([path, database]) => {
-        const decision = databases.find((one) => one.path === path);
-        return [path, decision?.imageOf(choiceOf.get(decision) ?? 0) ?? database.image(0)];
+        const decision = databases.get(path);
+        return [path, database.image(decision === undefined ? 0 : (choiceOf.get(decision) ?? 0))];
       }),
     });
     return { image, describe: () => describe(decisions, vector) };
@@ -187,24 +184,12 @@ class NameDecision implements Decision {
   }
 }
 
-class DatabaseDecision implements Decision {
-  readonly path: string;
-  readonly choices: number;
-  readonly #image: (kept: number) => DatabaseImage;
-
-  constructor(path: string, image: (kept: number) => DatabaseImage, unsynced: number) {
-    this.path = path;
-    this.#image = image;
-    this.choices = unsynced + 1;
-  }
-
-  imageOf(choice: number): DatabaseImage {
-    return this.#image(choice);
-  }
-
-  describe(choice: number): string {
-    return `database ${this.path} with ${choice} of its ${this.choices - 1} unsynced batches`;
-  }
+/** Chooses how many of a database's unsynced batches survive. */
+function databaseDecision(path: string, unsynced: number): Decision {
+  return {
+    choices: unsynced + 1,
+    describe: (choice) => `database ${path} with ${choice} of its ${unsynced} unsynced batches`,
+  };
 }
 
 function nameDecisions({ unsyncedNames }: DiskModel): NameDecision[] {
@@ -222,11 +207,7 @@ function nameDecisions({ unsyncedNames }: DiskModel): NameDecision[] {
  */
 function subsetsOf(count: number): number[][] {
   const positions = Array.from({ length: count }, (_, position) => position);
-  if (count <= EVERY_SUBSET_UP_TO) {
-    return Array.from({ length: 2 ** count }, (_, bits) =>
-      positions.filter((position) => (bits >> position) & 1),
-    );
-  }
+  if (count <= EVERY_SUBSET_UP_TO) return everySubsetOf(positions);
   const prefixes = Array.from({ length: count }, (_, length) => positions.slice(0, length));
   const lackOne = positions.slice(0, -1).map((lost) => positions.filter((position) => position !== lost));
   return [...prefixes, ...lackOne, positions];

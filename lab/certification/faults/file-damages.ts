@@ -1,5 +1,5 @@
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
-import type { DatabaseImage, Image } from '../disk-model/image.ts';
+import type { Image } from '../disk-model/image.ts';
 import { withChange, withWrite } from '../disk-model/model-file.ts';
 import type { Damage } from './damage.ts';
 import { databaseDamages } from './database-damages.ts';
@@ -38,14 +38,12 @@ export function largeDamages(image: Image, random: SimulatedRandom): Damage[] {
     ...truncated(image, path, bytes),
   ]);
   const databases = [...image.databases].flatMap(([path, database]) =>
-    databaseDamages(database, random).map(
-      ({ kind, description, damaged }): Damage => ({
-        kind,
-        path,
-        image: withDatabase(image, path, damaged),
-        description: `in database ${path}, ${description}`,
-      }),
-    ),
+    databaseDamages(database, random).map(({ kind, description, damaged }) => ({
+      kind,
+      path,
+      image: { ...image, databases: new Map(image.databases).set(path, damaged) },
+      description: `in database ${path}, ${description}`,
+    })),
   );
   return [...files, ...databases];
 }
@@ -114,8 +112,4 @@ function withFile(image: Image, path: string, bytes: Uint8Array | null): Image {
   if (bytes === null) files.delete(path);
   else files.set(path, bytes);
   return { ...image, files };
-}
-
-function withDatabase(image: Image, path: string, database: DatabaseImage): Image {
-  return { ...image, databases: new Map(image.databases).set(path, database) };
 }

@@ -38,10 +38,7 @@ export function outcomesOf(bytes: Uint8Array, change: FileChange): Uint8Array[] 
   return outcomes;
 }
 
-function sectorsOf(
-  offset: number,
-  data: Uint8Array,
-): { readonly offset: number; readonly data: Uint8Array }[] {
+function sectorsOf(offset: number, data: Uint8Array): { offset: number; data: Uint8Array }[] {
   const sectors: { offset: number; data: Uint8Array }[] = [];
   for (let from = 0; from < data.length; ) {
     const to = Math.min(data.length, from + SECTOR_BYTES - ((offset + from) % SECTOR_BYTES));
@@ -54,11 +51,7 @@ function sectorsOf(
 /** Returns subsets of the positions 0 to `count - 1`, starting with the empty set. */
 function subsets(count: number): number[][] {
   const positions = Array.from({ length: count }, (_, position) => position);
-  if (count <= EVERY_SUBSET_UP_TO) {
-    return Array.from({ length: 2 ** count }, (_, bits) =>
-      positions.filter((position) => (bits >> position) & 1),
-    );
-  }
+  if (count <= EVERY_SUBSET_UP_TO) return everySubsetOf(positions);
   const chosen = [[] as number[]];
   for (const position of positions) {
     chosen.push(
@@ -68,4 +61,11 @@ function subsets(count: number): number[][] {
     );
   }
   return chosen;
+}
+
+/** Returns all subsets of the positions, starting with the empty set and ending with the full set. */
+export function everySubsetOf(positions: readonly number[]): number[][] {
+  return Array.from({ length: 2 ** positions.length }, (_, bits) =>
+    positions.filter((_, at) => (bits >> at) & 1),
+  );
 }

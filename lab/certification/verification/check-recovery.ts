@@ -21,8 +21,7 @@ import {
   serializeLog,
   termAt,
 } from './log-state.ts';
-import type { OpenResult } from './open-result.ts';
-import type { RecoveredGroup, RecoveredSnapshot, RecoveredState } from './recovered-state.ts';
+import type { OpenResult, RecoveredGroup, RecoveredSnapshot, RecoveredState } from './recovered-state.ts';
 
 /**
  * How a storage handled a damaged disk. `clean` means that it recovered everything. `refused` and `failed`
@@ -47,10 +46,10 @@ export type Verdict =
  * @throws CheckFailed if it does not.
  */
 export function checkCrashRecovery(result: OpenResult, expectation: Expectation): void {
-  if (result.shown === null) throw asCheckFailed(result.error);
-  if (result.isSecond)
+  if (result.recovered === null) throw asCheckFailed(result.error);
+  if (result.isSecondOpen)
     throw new CheckFailed({ expected: 'a storage that can be read', found: 'the first read failed' });
-  checkIntact(result.shown, expectation);
+  checkIntact(result.recovered, expectation);
   if (result.followUpFailure !== null) throw result.followUpFailure;
 }
 
@@ -62,8 +61,8 @@ export function checkCrashRecovery(result: OpenResult, expectation: Expectation)
  * @throws CheckFailed if it does neither.
  */
 export function checkDamageRecovery(result: OpenResult, expectation: Expectation): Verdict {
-  const { shown, error } = result;
-  if (shown === null) {
+  const { recovered, error } = result;
+  if (recovered === null) {
     if (result.replacement !== null) {
       checkReplacement(result.replacement, expectation);
       return 'put aside';
@@ -72,13 +71,13 @@ export function checkDamageRecovery(result: OpenResult, expectation: Expectation
     if (error instanceof StorageFailed) return 'failed';
     throw asCheckFailed(error);
   }
-  if (isUnused(expectation) && shown.identity.incarnation !== expectation.incarnation) {
-    checkCrashRecovery(result, emptyExpectation(groups));
+  if (isUnused(expectation) && recovered.identity.incarnation !== expectation.incarnation) {
+    checkCrashRecovery(result, emptyExpectation);
     return 'made anew';
   }
-  checkIdentity(expectation, shown.identity);
+  checkIdentity(expectation, recovered.identity);
   let verdict: Verdict = 'clean';
-  for (const [group, one] of shown.groups) {
+  for (const [group, one] of recovered.groups) {
     if (one.damage === null) {
       checkLog(expectation, group, one);
       checkStart(group, one);
@@ -103,11 +102,11 @@ export function checkDamageRecovery(result: OpenResult, expectation: Expectation
  * data was moved, be empty, and not belong to a different cluster.
  */
 function checkReplacement(
-  { shown, error, followUpFailure }: NonNullable<OpenResult['replacement']>,
+  { recovered, error, followUpFailure }: NonNullable<OpenResult['replacement']>,
   before: Expectation,
 ): void {
-  if (shown === null) throw asCheckFailed(error);
-  const { incarnation, clusterId, putAside } = shown.identity;
+  if (recovered === null) throw asCheckFailed(error);
+  const { incarnation, clusterId, putAside } = recovered.identity;
   if (incarnation === before.incarnation) {
     throw new CheckFailed({
       expected: 'a new incarnation',
@@ -116,13 +115,8 @@ function checkReplacement(
   }
   if (putAside === undefined)
     throw new CheckFailed({ expected: 'the location of the quarantined data', found: 'nothing' });
-  if (![null, ...before.clusterIds].includes(clusterId)) {
-    throw new CheckFailed({
-      expected: `cluster ${before.clusterIds.join(' or ')}`,
-      found: `cluster ${clusterId}`,
-    });
-  }
-  checkIntact(shown, emptyExpectation(groups));
+  if (clusterId !== null) checkClusterId(before, clusterId);
+  checkIntact(recovered, emptyExpectation);
   if (followUpFailure !== null) throw followUpFailure;
 }
 
@@ -131,9 +125,9 @@ function checkReplacement(
  *
  * @throws CheckFailed if it does not.
  */
-export function checkIntact(shown: RecoveredState, expectation: Expectation): void {
-  checkIdentity(expectation, shown.identity);
-  for (const [group, one] of shown.groups) {
+export function checkIntact(recovered: RecoveredState, expectation: Expectation): void {
+  checkIdentity(expectation, recovered.identity);
+  for (const [group, one] of recovered.groups) {
     if (one.damage !== null) {
       throw new CheckFailed({ expected: `an intact log of ${group}`, found: `damage: ${one.damage.report}` });
     }
@@ -150,7 +144,7 @@ export function checkIntact(shown: RecoveredState, expectation: Expectation): vo
 
 /** Checks that the storage kept its incarnation and cluster id, and increased its boot number. */
 function checkIdentity(expectation: Expectation, identity: StorageIdentity): void {
-  const { incarnation, boot, clusterIds } = expectation;
+  const { incarnation, boot } = expectation;
   if (incarnation === null) return;
   if (identity.incarnation !== incarnation) {
     throw new CheckFailed({
@@ -164,11 +158,12 @@ function checkIdentity(expectation: Expectation, identity: StorageIdentity): voi
       found: `boot ${identity.boot}`,
     });
   }
-  if (clusterIds.includes(identity.clusterId)) return;
-  throw new CheckFailed({
-    expected: `cluster ${clusterIds.join(' or ')}`,
-    found: `cluster ${identity.clusterId}`,
-  });
+  checkClusterId(expectation, identity.clusterId);
+}
+
+function checkClusterId({ clusterIds }: Expectation, clusterId: StorageIdentity['clusterId']): void {
+  if (clusterIds.includes(clusterId)) return;
+  throw new CheckFailed({ expected: `cluster ${clusterIds.join(' or ')}`, found: `cluster ${clusterId}` });
 }
 
 /** Checks that the log equals the acknowledged log, possibly with a prefix of the pending writes applied. */
@@ -191,15 +186,15 @@ function checkLog(expectation: Expectation, group: GroupId, { log }: RecoveredGr
  * the write that replaced that state may be lost too. Losing the floor (compaction point) turns everything
  * below it into a hole. Losing the snapshot does the same, starting from an older snapshot if one exists.
  */
-function checkDamagedLog(expectation: Expectation, group: GroupId, shown: RecoveredGroup): void {
-  const { log, damage, beyond } = shown;
+function checkDamagedLog(expectation: Expectation, group: GroupId, recovered: RecoveredGroup): void {
+  const { log, damage } = recovered;
   const expected = latestLog(expectation, group);
   const { past: logs, snapshots } = groupOf(expectation, group);
   const past = [...logs, ...snapshots.map(afterSnapshot)];
   const last = lastIndexOf(expected);
-  checkStart(group, shown);
-  const isValid = damage?.end === null ? isPrefixOfAny : isPartOf;
-  if (!isSameHardState(log, expected) || !isValid({ log, beyond }, expected, past)) {
+  checkStart(group, recovered);
+  const isValid = damage?.end === null ? isPrefixOfAny(recovered, past) : isPartOf(recovered, expected, past);
+  if (!isSameHardState(log, expected) || !isValid) {
     throw new CheckFailed({
       expected: `in ${group}, a part of: ${describeLog(expected)}`,
       found: `in ${group}: ${describeLog(log)}, reported as intact up to this damage: ${damage?.report}`,
@@ -239,9 +234,7 @@ function afterSnapshot({ index, term, configuration }: ExpectedSnapshot): LogSta
   return { ...emptyLog, floor: { index, term, configuration } };
 }
 
-type Held = Pick<RecoveredGroup, 'log' | 'beyond'>;
-
-function isPrefixOfAny({ log, beyond }: Held, _expected: LogState, past: readonly LogState[]): boolean {
+function isPrefixOfAny({ log, beyond }: RecoveredGroup, past: readonly LogState[]): boolean {
   const last = lastIndexOf(log);
   const { hardState } = log;
   const isPrefixOf = ({ floor, entries }: LogState): boolean =>
@@ -250,7 +243,7 @@ function isPrefixOfAny({ log, beyond }: Held, _expected: LogState, past: readonl
   return beyond.length === 0 && past.some(isPrefixOf);
 }
 
-function isPartOf({ log, beyond }: Held, expected: LogState, past: readonly LogState[]): boolean {
+function isPartOf({ log, beyond }: RecoveredGroup, expected: LogState, past: readonly LogState[]): boolean {
   const isIn = (entry: Entry, { entries }: LogState): boolean =>
     entries.some((one) => one.index === entry.index && serializeEntry(one) === serializeEntry(entry));
   const isHeld = (entry: Entry): boolean =>
@@ -277,15 +270,15 @@ function isUnused(expectation: Expectation): boolean {
 /**
  * Returns whether the recovered snapshot is the last acknowledged one or a later one whose write was pending.
  */
-function isNewest(expectation: Expectation, group: GroupId, shown: RecoveredSnapshot | null): boolean {
+function isNewest(expectation: Expectation, group: GroupId, recovered: RecoveredSnapshot | null): boolean {
   const { snapshot, pendingSnapshots } = groupOf(expectation, group);
-  if (shown === null) return snapshot === null;
-  return [snapshot, ...pendingSnapshots].some((one) => one !== null && isSameSnapshot(one, shown));
+  if (recovered === null) return snapshot === null;
+  return [snapshot, ...pendingSnapshots].some((one) => one !== null && isSameSnapshot(one, recovered));
 }
 
-function isSameSnapshot(written: ExpectedSnapshot, shown: RecoveredSnapshot | null): boolean {
-  if (shown === null) return false;
-  const { meta, content } = shown;
+function isSameSnapshot(written: ExpectedSnapshot, recovered: RecoveredSnapshot | null): boolean {
+  if (recovered === null) return false;
+  const { meta, content } = recovered;
   return (
     written.index === meta.index &&
     written.term === meta.term &&

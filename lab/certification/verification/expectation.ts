@@ -48,14 +48,13 @@ const emptyGroup: GroupExpectation = {
   snapshots: [],
 };
 
-export function emptyExpectation(groups: readonly GroupId[]): Expectation {
-  return {
-    incarnation: null,
-    boot: 0,
-    clusterIds: [null],
-    groups: new Map(groups.map((group) => [group, emptyGroup])),
-  };
-}
+/** The expectation for a new storage. `groups` lists only the groups that have been written or recovered. */
+export const emptyExpectation: Expectation = {
+  incarnation: null,
+  boot: 0,
+  clusterIds: [null],
+  groups: new Map(),
+};
 
 export function groupOf({ groups }: Expectation, group: GroupId): GroupExpectation {
   return groups.get(group) ?? emptyGroup;

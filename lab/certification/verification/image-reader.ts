@@ -4,8 +4,7 @@ import type { LogStorage, StorageInstance } from '../../../src/storage/contract.
 import { StorageFailed, StorageRefused } from '../../../src/storage/errors.ts';
 import type { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import { DiskModel } from '../disk-model/disk-model.ts';
-import type { DatabaseImage, Image } from '../disk-model/image.ts';
-import { imageKey } from '../disk-model/image-key.ts';
+import { type DatabaseImage, type Image, imageKey } from '../disk-model/image.ts';
 import { type StorageFactory, StorageProcess } from '../disk-model/storage-process.ts';
 import { asCheckFailed, CheckFailed } from './check-failed.ts';
 import { checkIntact } from './check-recovery.ts';
@@ -18,8 +17,7 @@ import {
   withGroup,
   withRecoveredLog,
 } from './expectation.ts';
-import type { OpenResult } from './open-result.ts';
-import { type RecoveredState, readRecoveredState } from './recovered-state.ts';
+import { type OpenResult, type RecoveredState, readRecoveredState } from './recovered-state.ts';
 
 const CACHE_SIZE_MAX = 5000;
 /** The ways in which the process can end after the follow-up write. A hash of the image selects one. */
@@ -34,7 +32,7 @@ export class ImageReader {
   readonly #random: SimulatedRandom;
   readonly #results = new Map<string, OpenResult>();
   /** The cached results for images that were produced by a follow-up write to another image. */
-  readonly #reopened = new Map<string, Pick<OpenResult, 'shown' | 'error'>>();
+  readonly #reopened = new Map<string, Pick<OpenResult, 'recovered' | 'error'>>();
   #disks = 0;
 
   constructor(factory: StorageFactory, random: SimulatedRandom) {
@@ -63,26 +61,25 @@ export class ImageReader {
     const result = await this.#openOn(model, image, ending);
     // Damage that only a read detects is unknown at the first open, but the next open must report it, so open
     // again.
-    if (!(result.error instanceof StorageFailed)) return { ...result, isSecond: false };
+    if (!(result.error instanceof StorageFailed)) return { ...result, isSecondOpen: false };
     const left = model.image();
-    return { ...(await this.#openOn(new DiskModel(left), left, ending)), isSecond: true };
+    return { ...(await this.#openOn(new DiskModel(left), left, ending)), isSecondOpen: true };
   }
 
   /** @param image - The initial content of the disk model. */
-  async #openOn(model: DiskModel, image: Image, ending: number): Promise<Omit<OpenResult, 'isSecond'>> {
+  async #openOn(model: DiskModel, image: Image, ending: number): Promise<Omit<OpenResult, 'isSecondOpen'>> {
     const storageProcess = new StorageProcess(this.#factory, model, this.#random);
     try {
       const instance = await storageProcess.open();
-      const { shown, logs } = await readRecoveredState(storageProcess, instance);
-      const isDamaged = [...shown.groups.values()].some(({ damage }) => damage !== null);
-      const onward = isDamaged
-        ? null
-        : await this.#writeAndReopen({ model, storageProcess, instance, shown, logs }, ending);
-      return { shown, error: null, followUpFailure: onward, replacement: null };
+      const { recovered, logs } = await readRecoveredState(storageProcess, instance);
+      const isDamaged = [...recovered.groups.values()].some(({ damage }) => damage !== null);
+      const opened = { model, storageProcess, instance, recovered, logs };
+      const followUpFailure = isDamaged ? null : await this.#writeAndReopen(opened, ending);
+      return { recovered, error: null, followUpFailure, replacement: null };
     } catch (error) {
       const isReplaced = error instanceof StorageRefused && error.lostPromises !== null;
       const replacement = isReplaced ? await this.#openWithQuarantine(image, ending) : null;
-      return { shown: null, error, followUpFailure: null, replacement };
+      return { recovered: null, error, followUpFailure: null, replacement };
     } finally {
       storageProcess.kill();
     }
@@ -94,13 +91,13 @@ export class ImageReader {
     const storageProcess = new StorageProcess(this.#factory, model, this.#random);
     try {
       const instance = await storageProcess.open({ putAside: true });
-      const { shown, logs } = await readRecoveredState(storageProcess, instance);
+      const { recovered, logs } = await readRecoveredState(storageProcess, instance);
       const lost = findLostData(image, model.image());
-      const onward =
-        lost ?? (await this.#writeAndReopen({ model, storageProcess, instance, shown, logs }, ending));
-      return { shown, error: null, isSecond: false, followUpFailure: onward };
+      const followUpFailure =
+        lost ?? (await this.#writeAndReopen({ model, storageProcess, instance, recovered, logs }, ending));
+      return { recovered, error: null, isSecondOpen: false, followUpFailure };
     } catch (error) {
-      return { shown: null, error, isSecond: false, followUpFailure: null };
+      return { recovered: null, error, isSecondOpen: false, followUpFailure: null };
     } finally {
       storageProcess.kill();
     }
@@ -111,14 +108,14 @@ export class ImageReader {
    * state. Returns the failure, or null.
    */
   async #writeAndReopen(opened: Opened, ending: number): Promise<CheckFailed | null> {
-    const { model, storageProcess, instance, shown, logs } = opened;
+    const { model, storageProcess, instance, recovered, logs } = opened;
     const how = endings[ending] ?? 'killed';
     try {
-      let expectation = expectExactly(shown);
+      let expectation = expectExactly(recovered);
       for (const [group, log] of logs) {
-        const state = shown.groups.get(group)?.log;
+        const state = recovered.groups.get(group)?.log;
         if (state === undefined) continue;
-        const writeId = { boot: shown.identity.boot, sequence: 1 };
+        const writeId = { boot: recovered.identity.boot, sequence: 1 };
         const request = { writeId, ...appendTo(state, group) };
         expectation = submitted(expectation, group, request);
         await storageProcess.drive(log.write(request));
@@ -127,8 +124,8 @@ export class ImageReader {
       if (how === 'closed') await storageProcess.drive(instance.close());
       storageProcess.kill();
       const later = await this.#readOnly(how === 'cut off from power' ? model.durableImage() : model.image());
-      if (later.shown === null) throw later.error;
-      checkIntact(later.shown, expectation);
+      if (later.recovered === null) throw later.error;
+      checkIntact(later.recovered, expectation);
       return null;
     } catch (error) {
       const { expected, found } = asCheckFailed(error);
@@ -139,18 +136,16 @@ export class ImageReader {
     }
   }
 
-  async #readOnly(image: Image): Promise<Pick<OpenResult, 'shown' | 'error'>> {
+  async #readOnly(image: Image): Promise<Pick<OpenResult, 'recovered' | 'error'>> {
     const key = imageKey(image);
     let later = this.#reopened.get(key);
     if (later === undefined) {
       const storageProcess = new StorageProcess(this.#factory, new DiskModel(image), this.#random);
       try {
-        later = {
-          shown: (await readRecoveredState(storageProcess, await storageProcess.open())).shown,
-          error: null,
-        };
+        const { recovered } = await readRecoveredState(storageProcess, await storageProcess.open());
+        later = { recovered, error: null };
       } catch (error) {
-        later = { shown: null, error };
+        later = { recovered: null, error };
       }
       storageProcess.kill();
       addToCache(this.#reopened, key, later);
@@ -192,15 +187,14 @@ interface Opened {
   readonly model: DiskModel;
   readonly storageProcess: StorageProcess;
   readonly instance: StorageInstance;
-  readonly shown: RecoveredState;
+  readonly recovered: RecoveredState;
   readonly logs: ReadonlyMap<GroupId, LogStorage>;
 }
 
 /** Returns an expectation that accepts only the given recovered state. */
 function expectExactly({ identity, groups }: RecoveredState): Expectation {
   const { incarnation, boot, clusterId } = identity;
-  const nothing = emptyExpectation([...groups.keys()]);
-  let expectation: Expectation = { ...nothing, incarnation, boot, clusterIds: [clusterId] };
+  let expectation: Expectation = { ...emptyExpectation, incarnation, boot, clusterIds: [clusterId] };
   for (const [group, { log, snapshot }] of groups) {
     const kept = snapshot === null ? null : { ...snapshot.meta, content: snapshot.content };
     expectation = withGroup(withRecoveredLog(expectation, group, log), group, { snapshot: kept });

@@ -65,15 +65,11 @@ export function serializeLog({ hardState, floor, entries }: LogState): string {
 
 export function serializeEntry(entry: Entry): string {
   const { kind, index, term } = entry;
-  const content =
-    entry.kind === 'configuration'
-      ? JSON.stringify([entry.clusterId, entry.configuration])
-      : entry.kind === 'noop'
-        ? ''
-        : Buffer.from(entry.payload.buffer, entry.payload.byteOffset, entry.payload.length).toString(
-            'latin1',
-          );
-  return `${index} ${term} ${kind} ${content}`;
+  const head = `${index} ${term} ${kind} `;
+  if (entry.kind === 'noop') return head;
+  if (entry.kind === 'configuration') return head + JSON.stringify([entry.clusterId, entry.configuration]);
+  const { buffer, byteOffset, length } = entry.payload;
+  return head + Buffer.from(buffer, byteOffset, length).toString('latin1');
 }
 
 /** Formats a log for messages, for example `term 3, voted for n2; floor 4 of term 1; entries 5:1 6:3`. */

@@ -29,6 +29,8 @@ import { describeWorkload, type Step, type Workload } from './workload.ts';
  * idle.
  */
 const WAIT_MS = 1000;
+/** The maximum number of states to try at one crash point. If there are more, they are sampled. */
+const STATES_PER_CRASH_POINT = 48;
 const [first] = content.groups;
 
 /**
@@ -54,7 +56,7 @@ export interface Recording {
   /**
    * The crash points in the workload's last step. Those in earlier steps are covered by shorter workloads.
    */
-  readonly moments: readonly CrashPoint[];
+  readonly crashPoints: readonly CrashPoint[];
   readonly killed: Stopped;
   readonly closed: Stopped;
   /**
@@ -68,41 +70,26 @@ export interface Recording {
  * Runs a workload on a disk model that journals every operation, and enumerates the states that a power loss
  * could leave after each operation of the last step.
  */
-export async function record(
-  factory: StorageFactory,
-  workload: Workload,
-  options: { readonly seed: number; readonly statesMax: number },
-): Promise<Recording> {
-  const recorder = new Recorder(factory, workload, options);
-  return recorder.run();
-}
-
-class Recorder {
+export class Recorder {
   readonly #factory: StorageFactory;
   readonly #workload: Workload;
-  readonly #statesMax: number;
   readonly #random: SimulatedRandom;
   readonly #journal: JournalRecord[] = [];
   readonly #crashPoints: CrashPoint[] = [];
-  #expectation = emptyExpectation(content.groups);
+  #expectation = emptyExpectation;
   #enumerates = false;
   /** If set, the process loses power at the next journal record that matches this predicate. */
   #losesPowerAt: ((record: JournalRecord) => boolean) | null = null;
   #model: DiskModel;
   #storageProcess: StorageProcess;
   #instance: StorageInstance | null = null;
-  readonly #logs = new Map<GroupId, LogStorage>();
+  #logs: ReadonlyMap<GroupId, LogStorage> = new Map();
   #sequence = 0;
   #processCount = 0;
 
-  constructor(
-    factory: StorageFactory,
-    workload: Workload,
-    { seed, statesMax }: { readonly seed: number; readonly statesMax: number },
-  ) {
+  constructor(factory: StorageFactory, workload: Workload, seed: number) {
     this.#factory = factory;
     this.#workload = workload;
-    this.#statesMax = statesMax;
     this.#random = SimulatedRandom.fromSeed(seed);
     this.#model = this.#modelOf(emptyImage);
     this.#storageProcess = this.#startProcess();
@@ -124,7 +111,7 @@ class Recorder {
     return {
       workload: this.#workload,
       journal: this.#journal,
-      moments: this.#crashPoints,
+      crashPoints: this.#crashPoints,
       killed,
       closed,
       failure,
@@ -139,7 +126,7 @@ class Recorder {
       if (stepIndex === this.#workload.length - 1) this.#enumerates = true;
       await this.#runStep(step, stepIndex);
     }
-    this.#updateLastExpectation(this.#expectation);
+    this.#updateLastExpectation();
     this.#enumerates = false;
   }
 
@@ -151,20 +138,14 @@ class Recorder {
     const log = latestLog(this.#expectation, first);
     switch (step) {
       case 'append':
-        return this.#write(first, content.appendTo(log, first));
+        return this.#append(first);
       case 'append to all':
         // Two pipelined writes to one log and one write to another log, which the storage may combine into
         // one commit.
-        await Promise.all([
-          this.#write(first, content.appendTo(log, first)),
-          this.#write(first, content.appendTo(latestLog(this.#expectation, first), first)),
-          ...content.groups
-            .slice(1)
-            .map((group) => this.#write(group, content.appendTo(latestLog(this.#expectation, group), group))),
-        ]);
+        await Promise.all([first, ...content.groups].map((group) => this.#append(group)));
         return;
       case 'append a long entry':
-        return this.#write(first, content.appendTo(log, first, true));
+        return this.#append(first, true);
       case 'vote':
         return this.#write(first, content.voteIn(log));
       case 'replace':
@@ -190,14 +171,17 @@ class Recorder {
   async #open(): Promise<void> {
     const instance = await this.#storageProcess.open();
     this.#instance = instance;
-    const { shown, logs } = await readRecoveredState(this.#storageProcess, instance);
-    checkIntact(shown, this.#expectation);
+    const { recovered, logs } = await readRecoveredState(this.#storageProcess, instance);
+    checkIntact(recovered, this.#expectation);
     const { incarnation, boot, clusterId } = instance.identity;
     this.#expectation = { ...this.#expectation, incarnation, boot, clusterIds: [clusterId] };
-    this.#logs.clear();
-    for (const [group, log] of logs) this.#logs.set(group, log);
-    for (const [group, { log }] of shown.groups)
+    this.#logs = logs;
+    for (const [group, { log }] of recovered.groups)
       this.#expectation = withRecoveredLog(this.#expectation, group, log);
+  }
+
+  #append(group: GroupId, long = false): Promise<void> {
+    return this.#write(group, content.appendTo(latestLog(this.#expectation, group), group, long));
   }
 
   async #write(group: GroupId, request: Omit<WriteRequest, 'writeId'>): Promise<void> {
@@ -260,12 +244,12 @@ class Recorder {
     const random = this.#random.stream(describeWorkload(this.#workload.slice(0, stepIndex + 1)));
     this.#losesPowerAt = ({ kind }) => kind === 'write' || kind === 'database write';
     try {
-      await this.#write(first, content.appendTo(latestLog(this.#expectation, first), first, true));
+      await this.#append(first, true);
     } catch (error) {
       if (!(error instanceof Killed)) throw error;
     }
     this.#losesPowerAt = null;
-    const { states } = crashStates(this.#model, random, this.#statesMax);
+    const { states } = crashStates(this.#model, random, STATES_PER_CRASH_POINT);
     const state = states[random.integer(0, states.length)];
     await this.#restart(this.#modelOf(state?.image ?? this.#model.durableImage()));
   }
@@ -286,7 +270,7 @@ class Recorder {
   #modelOf(image: Image): DiskModel {
     const model = new DiskModel(image);
     model.onRecord = (record) => {
-      this.#updateLastExpectation(this.#expectation);
+      this.#updateLastExpectation();
       this.#journal.push(record);
       if (this.#enumerates) this.#enumerate();
       if (this.#losesPowerAt?.(record) === true) this.#storageProcess.kill();
@@ -297,7 +281,7 @@ class Recorder {
   #enumerate(): void {
     const position = this.#journal.length;
     const random = this.#random.stream(`${describeWorkload(this.#workload)} ${position}`);
-    const { states, complete } = crashStates(this.#model, random, this.#statesMax);
+    const { states, complete } = crashStates(this.#model, random, STATES_PER_CRASH_POINT);
     this.#crashPoints.push({ position, states, complete, expectation: this.#expectation });
   }
 
@@ -305,9 +289,9 @@ class Recorder {
    * Updates the expectation of the latest crash point. Power may be lost just before the next journal record,
    * so every write acknowledged until then must survive.
    */
-  #updateLastExpectation(expectation: Expectation): void {
+  #updateLastExpectation(): void {
     const last = this.#crashPoints.pop();
-    if (last !== undefined) this.#crashPoints.push({ ...last, expectation });
+    if (last !== undefined) this.#crashPoints.push({ ...last, expectation: this.#expectation });
   }
 
   #opened(): StorageInstance {

@@ -43,18 +43,18 @@ const NO_BYTE_LIMIT = Number.MAX_SAFE_INTEGER;
 export async function readRecoveredState(
   storageProcess: StorageProcess,
   instance: StorageInstance,
-): Promise<{ readonly shown: RecoveredState; readonly logs: ReadonlyMap<GroupId, LogStorage> }> {
+): Promise<{ readonly recovered: RecoveredState; readonly logs: ReadonlyMap<GroupId, LogStorage> }> {
   const logs = new Map<GroupId, LogStorage>();
-  const shown = new Map<GroupId, RecoveredGroup>();
+  const byGroup = new Map<GroupId, RecoveredGroup>();
   for (const group of groups) {
     // Pass the snapshot to `openLog`, as a node does, so that a lost snapshot is reported as a hole in the
     // log.
     const snapshot = await readSnapshot(storageProcess, instance, group);
     const log = await storageProcess.drive(instance.openLog(group, { snapshot: snapshot?.meta ?? null }));
     logs.set(group, log);
-    shown.set(group, { ...(await readLog(storageProcess, log)), snapshot });
+    byGroup.set(group, { ...(await readLog(storageProcess, log)), snapshot });
   }
-  return { shown: { identity: instance.identity, groups: shown }, logs };
+  return { recovered: { identity: instance.identity, groups: byGroup }, logs };
 }
 
 async function readLog(
@@ -125,4 +125,26 @@ function checkMetadata(log: LogStorage, state: LogState): void {
     expected: `${held.length} configurations, as in the log`,
     found: `a different list of ${reported.length} configurations`,
   });
+}
+
+/** The result of opening a storage on one disk image, before it is compared with any expectation. */
+export interface OpenResult {
+  /** The recovered state, or null if opening or reading the storage failed with `error`. */
+  readonly recovered: RecoveredState | null;
+  /**
+   * True if the storage first opened normally and failed only when it was read. This result then comes from
+   * opening it a second time.
+   */
+  readonly isSecondOpen: boolean;
+  readonly error: unknown;
+  /**
+   * The failure, if any, from writing to the recovered storage and reopening it. This test is skipped if a
+   * log reports damage.
+   */
+  readonly followUpFailure: CheckFailed | null;
+  /**
+   * The result of reopening with quarantine enabled, after the storage refused to open because its durable
+   * state was lost. Null if there was no such refusal.
+   */
+  readonly replacement: Omit<OpenResult, 'replacement'> | null;
 }

@@ -14,8 +14,7 @@ import {
   withRecoveredLog,
 } from '../../../lab/certification/verification/expectation.ts';
 import { emptyLog, type LogState } from '../../../lab/certification/verification/log-state.ts';
-import type { OpenResult } from '../../../lab/certification/verification/open-result.ts';
-import type { RecoveredGroup } from '../../../lab/certification/verification/recovered-state.ts';
+import type { OpenResult, RecoveredGroup } from '../../../lab/certification/verification/recovered-state.ts';
 import type { Entry } from '../../../src/raft/log/entry.ts';
 import type { LogDamage } from '../../../src/storage/contract.ts';
 import { StorageRefused } from '../../../src/storage/errors.ts';
@@ -36,7 +35,7 @@ const acknowledged: LogState = {
 };
 const incarnation = '00000000000000f1';
 const expectation: Expectation = {
-  ...withGroup(withRecoveredLog(emptyExpectation(groups), orders, acknowledged), orders, {
+  ...withGroup(withRecoveredLog(emptyExpectation, orders, acknowledged), orders, {
     past: [emptyLog, acknowledged],
   }),
   incarnation,
@@ -52,21 +51,21 @@ const withPendingWrite = submitted(expectation, orders, {
 
 function opened(log: LogState, changed: Partial<RecoveredGroup> = {}, identity = {}): OpenResult {
   const empty: RecoveredGroup = { log: emptyLog, damage: null, beyond: [], snapshot: null };
-  const shown = new Map(groups.map((group) => [group, empty]));
-  shown.set(orders, { ...empty, log, ...changed });
+  const recovered = new Map(groups.map((group) => [group, empty]));
+  recovered.set(orders, { ...empty, log, ...changed });
   const storageIdentity = { id: 'n1', incarnation, boot: 4, clusterId: cluster, ...identity };
   return {
-    shown: { identity: storageIdentity, groups: shown },
+    recovered: { identity: storageIdentity, groups: recovered },
     error: null,
-    isSecond: false,
+    isSecondOpen: false,
     followUpFailure: null,
     replacement: null,
   };
 }
 const refused: OpenResult = {
-  shown: null,
+  recovered: null,
   error: new StorageRefused('damaged', 'block 3 is missing'),
-  isSecond: false,
+  isSecondOpen: false,
   followUpFailure: null,
   replacement: null,
 };
@@ -109,7 +108,7 @@ describe('the recovery check after power loss', () => {
     ['fails if the boot number was used before', opened(acknowledged, {}, { boot: 3 })],
     ['fails if the incarnation has changed', opened(acknowledged, {}, { incarnation: '00000000000000f2' })],
     ['fails if the cluster id is lost', opened(acknowledged, {}, { clusterId: null })],
-    ['fails if the first read fails', { ...opened(acknowledged), isSecond: true }],
+    ['fails if the first read fails', { ...opened(acknowledged), isSecondOpen: true }],
     [
       'fails if the storage cannot accept another write',
       { ...opened(acknowledged), followUpFailure: new CheckFailed({ expected: 'a write', found: 'none' }) },
@@ -163,13 +162,13 @@ describe('the recovery check after damage passes', () => {
   it('if the storage reports a lost tail and holds an earlier version of its log', () => {
     const before = { ...until(2), entries: [entry(1, 1), entry(2, 1), entry(3, 1)] };
     const replaced = withGroup(expectation, orders, { past: [emptyLog, before, acknowledged] });
-    const shown = { ...before, hardState: acknowledged.hardState };
-    expect(checkDamageRecovery(opened(shown, { damage: damage({}) }), replaced)).toBe('lost tail');
+    const recovered = { ...before, hardState: acknowledged.hardState };
+    expect(checkDamageRecovery(opened(recovered, { damage: damage({}) }), replaced)).toBe('lost tail');
     const end = { index: 4, term: 2 };
-    expect(() => checkDamageRecovery(opened(shown, { damage: damage({ end }) }), replaced)).toThrow(
+    expect(() => checkDamageRecovery(opened(recovered, { damage: damage({ end }) }), replaced)).toThrow(
       CheckFailed,
     );
-    const older = { ...shown, hardState: { term: 1, votedFor: null } };
+    const older = { ...recovered, hardState: { term: 1, votedFor: null } };
     expect(() => checkDamageRecovery(opened(older, { damage: damage({}) }), replaced)).toThrow(CheckFailed);
   });
 
@@ -216,7 +215,7 @@ describe('the recovery check after damage passes', () => {
   });
 
   it('if a storage with no votes, entries or snapshots reopens with a new incarnation', () => {
-    const unused = { ...emptyExpectation(groups), incarnation, boot: 1 };
+    const unused = { ...emptyExpectation, incarnation, boot: 1 };
     const fresh = opened(emptyLog, {}, { incarnation: '00000000000000f2', boot: 1, clusterId: null });
     expect(checkDamageRecovery(fresh, unused)).toBe('made anew');
     expect(() => checkDamageRecovery(fresh, expectation)).toThrow(CheckFailed);

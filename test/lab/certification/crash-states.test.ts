@@ -1,7 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { DiskModel } from '../../../lab/certification/disk-model/disk-model.ts';
-import { emptyImage, type Image } from '../../../lab/certification/disk-model/image.ts';
-import { imageKey } from '../../../lab/certification/disk-model/image-key.ts';
+import { emptyImage, type Image, imageKey } from '../../../lab/certification/disk-model/image.ts';
 import { modelDatabases } from '../../../lab/certification/disk-model/model-databases.ts';
 import { modelDisk } from '../../../lab/certification/disk-model/model-disk.ts';
 import { Process } from '../../../lab/certification/disk-model/process.ts';

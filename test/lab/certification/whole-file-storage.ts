@@ -1,15 +1,16 @@
 import { deserialize, serialize } from 'node:v8';
 import { sha256 } from '../../../src/platform/digest.ts';
 import type { Disk } from '../../../src/platform/disk.ts';
-import type {
-  LogStorage,
-  SnapshotStorage,
-  Storage,
-  StorageDoors,
-  StorageInstance,
-  WriteRequest,
+import {
+  type LogStorage,
+  memoryStorage,
+  type SnapshotStorage,
+  type Storage,
+  type StorageDoors,
+  type StorageInstance,
+  StorageRefused,
+  type WriteRequest,
 } from '../../../src/storage/index.ts';
-import { memoryStorage, StorageRefused } from '../../../src/storage/index.ts';
 
 type SnapshotPosition = Parameters<SnapshotStorage['write']>[0];
 type Event =
