@@ -38,6 +38,7 @@ export type {
   WorkloadSpec,
 } from './scenario/scenario.ts';
 export type { FaultKind } from './state-machines/fault.ts';
+export { StateMachineAtFault } from './state-machines/fault.ts';
 export type {
   AnyStateMachine,
   CommandOf,
@@ -47,7 +48,6 @@ export type {
   UnderFaultsOptions,
   UnderFaultsReport,
 } from './state-machines/options.ts';
-export { StateMachineAtFault } from './state-machines/state-machine-at-fault.ts';
 export { underFaults } from './state-machines/under-faults.ts';
 export type { KvCall, KvResult, Operation, OperationOutcome } from './workload/history.ts';
 export type { Injection, RunResult } from './world/results/run-result.ts';

@@ -52,7 +52,7 @@ export function describeClusterFailure(
     ],
     effort,
     shrinks: null,
-    replay: clusterReplay(trial.seed, trial.endsAfterMs),
+    replay: clusterReplay(trial),
   });
 }
 

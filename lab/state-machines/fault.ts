@@ -51,3 +51,25 @@ export class FaultFound extends Error {
 export function fail(kind: FaultKind, message: string): never {
   throw new FaultFound({ kind, message });
 }
+
+/**
+ * Thrown by `underFaults` when a state machine violates a requirement for replication. The message describes
+ * the bug and how to reproduce it.
+ */
+export class StateMachineAtFault extends Error {
+  readonly code = 'KONTIKI_STATE_MACHINE_AT_FAULT';
+  readonly kind: FaultKind;
+  constructor(message: string, kind: FaultKind) {
+    super(message);
+    this.name = 'StateMachineAtFault';
+    this.kind = kind;
+  }
+}
+
+/** Reports a call to the state machine whose promise is waiting for real I/O or timers. */
+export function failWaiting(call: string): never {
+  fail(
+    'waits',
+    `${call} waits for something outside the simulation: a timer, a disk, the network or another thread`,
+  );
+}

@@ -76,9 +76,9 @@ export interface UnderFaultsOptions<Machine extends AnyStateMachine> {
 }
 
 /** A kind of fault that can be injected into randomly generated clusters. */
-export type FaultFamily = 'crash' | 'power-cut' | 'partition' | 'pause' | 'slow-disk' | 'clock' | 'wipe';
+export type FaultFamily = (typeof faultFamilies)[number];
 
-export const faultFamilies: readonly FaultFamily[] = [
+export const faultFamilies = [
   'crash',
   'power-cut',
   'partition',
@@ -86,7 +86,7 @@ export const faultFamilies: readonly FaultFamily[] = [
   'slow-disk',
   'clock',
   'wipe',
-];
+] as const;
 
 /** Statistics of an `underFaults` test that passed. */
 export interface UnderFaultsReport {

@@ -1,10 +1,12 @@
+import type { ClusterTrial } from './cluster/cluster-trial.ts';
+
 /** The parsed form of a replay string, which identifies a failure so that it can be reproduced. */
 export type Replay =
   | { readonly kind: 'alone'; readonly seed: number; readonly path: string }
   | { readonly kind: 'cluster'; readonly seed: number; readonly endsAfterMs: number | null };
 
 /** Formats the replay string for a failure in a cluster. */
-export const clusterReplay = (seed: number, endsAfterMs: number | null): string =>
+export const clusterReplay = ({ seed, endsAfterMs }: ClusterTrial): string =>
   `cluster:${seed}${endsAfterMs === null ? '' : `:${endsAfterMs}`}`;
 
 /**

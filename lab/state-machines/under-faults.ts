@@ -2,20 +2,19 @@ import fc from 'fast-check';
 import { type ClusterOutcome, runClusterTrial } from './cluster/cluster-trial.ts';
 import { type ClusterSearch, generateTrial, shrinkTrial } from './cluster/search-clusters.ts';
 import { describeClusterFailure, describeStandaloneFailure } from './describe-failure.ts';
+import { StateMachineAtFault } from './fault.ts';
 import { interceptTimeAndRandomness } from './instance/environment.ts';
 import { Instance } from './instance/instance.ts';
 import { Subject } from './instance/subject.ts';
-import type { AnyStateMachine, UnderFaultsOptions, UnderFaultsReport } from './options.ts';
-import { faultFamilies } from './options.ts';
+import {
+  type AnyStateMachine,
+  faultFamilies,
+  type UnderFaultsOptions,
+  type UnderFaultsReport,
+} from './options.ts';
 import { realNow } from './real-clock.ts';
 import { clusterReplay, parseReplay } from './replay.ts';
-import {
-  faultOf,
-  firstTrial,
-  type StandaloneSearch,
-  searchStandalone,
-} from './standalone/search-standalone.ts';
-import { StateMachineAtFault } from './state-machine-at-fault.ts';
+import { faultOf, firstTrial, searchStandalone } from './standalone/search-standalone.ts';
 import { validateOptions } from './validate-options.ts';
 
 const TIME_MS = 4_000;
@@ -59,8 +58,7 @@ class Trials {
   readonly #options: UnderFaultsOptions<AnyStateMachine>;
   readonly #beganAt = realNow();
   readonly #subject: Subject;
-  readonly #standalone: StandaloneSearch;
-  readonly #clusters: ClusterSearch;
+  readonly #search: ClusterSearch;
   readonly #seed: number;
   readonly #tried = { sequences: 0, clusters: 0, commands: 0, faults: 0 };
 
@@ -72,12 +70,14 @@ class Trials {
     this.#subject.compareNewInstances(one.machine, other.machine);
     const { commands, queries, replicas = 3, faults = faultFamilies, scenario = null } = options;
     const noArguments = one.machine.query.length === 0 ? fc.constant(undefined) : null;
-    this.#standalone = {
+    this.#search = {
       subject: this.#subject,
       commands: commands as unknown as fc.Arbitrary<unknown>,
       queries: (queries ?? noArguments) as unknown as fc.Arbitrary<unknown> | null,
+      replicas,
+      families: faults,
+      scenario,
     };
-    this.#clusters = { ...this.#standalone, replicas, families: faults, scenario };
     this.#seed = options.seed ?? Math.floor(Math.random() * SEEDS);
   }
 
@@ -93,10 +93,10 @@ class Trials {
   }
 
   async #searchStandalone(seed: number, path?: string): Promise<void> {
-    const first = firstTrial(this.#standalone, seed);
+    const first = firstTrial(this.#search, seed);
     // The first trial ignores the time budget, because a test that ran no standalone trial proves nothing.
     const fault = path === undefined ? await faultOf(this.#subject, first) : null;
-    const { found: smallest, sequences } = await searchStandalone(this.#standalone, {
+    const { found: smallest, sequences } = await searchStandalone(this.#search, {
       seed,
       runsMax: SEQUENCES,
       timeMs: this.#remainingMs(path === undefined ? STANDALONE_UNTIL : SHRINK_UNTIL),
@@ -131,7 +131,7 @@ class Trials {
     const isFirst = this.#tried.clusters === 0;
     const outcome = await runClusterTrial(
       this.#subject,
-      { ...generateTrial(this.#clusters, seed), endsAfterMs },
+      { ...generateTrial(this.#search, seed), endsAfterMs },
       {
         mayContinue: () => isReplay || !isFirst || this.#remainingMs(FIRST_CLUSTER_UNTIL) > 0,
         hasTimeLeft: () => isFirst || this.#remainingMs(SHRINK_UNTIL) > 0,
@@ -150,7 +150,7 @@ class Trials {
     const sentQueries = first.trial.steps.filter(({ kind }) => kind === 'query').map(({ value }) => value);
     const queries = sentQueries.slice(0, QUERIES_REPLAYED);
     const snapshotPositions = [commands.length, Math.floor(commands.length / 2)];
-    const { found } = await searchStandalone(this.#standalone, {
+    const { found } = await searchStandalone(this.#search, {
       seed: first.trial.seed,
       runsMax: snapshotPositions.length,
       timeMs: this.#remainingMs(SHRINK_UNTIL) / 2,
@@ -158,18 +158,12 @@ class Trials {
     });
     if (found !== null) {
       // The commands came from a cluster run, so the replay string must refer to that run.
-      const text = describeStandaloneFailure(
-        found,
-        this.#tried,
-        clusterReplay(first.trial.seed, first.trial.endsAfterMs),
-      );
-      throw new StateMachineAtFault(text, found.fault.kind);
+      const replay = clusterReplay(first.trial);
+      throw new StateMachineAtFault(describeStandaloneFailure(found, this.#tried, replay), found.fault.kind);
     }
     const smallest = await shrinkTrial(this.#subject, first, () => this.#remainingMs(SHRINK_UNTIL) > 0);
-    throw new StateMachineAtFault(
-      describeClusterFailure(smallest, this.#tried),
-      first.fault?.kind ?? 'stopped',
-    );
+    const text = describeClusterFailure(smallest, this.#tried);
+    throw new StateMachineAtFault(text, first.fault?.kind ?? 'stopped');
   }
 
   /**

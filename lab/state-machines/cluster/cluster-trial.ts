@@ -1,4 +1,3 @@
-import type { CommandCodec } from '../../../src/common/codec/command-codec.ts';
 import { CommandRefused } from '../../../src/common/errors.ts';
 import type { StateMachine } from '../../../src/node/state-machine.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
@@ -12,7 +11,7 @@ import { SimulatedClock } from '../../world/simulated/engine/clock.ts';
 import { SimulatedProcess } from '../../world/simulated/engine/process.ts';
 import { Simulation, SimulationFailed } from '../../world/simulated/engine/simulation.ts';
 import { Timeline } from '../../world/timeline.ts';
-import { type Fault, FaultFound, fail } from '../fault.ts';
+import { type Fault, FaultFound, fail, failWaiting } from '../fault.ts';
 import { type Environment, withEnvironment } from '../instance/environment.ts';
 import { firstChangedKey } from '../instance/external-state.ts';
 import { copyQuery, randomFraction } from '../instance/instance.ts';
@@ -121,8 +120,8 @@ class ClusterRun {
       simulation,
       scenario,
       stateMachine: (machine) => this.#createStateMachine(machine),
-      codec: sentCommandCodec(subject.codec as CommandCodec<unknown>),
-      observe: (observation) => this.#catch(() => this.#observe(observation)),
+      codec: sentCommandCodec(subject.codec),
+      observe: (observation) => this.#observe(observation),
       found: ({ message }) => this.#recordFault({ kind: 'stopped', message }),
     });
     const process = new SimulatedProcess(simulation, 'clients');
@@ -282,6 +281,15 @@ class ClusterRun {
   }
 
   #observe(world: WorldObservation): void {
+    try {
+      this.#check(world);
+    } catch (error) {
+      if (!(error instanceof FaultFound)) throw error;
+      this.#recordFault(error.fault);
+    }
+  }
+
+  #check(world: WorldObservation): void {
     if (world.kind !== 'replica') return;
     const { replica, observation, atMs } = world;
     if (observation.kind === 'applied') {
@@ -311,15 +319,6 @@ class ClusterRun {
     );
   }
 
-  #catch(check: () => void): void {
-    try {
-      check();
-    } catch (error) {
-      if (!(error instanceof FaultFound)) throw error;
-      this.#recordFault(error.fault);
-    }
-  }
-
   /** Records a failure. Only the first one is kept. */
   #recordFault(fault: Fault): void {
     this.#found ??= fault;
@@ -338,11 +337,7 @@ class ClusterRun {
       if (!this.#time.hasTimeLeft()) throw new OutOfTime();
       const [call] = this.#pendingCalls;
       if (this.#found !== null) throw new FaultFound(this.#found);
-      if (call !== undefined)
-        fail(
-          'waits',
-          `${call} waits for something outside the simulation: a timer, a disk, the network or another thread`,
-        );
+      if (call !== undefined) failWaiting(call);
     }
   }
 

@@ -2,9 +2,8 @@ import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Entry, Index, Term } from '../../../src/raft/log/entry.ts';
 import { fail } from '../fault.ts';
 import { Instance } from '../instance/instance.ts';
-import { createModelCheck } from '../instance/model.ts';
-import { printBriefly } from '../instance/print.ts';
-import { isReplicaSpecific } from '../instance/reference.ts';
+import { describeQuery, printBriefly } from '../instance/print.ts';
+import { createModelCheck, isReplicaSpecific } from '../instance/reference.ts';
 import type { Subject } from '../instance/subject.ts';
 import { type Call, textOf } from './calls.ts';
 import { operationOf, userBytes } from './sent-command.ts';
@@ -30,7 +29,7 @@ export class LogWitness {
 
   /** The applied commands, in log order. */
   get commands(): unknown[] {
-    return this.#inOrder().map(({ bytes }) => this.#subject.codec.decode(Buffer.from(userBytes(bytes))));
+    return this.#inOrder().map(({ bytes }) => this.#subject.decode(userBytes(bytes)));
   }
 
   /**
@@ -89,14 +88,13 @@ export class LogWitness {
           query.position = position;
         else if ((log[position]?.atMs ?? Number.POSITIVE_INFINITY) > (query.call.response?.atMs ?? 0)) {
           const { value, response } = query.call;
-          if (await isReplicaSpecific(this.#subject, value)) {
-            query.position = position;
-            continue;
+          if (!(await isReplicaSpecific(this.#subject, value))) {
+            fail(
+              'lost-or-late',
+              `${describeQuery(value)} returned ${response?.text}, which matches no state between its call and its return`,
+            );
           }
-          fail(
-            'lost-or-late',
-            `query(${value === undefined ? '' : printBriefly(value)}) returned ${response?.text}, which matches no state between its call and its return`,
-          );
+          query.position = position;
         }
       }
     }
@@ -113,9 +111,9 @@ export class LogWitness {
         `${call} returned ${entry.text} on ${entry.by}, but ${text} on a state machine that was never restarted`,
       );
     }
-    const heard = calls[operationOf(entry.bytes)]?.response;
-    if (heard?.kind === 'answer' && heard.text !== text) {
-      fail('replicas-differ', `${call} returned ${text}, but its caller received ${heard.text}`);
+    const response = calls[operationOf(entry.bytes)]?.response;
+    if (response?.kind === 'answer' && response.text !== text) {
+      fail('replicas-differ', `${call} returned ${text}, but its caller received ${response.text}`);
     }
   }
 
@@ -156,7 +154,7 @@ export class LogWitness {
   }
 
   #describeCommand({ bytes }: Committed): string {
-    return printBriefly(this.#subject.codec.decode(Buffer.from(userBytes(bytes))));
+    return printBriefly(this.#subject.decode(userBytes(bytes)));
   }
 }
 

@@ -4,15 +4,12 @@ import type { Scenario } from '../../scenario/scenario.ts';
 import { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import type { Subject } from '../instance/subject.ts';
 import type { FaultFamily } from '../options.ts';
+import type { StandaloneSearch } from '../standalone/search-standalone.ts';
 import type { Step } from './clients.ts';
 import { type ClusterOutcome, type ClusterTrial, runClusterTrial } from './cluster-trial.ts';
 import { generateFaults } from './generate-faults.ts';
 
-export interface ClusterSearch {
-  readonly subject: Subject;
-  readonly commands: fc.Arbitrary<unknown>;
-  /** The arbitrary for queries, or null if clients send no queries. */
-  readonly queries: fc.Arbitrary<unknown> | null;
+export interface ClusterSearch extends StandaloneSearch {
   readonly replicas: number;
   readonly families: readonly FaultFamily[];
   /** The user's scenario, to run instead of random faults. Null if none was given. */

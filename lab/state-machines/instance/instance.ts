@@ -1,11 +1,11 @@
+import { setImmediate } from 'node:timers';
 import { CommandRefused } from '../../../src/common/errors.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import { textOf } from '../cluster/calls.ts';
-import { FaultFound, fail } from '../fault.ts';
+import { FaultFound, fail, failWaiting } from '../fault.ts';
 import { type CapturedTimer, type Environment, withEnvironment } from './environment.ts';
-import { print, printBriefly } from './print.ts';
-import { settled } from './settled.ts';
+import { describeQuery, print, printBriefly } from './print.ts';
 import type { Subject, UntypedStateMachine } from './subject.ts';
 
 /** The outcome of one command or query. */
@@ -84,7 +84,7 @@ export class Instance {
    */
   async apply(bytes: Uint8Array, meta = { index: this.#index + 1, term: 1 }): Promise<Outcome> {
     this.#index = meta.index;
-    const command = this.#subject.codec.decode(Buffer.from(bytes));
+    const command = this.#subject.decode(bytes);
     const call = `apply(${printBriefly(command)})`;
     this.#isApplying = true;
     try {
@@ -116,7 +116,7 @@ export class Instance {
   }
 
   async query(query: unknown): Promise<Outcome> {
-    const call = `query(${query === undefined ? '' : printBriefly(query)})`;
+    const call = describeQuery(query);
     this.#isQuerying = true;
     try {
       const value = await settled(
@@ -125,7 +125,7 @@ export class Instance {
       );
       return { kind: 'result', text: textOf(value), value };
     } catch (error) {
-      if (error instanceof Error && error.name === 'FaultFound') throw error;
+      if (error instanceof FaultFound) throw error;
       const text = error instanceof CommandRefused ? textOf(error) : String(error);
       return { kind: 'refusal', text, value: null };
     } finally {
@@ -163,7 +163,7 @@ export class Instance {
         for await (const chunk of chunks) read.push(bytesOf(chunk));
       });
     } catch (error) {
-      if (error instanceof Error && error.name === 'FaultFound') throw error;
+      if (error instanceof FaultFound) throw error;
       return failSnapshot(error);
     }
     return Buffer.concat(read);
@@ -192,7 +192,7 @@ export class Instance {
       });
       await settled(done, 'restore()');
     } catch (error) {
-      if (error instanceof Error && error.name === 'FaultFound') throw error;
+      if (error instanceof FaultFound) throw error;
       fail('snapshot-forgets', `restore() cannot read what snapshot() wrote: ${String(error)}`);
     }
   }
@@ -241,4 +241,21 @@ const SHORT_BYTES = 512;
 /** Returns a random number in [0, 1) with 53 bits of precision, like `Math.random`. */
 export function randomFraction(random: SimulatedRandom): number {
   return (random.integer(0, 2 ** 26) * 2 ** 27 + random.integer(0, 2 ** 27)) / 2 ** 53;
+}
+
+const PENDING = Symbol('pending');
+
+/**
+ * Awaits a promise from the user's code, and reports a bug if it does not settle promptly. Node finishes all
+ * promise callbacks before the next `setImmediate`, so a promise that takes longer is waiting for real I/O or
+ * timers, which makes runs unrepeatable.
+ */
+async function settled<T>(value: T | PromiseLike<T>, call: string): Promise<T> {
+  if (!isPromiseLike(value)) return value;
+  const later = new Promise<typeof PENDING>((resolve) => {
+    setImmediate(() => setImmediate(() => resolve(PENDING)));
+  });
+  const outcome = await Promise.race([value, later]);
+  if (outcome === PENDING) failWaiting(call);
+  return outcome;
 }

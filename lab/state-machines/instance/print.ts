@@ -60,3 +60,8 @@ const fullDepth = {
   compact: true,
   customInspect: false,
 } as const;
+
+/** Formats a call to `query` for an error message. */
+export function describeQuery(query: unknown): string {
+  return `query(${query === undefined ? '' : printBriefly(query)})`;
+}

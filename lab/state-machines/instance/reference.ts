@@ -1,6 +1,8 @@
-import { firstChangedKey } from './external-state.ts';
+import { CommandRefused } from '../../../src/common/errors.ts';
+import { textOf } from '../cluster/calls.ts';
+import { fail } from '../fault.ts';
 import { Instance, type Outcome } from './instance.ts';
-import { printBriefly } from './print.ts';
+import { describeQuery, printBriefly } from './print.ts';
 import type { Subject } from './subject.ts';
 
 /** The reference run of a command sequence, which other instances are compared with. */
@@ -12,21 +14,7 @@ export interface Reference {
 }
 
 export const describeCommand = (subject: Subject, bytes: Uint8Array | undefined): string =>
-  bytes === undefined ? '' : printBriefly(subject.codec.decode(Buffer.from(bytes)));
-
-/**
- * Returns the name of a field in which two instances differ or, if all fields are equal, of a query whose
- * results differ. Returns null if there is no difference.
- */
-export async function findStateDifference(
-  subject: Subject,
-  instances: readonly [Instance, Instance],
-  queries: readonly unknown[],
-): Promise<string | null> {
-  const [one, other] = instances;
-  const field = firstChangedKey(subject.stateOf(one.machine), subject.stateOf(other.machine));
-  return field ?? findQueryDifference(subject, instances, queries);
-}
+  bytes === undefined ? '' : printBriefly(subject.decode(bytes));
 
 /**
  * Describes the first query for which two instances return different results, or returns null if there is
@@ -40,13 +28,8 @@ export async function findQueryDifference(
   for (const query of queries) {
     const [{ text }, again] = [await one.query(query), await other.query(query)];
     // A query is allowed to use the clock or randomness.
-    if (
-      text !== again.text &&
-      !one.hasNondeterministicQueries &&
-      !(await isReplicaSpecific(subject, query))
-    ) {
-      return `the result of query(${query === undefined ? '' : printBriefly(query)})`;
-    }
+    if (text === again.text || one.hasNondeterministicQueries) continue;
+    if (!(await isReplicaSpecific(subject, query))) return `the result of ${describeQuery(query)}`;
   }
   return null;
 }
@@ -84,4 +67,32 @@ export async function firstDifference(
     if (broken !== null) return `${broken} after ${call}`;
   }
   return null;
+}
+
+/**
+ * Creates an instance of the user's reference model, to be fed the log's commands in order.
+ *
+ * @returns A function that applies a command to the model and throws `FaultFound` if the given result differs
+ *   from the model's. If the user supplied no model, the function accepts every result.
+ */
+export function createModelCheck(subject: Subject): (command: Uint8Array, text: string) => void {
+  const model = subject.makeModel();
+  if (model === null) return () => {};
+  return (command, text) => {
+    const expected = resultOf(() => model.apply(subject.decode(command)));
+    if (expected !== text)
+      fail(
+        'model',
+        `apply(${describeCommand(subject, command)}) returned ${text}; the model returns ${expected}`,
+      );
+  };
+}
+
+function resultOf(apply: () => unknown): string {
+  try {
+    return textOf(apply());
+  } catch (error) {
+    if (!(error instanceof CommandRefused)) throw error;
+    return textOf(error);
+  }
 }

@@ -4,8 +4,7 @@ import { InvalidOptions } from '../../../src/common/errors.ts';
 import { isPromiseLike } from '../../../src/platform/promise-like.ts';
 import { formatValue } from '../../../src/raft/option-validation.ts';
 import type { AnyStateMachine, UnderFaultsOptions } from '../options.ts';
-import type { Environment } from './environment.ts';
-import { withEnvironment } from './environment.ts';
+import { type Environment, withEnvironment } from './environment.ts';
 import { ExternalState } from './external-state.ts';
 import { print } from './print.ts';
 
@@ -42,6 +41,11 @@ export class Subject {
     throw new InvalidOptions([
       `stateMachine: expected the function to return an object with apply() and query(), found ${found}`,
     ]);
+  }
+
+  /** Decodes a command from a copy of its bytes, so that the state machine cannot change the original. */
+  decode(bytes: Uint8Array): unknown {
+    return this.codec.decode(Buffer.from(bytes));
   }
 
   makeModel(): { apply(command: unknown): unknown } | null {

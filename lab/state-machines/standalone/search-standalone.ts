@@ -93,13 +93,10 @@ export async function searchStandalone(
   // While shrinking, accept only failures of the same kind as the first.
   let kind: FaultKind | null = null;
   const property = fc.asyncProperty(sequences, async (sequence) => {
-    try {
-      await runStandaloneTrial(subject, trialOf(sequence));
-    } catch (error) {
-      if (!(error instanceof FaultFound)) throw error;
-      kind ??= error.fault.kind;
-      if (kind === error.fault.kind) throw error;
-    }
+    const fault = await faultOf(subject, trialOf(sequence));
+    if (fault === null) return;
+    kind ??= fault.kind;
+    if (kind === fault.kind) throw new FaultFound(fault);
   });
   const details = await fc.check(property, {
     seed,

@@ -2,35 +2,11 @@ import { fail } from '../fault.ts';
 import { firstChangedKey } from '../instance/external-state.ts';
 import { Instance } from '../instance/instance.ts';
 import { printInOrder } from '../instance/print.ts';
-import {
-  findQueryDifference,
-  findStateDifference,
-  firstDifference,
-  type Reference,
-} from '../instance/reference.ts';
+import { findQueryDifference, firstDifference, type Reference } from '../instance/reference.ts';
 import type { Subject } from '../instance/subject.ts';
 
-/**
- * Checks `snapshot` and `restore` with a snapshot taken partway through the command sequence.
- *
- * @throws FaultFound if a check fails.
- */
-export async function checkSnapshots(
-  subject: Subject,
-  reference: Reference,
-  { snapshotAfter, queries }: { readonly snapshotAfter: number; readonly queries: readonly unknown[] },
-): Promise<void> {
-  const trial = new SnapshotTrial(subject, reference, snapshotAfter, queries);
-  const original = await trial.runInstance(1, snapshotAfter);
-  const writer = await trial.runInstance(1, snapshotAfter);
-  const content = await writer.snapshot()();
-  await trial.checkSnapshotIsReadOnly(original, writer);
-  await trial.checkRestore(original, content);
-  await trial.checkPointInTime(original, writer, content);
-  await trial.checkRestoreReplacesState(original, content);
-}
-
-class SnapshotTrial {
+/** Checks `snapshot` and `restore` with a snapshot taken partway through the command sequence. */
+export class SnapshotTrial {
   readonly #subject: Subject;
   readonly #reference: Reference;
   readonly #snapshotAfter: number;
@@ -45,11 +21,22 @@ class SnapshotTrial {
     this.#queries = queries;
   }
 
+  /** @throws FaultFound if a check fails. */
+  async run(): Promise<void> {
+    const original = await this.#runInstance(1, this.#snapshotAfter);
+    const writer = await this.#runInstance(1, this.#snapshotAfter);
+    const content = await writer.snapshot()();
+    await this.#checkSnapshotIsReadOnly(original, writer);
+    await this.#checkRestore(original, content);
+    await this.#checkPointInTime(original, writer, content);
+    await this.#checkRestoreReplacesState(original, content);
+  }
+
   get #snapshotLabel(): string {
     return `a snapshot after ${this.#snapshotAfter === 1 ? '1 command' : `${this.#snapshotAfter} commands`}`;
   }
 
-  async runInstance(number: number, count = this.#reference.commands.length): Promise<Instance> {
+  async #runInstance(number: number, count = this.#reference.commands.length): Promise<Instance> {
     const instance = new Instance(this.#subject, number);
     for (const bytes of this.#reference.commands.slice(0, count)) await instance.attempt(bytes);
     return instance;
@@ -61,9 +48,9 @@ class SnapshotTrial {
    *
    * @param writer - An instance that has taken a snapshot.
    */
-  async checkSnapshotIsReadOnly(original: Instance, writer: Instance): Promise<void> {
+  async #checkSnapshotIsReadOnly(original: Instance, writer: Instance): Promise<void> {
     const field = this.#differingField(original, writer);
-    const after = await this.runInstance(1, this.#snapshotAfter);
+    const after = await this.#runInstance(1, this.#snapshotAfter);
     await after.snapshot()();
     const differs = await this.#checkRemainingCommands(after);
     if (differs !== null)
@@ -71,7 +58,7 @@ class SnapshotTrial {
     this.#ignoreDifferingFields(original, writer);
   }
 
-  async checkRestore(original: Instance, content: Uint8Array): Promise<void> {
+  async #checkRestore(original: Instance, content: Uint8Array): Promise<void> {
     const fresh = new Instance(this.#subject, 6);
     await fresh.restore(content, this.#snapshotAfter);
     // Read the flag now, because any further await would let a restore that was not awaited continue reading.
@@ -111,7 +98,7 @@ class SnapshotTrial {
    * @param writer - Takes another snapshot, which is read only after the remaining commands have been
    *   applied.
    */
-  async checkPointInTime(original: Instance, writer: Instance, content: Uint8Array): Promise<void> {
+  async #checkPointInTime(original: Instance, writer: Instance, content: Uint8Array): Promise<void> {
     const readLate = writer.snapshot();
     for (const bytes of this.#reference.commands.slice(this.#snapshotAfter)) await writer.attempt(bytes);
     const late = await readLate();
@@ -126,8 +113,8 @@ class SnapshotTrial {
     );
   }
 
-  async checkRestoreReplacesState(original: Instance, content: Uint8Array): Promise<void> {
-    const used = await this.runInstance(8);
+  async #checkRestoreReplacesState(original: Instance, content: Uint8Array): Promise<void> {
+    const used = await this.#runInstance(8);
     // Run the queries first, because `restore` must also discard cached query results.
     for (const query of this.#queries) await used.query(query);
     await used.restore(content, this.#snapshotAfter);
@@ -137,8 +124,11 @@ class SnapshotTrial {
     }
   }
 
+  /** Describes the first field, query result or later command result in which the two instances differ. */
   async #findDifference(original: Instance, restored: Instance): Promise<string | null> {
-    const state = await findStateDifference(this.#subject, [original, restored], this.#queries);
+    const state =
+      this.#differingField(original, restored) ??
+      (await findQueryDifference(this.#subject, [original, restored], this.#queries));
     return state ?? this.#checkRemainingCommands(restored);
   }
 
@@ -149,7 +139,7 @@ class SnapshotTrial {
   async #checkRemainingCommands(instance: Instance): Promise<string | null> {
     const differs = await firstDifference(this.#subject, instance, this.#reference, this.#snapshotAfter);
     if (differs !== null) return differs;
-    this.#last ??= this.runInstance(1);
+    this.#last ??= this.#runInstance(1);
     const answer = await findQueryDifference(this.#subject, [await this.#last, instance], this.#queries);
     return answer === null ? null : `${answer} differs at the end`;
   }

@@ -1,10 +1,10 @@
 import { COMMAND_BYTES_MAX } from '../../../src/node/options.ts';
-import { fail } from '../fault.ts';
+import { FaultFound, fail } from '../fault.ts';
 import { firstChangedKey } from '../instance/external-state.ts';
-import { Instance, type NondeterministicCall, type Outcome } from '../instance/instance.ts';
-import { createModelCheck } from '../instance/model.ts';
+import { Instance, type Outcome } from '../instance/instance.ts';
 import { printBriefly, printInOrder, printResult } from '../instance/print.ts';
 import {
+  createModelCheck,
   describeCommand,
   findQueryDifference,
   firstDifference,
@@ -12,7 +12,7 @@ import {
 } from '../instance/reference.ts';
 import type { Subject } from '../instance/subject.ts';
 import { scramble } from './scramble.ts';
-import { checkSnapshots } from './snapshot-checks.ts';
+import { SnapshotTrial } from './snapshot-checks.ts';
 
 /** One test case for a state machine that runs standalone, without a cluster. */
 export interface Trial {
@@ -38,7 +38,7 @@ export async function runStandaloneTrial(
   const encoded = commands.map((command) => encode(subject, command));
   const reference = await runReference(subject, encoded);
   await checkTimers(subject, reference);
-  checkResultsAreStable(reference);
+  checkResultsAreStable('apply()', reference.outcomes);
   await checkNoSideEffects(subject, reference);
   await checkDeterminism(subject, reference);
   if (queries.length > 0) await checkQueries(subject, reference, queries);
@@ -47,7 +47,7 @@ export async function runStandaloneTrial(
   await checkResultsAreNotShared(subject, reference, queries);
   const { machine } = reference.instance;
   if (machine.snapshot !== undefined && machine.restore !== undefined) {
-    await checkSnapshots(subject, reference, { snapshotAfter, queries });
+    await new SnapshotTrial(subject, reference, snapshotAfter, queries).run();
   }
 }
 
@@ -63,12 +63,13 @@ function encode(subject: Subject, command: unknown): Uint8Array {
 }
 
 async function runReference(subject: Subject, commands: readonly Uint8Array[]): Promise<Reference> {
-  const life = new Instance(subject, 1);
+  const instance = new Instance(subject, 1);
   const checkAgainstModel = createModelCheck(subject);
   const outcomes: Outcome[] = [];
   for (const bytes of commands) {
     const before = commands.slice(0, outcomes.length);
-    const outcome = await applyOr(life, bytes, async (error) => {
+    const outcome = await instance.apply(bytes).catch(async (error: unknown) => {
+      if (error instanceof FaultFound) throw error;
       const field = await findPartialChange(subject, before, bytes);
       const partialHint =
         field === null ? '' : ` after it had changed ${field}, which leaves the command partly applied`;
@@ -78,14 +79,14 @@ async function runReference(subject: Subject, commands: readonly Uint8Array[]): 
     checkAgainstModel(bytes, outcome.text);
     const broken =
       outcomes.length === commands.length
-        ? checkInvariantIsReadOnly(subject, life)
-        : subject.checkInvariant(life.machine);
+        ? checkInvariantIsReadOnly(subject, instance)
+        : subject.checkInvariant(instance.machine);
     if (broken === null) continue;
     const field = outcome.kind === 'refusal' ? await findPartialChange(subject, before, bytes) : null;
     if (field !== null) failPartialChange(subject, bytes, field);
     fail('invariant', `${broken}, after ${describeCommand(subject, bytes)}`);
   }
-  return { commands, outcomes, instance: life, state: subject.stateOf(life.machine) };
+  return { commands, outcomes, instance, state: subject.stateOf(instance.machine) };
 }
 
 /**
@@ -116,19 +117,6 @@ async function checkTimers(subject: Subject, { instance, state }: Reference): Pr
   }
 }
 
-async function applyOr(
-  life: Instance,
-  bytes: Uint8Array,
-  onError: (error: unknown) => Promise<never>,
-): Promise<Outcome> {
-  try {
-    return await life.apply(bytes);
-  } catch (error) {
-    if (error instanceof Error && error.name === 'FaultFound') throw error;
-    return onError(error);
-  }
-}
-
 /**
  * Returns the field that a refused or throwing command changed before it failed, or null if no change is
  * visible.
@@ -138,11 +126,11 @@ async function findPartialChange(
   before: readonly Uint8Array[],
   failing: Uint8Array,
 ): Promise<string | null> {
-  const life = new Instance(subject, 1);
-  for (const bytes of before) await life.attempt(bytes);
-  const state = subject.stateOf(life.machine);
-  await life.attempt(failing);
-  return firstChangedKey(state, subject.stateOf(life.machine));
+  const instance = new Instance(subject, 1);
+  for (const bytes of before) await instance.attempt(bytes);
+  const state = subject.stateOf(instance.machine);
+  await instance.attempt(failing);
+  return firstChangedKey(state, subject.stateOf(instance.machine));
 }
 
 function failPartialChange(subject: Subject, bytes: Uint8Array | undefined, what: string): never {
@@ -152,13 +140,13 @@ function failPartialChange(subject: Subject, bytes: Uint8Array | undefined, what
   );
 }
 
-/** Checks that results returned by `apply` were not mutated by later commands. */
-function checkResultsAreStable({ outcomes }: Reference): void {
+/** Checks that the results that `call` returned were not mutated by later commands. */
+function checkResultsAreStable(call: 'apply()' | 'query()', outcomes: readonly Outcome[]): void {
   for (const { kind, text, value } of outcomes) {
     if (kind === 'result' && printResult(value) !== text) {
       fail(
         'shared-result',
-        `apply() returned ${text}, which changed to ${printResult(value)} as later commands were applied, because it is part of the state. Return a copy`,
+        `${call} returned ${text}, which changed to ${printResult(value)} as later commands were applied, because it is part of the state. Return a copy`,
       );
     }
   }
@@ -170,8 +158,8 @@ function checkResultsAreStable({ outcomes }: Reference): void {
 async function checkDeterminism(subject: Subject, reference: Reference): Promise<void> {
   const again = new Instance(subject, 2);
   const differs = await firstDifference(subject, again, reference, 0);
-  const field = differs === null ? firstChangedKey(reference.state, subject.stateOf(again.machine)) : null;
   if (differs !== null) failNondeterministic(reference.instance, again, differs);
+  const field = firstChangedKey(reference.state, subject.stateOf(again.machine));
   if (field !== null) failNondeterministic(reference.instance, again, describeDivergence(field));
 }
 
@@ -185,7 +173,7 @@ async function checkQueryDeterminism(
   queries: readonly unknown[],
 ): Promise<void> {
   const [one, again] = [new Instance(subject, 1), new Instance(subject, 2)];
-  for (const bytes of commands) for (const life of [one, again]) await life.attempt(bytes);
+  for (const bytes of commands) for (const instance of [one, again]) await instance.attempt(bytes);
   const answer = await findQueryDifference(subject, [one, again], queries);
   if (answer !== null) failNondeterministic(one, again, describeDivergence(answer));
 }
@@ -198,27 +186,25 @@ function failNondeterministic(one: Instance, other: Instance, what: string): nev
   if (use !== null) {
     fail(
       'time-or-chance',
-      `${what}. apply() ${describeUse(use)}; have the proposer put that value into the command`,
+      `${what}. apply() calls ${use.what}, at ${use.where}; have the proposer put that value into the command`,
     );
   }
-  const { callInSetup: made } = one;
+  const { callInSetup } = one;
   const creationHint =
-    made === null
+    callInSetup === null
       ? ''
-      : `; or on ${made.what}, which is called when the state machine is created, at ${made.where}`;
+      : `; or on ${callInSetup.what}, which is called when the state machine is created, at ${callInSetup.where}`;
   const outside = 'external state that the first run changed, or on randomness that cannot be reproduced';
   fail('not-repeatable', `${what}. apply() depends on ${outside}${creationHint}`);
 }
 
-const describeUse = ({ what, where }: NondeterministicCall): string => `calls ${what}, at ${where}`;
-
 async function checkNoSideEffects(subject: Subject, { commands }: Reference): Promise<void> {
   const { externalState } = subject;
-  const life = new Instance(subject, 3);
+  const instance = new Instance(subject, 3);
   // The reference run has already filled any cache, so a change during this run is a repeated side effect.
   const before = externalState.capture();
   // Ignore the outcomes here; later checks compare them.
-  for (const bytes of commands) await life.attempt(bytes);
+  for (const bytes of commands) await instance.attempt(bytes);
   const changedValue = firstChangedKey(before, externalState.capture());
   if (changedValue === null) return;
   fail(
@@ -243,10 +229,10 @@ async function checkRefusalsAreAtomic(
   const withRefused = new Instance(subject, 1);
   for (const bytes of commands) await withRefused.attempt(bytes);
   for (const skipped of refused.length === 1 ? [refused] : [refused, [first]]) {
-    const life = new Instance(subject, 1);
-    const differs = await firstDifference(subject, life, reference, 0, new Set(skipped));
-    const field = firstChangedKey(reference.state, subject.stateOf(life.machine));
-    const answer = await findQueryDifference(subject, [withRefused, life], queries);
+    const instance = new Instance(subject, 1);
+    const differs = await firstDifference(subject, instance, reference, 0, new Set(skipped));
+    const field = firstChangedKey(reference.state, subject.stateOf(instance.machine));
+    const answer = await findQueryDifference(subject, [withRefused, instance], queries);
     if (differs !== null || field !== null || answer !== null) {
       failPartialChange(subject, commands[first], field ?? answer ?? 'something');
     }
@@ -258,12 +244,12 @@ async function checkQueries(
   reference: Reference,
   queries: readonly unknown[],
 ): Promise<void> {
-  const [life, unqueried] = [new Instance(subject, 1), new Instance(subject, 1)];
+  const [instance, unqueried] = [new Instance(subject, 1), new Instance(subject, 1)];
   const answers: Outcome[] = [];
   for (const bytes of reference.commands) {
     await unqueried.attempt(bytes);
-    for (const query of queries) answers.push(await life.query(query));
-    const outcome = await life.attempt(bytes);
+    for (const query of queries) answers.push(await instance.query(query));
+    const outcome = await instance.attempt(bytes);
     const expected = reference.outcomes[answers.length / queries.length - 1];
     if (outcome.text !== expected?.text) {
       fail(
@@ -272,21 +258,16 @@ async function checkQueries(
       );
     }
   }
-  const field = firstChangedKey(reference.state, subject.stateOf(life.machine));
+  const field = firstChangedKey(reference.state, subject.stateOf(instance.machine));
   if (field !== null) {
     fail(
       'query-changes',
       `query() changes ${field}. If that is only a cache, exclude it with the \`state\` option`,
     );
   }
-  const answer = await findQueryDifference(subject, [unqueried, life], queries);
+  const answer = await findQueryDifference(subject, [unqueried, instance], queries);
   if (answer !== null) fail('query-changes', `${answer} depends on whether queries were made before`);
-  const late = answers.find(({ kind, text, value }) => kind === 'result' && printResult(value) !== text);
-  if (late === undefined) return;
-  fail(
-    'shared-result',
-    `query() returned ${late.text}, which changed to ${printResult(late.value)} as later commands were applied, because it is part of the state. Return a copy`,
-  );
+  checkResultsAreStable('query()', answers);
 }
 
 /** Checks that a caller can mutate the results of `apply` and `query` without affecting the state machine. */
@@ -296,18 +277,18 @@ async function checkResultsAreNotShared(
   queries: readonly unknown[],
 ): Promise<void> {
   for (const call of queries.length === 0 ? ['apply()'] : ['apply()', 'query()']) {
-    const life = new Instance(subject, 1);
+    const instance = new Instance(subject, 1);
     const undo: (() => void)[] = [];
     let isSame = true;
     for (const [at, bytes] of reference.commands.entries()) {
-      const outcome = await life.attempt(bytes);
+      const outcome = await instance.attempt(bytes);
       isSame &&= outcome.text === reference.outcomes[at]?.text;
       if (call === 'apply()') scramble(outcome.value, undo);
-      else for (const query of queries) scramble((await life.query(query)).value, undo);
+      else for (const query of queries) scramble((await instance.query(query)).value, undo);
     }
-    isSame &&= firstChangedKey(reference.state, subject.stateOf(life.machine)) === null;
+    isSame &&= firstChangedKey(reference.state, subject.stateOf(instance.machine)) === null;
     // Undo the mutations, because a result may be an object that the rest of the program shares.
-    for (const again of undo.reverse()) again();
+    for (const restore of undo.reverse()) restore();
     if (isSame) continue;
     fail(
       'shared-result',
