@@ -7,6 +7,7 @@ import type { Registry } from './registry.ts';
 
 /** The version of the real Toxiproxy whose API this server implements. */
 const VERSION = '2.12.0';
+const PLAIN_TEXT = 'text/plain; charset=utf-8';
 
 interface ApiResponse {
   readonly status: number;
@@ -21,6 +22,7 @@ const json = (value: unknown, status = 200): ApiResponse => ({
   type: 'application/json',
   body: encode(value),
 });
+const plainText = (status: number, body: string): ApiResponse => ({ status, type: PLAIN_TEXT, body });
 const noContent: ApiResponse = { status: 204 };
 
 const toxicJson = ({ attributes, name, type, stream, toxicity }: ConfiguredToxic): object => ({
@@ -123,22 +125,22 @@ export async function handle(
   const pattern = parts.map((part, at) => (at % 2 === 1 ? '*' : part)).join('/');
   const names = namesIn(parts);
   if (names === null) {
-    write(response, { status: 400, type: 'text/plain; charset=utf-8', body: '400 Bad Request' });
+    write(response, plainText(400, '400 Bad Request'));
     return;
   }
   const isPath = parts.every((part) => part !== '' && !/%2f/i.test(part)) && Object.hasOwn(routes, pattern);
   const route = isPath ? routes[pattern] : undefined;
   if (route === undefined) {
-    write(response, { status: 404, type: 'text/plain; charset=utf-8', body: '404 page not found\n' });
+    write(response, plainText(404, '404 page not found\n'));
     return;
   }
   response.setHeader('x-toxiproxy-request-id', randomBytes(10).toString('hex'));
   const handler = Object.hasOwn(route, request.method ?? '') ? route[request.method ?? ''] : undefined;
   if (handler === undefined) write(response, { status: 405 });
   else if (request.headers['user-agent']?.startsWith('Mozilla/') === true) {
-    write(response, { status: 403, type: 'text/plain; charset=utf-8', body: 'User agent not allowed\n' });
+    write(response, plainText(403, 'User agent not allowed\n'));
   } else {
-    write(response, await responseOf(() => handler(registry, names, () => decode(text))));
+    write(response, await handler(registry, names, () => decode(text)).catch(refusalResponse));
   }
 }
 
@@ -151,17 +153,9 @@ function namesIn(parts: readonly string[]): string[] | null {
   }
 }
 
-async function responseOf(respond: () => Promise<ApiResponse>): Promise<ApiResponse> {
-  try {
-    return await respond();
-  } catch (error) {
-    const { status, message } = toRefusal(error);
-    return {
-      status,
-      type: 'text/plain; charset=utf-8',
-      body: `${encode({ error: message, status })}\n`,
-    };
-  }
+function refusalResponse(error: unknown): ApiResponse {
+  const { status, message } = toRefusal(error);
+  return plainText(status, `${encode({ error: message, status })}\n`);
 }
 
 /** Converts an error caused by the request into a Refusal, and rethrows any other error. */
@@ -178,6 +172,6 @@ export async function bodyOf(request: IncomingMessage): Promise<string> {
 }
 
 function write(response: ServerResponse, { status, type, body }: ApiResponse): void {
-  if (type?.startsWith('text/plain') === true) response.setHeader('x-content-type-options', 'nosniff');
+  if (type === PLAIN_TEXT) response.setHeader('x-content-type-options', 'nosniff');
   response.writeHead(status, type === undefined ? {} : { 'content-type': type }).end(body);
 }

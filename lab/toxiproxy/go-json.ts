@@ -6,7 +6,13 @@
 /** Thrown when a request body is invalid. */
 export class BadBody extends Error {}
 
-export type FieldType = 'string' | 'bool' | 'int' | 'float' | 'any';
+/** The Go type of each field of an object, by field name. */
+export type FieldTypes = Readonly<Record<string, FieldType>>;
+type FieldType = keyof FieldValues;
+type FieldValues = { string: string; bool: boolean; int: number; float: number; any: unknown };
+
+/** The decoded values of the fields that are present. */
+export type Fields<Types extends FieldTypes> = { readonly [Name in keyof Types]?: FieldValues[Types[Name]] };
 
 /** A number that was not written as an integer literal, such as `1.5` or `1e2`. */
 class Fraction {
@@ -62,10 +68,7 @@ function firstValue(text: string): string {
  *
  * @throws BadBody if a field has the wrong type.
  */
-export function fieldsOf(
-  value: unknown,
-  types: Readonly<Record<string, FieldType>>,
-): Readonly<Record<string, unknown>> {
+export function fieldsOf<Types extends FieldTypes>(value: unknown, types: Types): Fields<Types> {
   if (value === null || value === undefined) return {};
   if (typeof value !== 'object' || Array.isArray(value) || value instanceof Fraction)
     throw new BadBody(`json: cannot unmarshal ${nameOf(value)} into an object`);
@@ -80,7 +83,7 @@ export function fieldsOf(
     }
     fields[name] = parsed;
   }
-  return fields;
+  return fields as Fields<Types>;
 }
 
 function readAs(type: FieldType, given: unknown): unknown {

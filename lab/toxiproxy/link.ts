@@ -43,7 +43,7 @@ export class Link {
 
   /** Adds a toxic at the end of the chain. */
   async add(name: string, toxic: Toxic): Promise<void> {
-    const previous = this.#last();
+    const previous = this.#stages.at(-1) as Stage;
     await previous.halt();
     const stage = new Stage(toxic, previous.output, this.#random);
     previous.output = stage.input;
@@ -73,10 +73,6 @@ export class Link {
     this.#byName.delete(name);
     if (stage.closesWhenRemoved) stage.close();
     previous.start();
-  }
-
-  #last(): Stage {
-    return this.#stages[this.#stages.length - 1] as Stage;
   }
 
   #read(from: Socket, input: Channel): void {

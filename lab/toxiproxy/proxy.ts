@@ -142,13 +142,13 @@ export class TcpProxy {
       client.destroy();
     };
     server.once('error', refuse);
-    const of = this.#server;
+    const listener = this.#server;
     server.once('connect', () => {
       // From here on, the links decide when to close the client's socket.
       server.off('error', refuse).on('error', () => {});
       // The client has gone, or the proxy was stopped or moved, while the upstream connection was being
       // opened.
-      if (client.destroyed || of !== this.#server) {
+      if (client.destroyed || listener !== this.#server) {
         client.destroy();
         server.destroy();
         return;

@@ -1,8 +1,8 @@
 import type { Direction } from './connection.ts';
-import { BadBody, type FieldType, fieldsOf } from './go-json.ts';
-import { type ConfiguredToxic, TcpProxy } from './proxy.ts';
+import { BadBody, type Fields, type FieldTypes, fieldsOf } from './go-json.ts';
+import { type ConfiguredToxic, type ProxySettings, TcpProxy } from './proxy.ts';
 import { Refusal } from './refusal.ts';
-import { toxicKinds } from './toxics.ts';
+import { type Attributes, toxicKinds } from './toxics.ts';
 
 const PROXY_FIELDS = { name: 'string', listen: 'string', upstream: 'string', enabled: 'bool' } as const;
 const TOXIC_FIELDS = {
@@ -13,20 +13,7 @@ const TOXIC_FIELDS = {
   attributes: 'any',
 } as const;
 
-interface ProxyFields {
-  readonly name?: string;
-  readonly listen?: string;
-  readonly upstream?: string;
-  readonly enabled?: boolean;
-}
-
-interface ToxicFields {
-  readonly name?: string;
-  readonly type?: string;
-  readonly stream?: string;
-  readonly toxicity?: number;
-  readonly attributes?: unknown;
-}
+type NewProxy = Partial<ProxySettings> & { readonly name: string; readonly upstream: string };
 
 /**
  * The proxies of one server, and the API operations on them. A method that fails throws Refusal and leaves
@@ -58,10 +45,9 @@ export class Registry {
   }
 
   async create(body: unknown): Promise<TcpProxy> {
-    const fields: ProxyFields = read(body, PROXY_FIELDS);
-    const { name, upstream } = required(fields, '');
-    if (this.#proxies.has(name)) throw new Refusal(409, 'proxy already exists');
-    return this.#startProxy(name, { ...fields, upstream });
+    const fields = readProxy(body, '');
+    if (this.#proxies.has(fields.name)) throw new Refusal(409, 'proxy already exists');
+    return this.#startProxy(fields);
   }
 
   /**
@@ -72,21 +58,18 @@ export class Registry {
    */
   async populate(body: unknown, created: TcpProxy[]): Promise<void> {
     if (!Array.isArray(body)) throw new Refusal(400, 'bad request body: json: cannot unmarshal into a list');
-    const wanted = body.map((one, at) => {
-      const fields: ProxyFields = read(one, PROXY_FIELDS);
-      return { ...fields, ...required(fields, ` at proxy ${at + 1}`) };
-    });
+    const wanted = body.map((one, at) => readProxy(one, ` at proxy ${at + 1}`));
     for (const one of wanted) {
       const existing = this.#proxies.get(one.name);
       const isSame = existing?.settings.upstream === one.upstream && existing.settings.listen === one.listen;
       if (existing !== undefined && !isSame) await this.#replace(existing, one);
-      created.push(existing ?? (await this.#startProxy(one.name, one)));
+      created.push(existing ?? (await this.#startProxy(one)));
     }
   }
 
   async change(name: string, body: unknown): Promise<TcpProxy> {
     const proxy = this.proxy(name);
-    const { name: _, ...fields }: ProxyFields = read(body, PROXY_FIELDS);
+    const { name: _, ...fields } = read(body, PROXY_FIELDS);
     await orRefuse(proxy.change({ ...proxy.settings, ...fields }));
     return proxy;
   }
@@ -110,7 +93,7 @@ export class Registry {
 
   async addToxic(proxyName: string, body: unknown): Promise<ConfiguredToxic> {
     const proxy = this.proxy(proxyName);
-    const fields: ToxicFields = read(body, TOXIC_FIELDS);
+    const fields = read(body, TOXIC_FIELDS);
     const { stream = 'downstream', type = '', toxicity = 1 } = fields;
     const direction = stream.toLowerCase();
     if (!isDirection(direction)) {
@@ -130,7 +113,7 @@ export class Registry {
   /** Updates a toxic. Only its attributes and toxicity can change. */
   async changeToxic(proxyName: string, name: string, body: unknown): Promise<ConfiguredToxic> {
     const existing = this.toxic(proxyName, name);
-    const { toxicity = existing.toxicity, attributes }: ToxicFields = read(body, TOXIC_FIELDS);
+    const { toxicity = existing.toxicity, attributes } = read(body, TOXIC_FIELDS);
     const changed = attributesOf(existing.kind.attributes, attributes, existing.attributes);
     const toxic = { ...existing, toxicity, attributes: changed };
     validateAttributes(toxic);
@@ -146,21 +129,15 @@ export class Registry {
    * Applies new settings to a proxy and removes its toxics. If the proxy cannot listen at the new address, it
    * is left unchanged.
    */
-  async #replace(
-    proxy: TcpProxy,
-    { listen = '', upstream = '', enabled = true }: ProxyFields,
-  ): Promise<void> {
-    await orRefuse(proxy.change({ listen, upstream, enabled }));
+  async #replace(proxy: TcpProxy, fields: NewProxy): Promise<void> {
+    await orRefuse(proxy.change(settingsOf(fields)));
     for (const toxic of proxy.toxics) await proxy.removeToxic(toxic);
   }
 
-  async #startProxy(
-    name: string,
-    { listen = '', upstream = '', enabled = true }: ProxyFields,
-  ): Promise<TcpProxy> {
-    const proxy = new TcpProxy(name, { listen, upstream, enabled }, this.#random);
-    await orRefuse(proxy.change({ listen, upstream, enabled }));
-    this.#proxies.set(name, proxy);
+  async #startProxy(fields: NewProxy): Promise<TcpProxy> {
+    const proxy = new TcpProxy(fields.name, settingsOf(fields), this.#random);
+    await orRefuse(proxy.change(settingsOf(fields)));
+    this.#proxies.set(proxy.name, proxy);
     return proxy;
   }
 }
@@ -169,7 +146,7 @@ function isDirection(text: string): text is Direction {
   return text === 'upstream' || text === 'downstream';
 }
 
-function read(body: unknown, types: Readonly<Record<string, FieldType>>): Readonly<Record<string, unknown>> {
+function read<Types extends FieldTypes>(body: unknown, types: Types): Fields<Types> {
   try {
     return fieldsOf(body, types);
   } catch (error) {
@@ -178,23 +155,22 @@ function read(body: unknown, types: Readonly<Record<string, FieldType>>): Readon
   }
 }
 
-function required(
-  { name = '', upstream = '' }: ProxyFields,
-  where: string,
-): { readonly name: string; readonly upstream: string } {
+/** @param where - The position of the proxy in a list, as a suffix for error messages. */
+function readProxy(body: unknown, where: string): NewProxy {
+  const { name = '', upstream = '', ...optional } = read(body, PROXY_FIELDS);
   if (name === '') throw new Refusal(400, `missing required field: name${where}`);
   if (upstream === '') throw new Refusal(400, `missing required field: upstream${where}`);
-  return { name, upstream };
+  return { ...optional, name, upstream };
+}
+
+function settingsOf({ listen = '', upstream, enabled = true }: NewProxy): ProxySettings {
+  return { listen, upstream, enabled };
 }
 
 /** Merges the given attributes into the previous ones. An attribute that was never set is 0. */
-function attributesOf(
-  names: readonly string[],
-  given: unknown,
-  before: Readonly<Record<string, number>>,
-): Readonly<Record<string, number>> {
-  const parsed = read(given, Object.fromEntries(names.map((name) => [name, 'int'])));
-  return Object.fromEntries(names.map((name) => [name, Number(parsed[name] ?? before[name] ?? 0)]));
+function attributesOf(names: readonly string[], given: unknown, before: Attributes): Attributes {
+  const parsed = read(given, Object.fromEntries(names.map((name) => [name, 'int' as const])));
+  return Object.fromEntries(names.map((name) => [name, parsed[name] ?? before[name] ?? 0]));
 }
 
 function validateAttributes({ kind, attributes }: ConfiguredToxic): void {

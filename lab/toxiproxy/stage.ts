@@ -59,14 +59,14 @@ export class Stage implements Stream {
     return this.#running;
   }
 
-  async next(idleMs?: number): Promise<Chunk | 'closed' | 'interrupted' | 'silence'> {
+  async next(idleMs?: number): Promise<Chunk | 'closed' | 'interrupted' | 'idle'> {
     const untilMs = idleMs === undefined ? null : performance.now() + idleMs;
     while (true) {
       if (this.#isInterrupted) return 'interrupted';
       const next = this.input.take();
       if (next !== null) return next;
       const leftMs = untilMs === null ? null : untilMs - performance.now();
-      if (leftMs !== null && leftMs <= 0) return 'silence';
+      if (leftMs !== null && leftMs <= 0) return 'idle';
       await this.#gate.wait(leftMs);
     }
   }

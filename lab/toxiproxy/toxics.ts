@@ -4,9 +4,9 @@ import type { Chunk } from './channel.ts';
 export interface Stream {
   /**
    * Returns the next chunk. Returns `closed` after the last chunk, `interrupted` if the toxic was changed or
-   * removed, and `silence` if nothing arrived for `idleMs`.
+   * removed, and `idle` if nothing arrived for `idleMs`.
    */
-  next(idleMs?: number): Promise<Chunk | 'closed' | 'interrupted' | 'silence'>;
+  next(idleMs?: number): Promise<Chunk | 'closed' | 'interrupted' | 'idle'>;
   /** Waits for `ms`. Returns false if the toxic was interrupted first. */
   sleep(ms: number): Promise<boolean>;
   /** Waits for `ms`, ignoring interrupts. */
@@ -69,17 +69,14 @@ const bandwidth: ToxicKind = {
     const pieceBytes = rate * PIECE_MS;
     for (let next = await stream.next(); typeof next === 'object'; next = await stream.next()) {
       let { bytes } = next;
-      let shouldContinue = true;
-      while (shouldContinue && bytes.length > 0) {
+      while (bytes.length > 0) {
         const piece = bytes.subarray(0, pieceBytes);
-        shouldContinue = await stream.sleep(rate === 0 ? Number.POSITIVE_INFINITY : piece.length / rate);
-        if (!shouldContinue) break;
+        if (!(await stream.sleep(rate === 0 ? Number.POSITIVE_INFINITY : piece.length / rate))) {
+          await stream.send(bytes);
+          return;
+        }
         await stream.send(piece);
         bytes = bytes.subarray(piece.length);
-      }
-      if (!shouldContinue) {
-        await stream.send(bytes);
-        return;
       }
     }
   },
@@ -102,7 +99,7 @@ const timeout: ToxicKind = {
     let next = await stream.next(idleMs);
     // Discard all data. Each chunk restarts the timeout.
     while (typeof next === 'object') next = await stream.next(idleMs);
-    if (next === 'silence') stream.close();
+    if (next === 'idle') stream.close();
   },
 };
 
