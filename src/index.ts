@@ -53,7 +53,7 @@ export type {
   ReadMessage,
   StorageWriteMessage,
 } from './node/observing/channels.ts';
-export type { RaftNodeEvents } from './node/observing/events.ts';
+export type { LogRepaired, RaftNodeEvents } from './node/observing/events.ts';
 export type { Observation, Observer } from './node/observing/observation.ts';
 export type { QuorumStatus } from './node/observing/quorum-status.ts';
 export type { NewcomerStatus, NodeStatus, PeerStatus } from './node/observing/status.ts';
@@ -72,7 +72,7 @@ export {
   snapshotPolicy,
 } from './node/snapshots/snapshot-policy.ts';
 export type { ApplyMeta, StateMachine } from './node/state-machine.ts';
-export type { DamageStatus, LogRepaired } from './node/storage/log-repair.ts';
+export type { DamageStatus } from './node/storage/log-repair.ts';
 export type { RepairFailure } from './node/storage/repairer.ts';
 export type { MissingEntries } from './raft/effect.ts';
 export type { MembershipProgress, Stalled } from './raft/event.ts';

@@ -1,5 +1,5 @@
 import type { CommandCodec } from '../common/codec/command-codec.ts';
-import { untrustedMsgpackCodec, userCodec } from '../common/codec/command-codec.ts';
+import { remoteCodec } from '../common/codec/command-codec.ts';
 import { InvalidOptions } from '../common/errors.ts';
 import { isId, validateCodecs, validateMembers, validatePositiveInteger } from '../common/option-checks.ts';
 import { type ReadConsistency, validateConsistencyName } from '../common/requests/read-options.ts';
@@ -103,19 +103,15 @@ export function clientSettings<Command, Result, Query, Answer>(
   const platform = options[platformKey(options)];
   const clock = platform?.clock ?? nodeClock();
   const timing = { clock, ...dialTiming };
-  const codecOf = <Value>(
-    name: Parameters<typeof userCodec>[0],
-    codec: CommandCodec<Value> | undefined,
-  ): CommandCodec<Value> => (codec === undefined ? untrustedMsgpackCodec() : userCodec(name, codec));
   const tls = certificates === null ? null : new TlsLinks(certificates, timing);
   return {
     members: options.members.map(({ id, address }) => ({ id, address })),
     group: options.group ?? 'default',
     codecs: {
-      command: codecOf('codec', options.codec),
-      result: codecOf('resultCodec', options.resultCodec),
-      query: codecOf('queryCodec', options.queryCodec),
-      answer: codecOf('answerCodec', options.answerCodec),
+      command: remoteCodec('codec', options.codec),
+      result: remoteCodec('resultCodec', options.resultCodec),
+      query: remoteCodec('queryCodec', options.queryCodec),
+      answer: remoteCodec('answerCodec', options.answerCodec),
     },
     requestTimeoutMs: options.requestTimeoutMs ?? 10_000,
     pendingRequestsMax: options.pendingRequestsMax ?? 65_536,

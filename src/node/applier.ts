@@ -77,6 +77,11 @@ export class Applier<Command, Result> {
     return this.#midCommand || this.#isTorn;
   }
 
+  /** The applied index, or null while a command or snapshot is partly applied and the state cannot be read. */
+  get readableIndex(): Index | null {
+    return this.midCommand ? null : this.#appliedIndex;
+  }
+
   /**
    * True if a `restore` started and has not completed. The state must be restored again, regardless of
    * `appliedIndex`.

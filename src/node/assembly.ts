@@ -1,5 +1,4 @@
-import { logCodec, msgpackCodec, packLossy, userCodec } from '../common/codec/command-codec.ts';
-import { logMemory } from '../common/codec/log-memory.ts';
+import { logCodec, userCodec } from '../common/codec/command-codec.ts';
 import type { Clock } from '../platform/clock.ts';
 import { nodeClock } from '../platform/node-clock.ts';
 import { nodeRandom } from '../platform/node-random.ts';
@@ -9,185 +8,126 @@ import type { RaftOptions } from '../raft/options.ts';
 import { Applier } from './applier.ts';
 import { OwnAddress } from './cluster/own-address.ts';
 import { bindClockToAsyncContext } from './context-bound-clock.ts';
-import type { RaftNodeEvents } from './observing/events.ts';
+import { Lifecycle } from './lifecycle.ts';
+import type { Emit } from './observing/events.ts';
 import { Instruments } from './observing/instruments.ts';
 import { observedStateMachine } from './observing/observed-state-machine.ts';
 import { ObservedStorage } from './observing/observed-storage.ts';
 import { COMMAND_BYTES_MAX, type RaftNodeOptions } from './options.ts';
+import type { ReplicaSettings } from './replica.ts';
 import { Replica } from './replica.ts';
+import { LeadershipRequests } from './requests/leadership-requests.ts';
+import { MembershipRequests } from './requests/membership-requests.ts';
 import { PendingRequests } from './requests/pending-requests.ts';
 import { ProposalQueue } from './requests/proposal-queue.ts';
-import { Proposer } from './requests/proposer.ts';
-import { AppliedState, ReadQueue } from './requests/read-queue.ts';
-import { FirstAttempts } from './sessions/first-attempt.ts';
+import { ReadQueue } from './requests/read-queue.ts';
 import { NodeSessions } from './sessions/node-sessions.ts';
-import { resolveSessionLimits } from './sessions/session-limits.ts';
 import { withSnapshotHead } from './sessions/snapshot-head.ts';
 import { snapshotPolicy } from './snapshots/snapshot-policy.ts';
 import { SnapshotTaker } from './snapshots/snapshot-taker.ts';
+import type { StateMachine } from './state-machine.ts';
+import { DiskSpace } from './storage/disk-space.ts';
 
 /** The default request timeout, in milliseconds. */
 export const REQUEST_TIMEOUT_MS = 10_000;
 /** The default limit on pending proposals. The same limit applies separately to pending reads. */
 export const PENDING_REQUESTS_MAX = 65_536;
 
-/** The components of a `RaftNode`. */
-export interface NodeParts<Command, Result, Query, Answer> {
+/** The parts of any node, as seen by components that do not depend on its command and query types. */
+export type AnyNodeParts = NodeParts<unknown, unknown, unknown, unknown>;
+
+/**
+ * The components of a `RaftNode`, wired together but not started. Components keep a reference to this object
+ * and call each other directly. A constructor may read only the fields that are assigned before it runs.
+ */
+export class NodeParts<Command, Result, Query, Answer> {
+  readonly emit: Emit;
   readonly clock: Clock;
+  readonly settings: ReplicaSettings;
   readonly instruments: Instruments;
   readonly storage: ObservedStorage;
-  readonly queue: ProposalQueue<Result>;
-  readonly proposer: Proposer<Command, Result>;
-  readonly reads: ReadQueue<Query, Answer>;
+  readonly disk = new DiskSpace(this);
+  readonly pending = new PendingRequests();
+  readonly replica: Replica;
+  readonly lifecycle: Lifecycle;
+  readonly membership: MembershipRequests;
+  readonly leadership: LeadershipRequests;
+  readonly queue: ProposalQueue<Command, Result>;
   readonly sessions: NodeSessions<Command, Result>;
   readonly applier: Applier<Command, Result>;
   readonly taker: SnapshotTaker;
-  readonly replica: Replica;
-}
+  readonly reads: ReadQueue<Query, Answer>;
 
-/** Callbacks from the components into the `RaftNode` that owns them. */
-export interface NodeCallbacks {
-  emit<Name extends keyof RaftNodeEvents>(name: Name, ...args: RaftNodeEvents[Name]): void;
-  /** @throws Closed if the node is closing or has stopped. */
-  refuseProposalsWhenStopped(): void;
-}
-
-/** Creates all components of a node and wires them together, without starting any of them. */
-export function assemble<Command, Result, Query, Answer>(
-  options: RaftNodeOptions<Command, Result, Query, Answer>,
-  raft: RaftOptions,
-  callbacks: NodeCallbacks,
-): NodeParts<Command, Result, Query, Answer> {
-  const { id, group = 'default', stateMachine, observer = null } = options;
-  const { clock: platformClock, random } = options[platformKey(options)] ?? {
-    clock: nodeClock(),
-    random: nodeRandom(),
-  };
-  const clock = bindClockToAsyncContext(platformClock);
-  const codec = options.codec === undefined ? logCodec<Command>() : userCodec('codec', options.codec);
-  const resultCodec =
-    options.resultCodec === undefined
-      ? msgpackCodec<Result>()
-      : userCodec('resultCodec', options.resultCodec);
-  const instruments = new Instruments({ id, group }, clock);
-  const storage = new ObservedStorage(options.storage, instruments);
-  const pending = new PendingRequests();
-  const limits = {
-    timeoutMs: options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS,
-    pendingMax: options.pendingRequestsMax ?? PENDING_REQUESTS_MAX,
-  };
-  const queue = new ProposalQueue<Result>(
-    clock,
-    {
-      ...limits,
+  constructor(options: RaftNodeOptions<Command, Result, Query, Answer>, raft: RaftOptions, emit: Emit) {
+    const { id, group = 'default', transport, stateMachine, observer = null } = options;
+    const platform = options[platformKey(options)] ?? { clock: nodeClock(), random: nodeRandom() };
+    const clock = bindClockToAsyncContext(platform.clock);
+    const codec = options.codec === undefined ? logCodec<Command>() : userCodec('codec', options.codec);
+    const limits = {
+      timeoutMs: options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS,
+      pendingMax: options.pendingRequestsMax ?? PENDING_REQUESTS_MAX,
+      commandBytesMax: options.commandBytesMax ?? COMMAND_BYTES_MAX,
       queuedBytesMax: raft.uncommittedBytesMax,
       batchBytesMax: raft.messageBytesMax,
       forward: options.forwardProposals,
-    },
-    pending,
-    instruments,
-    () => replica.whyNotCommitted(),
-  );
-  const proposer = new Proposer<Command, Result>({
-    codec,
-    bytesMax: options.commandBytesMax ?? COMMAND_BYTES_MAX,
-    queue,
-    instruments,
-    refuseWhenStopped: () => callbacks.refuseProposalsWhenStopped(),
-    wake: () => replica.wake(),
-  });
-  const sessions = new NodeSessions<Command, Result>({
-    clock,
-    random,
-    limits: resolveSessionLimits(options),
-    resultCodec,
-    encodeLossy: options.resultCodec === undefined ? packLossy : null,
-    // A custom codec may expose the encoded bytes to user code, which may transfer the underlying
-    // ArrayBuffer. So commands share buffers only with the default codec.
-    memory: options.codec === undefined ? logMemory() : Buffer.alloc,
-    notKept: (index, error) => callbacks.emit('result-not-kept', { index, error }),
-    encode: (command) => proposer.encode(command),
-    propose: (payload, request, caller) => proposer.proposeSession(payload, request, caller),
-    retryTimeoutMs: ({ forward = options.forwardProposals, timeoutMs = limits.timeoutMs }) =>
-      forward === true ? timeoutMs : null,
-    proposeStamp: (payload) => proposer.proposeStamp(payload),
-    firstAttempts: new FirstAttempts(clock, codec, () => replica.boot),
-  });
-  const applier = new Applier<Command, Result>(
-    observedStateMachine(stateMachine, instruments),
-    codec,
-    pending,
-    sessions.applied,
-    clock,
-    (entry, result) => {
-      instruments.applied(entry.index);
-      observer?.({ kind: 'applied', entry, result: result ?? null });
-      taker.onApplied(entry);
-      reads.answerReady();
-    },
-  );
-  const taker = new SnapshotTaker(
-    stateMachine.snapshot === undefined
-      ? null
-      : () => {
-          const chunks = stateMachine.snapshot?.();
-          // The types do not allow `snapshot()` to return a promise, but it may. An async `snapshot()` can
-          // read the state at any time before it settles, so applying is paused until then.
-          if (isPromiseLike(chunks)) applier.holdUntil(chunks);
-          return withSnapshotHead(sessions.applied.table.content(), chunks);
-        },
-    options.snapshots ?? snapshotPolicy(),
-    () => ({ index: applier.appliedIndex, midCommand: applier.midCommand }),
-    (index, error) => callbacks.emit('snapshot-failed', { index, origin: 'taken', error }),
-  );
-  const reads = new ReadQueue<Query, Answer>(
-    clock,
-    limits,
-    new AppliedState(stateMachine, applier),
-    {
-      requestRead: (lease) => replica.requestRead(lease),
-      cancelRead: (readId) => replica.cancelRead(readId),
-      staleness: () => replica.staleness(),
-      wakeIfQuiescent: () => {
-        if (replica.isUnproven) replica.wake();
-        return replica.isUnproven;
-      },
-      whyNotGranted: () => replica.whyNotGranted(),
-    },
-    instruments,
-  );
-  const entry = { bootstrap: options.bootstrap?.members ?? null, join: options.join?.seeds ?? null };
-  const replica = new Replica(
-    {
-      id,
+    };
+    const entry = { id, bootstrap: options.bootstrap?.members ?? null, join: options.join?.seeds ?? null };
+    this.emit = emit;
+    this.clock = clock;
+    this.instruments = new Instruments({ id, group }, clock);
+    this.storage = new ObservedStorage(options.storage, this.instruments);
+    this.settings = {
+      ...entry,
       group,
       raft,
-      ...entry,
-      ownAddress: new OwnAddress({
-        ...entry,
-        id,
-        address: options.address ?? null,
-        transport: options.transport,
-      }),
+      ownAddress: new OwnAddress({ ...entry, address: options.address ?? null, transport }),
       metadata: options.metadata ?? {},
-      storage,
-      transport: options.transport,
+      storage: this.storage,
+      transport,
       clock,
-      random,
+      random: platform.random,
       observer,
       storageStallMs: options.storageStallMs ?? 2 * raft.electionTimeoutMaxMs,
       applyStallMs: options.applyStallMs ?? 10 * raft.electionTimeoutMaxMs,
-    },
-    {
-      queue,
-      pending,
-      applier,
-      taker,
-      stamps: sessions.stamps,
-      reads,
-      instruments,
-      emit: (name, ...args) => callbacks.emit(name, ...args),
-    },
-  );
-  return { clock, instruments, storage, queue, proposer, reads, sessions, applier, taker, replica };
+      onSpace: (space) => this.disk.update(space),
+    };
+    this.replica = new Replica(this);
+    this.lifecycle = new Lifecycle(this);
+    this.membership = new MembershipRequests(clock, this.replica.withCore);
+    this.leadership = new LeadershipRequests(clock, this.replica);
+    this.queue = new ProposalQueue(this, limits, codec);
+    this.sessions = new NodeSessions(this, options, limits, codec);
+    const observed = observedStateMachine(stateMachine, this.instruments);
+    this.applier = new Applier(
+      observed,
+      codec,
+      this.pending,
+      this.sessions.applied,
+      clock,
+      (applied, result) => {
+        this.instruments.applied(applied.index);
+        observer?.({ kind: 'applied', entry: applied, result: result ?? null });
+        this.taker.onApplied(applied);
+        this.reads.answerReady();
+      },
+    );
+    this.taker = new SnapshotTaker(
+      stateMachine.snapshot === undefined ? null : () => this.#snapshotOf(stateMachine),
+      options.snapshots ?? snapshotPolicy(),
+      () => ({ index: this.applier.appliedIndex, midCommand: this.applier.midCommand }),
+      (index, error) => emit('snapshot-failed', { index, origin: 'taken', error }),
+    );
+    this.reads = new ReadQueue(this, limits, stateMachine);
+  }
+
+  /** Starts a snapshot of the session table and the state machine. */
+  #snapshotOf(
+    stateMachine: StateMachine<Command, Result, Query, Answer>,
+  ): ReturnType<typeof withSnapshotHead> {
+    const chunks = stateMachine.snapshot?.();
+    // The types do not allow `snapshot()` to return a promise, but it may. An async `snapshot()` can read the
+    // state at any time before it settles, so applying is paused until then.
+    if (isPromiseLike(chunks)) this.applier.holdUntil(chunks);
+    return withSnapshotHead(this.sessions.applied.table.content(), chunks);
+  }
 }

@@ -5,6 +5,7 @@ import type { GroupId, Incarnation, ReplicaId } from '../raft/identity.ts';
 import { sameMember } from '../raft/identity.ts';
 import type { SnapshotMeta } from '../raft/log/snapshot.ts';
 import { emptyConfiguration } from '../raft/membership/configuration.ts';
+import type { Envelope } from '../raft/message.ts';
 import type { RaftOptions } from '../raft/options.ts';
 import { Raft } from '../raft/raft.ts';
 import { reconcile } from '../raft/start.ts';
@@ -19,6 +20,8 @@ import type {
 } from '../storage/contract.ts';
 import { StorageRefused } from '../storage/errors.ts';
 import type { Applier } from './applier.ts';
+import type { Emit } from './observing/events.ts';
+import type { Observation } from './observing/observation.ts';
 import { SnapshotContent } from './snapshots/snapshot-content.ts';
 import { refuseHostedLog } from './storage/hosted-log.ts';
 import { openStorage, type RejoinSettings } from './storage/lost-storage.ts';
@@ -38,6 +41,28 @@ export interface Boot {
    * was needed.
    */
   readonly restoredFrom: SnapshotMeta | null;
+}
+
+/** Callbacks from the components of a boot into the replica's event loop and lifecycle. */
+export interface BootActions {
+  /** Returns true once this boot has ended. The results of its pending work must then be ignored. */
+  isOver(): boolean;
+  /** Feeds an input to the Raft core. Does nothing once this boot has ended. */
+  input(feed: (now: number, core: Raft) => void): void;
+  send(envelope: Envelope): void;
+  observe(observation: Observation): void;
+  readonly emit: Emit;
+  /** Schedules a drain of the core's effects at the end of this event-loop turn. */
+  wake(): void;
+  storageFailed(error: unknown): void;
+  /**
+   * Wipes the storage and restarts as a new incarnation. Called when a peer has seen a higher boot number for
+   * this member identity.
+   */
+  wipeAndReopen(): void;
+  stop(error: unknown): void;
+  /** Stops the replica after the messages of the current drain have been sent. */
+  stopAfterDrain(cause: Error): void;
 }
 
 export interface BootSettings extends RejoinSettings {

@@ -1,29 +1,19 @@
+import type { Clock } from '../platform/clock.ts';
 import type { ApplyEffect, Effect, LoadEffect, LoadSnapshotEffect, WriteEffect } from '../raft/effect.ts';
 import type { Entry } from '../raft/log/entry.ts';
 import type { SnapshotMeta } from '../raft/log/snapshot.ts';
-import type { Raft } from '../raft/raft.ts';
 import type { WriteRequest } from '../storage/contract.ts';
 import { EntriesGone, SnapshotDamaged } from '../storage/errors.ts';
 import type { Applier } from './applier.ts';
-import type { Boot } from './boot.ts';
-import type { RaftNodeEvents } from './observing/events.ts';
-import type { Observation } from './observing/observation.ts';
+import type { Boot, BootActions } from './boot.ts';
 import { SnapshotContent } from './snapshots/snapshot-content.ts';
 import { SnapshotReceiver } from './snapshots/snapshot-receiver.ts';
 import type { SnapshotTaker } from './snapshots/snapshot-taker.ts';
-import type { StallWatch } from './storage/stall-watch.ts';
+import { type StallLimits, StallWatch } from './storage/stall-watch.ts';
 
-/**
- * Callbacks from the effect runner into the replica's event loop. Inputs and storage failures are ignored
- * once the boot (the current opening of the storage) has ended.
- */
-export interface EffectRunnerActions {
-  input(feed: (now: number, core: Raft) => void): void;
-  storageFailed(error: unknown): void;
-  stop(error: unknown): void;
-  observe(observation: Observation): void;
-  emit<Name extends keyof RaftNodeEvents>(name: Name, ...args: RaftNodeEvents[Name]): void;
-  isOver(): boolean;
+export interface EffectRunnerParts {
+  readonly applier: Applier<unknown, unknown>;
+  readonly taker: SnapshotTaker;
 }
 
 /**
@@ -41,26 +31,33 @@ type StorageEffect = Exclude<Effect, { readonly kind: 'send' | 'event' | 'read-g
  */
 export class EffectRunner {
   readonly #boot: Boot;
-  readonly #applier: Pick<
-    Applier<unknown, unknown>,
-    'apply' | 'applySoon' | 'appliedIndex' | 'idle' | 'restore'
-  >;
+  readonly #applier: Applier<unknown, unknown>;
   readonly #taker: SnapshotTaker;
-  readonly #actions: EffectRunnerActions;
+  readonly #actions: BootActions;
   readonly #receiver: SnapshotReceiver;
   readonly #watch: StallWatch;
 
   constructor(
     boot: Boot,
-    applier: Pick<Applier<unknown, unknown>, 'apply' | 'applySoon' | 'appliedIndex' | 'idle' | 'restore'>,
-    taker: SnapshotTaker,
-    watch: StallWatch,
-    actions: EffectRunnerActions,
+    settings: StallLimits & { readonly clock: Clock },
+    { applier, taker }: EffectRunnerParts,
+    actions: BootActions,
   ) {
     this.#boot = boot;
     this.#applier = applier;
     this.#taker = taker;
-    this.#watch = watch;
+    this.#watch = new StallWatch(settings.clock, settings, () => applier.appliedIndex, {
+      stalled: (what, forMs) => {
+        if (actions.isOver()) return;
+        actions.emit('stalled', { what, forMs });
+        actions.input((now, core) => core.stalled(now, what));
+      },
+      resumed: (what) => {
+        if (actions.isOver()) return;
+        actions.emit('stall-ended', { what });
+        actions.input((now, core) => core.unstalled(now, what));
+      },
+    });
     this.#actions = actions;
     this.#receiver = this.#makeReceiver();
   }
@@ -77,7 +74,7 @@ export class EffectRunner {
         this.#actions.emit('snapshot-taken', meta);
         this.#actions.input((now) => core.snapshotTaken(now, meta, keepFrom));
       },
-      storageFailed: (error) => this.#actions.storageFailed(error),
+      storageFailed: this.#actions.storageFailed,
     });
     // Report the existing snapshot so that the log is compacted now. Otherwise a crash between storing a
     // snapshot and compacting would retain the log until the next snapshot.
@@ -266,7 +263,7 @@ export class EffectRunner {
         this.#actions.emit('snapshot-failed', { index, origin: 'received', error });
         this.#actions.input((now, core) => core.snapshotFailed(now, transferId));
       },
-      storageFailed: (error) => this.#actions.storageFailed(error),
+      storageFailed: this.#actions.storageFailed,
     });
   }
 }

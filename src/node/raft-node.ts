@@ -1,23 +1,22 @@
 import { EventEmitter } from 'node:events';
 import type { Logger } from 'pino';
-import { Closed, InvalidOptions, type LeaderAddress } from '../common/errors.ts';
+import { InvalidOptions, type LeaderAddress } from '../common/errors.ts';
 import { type Anything, type ReadOptions, validateReadConsistency } from '../common/requests/read-options.ts';
-import type { ProposeOptions, RequestOptions } from '../common/requests/request.ts';
+import type { ProposeOptions, RequestLimits, RequestOptions } from '../common/requests/request.ts';
 import type { Metrics } from '../metrics/catalogue.ts';
 import type { GroupId, NodeId } from '../raft/identity.ts';
 import type { SnapshotMeta } from '../raft/log/snapshot.ts';
 import type { Configuration } from '../raft/membership/configuration.ts';
 import { formatValue, platformKey } from '../raft/option-validation.ts';
 import type { RaftOptions } from '../raft/options.ts';
-import { assemble, type NodeParts, REQUEST_TIMEOUT_MS } from './assembly.ts';
+import { NodeParts, REQUEST_TIMEOUT_MS } from './assembly.ts';
 import { ClientService } from './clients/client-service.ts';
-import { servingNode } from './clients/serving-node.ts';
+import { ServingNode } from './clients/serving-node.ts';
 import { channels, type EventMessage } from './observing/channels.ts';
-import type { RaftNodeEvents } from './observing/events.ts';
-import type { RequestKind } from './observing/instruments.ts';
+import type { EventName, RaftNodeEvents } from './observing/events.ts';
 import { logEvents } from './observing/logging.ts';
 import { countEvent, metricsOf, newCounters } from './observing/metrics.ts';
-import { leaderOf, type NodeStatus, statusOf } from './observing/status.ts';
+import { type NodeStatus, statusOf } from './observing/status.ts';
 import { onUnhandledEvent } from './observing/unhandled-events.ts';
 import { type RaftNodeOptions, resolveRaftOptions } from './options.ts';
 import { LeaderWait } from './requests/leader-wait.ts';
@@ -51,13 +50,11 @@ export class RaftNode<Command, Result, Query, Answer>
   readonly id: NodeId;
   readonly group: GroupId;
   readonly #options: RaftNodeOptions<Command, Result, Query, Answer>;
-  readonly #raft: RaftOptions;
   readonly #parts: NodeParts<Command, Result, Query, Answer>;
   readonly #counters = newCounters();
   readonly #leaderWait: LeaderWait;
   /** Serves `kontiki/client` connections. Null unless the `serveClients` option is set. */
-  #clients: ClientService | null = null;
-  #closing: Promise<void> | null = null;
+  readonly #clients: ClientService | null;
 
   /**
    * Opens the storage, starts listening on the transport, and starts the replica. Resolves without waiting
@@ -72,7 +69,7 @@ export class RaftNode<Command, Result, Query, Answer>
   ): Promise<RaftNode<Command, Result, Query, Answer>> {
     const raft = resolveRaftOptions(options);
     const node = new RaftNode(options, raft);
-    await node.#parts.replica.open();
+    await node.#parts.lifecycle.open();
     return node;
   }
 
@@ -81,22 +78,12 @@ export class RaftNode<Command, Result, Query, Answer>
     this.id = options.id;
     this.group = options.group ?? 'default';
     this.#options = options;
-    this.#raft = raft;
-    this.#parts = assemble(options, raft, {
-      emit: (name, ...args) => {
-        this.#clients?.updateTopology(this.#parts.replica.boot?.core.state ?? null);
-        this.#emitGuarded(name, ...args);
-      },
-      refuseProposalsWhenStopped: () => this.#refuseWhenStopped('proposal'),
-    });
-    const { replica } = this.#parts;
-    const source = {
-      leader: () => this.#leader(),
-      stopped: () => replica.stopped,
-      whyNoLeader: () => replica.whyNoLeader(),
-    };
-    this.#leaderWait = new LeaderWait(this, source, this.#parts.clock);
-    if (options.serveClients === true) this.#serveClients();
+    this.#parts = new NodeParts(options, raft, (name, event) => this.#emitGuarded(name, event));
+    this.#leaderWait = new LeaderWait(this, this.#parts.replica, this.#parts.clock);
+    const clients =
+      options.serveClients === true ? new ClientService(new ServingNode(this, this.#parts, options)) : null;
+    this.#clients = clients;
+    if (clients !== null) options.transport.serveClients?.(this.group, (channel) => clients.accept(channel));
     if (options.logger !== undefined)
       logEvents(this, options.logger.child({ replica: options.id }) as Logger);
   }
@@ -114,7 +101,7 @@ export class RaftNode<Command, Result, Query, Answer>
    *   command was forwarded to was lost. The command may still be applied.
    */
   propose(command: Command, options: ProposeOptions = {}): Promise<Result> {
-    return this.#parts.proposer.propose(command, options);
+    return this.#parts.queue.propose(command, options);
   }
 
   /**
@@ -131,7 +118,7 @@ export class RaftNode<Command, Result, Query, Answer>
    * @throws RangeError if `resume` is not a valid session token.
    */
   async session(options: SessionOptions = {}): Promise<ClientSession<Command, Result>> {
-    this.#refuseWhenStopped();
+    this.#parts.replica.refuseWhenStopped();
     return this.#parts.sessions.session(options);
   }
 
@@ -150,9 +137,9 @@ export class RaftNode<Command, Result, Query, Answer>
   read(query: Query, options: ReadOptions = {}): Promise<Answer> {
     // This method is not `async`, which would allocate two more promises per read.
     try {
-      this.#refuseWhenStopped('read');
+      this.#parts.replica.refuseWhenStopped('read');
       const consistency = options.consistency ?? this.#options.readConsistency ?? 'linearizable';
-      const problems = validateReadConsistency(consistency, this.#raft);
+      const problems = validateReadConsistency(consistency, this.#parts.settings.raft);
       if (problems.length > 0) throw new InvalidOptions(problems);
       const answer = this.#parts.reads.read(query, consistency, options);
       this.#parts.replica.wake();
@@ -176,11 +163,10 @@ export class RaftNode<Command, Result, Query, Answer>
    * @throws Closed if the node is closed.
    */
   async transferLeadership(to: NodeId | null = null, options: RequestOptions = {}): Promise<LeaderAddress> {
-    this.#refuseWhenStopped();
+    this.#parts.replica.refuseWhenStopped();
     if (to !== null && typeof to !== 'string')
       throw new InvalidOptions([`to: expected the id of a voter, such as 'n1', found ${formatValue(to)}`]);
-    const timeoutMs = options.timeoutMs ?? this.#options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS;
-    return this.#parts.replica.leadership.transfer(to, { ...options, timeoutMs });
+    return this.#parts.leadership.transfer(to, this.#limitsOf(options));
   }
 
   /**
@@ -193,8 +179,8 @@ export class RaftNode<Command, Result, Query, Answer>
    * @throws Closed if the node is closed.
    */
   stepDown(): void {
-    this.#refuseWhenStopped();
-    this.#parts.replica.leadership.stepDown();
+    this.#parts.replica.refuseWhenStopped();
+    this.#parts.leadership.stepDown();
   }
 
   /**
@@ -205,8 +191,7 @@ export class RaftNode<Command, Result, Query, Answer>
    * @throws Closed if the node is closed.
    */
   async waitForLeader(options: RequestOptions = {}): Promise<LeaderAddress> {
-    const timeoutMs = options.timeoutMs ?? this.#options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS;
-    return this.#leaderWait.wait({ ...options, timeoutMs });
+    return this.#leaderWait.wait(this.#limitsOf(options));
   }
 
   /**
@@ -219,12 +204,7 @@ export class RaftNode<Command, Result, Query, Answer>
    * @throws Closed if the node is closed.
    */
   ready(options: RequestOptions = {}): Promise<void> {
-    const timeoutMs = options.timeoutMs ?? this.#options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS;
-    const source = {
-      whyNotReady: () => this.status().notReady,
-      stopped: () => this.#parts.replica.stopped,
-    };
-    return waitUntilReady(source, this.#parts.clock, { ...options, timeoutMs });
+    return waitUntilReady(this.#parts, this.#limitsOf(options));
   }
 
   /**
@@ -244,11 +224,11 @@ export class RaftNode<Command, Result, Query, Answer>
    *   after the change started.
    */
   async changeMembership(change: RequestedChange, options: MembershipOptions = {}): Promise<Configuration> {
-    this.#refuseWhenStopped();
+    this.#parts.replica.refuseWhenStopped();
     const { transport } = this.#options;
     const problems = validateChange(change, (address) => transport.addressMistake?.(address) ?? null);
     if (problems.length > 0) throw new InvalidOptions(problems);
-    return this.#parts.replica.membership.change(change, options);
+    return this.#parts.membership.change(change, options);
   }
 
   /**
@@ -261,8 +241,8 @@ export class RaftNode<Command, Result, Query, Answer>
    * @throws OutcomeUnknown if this replica lost leadership or stopped, or the call timed out or was aborted.
    */
   async abortMembershipChange(options: RequestOptions = {}): Promise<Configuration> {
-    this.#refuseWhenStopped();
-    return this.#parts.replica.membership.abort(options);
+    this.#parts.replica.refuseWhenStopped();
+    return this.#parts.membership.abort(options);
   }
 
   /**
@@ -273,7 +253,7 @@ export class RaftNode<Command, Result, Query, Answer>
    * @throws Closed, or any error that the state machine's snapshot iterator threw.
    */
   async snapshot(): Promise<SnapshotMeta | null> {
-    this.#refuseWhenStopped();
+    this.#parts.replica.refuseWhenStopped();
     return this.#parts.taker.take();
   }
 
@@ -300,38 +280,13 @@ export class RaftNode<Command, Result, Query, Answer>
    * @throws Closed, or any error that the state machine's snapshot iterator threw.
    */
   backup(): AsyncGenerator<Uint8Array> {
-    return streamBackup({
-      group: this.#options.group ?? 'default',
-      appliedIndex: () => this.#parts.applier.appliedIndex,
-      takesSnapshots: this.#options.stateMachine.snapshot !== undefined,
-      snapshot: () => this.snapshot(),
-      open: () => {
-        this.#refuseWhenStopped();
-        const { boot } = this.#parts.replica;
-        return boot === null ? null : { clusterId: boot.core.state.clusterId, snapshots: boot.snapshots };
-      },
-    });
+    const takesSnapshots = this.#options.stateMachine.snapshot !== undefined;
+    return streamBackup(this.#parts, takesSnapshots ? () => this.snapshot() : null);
   }
 
   /** Returns this replica's current status: its role, term, log indexes, and its view of the cluster. */
   status(): NodeStatus {
-    // Call `staleness()` first: it advances the core's time, on which the other fields depend. An idle
-    // replica has no other input that would do so.
-    const stalenessMs = this.#parts.replica.staleness();
-    const { boot, stopped, bootstrapWaiting, damage, disk, lastState } = this.#parts.replica;
-    return statusOf({
-      id: this.id,
-      lastState,
-      state: boot === null ? null : boot.core.state,
-      isStopped: stopped !== undefined,
-      appliedIndex: this.#parts.applier.appliedIndex,
-      sessions: this.#parts.sessions.applied.table.size,
-      stalenessMs,
-      damage,
-      disk,
-      bootstrap: bootstrapWaiting,
-      whyNoLeader: () => this.#parts.replica.whyNoLeader(),
-    });
+    return statusOf(this.#parts);
   }
 
   /**
@@ -339,20 +294,7 @@ export class RaftNode<Command, Result, Query, Answer>
    * meanings.
    */
   metrics(): Metrics {
-    const { lastState: state, boot, stopped, disk } = this.#parts.replica;
-    if (state === null) throw new Error('metrics are not available before the node is open');
-    return metricsOf({
-      state,
-      running: boot !== null && stopped === undefined,
-      appliedIndex: this.#parts.applier.appliedIndex,
-      pendingRequests: this.#parts.queue.unsettled + this.#parts.reads.unsettled,
-      counters: this.#counters,
-      instruments: this.#parts.instruments,
-      sessions: this.#parts.sessions.applied,
-      storage: this.#parts.storage.stats(),
-      disk,
-      transport: this.#options.transport.stats(),
-    });
+    return metricsOf(this.#parts, this.#counters);
   }
 
   /**
@@ -364,66 +306,31 @@ export class RaftNode<Command, Result, Query, Answer>
    * the `stopped` event lists it in `leftBehind` (see docs/errors.md).
    */
   close(): Promise<void> {
-    this.#closing ??= this.#transferLeadershipAndClose();
-    return this.#closing;
+    return this.#parts.lifecycle.close();
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close();
   }
 
-  async #transferLeadershipAndClose(): Promise<void> {
-    const state = this.#parts.replica.boot?.core.state;
-    // A leader that has no contact with a quorum cannot transfer leadership.
-    if (state?.role === 'leader' && state.quorumConfirmedAt !== null) {
-      await this.#parts.replica.leadership.relinquishLeadership(2 * this.#raft.electionTimeoutMaxMs);
-    }
-    await this.#parts.replica.close();
-  }
-
-  #serveClients(): void {
-    const { proposer, sessions } = this.#parts;
-    const served = servingNode(this.#options, {
-      session: (options) => this.session(options),
-      read: (query, options) => this.read(query, options),
-      encode: (command) => proposer.encode(command),
-      checkSize: (payload) => proposer.checkSize(payload),
-      attempt: (record, options, caller) => sessions.attempt(record, options, caller),
-      checked: (record, outcome) => sessions.checkRetry(record, outcome),
-    });
-    const clients = new ClientService(served);
-    this.#clients = clients;
-    this.#options.transport.serveClients?.(this.group, (channel) => clients.accept(channel));
-  }
-
-  #leader(): LeaderAddress | null {
-    const { boot } = this.#parts.replica;
-    return boot === null ? null : leaderOf(boot.core.state);
-  }
-
-  /**
-   * Throws `Closed` if the node is closing or has stopped.
-   *
-   * @param kind - If given, the refusal is counted in the metrics for this kind of request.
-   */
-  #refuseWhenStopped(kind?: RequestKind): void {
-    const { stopped } = this.#parts.replica;
-    if (stopped === undefined && this.#closing === null) return;
-    const closed = new Closed(stopped ?? null);
-    if (kind !== undefined) this.#parts.instruments.requestRefused(kind, closed);
-    throw closed;
+  #limitsOf(options: RequestOptions): RequestLimits {
+    return {
+      ...options,
+      timeoutMs: options.timeoutMs ?? this.#options.requestTimeoutMs ?? REQUEST_TIMEOUT_MS,
+    };
   }
 
   /**
    * Emits an event. An exception from a listener is rethrown as an uncaught exception, so that it affects
    * neither the replica's event loop nor the other listeners.
    */
-  #emitGuarded<Name extends keyof RaftNodeEvents>(name: Name, ...args: RaftNodeEvents[Name]): void {
-    countEvent(this.#counters, name, args);
+  #emitGuarded(name: EventName, event: object): void {
+    this.#clients?.updateTopology(this.#parts.replica.running?.state ?? null);
+    countEvent(this.#counters, name, event);
     if (channels.event.hasSubscribers) {
-      channels.event.publish({ ...this.#parts.instruments.node, name, event: args[0] });
+      channels.event.publish({ ...this.#parts.instruments.node, name, event });
     }
-    const listeners = this.rawListeners(name) as ((...args: RaftNodeEvents[Name]) => void)[];
+    const listeners = this.rawListeners(name) as ((event: object) => void)[];
     if (name === 'storage-put-aside') {
       listeners.push(...(this.rawListeners('storage-quarantined') as typeof listeners));
     }
@@ -433,13 +340,13 @@ export class RaftNode<Command, Result, Query, Answer>
     // custom platform, because a simulated replica does not own the process.
     if (platform === undefined && listeners.length === (logger === undefined ? 0 : 1)) {
       onUnhandledEvent(
-        { ...this.#parts.instruments.node, name, event: args[0] } as EventMessage,
+        { ...this.#parts.instruments.node, name, event } as EventMessage,
         logger !== undefined,
       );
     }
     for (const listener of listeners) {
       try {
-        listener.apply(this, args);
+        listener.call(this, event);
       } catch (error) {
         queueMicrotask(() => {
           throw error;

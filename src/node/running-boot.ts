@@ -1,54 +1,20 @@
-import { Removed, Retired } from '../common/errors.ts';
 import type { Envelope } from '../raft/message.ts';
-import type { Raft } from '../raft/raft.ts';
-import type { Applier } from './applier.ts';
-import type { Boot } from './boot.ts';
+import type { RaftState } from '../raft/state.ts';
+import type { Boot, BootActions } from './boot.ts';
 import { BootClock } from './boot-clock.ts';
 import { ClusterStartup, type ClusterStartupSettings } from './cluster/cluster-startup.ts';
-import { EffectRunner } from './effect-runner.ts';
+import { EffectRunner, type EffectRunnerParts } from './effect-runner.ts';
 import { Forwarding } from './forwarding/forwarding.ts';
-import type { RaftNodeEvents } from './observing/events.ts';
 import type { Instruments } from './observing/instruments.ts';
-import type { Observation } from './observing/observation.ts';
-import { latestConfiguration } from './observing/status.ts';
 import type { ProposalQueue } from './requests/proposal-queue.ts';
-import type { SnapshotTaker } from './snapshots/snapshot-taker.ts';
 import { LogRepair } from './storage/log-repair.ts';
-import { StallWatch } from './storage/stall-watch.ts';
-
-export interface RunningBootSettings extends ClusterStartupSettings {
-  readonly storageStallMs: number;
-  readonly applyStallMs: number;
-}
+import type { StallLimits } from './storage/stall-watch.ts';
 
 /** The components that survive a reopening of the storage and are used by every boot. */
-export interface RunningBootParts {
-  readonly queue: Pick<ProposalQueue<unknown>, 'outgoing'>;
-  readonly applier: Applier<unknown, unknown>;
-  readonly taker: SnapshotTaker;
+export interface RunningBootParts extends EffectRunnerParts {
+  readonly settings: ClusterStartupSettings & StallLimits;
+  readonly queue: ProposalQueue<unknown, unknown>;
   readonly instruments: Instruments;
-  emit<Name extends keyof RaftNodeEvents>(name: Name, ...args: RaftNodeEvents[Name]): void;
-}
-
-/** Callbacks from the components of a boot into the replica's event loop. */
-export interface RunningBootActions {
-  /** Returns true once this boot has ended. The results of its pending work must then be ignored. */
-  isOver(): boolean;
-  /** Feeds an input to the Raft core. Does nothing once this boot has ended. */
-  input(feed: (now: number, core: Raft) => void): void;
-  send(envelope: Envelope): void;
-  observe(observation: Observation): void;
-  /** Schedules a drain of the core's effects at the end of this event-loop turn. */
-  wake(): void;
-  storageFailed(error: unknown): void;
-  /**
-   * Wipes the storage and restarts as a new incarnation. Called when a peer has seen a higher boot number for
-   * this member identity.
-   */
-  wipeAndReopen(): void;
-  stop(error: unknown): void;
-  /** Stops the replica after the messages of the current drain have been sent. */
-  stopAfterDrain(cause: Error): void;
 }
 
 /**
@@ -57,28 +23,23 @@ export interface RunningBootActions {
  */
 export class RunningBoot {
   readonly boot: Boot;
+  readonly state: RaftState;
   readonly startup: ClusterStartup;
   readonly repair: LogRepair;
   readonly forwarding: Forwarding;
   readonly effects: EffectRunner;
-  readonly #parts: RunningBootParts;
-  readonly #actions: RunningBootActions;
   readonly #clock: BootClock;
 
-  constructor(boot: Boot, given: RunningBootSettings, parts: RunningBootParts, actions: RunningBootActions) {
-    this.boot = boot;
-    this.#parts = parts;
-    this.#actions = actions;
-    this.#clock = new BootClock(given.clock);
-    const settings = { ...given, clock: this.#clock };
-    this.startup = this.#makeStartup(settings);
-    this.repair = this.#makeRepair(settings);
+  constructor(boot: Boot, parts: RunningBootParts, actions: BootActions) {
     const { queue, instruments } = parts;
+    this.boot = boot;
+    this.state = boot.core.state;
+    this.#clock = new BootClock(parts.settings.clock);
+    const settings = { ...parts.settings, clock: this.#clock };
+    this.startup = new ClusterStartup(boot, settings, actions);
+    this.repair = new LogRepair(boot, settings, this.startup, instruments, actions);
     this.forwarding = new Forwarding(boot, this.#clock, queue.outgoing, instruments, actions);
-    this.effects = new EffectRunner(boot, parts.applier, parts.taker, this.#makeStallWatch(settings), {
-      ...actions,
-      emit: parts.emit,
-    });
+    this.effects = new EffectRunner(boot, settings, parts, actions);
   }
 
   begin(): void {
@@ -114,59 +75,5 @@ export class RunningBoot {
     this.startup.stop();
     this.repair.stop();
     this.effects.end();
-  }
-
-  #makeStartup(settings: RunningBootSettings): ClusterStartup {
-    const { boot } = this;
-    const { emit } = this.#parts;
-    const { input, send, wake, wipeAndReopen, stop, stopAfterDrain, storageFailed } = this.#actions;
-    return new ClusterStartup(boot, settings, {
-      input,
-      send,
-      waiting: (waiting) => emit('bootstrap-waiting', waiting),
-      joining: (from, { answer, leader }) => emit('joining', { from, answer, leader }),
-      retired: () => stop(Retired.replaced(boot.self)),
-      bootRolledBack: wipeAndReopen,
-      removed: () => {
-        stopAfterDrain(new Removed());
-        emit('removed', { configuration: latestConfiguration(boot.core.state) });
-        wake();
-      },
-      putAside: (quarantine) => emit('storage-put-aside', quarantine),
-      wake,
-      storageFailed,
-    });
-  }
-
-  #makeRepair(settings: RunningBootSettings): LogRepair {
-    const { emit, instruments } = this.#parts;
-    const { input, send, storageFailed } = this.#actions;
-    return new LogRepair(this.boot, settings, {
-      input,
-      send,
-      others: () => this.startup.hints,
-      found: (damage) => emit('damage-found', damage),
-      covered: (covered) => emit('damage-covered', covered),
-      entriesRepaired: (count) => instruments.entriesRepaired(count),
-      repaired: (how) => emit('damage-repaired', how),
-      storageFailed,
-    });
-  }
-
-  #makeStallWatch({ clock, storageStallMs, applyStallMs }: RunningBootSettings): StallWatch {
-    const { applier, emit } = this.#parts;
-    const { isOver, input } = this.#actions;
-    return new StallWatch(clock, { storageStallMs, applyStallMs }, () => applier.appliedIndex, {
-      stalled: (what, forMs) => {
-        if (isOver()) return;
-        emit('stalled', { what, forMs });
-        input((now, core) => core.stalled(now, what));
-      },
-      resumed: (what) => {
-        if (isOver()) return;
-        emit('stall-ended', { what });
-        input((now, core) => core.unstalled(now, what));
-      },
-    });
   }
 }

@@ -123,3 +123,11 @@ export function userCodec<Value>(
     decode: (bytes) => codec.decode(bufferOf(new Uint8Array(bytes))),
   };
 }
+
+/** Returns the codec for values that pass between a client and a node: the user's, or else the default. */
+export function remoteCodec<Value>(
+  name: Parameters<typeof userCodec>[0],
+  codec: CommandCodec<Value> | undefined,
+): CommandCodec<Value> {
+  return codec === undefined ? untrustedMsgpackCodec() : userCodec(name, codec);
+}

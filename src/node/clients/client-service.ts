@@ -4,7 +4,7 @@ import { type Configuration, emptyConfiguration, members } from '../../raft/memb
 import type { ConfigurationAt } from '../../raft/membership/state.ts';
 import type { RaftState } from '../../raft/state.ts';
 import type { ChannelOwner, ClientChannel } from '../../transport/client-channel.ts';
-import { leaderOf } from '../observing/status.ts';
+import { leaderOf } from '../leader.ts';
 import { ServedClient } from './served-client.ts';
 import type { ServingNode } from './serving-node.ts';
 
@@ -15,8 +15,6 @@ import type { ServingNode } from './serving-node.ts';
  */
 export class ClientService {
   readonly #node: ServingNode;
-  readonly #channels = new Set<ClientChannel>();
-  readonly #load = { requestBytes: 0 };
   #lastSent: TopologyKey | null = null;
   #topologyMessage = encodeClientAnswer({
     kind: 'news',
@@ -31,14 +29,9 @@ export class ClientService {
   }
 
   accept(channel: ClientChannel): ChannelOwner {
-    this.#channels.add(channel);
+    this.#node.channels.add(channel);
     channel.send(this.#topologyMessage);
-    return new ServedClient({
-      node: this.#node,
-      channel,
-      load: this.#load,
-      onClosed: () => this.#channels.delete(channel),
-    });
+    return new ServedClient(this.#node, channel);
   }
 
   /**
@@ -53,7 +46,7 @@ export class ClientService {
     const listed = members(configuration).map(({ id, address }) => ({ id, address }));
     const topology = { term, leader: leaderOf(state), members: listed, membersSince };
     this.#topologyMessage = encodeClientAnswer({ kind: 'news', ...topology });
-    for (const channel of this.#channels) channel.send(this.#topologyMessage);
+    for (const channel of this.#node.channels) channel.send(this.#topologyMessage);
   }
 }
 

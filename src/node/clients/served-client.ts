@@ -1,16 +1,16 @@
 import { encodeOutcome, failed, type RequestOutcome } from '../../common/client-protocol/client-answer.ts';
 import { isSerializableError } from '../../common/client-protocol/client-failure.ts';
 import { type ClientRequest, decodeClientRequest } from '../../common/client-protocol/client-request.ts';
-import { OutcomeUnknown, Overloaded, ProposalDropped, ReadFailed } from '../../common/errors.ts';
+import { NotLeader, OutcomeUnknown, Overloaded, ProposalDropped, ReadFailed } from '../../common/errors.ts';
 import { SignalWatchers } from '../../common/requests/abort-signal.ts';
+import type { Caller } from '../../common/requests/caller.ts';
 import { AwaitingCaller } from '../../common/requests/caller.ts';
-import type { RequestOptions } from '../../common/requests/request.ts';
+import type { ProposeOptions, RequestOptions } from '../../common/requests/request.ts';
 import type { SessionOutcome } from '../../common/sessions/session-outcome.ts';
-import type { SessionId } from '../../common/sessions/session-record.ts';
+import type { SessionId, Unstamped } from '../../common/sessions/session-record.ts';
 import type { ChannelOwner, ClientChannel } from '../../transport/client-channel.ts';
 import { defaultFrameBytesMax } from '../../transport/frame.ts';
 import { parseSessionToken } from '../sessions/session-token.ts';
-import { type AcceptedRequest, ServedCommand } from './served-command.ts';
 import type { ServingNode } from './serving-node.ts';
 
 /** The maximum number of in-flight requests per client. */
@@ -23,14 +23,6 @@ const REQUEST_BYTES_MAX = 64 * 1024 * 1024;
  */
 const ANSWER_BYTES_MAX = 16 * 1024 * 1024;
 
-export interface ServedClientParts {
-  readonly node: ServingNode;
-  readonly channel: ClientChannel;
-  /** The total size of the in-flight requests, shared by all clients of the node. */
-  readonly load: { requestBytes: number };
-  onClosed(): void;
-}
-
 type RequestOf<Kind extends ClientRequest['kind']> = Extract<ClientRequest, { readonly kind: Kind }>;
 
 type Finish = (outcome: RequestOutcome) => void;
@@ -39,15 +31,17 @@ type Finish = (outcome: RequestOutcome) => void;
  * The server side of one client connection. The limits above bound the resources that a client can consume.
  */
 export class ServedClient implements ChannelOwner {
-  readonly #parts: ServedClientParts;
+  readonly #node: ServingNode;
+  readonly #channel: ClientChannel;
   /** Aborted when the connection closes, which ends the client's pending requests. */
   readonly #disconnect = new AbortController();
   readonly #signal = this.#disconnect.signal;
   #isDisconnected = false;
   #inFlight = 0;
 
-  constructor(parts: ServedClientParts) {
-    this.#parts = parts;
+  constructor(node: ServingNode, channel: ClientChannel) {
+    this.#node = node;
+    this.#channel = channel;
     // Register this watcher first, so that the flag is set before any request is aborted. It also keeps the
     // signal's listener installed, instead of adding and removing it with each request.
     SignalWatchers.of(this.#signal).add({
@@ -65,8 +59,10 @@ export class ServedClient implements ChannelOwner {
       return;
     }
     this.#inFlight += 1;
-    this.#parts.load.requestBytes += message.length;
-    const options = { timeoutMs: head.timeoutMs, signal: this.#signal };
+    this.#node.requestBytes += message.length;
+    // Always forward: a client contacts the leader directly if it can, and uses another replica only if it
+    // cannot.
+    const options = { timeoutMs: head.timeoutMs, signal: this.#signal, forward: true };
     const accepted = { id: head.id, kind: request.kind, bytes: message.length };
     if (request.kind === 'command') this.#propose(request, options, accepted);
     else this.#handle(request, options, (outcome) => this.finish(accepted, outcome));
@@ -75,17 +71,17 @@ export class ServedClient implements ChannelOwner {
   /** Sends the outcome of a request to the client. Must be called exactly once per accepted request. */
   finish({ id, kind, bytes }: AcceptedRequest, outcome: RequestOutcome): void {
     this.#inFlight -= 1;
-    this.#parts.load.requestBytes -= bytes;
+    this.#node.requestBytes -= bytes;
     if (!this.#isDisconnected) this.#sendOutcome(id, kind, outcome);
   }
 
   closed(reason: string): void {
     this.#disconnect.abort(reason);
-    this.#parts.onClosed();
+    this.#node.channels.delete(this.#channel);
   }
 
   #overload(bytes: number): Overloaded | null {
-    const { requestBytes } = this.#parts.load;
+    const { requestBytes } = this.#node;
     if (this.#inFlight >= REQUESTS_MAX) {
       return new Overloaded('pending-requests', `this client already has ${REQUESTS_MAX} requests in flight`);
     }
@@ -102,7 +98,7 @@ export class ServedClient implements ChannelOwner {
    */
   #handle(
     request: Exclude<ClientRequest, RequestOf<'command'>>,
-    options: RequestOptions,
+    options: ProposeOptions,
     finish: Finish,
   ): void {
     if (request.kind === 'read') this.#read(request, options, finish);
@@ -110,14 +106,14 @@ export class ServedClient implements ChannelOwner {
     else this.#closeSession(request.session, options).catch(failed).then(finish);
   }
 
-  async #openSession(options: RequestOptions): Promise<RequestOutcome> {
-    const token = await this.#parts.node.openSession(options);
+  async #openSession(options: ProposeOptions): Promise<RequestOutcome> {
+    const token = await this.#node.api.session(options).then((session) => session.token);
     return { kind: 'session-opened', session: parseSessionToken(token).id, window: token.window };
   }
 
-  async #closeSession(id: SessionId, options: RequestOptions): Promise<RequestOutcome> {
+  async #closeSession(id: SessionId, options: ProposeOptions): Promise<RequestOutcome> {
     const caller = new AwaitingCaller<SessionOutcome>();
-    this.#parts.node.propose({ kind: 'close', id }, options, caller);
+    this.#node.sessions.attempt({ kind: 'close', id }, options, caller);
     await caller.promise;
     return { kind: 'session-closed' };
   }
@@ -132,7 +128,8 @@ export class ServedClient implements ChannelOwner {
     };
     const onFailed = (error: unknown): void => finish(readFailure(error));
     try {
-      this.#parts.node.read(query, options).then((answer) => finish(this.#answered(answer)), onFailed);
+      const { api, queries } = this.#node;
+      api.read(queries.decode(query), options).then((answer) => finish(this.#answered(answer)), onFailed);
     } catch (error) {
       onFailed(error);
     }
@@ -140,15 +137,15 @@ export class ServedClient implements ChannelOwner {
 
   #answered(answer: unknown): RequestOutcome {
     try {
-      return { kind: 'answered', payload: this.#parts.node.encodeAnswer(answer) };
+      return { kind: 'answered', payload: this.#node.answers.encode(answer) };
     } catch (error) {
       return readFailure(error);
     }
   }
 
-  #propose(request: RequestOf<'command'>, options: RequestOptions, accepted: AcceptedRequest): void {
+  #propose(request: RequestOf<'command'>, options: ProposeOptions, accepted: AcceptedRequest): void {
     const { session: id, sequence, lowestUnanswered } = request;
-    const { node } = this.#parts;
+    const node = this.#node;
     let command: Uint8Array;
     try {
       command = node.admit(request.command);
@@ -157,11 +154,11 @@ export class ServedClient implements ChannelOwner {
       return;
     }
     const record = { kind: 'command', id, sequence, lowestUnanswered, command } as const;
-    node.propose(record, options, new ServedCommand({ client: this, node, record, accepted }));
+    node.sessions.attempt(record, options, new ServedCommand(this, node, record, accepted));
   }
 
   #sendOutcome(id: number, kind: ClientRequest['kind'], outcome: RequestOutcome): void {
-    const { channel } = this.#parts;
+    const channel = this.#channel;
     const message = encodeOutcome(id, outcome);
     const waiting = channel.queuedBytes;
     const bytesMax = waiting === 0 ? defaultFrameBytesMax : ANSWER_BYTES_MAX - waiting;
@@ -179,3 +176,72 @@ const readFailure = (error: unknown): RequestOutcome =>
   failed(isSerializableError(error) ? error : new ReadFailed(`the query failed: ${messageOf(error)}`));
 
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+
+/** A client request that the replica has accepted and not yet answered. */
+interface AcceptedRequest {
+  readonly id: number;
+  readonly kind: ClientRequest['kind'];
+  /** The size of the request message, in bytes. */
+  readonly bytes: number;
+}
+
+/** Waits for a command on a client's behalf, and converts its outcome to an answer in the client protocol. */
+class ServedCommand implements Caller<SessionOutcome> {
+  readonly #client: ServedClient;
+  readonly #node: ServingNode;
+  readonly #record: Unstamped;
+  readonly #accepted: AcceptedRequest;
+
+  constructor(client: ServedClient, node: ServingNode, record: Unstamped, accepted: AcceptedRequest) {
+    this.#client = client;
+    this.#node = node;
+    this.#record = record;
+    this.#accepted = accepted;
+  }
+
+  resolve(outcome: SessionOutcome): void {
+    const checked = this.#node.sessions.checkRetry(this.#record, outcome);
+    if (checked instanceof Promise) this.#finishAfter(checked);
+    else this.#finish(outcomeOf(checked));
+  }
+
+  /**
+   * Reports a failed attempt. A client treats `ProposalDropped` as a final verdict on the command, but
+   * retries after `NotLeader`. So `ProposalDropped` is reserved for commands that this node cannot accept at
+   * all, and a proposal that was merely lost is reported as `NotLeader`.
+   */
+  reject(error: unknown): void {
+    this.#finish(failed(error instanceof ProposalDropped ? new NotLeader(null) : error));
+  }
+
+  #finishAfter(checked: Promise<SessionOutcome>): void {
+    checked.then(outcomeOf, failed).then((outcome) => this.#finish(outcome));
+  }
+
+  #finish(outcome: RequestOutcome): void {
+    this.#client.finish(this.#accepted, outcome);
+  }
+}
+
+function outcomeOf(outcome: SessionOutcome): RequestOutcome {
+  switch (outcome.kind) {
+    case 'executed': {
+      const { result, answer, isLoose = false } = outcome;
+      if (result === null || isLoose) return resultDropped;
+      return { kind: 'applied', isRefusal: answer.kind === 'refusal', payload: result };
+    }
+    case 'repeated':
+      if (outcome.isLoose === true) return resultDropped;
+      return { kind: 'applied', isRefusal: outcome.isRefusal, payload: outcome.result };
+    case 'refused':
+      return { kind: 'refused', reason: outcome.reason, why: outcome.why };
+    default:
+      return failed(new Error(`unexpected outcome for a session command: ${outcome.kind}`));
+  }
+}
+
+const resultDropped: RequestOutcome = {
+  kind: 'refused',
+  reason: 'result-dropped',
+  why: 'its result could not be stored or sent',
+};

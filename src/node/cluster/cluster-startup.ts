@@ -1,3 +1,4 @@
+import { Removed, Retired } from '../../common/errors.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Random } from '../../platform/random.ts';
 import { isRaftMessage } from '../../raft/admission.ts';
@@ -5,21 +6,19 @@ import { envelopeOf } from '../../raft/context.ts';
 import { type ClusterId, type GroupId, type NodeId, sameMember } from '../../raft/identity.ts';
 import type { Configuration, Metadata } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
-import type { MembershipChange } from '../../raft/membership/membership-change.ts';
 import type {
   BootstrapMember,
   BootstrapQuery,
   Envelope,
-  JoinAnswer,
   JoinOutcome,
   JoinRequest,
   Message,
 } from '../../raft/message.ts';
 import type { RaftOptions } from '../../raft/options.ts';
 import { bootOf } from '../../raft/replication/boots.ts';
-import type { Quarantine } from '../../storage/contract.ts';
 import type { Peer, Transport } from '../../transport/contract.ts';
-import type { Boot } from '../boot.ts';
+import type { Boot, BootActions } from '../boot.ts';
+import { latestConfiguration } from '../leader.ts';
 import { AddressAnnouncer } from './address-announcer.ts';
 import type { BootstrapWaiting } from './bootstrap-coordinator.ts';
 import { Bootstrapping } from './bootstrapping.ts';
@@ -44,25 +43,6 @@ export interface ClusterStartupSettings {
   readonly random: Random;
 }
 
-/** The callbacks that the replica's event loop provides to `ClusterStartup`. */
-export interface ClusterStartupActions {
-  input(feedCore: (now: number) => void): void;
-  send(envelope: Envelope): void;
-  waiting(waiting: BootstrapWaiting): void;
-  joining(from: NodeId, answer: JoinAnswer): void;
-  retired(): void;
-  bootRolledBack(): void;
-  removed(): void;
-  /** Called once if the previous storage was quarantined and the replica has not been readmitted yet. */
-  putAside(quarantine: Quarantine): void;
-  /**
-   * Schedules a pass of the replica's loop at the end of this event-loop turn, because there is a new peer to
-   * contact or an event to emit.
-   */
-  wake(): void;
-  storageFailed(error: unknown): void;
-}
-
 /** A peer (`by`) that sent this replica a message for a group (`name`) that it does not serve. */
 export interface OtherGroup {
   readonly by: NodeId;
@@ -85,7 +65,7 @@ const CONTACTS_MAX = 32;
 export class ClusterStartup {
   readonly #boot: Boot;
   readonly #settings: ClusterStartupSettings;
-  readonly #actions: ClusterStartupActions;
+  readonly #actions: BootActions;
   readonly #joining: Joining;
   readonly #addressAnnouncer: AddressAnnouncer;
   readonly #metadataAnnouncer: MetadataAnnouncer;
@@ -105,7 +85,7 @@ export class ClusterStartup {
   #otherGroup: OtherGroup | null = null;
   #stopped = false;
 
-  constructor(boot: Boot, settings: ClusterStartupSettings, actions: ClusterStartupActions) {
+  constructor(boot: Boot, settings: ClusterStartupSettings, actions: BootActions) {
     this.#boot = boot;
     this.#settings = settings;
     this.#actions = actions;
@@ -119,13 +99,17 @@ export class ClusterStartup {
       },
       {
         send: (to, message) => this.#send({ id: to, incarnation: null }, message),
-        answered: (from, answer) => {
-          if (answer.answer !== 'ask-leader') this.#answer = { from, answer: answer.answer };
-          actions.joining(from, answer);
+        answered: (from, { answer, leader }) => {
+          if (answer !== 'ask-leader') this.#answer = { from, answer };
+          actions.emit('joining', { from, answer, leader });
         },
-        retired: () => actions.retired(),
-        bootRolledBack: () => actions.bootRolledBack(),
-        removed: () => actions.removed(),
+        retired: () => actions.stop(Retired.replaced(boot.self)),
+        bootRolledBack: actions.wipeAndReopen,
+        removed: () => {
+          actions.stopAfterDrain(new Removed());
+          actions.emit('removed', { configuration: latestConfiguration(boot.core.state) });
+          actions.wake();
+        },
         hintsChanged: () => this.#setHints(),
       },
     );
@@ -135,20 +119,20 @@ export class ClusterStartup {
         send: (to, message) => this.#send(to, message),
         mayParticipate: () => this.#mayParticipate(),
         bootstrap: (configuration) => this.#bootstrap(configuration),
-        changed: () => actions.wake(),
+        changed: actions.wake,
       },
     );
+    const member = { id: boot.self.id, incarnation: boot.self.incarnation };
     this.#addressAnnouncer = new AddressAnnouncer(boot.core.state, settings, {
       send: (to, message) => this.#send(to, message),
       moved: (address) =>
-        actions.input((now) => boot.core.proposeMembership(now, this.#movedTo(address), null)),
+        actions.input((now, core) => core.proposeMembership(now, { update: [{ ...member, address }] }, null)),
     });
     const { clock, metadata } = settings;
     this.#metadataAnnouncer = new MetadataAnnouncer(boot.core.state, clock, metadata, {
       send: (to, message) => this.#send(to, message),
       proposeMetadata: () => {
-        const { id, incarnation } = boot.self;
-        const change = { update: [{ id, incarnation, metadata }] };
+        const change = { update: [{ ...member, metadata }] };
         actions.input((now) => boot.core.proposeMembership(now, change, null, true));
       },
     });
@@ -170,6 +154,11 @@ export class ClusterStartup {
   /** The latest peer that sent a message for another group, or null if there is none. */
   get otherGroup(): OtherGroup | null {
     return this.#otherGroup;
+  }
+
+  /** The first member in the `bootstrap` list, which creates the cluster. Null without that option. */
+  get bootstrapNode(): BootstrapMember | null {
+    return this.#settings.bootstrap?.[0] ?? null;
   }
 
   /** How long this replica has had a cluster id but an empty log, or 0 if that is not the case. */
@@ -252,9 +241,10 @@ export class ClusterStartup {
     }
   }
 
+  /** Reports a quarantine of the previous storage, unless the replica has been readmitted since. */
   #reportQuarantine(): void {
     const { putAside } = this.#boot.instance.identity;
-    if (putAside !== undefined && this.#logIsEmpty()) this.#actions.putAside(putAside);
+    if (putAside !== undefined && this.#logIsEmpty()) this.#actions.emit('storage-put-aside', putAside);
     this.#quarantineReported = true;
   }
 
@@ -337,7 +327,7 @@ export class ClusterStartup {
     if (this.#wasInvited()) {
       // A cluster may exist under the adopted id after all. The replica therefore takes a new incarnation,
       // which has no cluster id, and bootstraps as that server.
-      this.#actions.bootRolledBack();
+      this.#actions.wipeAndReopen();
       return;
     }
     const { core, instance } = this.#boot;
@@ -398,11 +388,6 @@ export class ClusterStartup {
     this.#setHints();
   }
 
-  #movedTo(address: string): MembershipChange {
-    const { id, incarnation } = this.#boot.self;
-    return { update: [{ id, incarnation, address }] };
-  }
-
   #setHints(): void {
     this.#hints = [...this.#joining.hints, ...this.#contacts];
     this.#actions.wake();
@@ -415,7 +400,7 @@ export class ClusterStartup {
   #reportWaitingIfChanged(): void {
     const { waiting } = this;
     const text = waiting === null ? '' : JSON.stringify(waiting);
-    if (waiting !== null && text !== this.#lastWaitingJson) this.#actions.waiting(waiting);
+    if (waiting !== null && text !== this.#lastWaitingJson) this.#actions.emit('bootstrap-waiting', waiting);
     this.#lastWaitingJson = text;
   }
 

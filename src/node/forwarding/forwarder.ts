@@ -4,7 +4,7 @@ import { type ReplicaId, type RequestId, sameMember } from '../../raft/identity.
 import type { Term } from '../../raft/log/entry.ts';
 import type { Message, ProposalsRefused, ProposeAnswer, RepairAnswer } from '../../raft/message.ts';
 import type { RaftState } from '../../raft/state.ts';
-import { leaderOf } from '../observing/status.ts';
+import { leaderOf } from '../leader.ts';
 import type { OutgoingProposals } from '../requests/outgoing-proposals.ts';
 import { overloadedAt } from '../requests/proposal-refusal.ts';
 import type { QueuedProposal } from '../requests/queued-proposal.ts';

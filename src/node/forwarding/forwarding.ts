@@ -3,20 +3,12 @@ import { envelopeOf } from '../../raft/context.ts';
 import type { ReplicaId } from '../../raft/identity.ts';
 import type { Envelope, Message } from '../../raft/message.ts';
 import type { Raft } from '../../raft/raft.ts';
-import type { Boot } from '../boot.ts';
+import type { Boot, BootActions } from '../boot.ts';
 import type { Instruments } from '../observing/instruments.ts';
 import type { OutgoingProposals } from '../requests/outgoing-proposals.ts';
 import { answerForwardingProbe } from './capability-probe.ts';
 import { ForwardedProposals } from './forwarded-proposals.ts';
 import { Forwarder } from './forwarder.ts';
-
-/** Callbacks from proposal forwarding into the replica's event loop. */
-export interface ForwardingActions {
-  input(feed: (now: number, core: Raft) => void): void;
-  send(envelope: Envelope): void;
-  /** Schedules a drain of the core's effects at the end of this event-loop turn. */
-  wake(): void;
-}
 
 /**
  * Proposal forwarding for one opening of the storage. As a follower it forwards local proposals to the
@@ -24,7 +16,7 @@ export interface ForwardingActions {
  */
 export class Forwarding {
   readonly #boot: Boot;
-  readonly #actions: ForwardingActions;
+  readonly #actions: BootActions;
   readonly #forwarder: Forwarder;
   readonly #forwarded: ForwardedProposals;
 
@@ -33,13 +25,13 @@ export class Forwarding {
     clock: Clock,
     outgoing: OutgoingProposals,
     instruments: Pick<Instruments, 'appended'>,
-    actions: ForwardingActions,
+    actions: BootActions,
   ) {
     const { state } = boot.core;
     const send = (to: ReplicaId, message: Message): void => this.#send(to, message);
     this.#boot = boot;
     this.#actions = actions;
-    this.#forwarder = new Forwarder(state, clock, outgoing, { send, wake: () => actions.wake() });
+    this.#forwarder = new Forwarder(state, clock, outgoing, { send, wake: actions.wake });
     this.#forwarded = new ForwardedProposals(state, {
       send,
       propose: (proposals, forwardedBy) => {

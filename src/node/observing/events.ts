@@ -7,7 +7,6 @@ import type { JoinOutcome } from '../../raft/message.ts';
 import type { CoveredDamage, LogDamage, Quarantine, StorageSpace } from '../../storage/contract.ts';
 import type { TransportEvent } from '../../transport/contract.ts';
 import type { BootstrapWaiting } from '../cluster/bootstrap-coordinator.ts';
-import type { LogRepaired } from '../storage/log-repair.ts';
 
 /** The payload of a core event: the event without its `kind`. */
 type CoreEventPayload<Kind extends RaftEvent['kind']> = Omit<
@@ -129,8 +128,50 @@ export interface RaftNodeEvents {
   stopped: [{ readonly error: Error | null; readonly leftBehind: readonly ('transport' | 'storage')[] }];
 }
 
+/** Describes how a damaged log was repaired. */
+export interface LogRepaired {
+  /** A description of the damage that was found, or null if it was found at an earlier opening. */
+  readonly report: string | null;
+  /**
+   * The source of the repair. It is `leader` if peers did not have all the entries or if the end of the log
+   * was missing.
+   */
+  readonly by: 'peers' | 'leader';
+  /** The number of entries that peers supplied. */
+  readonly entries: number;
+  /** The peers that supplied entries. */
+  readonly peers: readonly NodeId[];
+}
+
 /**
  * The names under which events are raised, logged and published on the diagnostics channel. A quarantine is
  * raised once, as `storage-put-aside`, and reaches the listeners of both of its names.
  */
 export type EventName = Exclude<keyof RaftNodeEvents, 'storage-quarantined'>;
+
+/** Raises an event of the node. */
+export type Emit = <Name extends EventName>(name: Name, event: RaftNodeEvents[Name][0]) => void;
+
+/**
+ * Emits a core event to the node's listeners. Per-message events are omitted. So are configuration changes,
+ * which the node emits itself because opening a log also changes the configuration.
+ */
+export function emitRaftEvent(event: RaftEvent, emit: Emit): void {
+  switch (event.kind) {
+    case 'role-changed':
+    case 'leader-changed':
+    case 'log-truncated':
+    case 'clock-anomaly':
+    case 'membership-progress':
+    case 'membership-ended':
+    case 'newcomer':
+    case 'removed':
+    case 'snapshot-transfer':
+    case 'snapshot-installed':
+    case 'log-compacted':
+    case 'leadership-transfer-begun':
+    case 'leadership-transfer-ended':
+    case 'no-transfer-target':
+      emit(event.kind, event);
+  }
+}

@@ -4,12 +4,9 @@ import { uncommittedBytes } from '../../raft/log/proposals.ts';
 import { isJoint } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type { Progress } from '../../raft/replication/progress.ts';
-import type { RaftState } from '../../raft/state.ts';
-import type { StorageSpace, StorageStats } from '../../storage/contract.ts';
-import type { TransportStats } from '../../transport/contract.ts';
-import type { AppliedSessions } from '../sessions/applied-sessions.ts';
-import type { RaftNodeEvents } from './events.ts';
-import type { Instruments, RequestTally } from './instruments.ts';
+import type { AnyNodeParts } from '../assembly.ts';
+import type { EventName } from './events.ts';
+import type { RequestTally } from './instruments.ts';
 
 /** Counts of a node's events since it was opened. They survive a reopening of the storage. */
 export interface EventCounters {
@@ -38,11 +35,7 @@ export function newCounters(): EventCounters {
 }
 
 /** Updates the counters for one event that the node emitted. */
-export function countEvent<Name extends keyof RaftNodeEvents>(
-  counters: EventCounters,
-  name: Name,
-  [event]: RaftNodeEvents[Name],
-): void {
+export function countEvent(counters: EventCounters, name: EventName, event: object): void {
   if (name === 'leader-changed') {
     if ('leader' in event && event.leader !== null) counters.leaderChanges += 1;
   } else if (name === 'storage-failed') counters.storageFailures += 1;
@@ -53,23 +46,17 @@ export function countEvent<Name extends keyof RaftNodeEvents>(
   else if (name === 'snapshot-installed') counters.snapshotsInstalled += 1;
 }
 
-export interface MetricSources {
-  /** The core's current state, or its last state if it is not running. */
-  readonly state: RaftState;
-  readonly running: boolean;
-  readonly appliedIndex: number;
-  readonly pendingRequests: number;
-  readonly counters: EventCounters;
-  readonly instruments: Instruments;
-  readonly sessions: Pick<AppliedSessions, 'counts' | 'table'>;
-  readonly storage: StorageStats;
-  readonly disk: StorageSpace | null;
-  readonly transport: TransportStats;
-}
-
 /** Computes every metric in the catalogue. A missing or unknown metric is a compile error. */
-export function metricsOf(sources: MetricSources): Metrics {
-  const { state, running, appliedIndex, counters, instruments, sessions, storage, disk, transport } = sources;
+export function metricsOf(parts: AnyNodeParts, counters: EventCounters): Metrics {
+  const { replica, instruments } = parts;
+  const state = replica.lastState;
+  if (state === null) throw new Error('metrics are not available before the node is open');
+  const running = replica.boot !== null && replica.stopped === undefined;
+  const { appliedIndex } = parts.applier;
+  const sessions = parts.sessions.applied;
+  const storage = parts.storage.stats();
+  const disk = parts.disk.last;
+  const transport = parts.settings.transport.stats();
   const { latencies, requests } = instruments;
   const configuration = currentConfiguration(state);
   // A core whose storage failed is no longer the leader, so the peer progress in its last state is not
@@ -108,7 +95,7 @@ export function metricsOf(sources: MetricSources): Metrics {
     raft_reads_pending: pendingOf(requests.read),
     raft_reads_succeeded_total: requests.read.succeeded,
     raft_reads_failed_total: byReason(requests.read.failedBy),
-    raft_requests_pending: sources.pendingRequests,
+    raft_requests_pending: parts.queue.unsettled + parts.reads.unsettled,
 
     raft_sessions: sessions.table.size,
     raft_session_result_bytes: sessions.table.resultBytes,

@@ -2,18 +2,8 @@ import { sameMember } from '../../raft/identity.ts';
 import { isMember, members } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
 import { isFreshnessSuspended } from '../../raft/quiescence.ts';
-import type { RaftState } from '../../raft/state.ts';
-import type { DamageStatus } from '../storage/log-repair.ts';
-
-export interface ReadinessSources {
-  /** The state of the running core, or null while no core is running. */
-  readonly state: RaftState | null;
-  readonly isStopped: boolean;
-  readonly stalenessMs: number | null;
-  readonly damage: DamageStatus | null;
-  /** Explains why no leader is known. Called only in that case. */
-  readonly whyNoLeader: () => string;
-}
+import type { Replica } from '../replica.ts';
+import { whyNoLeader } from '../requests/why-no-leader.ts';
 
 /**
  * Returns the reason why this replica is not ready, or null if it is ready and another replica may be
@@ -21,18 +11,18 @@ export interface ReadinessSources {
  * confirmed by the leader (raft/reads/freshness.ts). A ready majority therefore keeps working when any other
  * replica is closed, and has every command that was acknowledged to a caller.
  */
-export function whyNotReady(sources: ReadinessSources): string | null {
-  const { state, isStopped, stalenessMs, damage, whyNoLeader } = sources;
-  if (isStopped) return 'the replica has stopped';
-  if (state === null) return 'the storage is being reopened';
-  if (state.leader === null) return `no leader is known: ${whyNoLeader()}`;
+export function whyNotReady({ running, stopped }: Replica, stalenessMs: number | null): string | null {
+  if (stopped !== undefined) return 'the replica has stopped';
+  if (running === null) return 'the storage is being reopened';
+  const { state } = running;
+  if (state.leader === null) return `no leader is known: ${whyNoLeader(running)}`;
   const configuration = currentConfiguration(state);
   const { self } = state;
   if (!isMember(configuration, self)) return 'the replica has not been admitted to the cluster yet';
   // A replica that lost its disk first catches up, and only then replaces its previous incarnation.
   const isReplacing = members(configuration).some((one) => one.id === self.id && !sameMember(one, self));
   if (isReplacing) return 'the replica has not yet replaced its previous incarnation, whose disk was wiped';
-  if (damage !== null) return 'the log is being repaired';
+  if (running.repair.damage !== null) return 'the log is being repaired';
   // Freshness is not proven while a group is quiescent or has just woken, but the other replicas confirmed
   // moments ago that there are no new entries.
   if (isFreshnessSuspended(state)) return null;

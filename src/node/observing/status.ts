@@ -12,7 +12,9 @@ import {
 import type { JoinOutcome } from '../../raft/message.ts';
 import type { RaftState } from '../../raft/state.ts';
 import type { StorageSpace } from '../../storage/contract.ts';
+import type { AnyNodeParts } from '../assembly.ts';
 import type { BootstrapWaiting } from '../cluster/bootstrap-coordinator.ts';
+import { latestConfiguration, leaderOf } from '../leader.ts';
 import type { DamageStatus } from '../storage/log-repair.ts';
 import { noQuorum, type QuorumStatus, quorumOf } from './quorum-status.ts';
 import { whyNotReady } from './readiness.ts';
@@ -95,41 +97,25 @@ export interface NewcomerStatus {
   readonly askedMsAgo: number;
 }
 
-/** The inputs from which `statusOf` builds a node's status. */
-export interface StatusSources {
-  readonly id: NodeId;
-  /**
-   * The latest core state, which is kept while the storage is being reopened and after the node has stopped.
-   * Null before the node is open.
-   */
-  readonly lastState: RaftState | null;
-  /** The state of the running core, or null while no core is running. */
-  readonly state: RaftState | null;
-  readonly isStopped: boolean;
-  readonly appliedIndex: Index;
-  readonly sessions: number;
-  readonly stalenessMs: number | null;
-  readonly damage: DamageStatus | null;
-  readonly disk: StorageSpace | null;
-  readonly bootstrap: BootstrapWaiting | null;
-  readonly whyNoLeader: () => string;
-}
-
-export function statusOf(sources: StatusSources): NodeStatus {
-  const { id, lastState: last, state, isStopped, appliedIndex, sessions, stalenessMs } = sources;
-  const { damage, disk, bootstrap } = sources;
+export function statusOf({ replica, applier, sessions, disk, settings }: AnyNodeParts): NodeStatus {
+  // Call `staleness()` first: it advances the core's time, on which the other fields depend. An idle replica
+  // has no other input that would do so.
+  const stalenessMs = replica.staleness();
+  const { running, lastState: last } = replica;
+  const state = running?.state ?? null;
+  const bootstrap = running?.startup.waiting ?? null;
   return {
-    id,
+    id: settings.id,
     incarnation: last?.self.incarnation ?? '',
     boot: last?.self.boot ?? 0,
     clusterId: last?.clusterId ?? null,
-    state: isStopped ? 'stopped' : state === null ? 'reopening' : 'running',
+    state: replica.stopped !== undefined ? 'stopped' : state === null ? 'reopening' : 'running',
     role: state?.role ?? 'follower',
     term: last?.hardState.term ?? 0,
     leader: state === null ? null : leaderOf(state),
     commitIndex: last?.commitIndex ?? 0,
-    appliedIndex,
-    sessions,
+    appliedIndex: applier.appliedIndex,
+    sessions: sessions.applied.table.size,
     lastIndex: last?.log.lastIndex ?? 0,
     durableIndex: last?.durable.index ?? 0,
     floorIndex: last?.log.floorIndex ?? 0,
@@ -140,33 +126,11 @@ export function statusOf(sources: StatusSources): NodeStatus {
     change: state === null ? null : changeOf(state),
     newcomers: last === null ? [] : newcomersOf(last),
     peers: state === null ? [] : peersOf(state, state.now),
-    damage,
-    disk,
-    notReady: whyNotReady(sources),
+    damage: running?.repair.damage ?? null,
+    disk: disk.last,
+    notReady: whyNotReady(replica, stalenessMs),
     ...(bootstrap === null ? {} : { bootstrap }),
   };
-}
-
-export function latestConfiguration(state: RaftState): Configuration {
-  const last = state.configurations.at(-1);
-  if (last === undefined) throw new Error('the core has no configuration');
-  return last.configuration;
-}
-
-/**
- * Returns the leader's id, address and metadata from the configuration, or null if no leader is known or it
- * is not listed.
- */
-export function leaderOf(state: RaftState): LeaderAddress | null {
-  const { leader } = state;
-  if (leader === null) return null;
-  const { voters, outgoing, learners } = latestConfiguration(state);
-  const member = [...voters, ...outgoing, ...learners].find(
-    (m) => m.id === leader.id && m.incarnation === leader.incarnation,
-  );
-  if (member === undefined) return null;
-  const { id, address, metadata } = member;
-  return { id, address, ...(metadata === undefined ? {} : { metadata }) };
 }
 
 function peersOf(state: RaftState, now: number): PeerStatus[] {

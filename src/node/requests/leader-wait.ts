@@ -1,17 +1,11 @@
 import type { EventEmitter } from 'node:events';
 import { Closed, type LeaderAddress, ReadFailed } from '../../common/errors.ts';
 import { AwaitedRequest } from '../../common/requests/awaited-request.ts';
-import { type GiveUp, type RequestOptions, refusalOf } from '../../common/requests/request.ts';
+import { type GiveUp, type RequestLimits, refusalOf } from '../../common/requests/request.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { RaftNodeEvents } from '../observing/events.ts';
-
-/** The node state that `LeaderWait` reads. */
-export interface LeaderSource {
-  leader(): LeaderAddress | null;
-  /** Returns undefined while the node runs. After it stops, returns the cause, or null for a normal close. */
-  stopped(): Error | null | undefined;
-  whyNoLeader(): string;
-}
+import type { Replica } from '../replica.ts';
+import { whyNoLeader } from './why-no-leader.ts';
 
 /**
  * The pending `waitForLeader` calls of a node. They share one listener per event, because Node warns about a
@@ -19,13 +13,13 @@ export interface LeaderSource {
  */
 export class LeaderWait {
   readonly #node: EventEmitter<RaftNodeEvents>;
-  readonly #source: LeaderSource;
+  readonly #replica: Replica;
   readonly #clock: Clock;
   readonly #waiting = new Set<AwaitedRequest<LeaderAddress>>();
 
-  constructor(node: EventEmitter<RaftNodeEvents>, source: LeaderSource, clock: Clock) {
+  constructor(node: EventEmitter<RaftNodeEvents>, replica: Replica, clock: Clock) {
     this.#node = node;
-    this.#source = source;
+    this.#replica = replica;
     this.#clock = clock;
   }
 
@@ -34,14 +28,13 @@ export class LeaderWait {
    *
    * @throws ReadFailed on timeout or abort, or Closed if the node stops.
    */
-  wait(options: RequestOptions & { readonly timeoutMs: number }): Promise<LeaderAddress> {
-    const stopped = this.#source.stopped();
+  wait(options: RequestLimits): Promise<LeaderAddress> {
+    const { stopped, leader } = this.#replica;
     // Only the signal is validated, so that a caller can pass a timeout of 0 to ask whether a leader is known
     // right now.
     const refused =
       stopped === undefined ? refusalOf({ signal: options.signal }, notStartedError) : new Closed(stopped);
     if (refused !== null) return Promise.reject(refused);
-    const leader = this.#source.leader();
     if (leader !== null) return Promise.resolve(leader);
     const request = new AwaitedRequest<LeaderAddress>(this.#clock, options, this.#giveUp, () =>
       this.#remove(request),
@@ -66,16 +59,16 @@ export class LeaderWait {
   }
 
   readonly #giveUp: GiveUp = (_inLog, why, cause) =>
-    new ReadFailed(`no leader was known: ${why}; ${this.#source.whyNoLeader()}`, { cause });
+    new ReadFailed(`no leader was known: ${why}; ${whyNoLeader(this.#replica.running)}`, { cause });
 
   readonly #checkLeader = (): void => {
-    const leader = this.#source.leader();
+    const { leader } = this.#replica;
     if (leader === null) return;
     for (const request of [...this.#waiting]) request.succeed(leader);
   };
 
   readonly #onStopped = (): void => {
-    for (const request of [...this.#waiting]) request.fail(new Closed(this.#source.stopped() ?? null));
+    for (const request of [...this.#waiting]) request.fail(new Closed(this.#replica.stopped ?? null));
   };
 }
 

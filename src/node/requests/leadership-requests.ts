@@ -6,12 +6,12 @@ import {
   TransferFailed,
 } from '../../common/errors.ts';
 import { AwaitedRequest } from '../../common/requests/awaited-request.ts';
-import { type GiveUp, type RequestOptions, refusalOf } from '../../common/requests/request.ts';
+import { type GiveUp, type RequestLimits, refusalOf } from '../../common/requests/request.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { RaftEvent } from '../../raft/event.ts';
 import type { NodeId, RequestId } from '../../raft/identity.ts';
-import { leaderOf } from '../observing/status.ts';
-import type { WithCore } from './membership-requests.ts';
+import { leaderOf } from '../leader.ts';
+import type { ReplicaHandle } from '../replica-handle.ts';
 
 interface PendingTransfer {
   readonly leadershipTransferId: RequestId;
@@ -28,21 +28,12 @@ const NOT_SERVING = 'this replica is not the leader; its storage is being reopen
 /** Tracks the callers that wait for a leadership transfer, and settles them from the Raft core's events. */
 export class LeadershipRequests {
   readonly #clock: Clock;
-  readonly #withCore: WithCore;
+  readonly #replica: ReplicaHandle;
   #transfers: PendingTransfer[] = [];
-  #leader: () => LeaderAddress | null;
 
-  constructor(clock: Clock, withCore: WithCore, leader: () => LeaderAddress | null) {
+  constructor(clock: Clock, replica: ReplicaHandle) {
     this.#clock = clock;
-    this.#withCore = withCore;
-    this.#leader = leader;
-  }
-
-  transfer(
-    to: NodeId | null,
-    options: RequestOptions & { readonly timeoutMs: number },
-  ): Promise<LeaderAddress> {
-    return this.#begin(to, options, () => {});
+    this.#replica = replica;
   }
 
   /**
@@ -51,10 +42,10 @@ export class LeadershipRequests {
    */
   relinquishLeadership(timeoutMs: number): Promise<void> {
     return new Promise((resolve) => {
-      const inProgress = this.#withCore((_now, core) => core.state.leadershipTransfer);
+      const inProgress = this.#replica.withCore((_now, core) => core.state.leadershipTransfer);
       const outcome =
         inProgress === null
-          ? this.#begin(null, { timeoutMs }, resolve)
+          ? this.transfer(null, { timeoutMs }, resolve)
           : this.#await(inProgress.leadershipTransferId, inProgress.to.id, { timeoutMs }, resolve);
       outcome.then(
         () => resolve(),
@@ -65,7 +56,7 @@ export class LeadershipRequests {
 
   /** @throws NotLeader if this replica is not the leader, or StepDownRefused if it is the only voter. */
   stepDown(): void {
-    const answer = this.#withCore((now, core) => ({
+    const answer = this.#replica.withCore((now, core) => ({
       result: core.stepDown(now),
       leader: leaderOf(core.state),
     }));
@@ -86,14 +77,11 @@ export class LeadershipRequests {
     for (const { request } of this.#transfers.splice(0)) request.fail(new Closed(cause));
   }
 
-  #begin(
-    to: NodeId | null,
-    options: RequestOptions & { readonly timeoutMs: number },
-    onEnded: () => void,
-  ): Promise<LeaderAddress> {
+  /** @param onEnded - Called when the transfer ends on this replica, before the new leader is known. */
+  transfer(to: NodeId | null, options: RequestLimits, onEnded = (): void => {}): Promise<LeaderAddress> {
     const refused = refusalOf(options, giveUp);
     if (refused !== null) return Promise.reject(refused);
-    const answer = this.#withCore((now, core) => ({
+    const answer = this.#replica.withCore((now, core) => ({
       result: core.transferLeadership(now, to),
       leader: leaderOf(core.state),
     }));
@@ -108,7 +96,7 @@ export class LeadershipRequests {
   #await(
     leadershipTransferId: RequestId,
     to: NodeId,
-    options: RequestOptions & { readonly timeoutMs: number },
+    options: RequestLimits,
     onEnded: () => void,
   ): Promise<LeaderAddress> {
     const transfer: PendingTransfer = {
@@ -150,7 +138,7 @@ export class LeadershipRequests {
   }
 
   #onLeader(id: NodeId): void {
-    const leader = this.#leader() ?? { id, address: '' };
+    const leader = this.#replica.leader ?? { id, address: '' };
     for (const { steppedDown, to, request } of [...this.#transfers]) {
       if (!steppedDown) continue;
       if (id === to) request.succeed(leader);
@@ -164,8 +152,5 @@ const giveUp: GiveUp = (isBegun, why, cause) =>
   new TransferFailed(
     'gave-up',
     `${isBegun ? 'the transfer may still happen' : 'the transfer was not started'}: ${why}`,
-    {
-      cause,
-      isBegun,
-    },
+    { cause, isBegun },
   );

@@ -15,7 +15,7 @@ import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type { MembershipChange } from '../../raft/membership/membership-change.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { RaftState } from '../../raft/state.ts';
-import { leaderOf } from '../observing/status.ts';
+import { leaderOf } from '../leader.ts';
 import { type RequestedChange, resolveChange } from './requested-change.ts';
 
 /** The options of `changeMembership`. */

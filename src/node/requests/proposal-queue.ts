@@ -1,4 +1,5 @@
-import { NotLeader, OutcomeUnknown, Overloaded } from '../../common/errors.ts';
+import type { CommandCodec } from '../../common/codec/command-codec.ts';
+import { NotLeader, OutcomeUnknown, Overloaded, ProposalDropped } from '../../common/errors.ts';
 import { AwaitingCaller, type Caller, settleFromPromise } from '../../common/requests/caller.ts';
 import {
   type GiveUp,
@@ -15,15 +16,19 @@ import type { Index, Term } from '../../raft/log/entry.ts';
 import type { Proposal, ProposeResult } from '../../raft/raft.ts';
 import { channels, type ProposeMessage } from '../observing/channels.ts';
 import type { Instruments } from '../observing/instruments.ts';
+import type { ReplicaHandle } from '../replica-handle.ts';
 import { OutgoingProposals } from './outgoing-proposals.ts';
 import type { PendingRequests } from './pending-requests.ts';
 import { CountedProposal, internalProposal, type ProposalTally } from './proposal-tally.ts';
 import { batchLength, type QueuedProposal } from './queued-proposal.ts';
+import { whyProposalsWait } from './why-no-leader.ts';
 
 export interface ProposalLimits {
   readonly timeoutMs: number;
   /** The maximum number of pending proposals. */
   readonly pendingMax: number;
+  /** The maximum size of one encoded command, in bytes. */
+  readonly commandBytesMax: number;
   /**
    * The maximum total size of the queued commands, in bytes. A single command is accepted whatever its size.
    */
@@ -40,38 +45,40 @@ export interface ProposalLimits {
 type Refused = Extract<ProposeResult, { readonly accepted: false }>;
 type Proposed = Pick<QueuedProposal, 'kind' | 'payload' | 'message'>;
 
+interface ProposalQueueParts {
+  readonly clock: Clock;
+  readonly pending: PendingRequests;
+  readonly instruments: Instruments;
+  readonly replica: Pick<ReplicaHandle, 'running' | 'refuseWhenStopped' | 'wake'>;
+}
+
 /**
- * Collects the proposals of one event-loop turn, and passes them to the Raft core in batches at the end of
- * the turn.
+ * Encodes and collects the proposals of one event-loop turn, and passes them to the Raft core in batches at
+ * the end of the turn.
  */
-export class ProposalQueue<Result> {
+export class ProposalQueue<Command, Result> {
   /** The proposals that are waiting to be forwarded to the leader. */
   readonly outgoing: OutgoingProposals;
   readonly #timers: SharedTimer;
   readonly #limits: ProposalLimits;
+  readonly #codec: CommandCodec<Command>;
+  readonly #replica: ProposalQueueParts['replica'];
   readonly #pending: PendingRequests;
   readonly #instruments: Instruments;
   readonly #tally: ProposalTally;
   #proposals: QueuedProposal[] = [];
   #queuedBytes = 0;
 
-  /**
-   * @param whyWaits - Explains why proposals are not being committed, for the error of a proposal that times
-   *   out or is aborted. Returns null if no cause is known.
-   */
-  constructor(
-    clock: Clock,
-    limits: ProposalLimits,
-    pending: PendingRequests,
-    instruments: Instruments,
-    whyWaits: () => string | null = () => null,
-  ) {
+  constructor(parts: ProposalQueueParts, limits: ProposalLimits, codec: CommandCodec<Command>) {
+    const { clock, pending, instruments, replica } = parts;
+    this.#codec = codec;
+    this.#replica = replica;
     this.#timers = new SharedTimer(clock, limits.timeoutMs);
     this.#limits = limits;
     this.#pending = pending;
     this.#instruments = instruments;
     const giveUp: GiveUp = (inLog, why, cause) => {
-      const reason = whyWaits();
+      const reason = whyProposalsWait(replica.running);
       return giveUpProposal(inLog, reason === null ? why : `${why}; ${reason}`, cause);
     };
     this.#tally = { unsettled: 0, instruments, giveUp };
@@ -85,11 +92,27 @@ export class ProposalQueue<Result> {
     return this.#tally.unsettled;
   }
 
-  propose(payload: Uint8Array, options: ProposeOptions): Promise<Result> {
-    const result = channels.propose.hasSubscribers
-      ? this.#traced('command', payload, options)
-      : this.#awaited({ kind: 'command', payload, message: null }, options);
-    return result as Promise<Result>;
+  /** Implements `RaftNode.propose`, and rejects with the same errors. */
+  propose(command: Command, options: ProposeOptions): Promise<Result> {
+    // This method is not `async`, which would allocate two more promises per command and delay the result.
+    try {
+      this.#replica.refuseWhenStopped('proposal');
+      // Check the limits before encoding, so that an overloaded node does no extra work for commands that it
+      // refuses. While proposals are traced, skip this, so that refused proposals are traced too.
+      const refused = channels.propose.hasSubscribers ? null : this.#refusal(options);
+      if (refused !== null) {
+        this.#instruments.requestRefused('proposal', refused);
+        throw refused;
+      }
+      const payload = this.encode(command);
+      const result = channels.propose.hasSubscribers
+        ? this.#traced('command', payload, options)
+        : this.#submit({ kind: 'command', payload, message: null }, options, new AwaitingCaller()).promise;
+      this.#replica.wake();
+      return result as Promise<Result>;
+    } catch (error) {
+      return Promise.reject(error);
+    }
   }
 
   /**
@@ -97,8 +120,15 @@ export class ProposalQueue<Result> {
    * this method returns, unless proposals are being traced.
    */
   proposeSession(payload: Uint8Array, options: ProposeOptions, caller: Caller<SessionOutcome>): void {
+    try {
+      this.#replica.refuseWhenStopped('proposal');
+    } catch (error) {
+      caller.reject(error);
+      return;
+    }
     if (channels.propose.hasSubscribers) settleFromPromise(caller, this.#traced('session', payload, options));
-    else this.#propose({ kind: 'session', payload, message: null }, options, caller);
+    else this.#submit({ kind: 'session', payload, message: null }, options, caller);
+    this.#replica.wake();
   }
 
   /**
@@ -106,37 +136,70 @@ export class ProposalQueue<Result> {
    * counted in the request metrics.
    */
   proposeStamp(payload: Uint8Array): void {
-    if (this.#refusal({}) !== null || this.#refuseBytes(payload.length) !== null) return;
-    const request = new Request(this.#timers, this.#limits, internalProposal(this.#tally));
-    this.#enqueue({
-      kind: 'session',
-      payload,
-      waitsForLeader: false,
-      forwards: false,
-      message: null,
-      request,
-    });
+    if (this.#refusal({}) === null && this.#refuseBytes(payload.length) === null) {
+      const request = new Request(this.#timers, this.#limits, internalProposal(this.#tally));
+      this.#enqueue({
+        kind: 'session',
+        payload,
+        waitsForLeader: false,
+        forwards: false,
+        message: null,
+        request,
+      });
+    }
+    this.#replica.wake();
+  }
+
+  /**
+   * Encodes a command and checks its size.
+   *
+   * @throws ProposalDropped if it is too large, ValueRefused, or any error from a custom codec.
+   */
+  encode(command: Command): Uint8Array {
+    let payload: Uint8Array;
+    try {
+      payload = this.#codec.encode(command);
+    } catch (error) {
+      this.#instruments.requestRefused('proposal', error);
+      throw error;
+    }
+    return this.checkSize(payload);
+  }
+
+  /**
+   * Returns an encoded command unchanged.
+   *
+   * @throws ProposalDropped if it exceeds `commandBytesMax`.
+   */
+  checkSize(payload: Uint8Array): Uint8Array {
+    const { commandBytesMax } = this.#limits;
+    if (payload.length <= commandBytesMax) return payload;
+    const error = new ProposalDropped(
+      `the command has ${payload.length} bytes, more than commandBytesMax (${commandBytesMax}); propose smaller commands`,
+    );
+    this.#instruments.requestRefused('proposal', error);
+    throw error;
   }
 
   #traced(kind: QueuedProposal['kind'], payload: Uint8Array, options: ProposeOptions): Promise<unknown> {
     const { id, group } = this.#instruments.node;
     const message: ProposeMessage = { id, group, payloadBytes: payload.length, entry: null };
-    return channels.propose.tracePromise(() => this.#awaited({ kind, payload, message }, options), message);
+    const submit = () => this.#submit({ kind, payload, message }, options, new AwaitingCaller()).promise;
+    return channels.propose.tracePromise(submit, message);
   }
 
-  #awaited(proposed: Proposed, options: ProposeOptions): Promise<unknown> {
-    const caller = new AwaitingCaller<unknown>();
-    this.#propose(proposed, options, caller);
-    return caller.promise;
-  }
-
-  #propose({ kind, payload, message }: Proposed, options: ProposeOptions, caller: Caller<unknown>): void {
+  /** Queues a proposal or refuses it. Returns `caller`, which receives the outcome. */
+  #submit<C extends Caller<unknown>>(
+    { kind, payload, message }: Proposed,
+    options: ProposeOptions,
+    caller: C,
+  ): C {
     const refused =
       validateProposeOptions(options) ?? this.#refusal(options) ?? this.#refuseBytes(payload.length);
     if (refused !== null) {
       this.#instruments.requestRefused('proposal', refused);
       caller.reject(refused);
-      return;
+      return caller;
     }
     const limits = { timeoutMs: options.timeoutMs ?? this.#limits.timeoutMs, signal: options.signal };
     const request = new Request(this.#timers, limits, new CountedProposal(this.#tally, kind, caller));
@@ -144,6 +207,7 @@ export class ProposalQueue<Result> {
     const waits = options.whenNoLeader === undefined ? forwards : options.whenNoLeader === 'wait';
     // List the fields explicitly: an object spread would take longer than the rest of this method.
     this.#enqueue({ kind, payload, waitsForLeader: waits, forwards, message, request });
+    return caller;
   }
 
   get isEmpty(): boolean {
@@ -235,14 +299,7 @@ export class ProposalQueue<Result> {
     for (const proposal of later) this.#enqueue(proposal);
   }
 
-  /**
-   * Returns the error that would refuse any proposal with these options, or null. Always returns null while
-   * proposals are being traced, so that refused proposals are traced too.
-   */
-  earlyRefusal(options: RequestOptions): Error | null {
-    return channels.propose.hasSubscribers ? null : this.#refusal(options);
-  }
-
+  /** Returns the error that would refuse any proposal with these options, or null. */
   #refusal(options: RequestOptions): Error | null {
     const refused = refusalOf(options, giveUpProposal);
     if (refused !== null) return refused;

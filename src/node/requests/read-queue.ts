@@ -13,51 +13,28 @@ import type { Clock } from '../../platform/clock.ts';
 import { isPromiseLike } from '../../platform/promise-like.ts';
 import type { RequestId } from '../../raft/identity.ts';
 import type { Index } from '../../raft/log/entry.ts';
+import type { Applier } from '../applier.ts';
 import { channels } from '../observing/channels.ts';
 import type { Instruments } from '../observing/instruments.ts';
+import type { ReplicaHandle } from '../replica-handle.ts';
+import type { StateMachine } from '../state-machine.ts';
+import type { ProposalLimits } from './proposal-queue.ts';
 import { type Batch, QueuedRead, type ReadOwner } from './queued-read.ts';
+import { whyReadsWait } from './why-no-leader.ts';
 
-/** The operations of the Raft core that the read queue uses. */
-export interface ReadGranter {
-  /** Requests a read index. Returns null while no core is running. */
-  requestRead(lease: boolean): RequestId | null;
-  cancelRead(readId: RequestId): void;
-  /** Returns the proven upper bound on this replica's staleness in milliseconds, or null if none is known. */
-  staleness(): number | null;
-  /**
-   * Returns whether the group is quiescent, or was a moment ago, so that no staleness bound can be proven
-   * yet. If so, also schedules another flush of the read queue.
-   */
-  wakeIfQuiescent(): boolean;
-  /** Explains why reads are not being granted, for the error of a read that timed out or was aborted. */
-  whyNotGranted(): string;
+/** The components that the read queue uses. */
+interface ReadQueueParts {
+  readonly clock: Clock;
+  readonly instruments: Instruments;
+  readonly replica: Pick<
+    ReplicaHandle,
+    'running' | 'requestRead' | 'cancelRead' | 'staleness' | 'wakeIfQuiescent'
+  >;
+  readonly applier: Pick<Applier<unknown, unknown>, 'readableIndex'>;
 }
 
-/** A read-only view of the state machine and its applied index. */
-export class AppliedState<Query, Answer> {
-  readonly #stateMachine: { query(query: Query): Answer | Promise<Answer> };
-  readonly #applier: { readonly appliedIndex: Index; readonly midCommand: boolean };
-
-  constructor(
-    stateMachine: { query(query: Query): Answer | Promise<Answer> },
-    applier: { readonly appliedIndex: Index; readonly midCommand: boolean },
-  ) {
-    this.#stateMachine = stateMachine;
-    this.#applier = applier;
-  }
-
-  /**
-   * The index of the last applied entry. Null while the state cannot be read, because a command or a snapshot
-   * is only partly applied.
-   */
-  get index(): Index | null {
-    return this.#applier.midCommand ? null : this.#applier.appliedIndex;
-  }
-
-  query(query: Query): Answer | Promise<Answer> {
-    return this.#stateMachine.query(query);
-  }
-}
+type ReadLimits = Pick<ProposalLimits, 'timeoutMs' | 'pendingMax'>;
+type Queried<Query, Answer> = Pick<StateMachine<never, unknown, Query, Answer>, 'query'>;
 
 /**
  * The pending reads of a node. A read is queued during an event-loop turn, granted a read index by the core
@@ -74,9 +51,10 @@ export class AppliedState<Query, Answer> {
 export class ReadQueue<Query, Answer> {
   readonly #clock: Clock;
   readonly #timers: SharedTimer;
-  readonly #limits: { readonly timeoutMs: number; readonly pendingMax: number };
-  readonly #state: Pick<AppliedState<Query, Answer>, 'index' | 'query'>;
-  readonly #granter: ReadGranter;
+  readonly #limits: ReadLimits;
+  readonly #stateMachine: Queried<Query, Answer>;
+  readonly #applier: ReadQueueParts['applier'];
+  readonly #replica: ReadQueueParts['replica'];
   readonly #instruments: Instruments;
   readonly #readOwner: ReadOwner<Query, Answer>;
   /** The reads made in this event-loop turn. Their read index is requested at the end of the turn. */
@@ -101,18 +79,14 @@ export class ReadQueue<Query, Answer> {
   #isContinuationScheduled = false;
   #unsettled = 0;
 
-  constructor(
-    clock: Clock,
-    limits: { readonly timeoutMs: number; readonly pendingMax: number },
-    state: Pick<AppliedState<Query, Answer>, 'index' | 'query'>,
-    granter: ReadGranter,
-    instruments: Instruments,
-  ) {
+  constructor(parts: ReadQueueParts, limits: ReadLimits, stateMachine: Queried<Query, Answer>) {
+    const { clock, instruments } = parts;
     this.#clock = clock;
     this.#timers = new SharedTimer(clock, limits.timeoutMs);
     this.#limits = limits;
-    this.#state = state;
-    this.#granter = granter;
+    this.#stateMachine = stateMachine;
+    this.#applier = parts.applier;
+    this.#replica = parts.replica;
     this.#instruments = instruments;
     this.#readOwner = {
       timers: this.#timers,
@@ -206,7 +180,7 @@ export class ReadQueue<Query, Answer> {
    * command.
    */
   answerReady(): void {
-    const appliedIndex = this.#state.index;
+    const appliedIndex = this.#applier.readableIndex;
     if (appliedIndex === null) return;
     if (appliedIndex >= this.#lowestGranted) {
       const ready = [...this.#granted].filter(({ index }) => index !== null && index <= appliedIndex);
@@ -242,7 +216,7 @@ export class ReadQueue<Query, Answer> {
     this.#clock.endOfTurn(() => {
       this.#isContinuationScheduled = false;
       // If a command is being applied, `answerReady` is called again when it finishes.
-      if (this.#state.index !== null) this.#answerDue();
+      if (this.#applier.readableIndex !== null) this.#answerDue();
     });
   }
 
@@ -275,11 +249,11 @@ export class ReadQueue<Query, Answer> {
     if (this.#answering.has(read))
       return 'query() was called, and the promise that it returned has not settled';
     const { batch } = read;
-    const { index: appliedIndex } = this.#state;
-    if (batch !== null && batch.index === null) return this.#granter.whyNotGranted();
+    const appliedIndex = this.#applier.readableIndex;
+    if (batch !== null && batch.index === null) return whyReadsWait(this.#replica.running);
     if (appliedIndex === null) return 'this replica is still applying a command or restoring a snapshot';
     return batch === null
-      ? this.#granter.whyNotGranted()
+      ? whyReadsWait(this.#replica.running)
       : `this replica must first apply entries up to ${batch.index}, and has applied only up to ${appliedIndex}`;
   }
 
@@ -299,7 +273,7 @@ export class ReadQueue<Query, Answer> {
   }
 
   #requestReadIndex(batch: Batch<Query, Answer>): void {
-    batch.readId = this.#granter.requestRead(batch.lease);
+    batch.readId = this.#replica.requestRead(batch.lease);
     if (batch.readId === null) this.#unrequested.add(batch);
     else this.#requested.set(batch.readId.sequence, batch);
   }
@@ -318,16 +292,16 @@ export class ReadQueue<Query, Answer> {
     const { readId } = batch;
     if (readId === null || this.#requested.get(readId.sequence) !== batch) return;
     this.#requested.delete(readId.sequence);
-    this.#granter.cancelRead(readId);
+    this.#replica.cancelRead(readId);
   }
 
   #answerLocally(read: QueuedRead<Query, Answer>): void {
     const { maxStalenessMs, request } = read;
     if (request.settled) return;
-    const provenMs = maxStalenessMs === null ? null : this.#granter.staleness();
+    const provenMs = maxStalenessMs === null ? null : this.#replica.staleness();
     if (maxStalenessMs !== null && (provenMs === null || provenMs > maxStalenessMs)) {
       // A quiescent group cannot prove a staleness bound, so fall back to a lease read, which is never stale.
-      if (this.#granter.wakeIfQuiescent()) this.#queued.lease.push(read);
+      if (this.#replica.wakeIfQuiescent()) this.#queued.lease.push(read);
       else request.fail(new TooStale(maxStalenessMs, provenMs));
     } else this.#answer(read);
   }
@@ -340,7 +314,7 @@ export class ReadQueue<Query, Answer> {
     const { query, context, request } = read;
     if (request.settled) return;
     try {
-      const answer = context.runInAsyncScope(() => this.#state.query(query));
+      const answer = context.runInAsyncScope(() => this.#stateMachine.query(query));
       if (isPromiseLike(answer)) {
         this.#answering.add(read);
         answer.then(

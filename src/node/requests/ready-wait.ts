@@ -1,17 +1,12 @@
 import { Closed, ReadFailed } from '../../common/errors.ts';
 import { AwaitedRequest } from '../../common/requests/awaited-request.ts';
-import { type GiveUp, type RequestOptions, refusalOf } from '../../common/requests/request.ts';
-import type { Clock, TimerHandle } from '../../platform/clock.ts';
+import { type GiveUp, type RequestLimits, refusalOf } from '../../common/requests/request.ts';
+import type { TimerHandle } from '../../platform/clock.ts';
+import type { AnyNodeParts } from '../assembly.ts';
+import { statusOf } from '../observing/status.ts';
 
 /** How often readiness is polled. A node can be unready for many reasons, and no event covers them all. */
 const POLL_INTERVAL_MS = 50;
-
-export interface ReadySource {
-  /** Returns why the node is not ready, or null if it is ready. */
-  whyNotReady(): string | null;
-  /** Returns undefined while the node runs. After it stops, returns the cause, or null for a normal close. */
-  stopped(): Error | null | undefined;
-}
 
 /**
  * Resolves once the node is ready.
@@ -19,13 +14,10 @@ export interface ReadySource {
  * @throws ReadFailed on timeout or abort, with the reason that the node is not ready.
  * @throws Closed if the node stops.
  */
-export function waitUntilReady(
-  source: ReadySource,
-  clock: Clock,
-  options: RequestOptions & { readonly timeoutMs: number },
-): Promise<void> {
+export function waitUntilReady(parts: AnyNodeParts, options: RequestLimits): Promise<void> {
+  const { clock, replica } = parts;
   const giveUp: GiveUp = (_inLog, why, cause) => {
-    const reason = source.whyNotReady();
+    const reason = statusOf(parts).notReady;
     const message =
       reason === null
         ? `the wait for readiness was cancelled: ${why}`
@@ -39,9 +31,9 @@ export function waitUntilReady(
     if (timer !== null) clock.clearTimer(timer);
   });
   const poll = (): void => {
-    const stopped = source.stopped();
+    const { stopped } = replica;
     if (stopped !== undefined) request.fail(new Closed(stopped));
-    else if (source.whyNotReady() === null) request.succeed();
+    else if (statusOf(parts).notReady === null) request.succeed();
     else timer = clock.setTimer(POLL_INTERVAL_MS, poll);
   };
   poll();

@@ -1,41 +1,68 @@
 import type { NodeId } from '../../raft/identity.ts';
+import type { Index } from '../../raft/log/entry.ts';
 import { isMember, members } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
-import type { BootstrapMember, JoinOutcome } from '../../raft/message.ts';
+import type { JoinOutcome } from '../../raft/message.ts';
 import type { RaftState } from '../../raft/state.ts';
-import type { BootstrapWaiting } from '../cluster/bootstrap-coordinator.ts';
-import type { LastJoinAnswer, OtherGroup } from '../cluster/cluster-startup.ts';
+import type { ClusterStartup } from '../cluster/cluster-startup.ts';
 import { describeWaiting } from '../cluster/describe-waiting.ts';
 import { quorumOf } from '../observing/quorum-status.ts';
 
-/** The progress of this replica in bootstrapping or joining a cluster. */
-export interface StartupStatus {
-  readonly waiting: BootstrapWaiting | null;
-  /** The latest answer to this replica's join request, or null if none has arrived. */
-  readonly answer: LastJoinAnswer | null;
-  /** A peer that sent messages for a group that this replica does not serve, or null if there is none. */
-  readonly otherGroup: OtherGroup | null;
-  /**
-   * The first member in this replica's `bootstrap` list, which creates the cluster. Null without that option.
-   */
-  readonly bootstrapNode: BootstrapMember | null;
-  /**
-   * How long this replica has known a cluster id without receiving any of that cluster's log. Otherwise 0.
-   */
-  readonly invitedForMs: number;
+/**
+ * Explains why reads are not being granted, for error messages. `running` is null while the storage is being
+ * reopened.
+ */
+export function whyReadsWait(running: WaitingBoot | null): string {
+  if (running === null) return 'the storage is being reopened';
+  const { state } = running;
+  if (state.leader === null) return `no leader is known: ${whyNoLeader(running)}`;
+  if (state.role !== 'leader') return `the leader, ${state.leader.id}, has not answered`;
+  const missing = quorumOf(state).missing.map(({ id }) => id);
+  if (missing.length > 0) return `this leader has no response from ${missing.join(', ')}`;
+  return state.commitIndex < state.termStartIndex
+    ? 'this leader has not committed an entry of its own term yet'
+    : 'this leader is waiting for heartbeat responses';
+}
+
+/**
+ * Explains why proposals are not being committed. Returns null if a leader is known and a quorum is
+ * reachable; the proposals are then waiting for something else, such as `apply`.
+ */
+export function whyProposalsWait(running: WaitingBoot | null): string | null {
+  const isDecided = running !== null && running.state.leader !== null && quorumOf(running.state).reachable;
+  return isDecided ? null : whyReadsWait(running);
+}
+
+/**
+ * Explains why this replica cannot reach a granted read index until its disk has free space again. Returns
+ * null if it can reach the index.
+ */
+export function whyNotAnswered({ stall, log }: RaftState, index: Index): string | null {
+  if (!stall.diskNearlyFull || index <= log.lastIndex) return null;
+  return `its disk is nearly full, so it accepts no entries and lacks those after ${log.lastIndex}; try another replica`;
+}
+
+/** The parts of a running boot that explain why a request waits. */
+export interface WaitingBoot {
+  readonly state: RaftState;
+  readonly startup: Pick<
+    ClusterStartup,
+    'waiting' | 'answer' | 'otherGroup' | 'bootstrapNode' | 'invitedForMs'
+  >;
 }
 
 /** A cluster that is bootstrapping admits its members well within this time, even on very slow machines. */
 const BOOTSTRAP_WITHIN_MS = 30_000;
 
 /**
- * Explains why this replica knows no leader, for error messages. `state` is null while the storage is being
+ * Explains why this replica knows no leader, for error messages. `running` is null while the storage is being
  * reopened.
  */
-export function whyNoLeader(state: RaftState | null, startup: StartupStatus): string {
-  if (state === null) return 'the storage is being reopened';
+export function whyNoLeader(running: WaitingBoot | null): string {
+  if (running === null) return 'the storage is being reopened';
+  const { state } = running;
   const listed = members(currentConfiguration(state));
-  if (listed.length === 0) return whyNotAdmitted(state, startup);
+  if (listed.length === 0) return whyNotAdmitted(running);
   const { missing, reachable } = quorumOf(state);
   // Suggest recovery only if every missing member is running as another incarnation. While one of them could
   // still be started, starting it is the right fix.
@@ -73,7 +100,8 @@ function describeLoneSurvivor(state: RaftState): string {
   );
 }
 
-function whyNotAdmitted({ clusterId, self, group }: RaftState, startup: StartupStatus): string {
+function whyNotAdmitted({ state, startup }: WaitingBoot): string {
+  const { clusterId, self, group } = state;
   const { waiting, answer, otherGroup, bootstrapNode, invitedForMs } = startup;
   if (otherGroup !== null) {
     const differs = `${otherGroup.by} serves group ${otherGroup.name}, but this replica serves ${group}: give all members the same \`group\``;

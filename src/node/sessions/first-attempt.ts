@@ -4,7 +4,7 @@ import { parseSessionRecord } from '../../common/sessions/session-record.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { Entry, Index } from '../../raft/log/entry.ts';
 import { cachedEntry } from '../../raft/log/log.ts';
-import type { Boot } from '../boot.ts';
+import type { ReplicaHandle } from '../replica-handle.ts';
 
 /**
  * The timeout for reading the first attempt from a disk that may hang. If the read times out, the retry is
@@ -21,12 +21,12 @@ const READ_TIMEOUT_MS = 1_000;
 export class FirstAttempts {
   readonly #clock: Clock;
   readonly #codec: CommandCodec<unknown>;
-  readonly #boot: () => Pick<Boot, 'core' | 'log'> | null;
+  readonly #replica: ReplicaHandle;
 
-  constructor(clock: Clock, codec: CommandCodec<unknown>, boot: () => Pick<Boot, 'core' | 'log'> | null) {
+  constructor(clock: Clock, codec: CommandCodec<unknown>, replica: ReplicaHandle) {
     this.#clock = clock;
     this.#codec = codec;
-    this.#boot = boot;
+    this.#replica = replica;
   }
 
   /**
@@ -46,7 +46,7 @@ export class FirstAttempts {
   }
 
   async #entry(index: Index): Promise<Entry | undefined> {
-    const boot = this.#boot();
+    const { boot } = this.#replica;
     if (boot === null) return undefined;
     const cached = cachedEntry(boot.core.state.log, index);
     if (cached !== undefined) return cached;

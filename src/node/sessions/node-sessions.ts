@@ -1,4 +1,6 @@
 import type { CommandCodec } from '../../common/codec/command-codec.ts';
+import { msgpackCodec, packLossy, userCodec } from '../../common/codec/command-codec.ts';
+import { logMemory } from '../../common/codec/log-memory.ts';
 import { AwaitingCaller, type Caller } from '../../common/requests/caller.ts';
 import { type ProposeOptions, withTimeout } from '../../common/requests/request.ts';
 import type { SessionOutcome } from '../../common/sessions/session-outcome.ts';
@@ -12,10 +14,15 @@ import type { Clock } from '../../platform/clock.ts';
 import type { Random } from '../../platform/random.ts';
 import type { Index } from '../../raft/log/entry.ts';
 import type { Allocate } from '../../transport/wire/byte-writer.ts';
+import type { Emit } from '../observing/events.ts';
+import type { RaftNodeOptions } from '../options.ts';
+import type { ReplicaHandle } from '../replica-handle.ts';
+import type { ProposalLimits, ProposalQueue } from '../requests/proposal-queue.ts';
 import { AppliedSessions } from './applied-sessions.ts';
 import { ClientSession, newSessionToken, type SessionPort } from './client-session.ts';
-import type { FirstAttempts } from './first-attempt.ts';
+import { FirstAttempts } from './first-attempt.ts';
 import { retryWhileUnknown } from './retry-while-unknown.ts';
+import { resolveSessionLimits } from './session-limits.ts';
 import { SessionStamps } from './session-stamps.ts';
 import type { SessionToken } from './session-token.ts';
 
@@ -25,33 +32,12 @@ export interface SessionOptions extends ProposeOptions {
   readonly resume?: SessionToken | undefined;
 }
 
-export interface NodeSessionsParts<Command, Result> {
+interface NodeSessionsParts<Command, Result> {
   readonly clock: Clock;
-  readonly random: Random;
-  /** The limits for sessions that this replica opens. */
-  readonly limits: SessionLimits;
-  readonly resultCodec: CommandCodec<Result>;
-  /**
-   * Encodes an approximation of a result that `resultCodec` refuses, or null to store no such results. See
-   * `AppliedSessions`.
-   */
-  readonly encodeLossy: ((result: unknown) => Uint8Array) | null;
-  /** Allocates the buffers for entry payloads. */
-  readonly memory: Allocate;
-  /** Called for the first entry whose result cannot be stored for retries. */
-  notKept(index: Index, error: Error): void;
-  /** @throws ProposalDropped */
-  encode(command: Command): Uint8Array;
-  /** Proposes a session entry. `caller` receives the outcome once the entry is applied on this replica. */
-  propose(payload: Uint8Array, options: ProposeOptions, caller: Caller<SessionOutcome>): void;
-  /**
-   * Returns how long a session call keeps retrying while its outcome is unknown, or null if it should fail
-   * without retrying.
-   */
-  retryTimeoutMs(options: ProposeOptions): number | null;
-  /** Proposes a timestamp-only entry without waiting for it. If it is lost, the next one makes up for it. */
-  proposeStamp(payload: Uint8Array): void;
-  readonly firstAttempts: Pick<FirstAttempts, 'isDifferentCommand'>;
+  readonly settings: { readonly random: Random };
+  readonly queue: ProposalQueue<Command, Result>;
+  readonly replica: ReplicaHandle;
+  readonly emit: Emit;
 }
 
 /**
@@ -61,23 +47,51 @@ export interface NodeSessionsParts<Command, Result> {
 export class NodeSessions<Command, Result> {
   readonly applied: AppliedSessions;
   readonly stamps: SessionStamps;
-  readonly #parts: NodeSessionsParts<Command, Result>;
+  readonly #clock: Clock;
+  readonly #random: Random;
+  readonly #queue: ProposalQueue<Command, Result>;
+  readonly #defaults: ProposalLimits;
+  /** The limits for sessions that this replica opens. */
+  readonly #limits: SessionLimits;
+  /** Allocates the buffers for entry payloads. */
+  readonly #memory: Allocate;
+  readonly #firstAttempts: FirstAttempts;
   readonly #port: SessionPort<Command, Result>;
 
-  constructor(parts: NodeSessionsParts<Command, Result>) {
-    this.#parts = parts;
-    this.applied = new AppliedSessions(parts.resultCodec, parts.notKept, parts.encodeLossy);
+  constructor(
+    { clock, settings, queue, replica, emit }: NodeSessionsParts<Command, Result>,
+    options: RaftNodeOptions<Command, Result, unknown, unknown>,
+    defaults: ProposalLimits,
+    codec: CommandCodec<Command>,
+  ) {
+    const { resultCodec } = options;
+    const results =
+      resultCodec === undefined ? msgpackCodec<Result>() : userCodec('resultCodec', resultCodec);
+    this.#clock = clock;
+    this.#random = settings.random;
+    this.#queue = queue;
+    this.#defaults = defaults;
+    this.#limits = resolveSessionLimits(options);
+    // A custom codec may expose the encoded bytes to user code, which may transfer the underlying ArrayBuffer.
+    // So commands share buffers only with the default codec.
+    this.#memory = options.codec === undefined ? logMemory() : Buffer.alloc;
+    this.#firstAttempts = new FirstAttempts(clock, codec, replica);
+    this.applied = new AppliedSessions(
+      results,
+      (index, error) => emit('result-not-kept', { index, error }),
+      resultCodec === undefined ? packLossy : null,
+    );
     this.stamps = new SessionStamps(
-      parts.clock,
+      clock,
       () => this.applied.table,
-      (stampMs) => parts.proposeStamp(encodeSessionRecord({ kind: 'time' }, stampMs)),
+      (stampMs) => queue.proposeStamp(encodeSessionRecord({ kind: 'time' }, stampMs)),
     );
     this.#port = {
-      encode: (command) => parts.encode(command),
+      encode: (command) => queue.encode(command),
       // Decode from a copy, so that the caller cannot modify the stored bytes through the result.
-      decode: (result) => parts.resultCodec.decode(new Uint8Array(result)),
-      propose: (record, options, onLost) =>
-        this.#proposeWithRetry(record, options, onLost).then((outcome) => this.checkRetry(record, outcome)),
+      decode: (result) => results.decode(new Uint8Array(result)),
+      propose: (record, request, onLost) =>
+        this.#proposeWithRetry(record, request, onLost).then((outcome) => this.checkRetry(record, outcome)),
     };
   }
 
@@ -86,11 +100,8 @@ export class NodeSessions<Command, Result> {
    * with the same errors as `RaftNode.propose`.
    */
   attempt(record: Unstamped, options: ProposeOptions, caller: Caller<SessionOutcome>): void {
-    this.#parts.propose(
-      encodeSessionRecord(record, this.stamps.stamp(), this.#parts.memory),
-      options,
-      caller,
-    );
+    const payload = encodeSessionRecord(record, this.stamps.stamp(), this.#memory);
+    this.#queue.proposeSession(payload, options, caller);
   }
 
   /** @throws The same errors as `RaftNode.session`. */
@@ -100,10 +111,9 @@ export class NodeSessions<Command, Result> {
   }
 
   async #open(options: ProposeOptions): Promise<SessionToken> {
-    const { random, limits } = this.#parts;
-    const salt = Buffer.from(random.bytes(8)).toString('hex');
+    const salt = Buffer.from(this.#random.bytes(8)).toString('hex');
     // If an attempt with an unknown outcome did open a session, that session expires unused.
-    const outcome = await this.#proposeWithRetry({ kind: 'open', salt, ...limits }, options, () => {});
+    const outcome = await this.#proposeWithRetry({ kind: 'open', salt, ...this.#limits }, options, () => {});
     if (outcome.kind !== 'opened')
       throw new Error(`unexpected outcome when opening a session: ${outcome.kind}`);
     return newSessionToken(outcome);
@@ -125,7 +135,7 @@ export class NodeSessions<Command, Result> {
     outcome: SessionOutcome,
     index: Index,
   ): Promise<SessionOutcome> {
-    if (!(await this.#parts.firstAttempts.isDifferentCommand(index, record.command))) return outcome;
+    if (!(await this.#firstAttempts.isDifferentCommand(index, record.command))) return outcome;
     const why =
       `entry ${index} applied another command under sequence ${record.sequence}, so another client holds this ` +
       'session too; let each open its own';
@@ -133,13 +143,14 @@ export class NodeSessions<Command, Result> {
   }
 
   #proposeWithRetry(record: Unstamped, options: ProposeOptions, onLost: () => void): Promise<SessionOutcome> {
-    const timeoutMs = this.#parts.retryTimeoutMs(options);
+    const { forward = this.#defaults.forward, timeoutMs = this.#defaults.timeoutMs } = options;
     const attempt = (limits: ProposeOptions): Promise<SessionOutcome> => {
       const caller = new AwaitingCaller<SessionOutcome>();
       this.attempt(record, limits, caller);
       return caller.promise;
     };
-    if (timeoutMs === null) return attempt(options);
-    return retryWhileUnknown(this.#parts.clock, withTimeout(options, timeoutMs), attempt, onLost);
+    // Only a forwarded call is retried while its outcome is unknown.
+    if (forward !== true || timeoutMs === null) return attempt(options);
+    return retryWhileUnknown(this.#clock, withTimeout(options, timeoutMs), attempt, onLost);
   }
 }

@@ -1,13 +1,12 @@
-import type { Raft } from '../../raft/raft.ts';
 import type { StorageSpace } from '../../storage/contract.ts';
-import type { RaftNodeEvents } from '../observing/events.ts';
+import type { Emit } from '../observing/events.ts';
+import type { ReplicaHandle } from '../replica-handle.ts';
+import type { SnapshotTaker } from '../snapshots/snapshot-taker.ts';
 
-export interface DiskSpaceActions {
-  input(feedCore: (now: number, core: Raft) => void): void;
-  nearlyFull(event: RaftNodeEvents['disk-nearly-full'][0]): void;
-  hasSpace(space: StorageSpace): void;
-  /** Whether events can reach listeners, which is so once the node is open and until it stops. */
-  canEmit(): boolean;
+interface DiskSpaceParts {
+  readonly replica: ReplicaHandle;
+  readonly taker: SnapshotTaker;
+  readonly emit: Emit;
 }
 
 /**
@@ -15,13 +14,13 @@ export interface DiskSpaceActions {
  * reopening, and emits an event when the disk becomes nearly full or recovers.
  */
 export class DiskSpace {
-  readonly #actions: DiskSpaceActions;
+  readonly #parts: DiskSpaceParts;
   #last: StorageSpace | null = null;
   /** True if the last event emitted was `disk-nearly-full`. */
   #nearlyFullEmitted = false;
 
-  constructor(actions: DiskSpaceActions) {
-    this.#actions = actions;
+  constructor(parts: DiskSpaceParts) {
+    this.#parts = parts;
   }
 
   /** The storage's latest report of its free space, or null if there has been none. */
@@ -38,7 +37,9 @@ export class DiskSpace {
     this.#last = space;
     if (space.nearlyFull === (before?.nearlyFull ?? false)) return;
     this.notifyCore();
-    if (this.#actions.canEmit()) this.emitIfChanged();
+    // Events can reach listeners only once the node is open, and until it stops.
+    const { lastState, stopped } = this.#parts.replica;
+    if (lastState !== null && stopped === undefined) this.emitIfChanged();
   }
 
   /**
@@ -49,8 +50,10 @@ export class DiskSpace {
     const space = this.#last;
     if (space === null || space.nearlyFull === this.#nearlyFullEmitted) return;
     this.#nearlyFullEmitted = space.nearlyFull;
-    if (space.nearlyFull) this.#actions.nearlyFull({ ...space, report: describeShortage(space) });
-    else this.#actions.hasSpace(space);
+    if (space.nearlyFull) {
+      this.#parts.emit('disk-nearly-full', { ...space, report: describeShortage(space) });
+      this.#parts.taker.freeSpace(space.freeBytes);
+    } else this.#parts.emit('disk-has-space', space);
   }
 
   /**
@@ -59,7 +62,7 @@ export class DiskSpace {
   notifyCore(): void {
     const space = this.#last;
     if (space === null) return;
-    this.#actions.input((now, core) => {
+    this.#parts.replica.input((now, core) => {
       if (space.nearlyFull) core.diskNearlyFull(now, spareBytesOf(space));
       else core.diskHasSpace(now);
     });

@@ -1,12 +1,13 @@
-import type { Clock } from '../../platform/clock.ts';
-import type { Random } from '../../platform/random.ts';
 import { envelopeOf } from '../../raft/context.ts';
 import type { MissingEntries } from '../../raft/effect.ts';
-import type { GroupId, NodeId } from '../../raft/identity.ts';
+import type { NodeId } from '../../raft/identity.ts';
 import { members } from '../../raft/membership/configuration.ts';
 import type { Envelope, RepairAnswer, RepairRequest } from '../../raft/message.ts';
-import type { CoveredDamage, LogDamage, LogHole } from '../../storage/contract.ts';
-import type { Boot } from '../boot.ts';
+import type { LogHole } from '../../storage/contract.ts';
+import type { Peer } from '../../transport/contract.ts';
+import type { Boot, BootActions, BootSettings } from '../boot.ts';
+import type { ClusterStartup } from '../cluster/cluster-startup.ts';
+import type { Instruments } from '../observing/instruments.ts';
 import { RepairSource } from './repair-source.ts';
 import { Repairer, type RepairFailure } from './repairer.ts';
 
@@ -37,39 +38,8 @@ export interface DamageStatus {
   readonly failures: readonly { readonly peer: NodeId; readonly reason: RepairFailure }[];
 }
 
-/** Describes how a damaged log was repaired. */
-export interface LogRepaired {
-  /** A description of the damage that was found, or null if it was found at an earlier opening. */
-  readonly report: string | null;
-  /**
-   * The source of the repair. It is `leader` if peers did not have all the entries or if the end of the log
-   * was missing.
-   */
-  readonly by: 'peers' | 'leader';
-  /** The number of entries that peers supplied. */
-  readonly entries: number;
-  /** The peers that supplied entries. */
-  readonly peers: readonly NodeId[];
-}
-
-export interface LogRepairSettings {
-  readonly group: GroupId;
-  readonly clock: Clock;
-  readonly random: Random;
-}
-
-/** The callbacks that the replica's event loop provides to `LogRepair`. */
-export interface LogRepairActions {
-  input(feedCore: (now: number) => void): void;
-  send(envelope: Envelope): void;
-  /** Returns the nodes that this replica knows of besides the members of its configuration. */
-  others(): readonly { readonly id: NodeId }[];
-  found(damage: LogDamage): void;
-  covered(covered: CoveredDamage): void;
-  entriesRepaired(count: number): void;
-  repaired(outcome: LogRepaired): void;
-  storageFailed(error: unknown): void;
-}
+type LogRepairSettings = Pick<BootSettings, 'group' | 'clock' | 'random'>;
+type LogRepairActions = Pick<BootActions, 'input' | 'send' | 'emit' | 'storageFailed'>;
 
 /**
  * Handles log damage during one boot (one opening of the storage). It repairs the local log from other
@@ -89,7 +59,14 @@ export class LogRepair {
   /** True if the log was damaged when it was opened and has not been seen intact since. */
   #isDamaged: boolean;
 
-  constructor(boot: Boot, settings: LogRepairSettings, actions: LogRepairActions) {
+  /** @param startup - Lists the nodes that this replica knows of besides the members of its configuration. */
+  constructor(
+    boot: Boot,
+    settings: LogRepairSettings,
+    startup: Pick<ClusterStartup, 'hints'>,
+    instruments: Pick<Instruments, 'entriesRepaired'>,
+    actions: LogRepairActions,
+  ) {
     const { self, log, core } = boot;
     this.#boot = boot;
     this.#settings = settings;
@@ -97,24 +74,24 @@ export class LogRepair {
     this.#isDamaged = log.recovered.damage !== null || log.recovered.hardState.missing !== undefined;
     this.#source = new RepairSource(log, core.state, core.state.options.messageBytesMax, {
       send: (to, answer) => this.#send(to, answer),
-      storageFailed: (error) => actions.storageFailed(error),
+      storageFailed: actions.storageFailed,
     });
     const { clock, random } = settings;
     this.#repairer = new Repairer(
-      { self, log, state: core.state, clock, random, peers: () => this.#peers() },
+      { self, log, state: core.state, clock, random, peers: () => this.#peers(startup.hints) },
       {
         send: (id, request) => this.#send({ id, incarnation: null }, request),
         entriesRepaired: (from, count) => {
           this.#repairedEntries += count;
           this.#suppliers.add(from);
-          actions.entriesRepaired(count);
+          instruments.entriesRepaired(count);
         },
         repaired: (recovered) => {
           this.#filled = true;
           actions.input((now) => core.repaired(now, recovered));
         },
         abandoned: () => actions.input((now) => core.repairAbandoned(now)),
-        storageFailed: (error) => actions.storageFailed(error),
+        storageFailed: actions.storageFailed,
       },
     );
   }
@@ -142,7 +119,7 @@ export class LogRepair {
     if (!this.#isDamaged) return;
     if (this.#isIncomplete()) return;
     this.#isDamaged = false;
-    this.#actions.repaired({
+    this.#actions.emit('damage-repaired', {
       report: this.#boot.log.recovered.damage?.report ?? null,
       by: this.#filled ? 'peers' : 'leader',
       entries: this.#repairedEntries,
@@ -172,8 +149,8 @@ export class LogRepair {
   #begin(): void {
     this.#begun = true;
     const { damage, covered } = this.#boot.log.recovered;
-    if (covered !== undefined) this.#actions.covered(covered);
-    if (damage !== null) this.#actions.found(damage);
+    if (covered !== undefined) this.#actions.emit('damage-covered', covered);
+    if (damage !== null) this.#actions.emit('damage-found', damage);
     if (this.#isDamaged) this.#repairer.start();
   }
 
@@ -194,14 +171,14 @@ export class LogRepair {
     return hardState.missing !== undefined || durable.hardState.missing !== undefined;
   }
 
-  #peers(): NodeId[] {
+  #peers(hints: readonly Peer[]): NodeId[] {
     const { leader, configurations } = this.#boot.core.state;
     // Include the previous configuration, because only this replica may know the latest one.
     const listed = configurations.slice(-2).flatMap(({ configuration }) => members(configuration));
     // The remaining log may contain no configuration, so also use the last known one.
     const { damage } = this.#boot.log.recovered;
     const lastKnown = damage?.configuration === undefined ? [] : members(damage.configuration);
-    const known = [...(leader === null ? [] : [leader]), ...listed, ...lastKnown, ...this.#actions.others()];
+    const known = [...(leader === null ? [] : [leader]), ...listed, ...lastKnown, ...hints];
     const ids = new Set(known.map(({ id }) => id));
     ids.delete(this.#boot.self.id);
     return [...ids];

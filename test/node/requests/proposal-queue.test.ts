@@ -14,11 +14,21 @@ const entryBytes = 464;
 function setUp(pendingMax = 10) {
   const clock = new ManualClock();
   const pending = new PendingRequests();
-  const queue = new ProposalQueue<string>(
-    clock,
-    { timeoutMs: 100, pendingMax, queuedBytesMax: 10, batchBytesMax: 2 * entryBytes + 4 },
-    pending,
-    new Instruments({ id: 'n1', group: 'default' }, clock),
+  const queue = new ProposalQueue<Uint8Array, string>(
+    {
+      clock,
+      pending,
+      instruments: new Instruments({ id: 'n1', group: 'default' }, clock),
+      replica: { running: null, refuseWhenStopped() {}, wake() {} },
+    },
+    {
+      timeoutMs: 100,
+      pendingMax,
+      commandBytesMax: 50,
+      queuedBytesMax: 10,
+      batchBytesMax: 2 * entryBytes + 4,
+    },
+    { encode: (command) => command, decode: (payload) => payload },
   );
   const batches: (readonly Proposal[])[] = [];
   const leader = { known: null as { id: string; address: string } | null };
@@ -287,7 +297,7 @@ describe('a burst of proposals', () => {
     const given = [1, 2, 3].map(() => outcome(queue.propose(bytes(1), {})));
     flush();
     clock.advance(100);
-    expect((await Promise.all(given)).every((text) => text.includes('OutcomeUnknown'))).toBe(true);
+    expect(await Promise.all(given)).toEqual(Array(3).fill(expect.stringContaining('OutcomeUnknown')));
     expect(queue.unsettled).toBe(0);
     expect(await outcome(queue.propose(bytes(1), {}))).toBe('pending-requests');
     apply(1);

@@ -17,21 +17,28 @@ function setUp(pendingMax = 10) {
   const cancelled: number[] = [];
   const core = { boot: 1 as number | null, staleness: 40 as number | null, isQuiescent: false };
   const queue = new ReadQueue<string, string>(
-    clock,
+    {
+      clock,
+      instruments: new Instruments({ id: 'n1', group: 'default' }, clock),
+      applier: {
+        get readableIndex() {
+          return state.index;
+        },
+      },
+      replica: {
+        running: null,
+        requestRead: (lease) => {
+          if (core.boot === null) return null;
+          requests.push({ sequence: requests.length + 1, lease });
+          return { boot: core.boot, sequence: requests.length };
+        },
+        cancelRead: ({ sequence }) => void cancelled.push(sequence),
+        staleness: () => core.staleness,
+        wakeIfQuiescent: () => core.isQuiescent,
+      },
+    },
     { timeoutMs: 100, pendingMax },
     state,
-    {
-      requestRead: (lease) => {
-        if (core.boot === null) return null;
-        requests.push({ sequence: requests.length + 1, lease });
-        return { boot: core.boot, sequence: requests.length };
-      },
-      cancelRead: ({ sequence }) => void cancelled.push(sequence),
-      staleness: () => core.staleness,
-      wakeIfQuiescent: () => core.isQuiescent,
-      whyNotGranted: () => 'no leader is known',
-    },
-    new Instruments({ id: 'n1', group: 'default' }, clock),
   );
   return { clock, state, queue, asked: requests, cancelled, core };
 }
@@ -137,7 +144,7 @@ describe('linearizable reads', () => {
     const second = queue.read('y', linearizable, { timeoutMs: 200 });
     queue.flush();
     clock.advance(100);
-    await expect(first).rejects.toThrow(/not finished within 100 ms; no leader is known/);
+    await expect(first).rejects.toThrow(/not finished within 100 ms; the storage is being reopened/);
     await expect(first).rejects.toBeInstanceOf(ReadFailed);
     expect(cancelled).toEqual([]);
     clock.advance(100);

@@ -24,7 +24,10 @@ it('whyNoLeader advises emptying the storage only once a bootstrap can no longer
     { integer: () => 0 },
   );
   const after = (invitedForMs: number): string =>
-    whyNoLeader(state, { waiting: null, answer: null, otherGroup: null, bootstrapNode: null, invitedForMs });
+    whyNoLeader({
+      state,
+      startup: { waiting: null, answer: null, otherGroup: null, bootstrapNode: null, invitedForMs },
+    });
   expect(after(20_000)).toMatch(/has not admitted it yet$/);
   expect(after(40_000)).toMatch(
     /has not admitted it yet\. If that cluster no longer exists, empty the storage/,

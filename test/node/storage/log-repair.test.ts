@@ -66,14 +66,13 @@ async function damaged() {
   const repair = new LogRepair(
     { self, instance, log, core } as unknown as Boot,
     { group: 'default', clock, random: { integer: (from) => from, bytes: () => new Uint8Array(8) } },
+    { hints: ['n1', 'n7'].map((id) => ({ id, incarnation: null, address: id })) },
+    { entriesRepaired: (count) => calls.push(`gained ${count}`) },
     {
-      input: (feedCore) => feedCore(clock.now()),
+      input: (feedCore) => feedCore(clock.now(), core as unknown as Boot['core']),
       send: (envelope) => sent.push(envelope),
-      others: () => [{ id: 'n1' }, { id: 'n7' }],
-      found: ({ report }) => calls.push(`found: ${report}`),
-      covered: ({ report }) => calls.push(`covered: ${report}`),
-      entriesRepaired: (count) => calls.push(`gained ${count}`),
-      repaired: (outcome) => calls.push(outcome),
+      emit: (name, event) =>
+        calls.push(name === 'damage-repaired' ? event : `${name}: ${(event as { report: string }).report}`),
       storageFailed: (error) => calls.push(error),
     },
   );
@@ -94,7 +93,7 @@ beforeEach(async () => {
 describe('LogRepair with a damaged log', () => {
   it('reports the damage, fetches the entries, gives the core the intact log, and reports the repair once it is durable', async () => {
     d.repair.afterDrain();
-    expect(d.calls.splice(0)).toEqual(['found: lost 4..6']);
+    expect(d.calls.splice(0)).toEqual(['damage-found: lost 4..6']);
     expect(d.sent.splice(0)).toEqual([
       {
         clusterId,
@@ -134,7 +133,7 @@ describe('LogRepair with a damaged log', () => {
     const requestId = { boot: 2, sequence: 1 };
     await d.deliver({ kind: 'RepairAnswer', requestId, held: false, reason: 'compacted' });
     d.clock.advance(defaultRaftOptions.electionTimeoutMinMs);
-    expect(d.calls.splice(0)).toEqual(['found: lost 4..6', 'abandoned']);
+    expect(d.calls.splice(0)).toEqual(['damage-found: lost 4..6', 'abandoned']);
     expect(d.repair.damage?.failures).toEqual([
       { peer: 'n2', reason: 'compacted' },
       { peer: 'n7', reason: 'no-answer' },
@@ -188,7 +187,7 @@ describe('an envelope delivered to LogRepair', () => {
     expect(await d.deliver(request, overrides)).toBe(true);
     const requestId = { boot: 2, sequence: 1 };
     await d.deliver({ kind: 'RepairAnswer', requestId, held: true, entries: entries.slice(3, 6) }, overrides);
-    expect([d.sent, d.calls]).toEqual([[], ['found: lost 4..6']]);
+    expect([d.sent, d.calls]).toEqual([[], ['damage-found: lost 4..6']]);
   });
 
   it('is passed on if it is not a repair message, and ignored after stop()', async () => {
@@ -200,6 +199,6 @@ describe('an envelope delivered to LogRepair', () => {
     const requestId = { boot: 2, sequence: 1 };
     await d.deliver({ kind: 'RepairAnswer', requestId, held: true, entries: entries.slice(3, 6) });
     d.clock.advance(60_000);
-    expect([d.sent, d.calls, d.clock.timersSet]).toEqual([[], ['found: lost 4..6'], 0]);
+    expect([d.sent, d.calls, d.clock.timersSet]).toEqual([[], ['damage-found: lost 4..6'], 0]);
   });
 });

@@ -1,0 +1,208 @@
+import { Closed, InvalidOptions } from '../common/errors.ts';
+import type { Incarnation } from '../raft/identity.ts';
+import type { BootActions } from './boot.ts';
+import { type Boot, openBoot } from './boot.ts';
+import { quiescentReplica } from './quiescent-replica.ts';
+import type { Replica, ReplicaParts, ReplicaSettings } from './replica.ts';
+import type { PendingRequests } from './requests/pending-requests.ts';
+import { RunningBoot } from './running-boot.ts';
+import { refusalToWipe } from './storage/other-logs.ts';
+import { StorageReopening } from './storage/storage-reopening.ts';
+import { unsettledAfter } from './unsettled.ts';
+
+/** How long a closing node waits for its transport and storage to close. */
+const CLOSE_WITHIN_MS = 10_000;
+
+interface LifecycleParts extends ReplicaParts {
+  readonly replica: Replica;
+  readonly pending: PendingRequests;
+}
+
+/**
+ * Opens a replica, reopens its storage after a failure or a wipe, and shuts the replica down. Each opening of
+ * the storage is a boot, which `Replica` runs until this class ends it.
+ */
+export class Lifecycle {
+  readonly #settings: ReplicaSettings;
+  readonly #parts: LifecycleParts;
+  readonly #replica: Replica;
+  readonly #reopener: StorageReopening;
+  #reopening: Promise<void> = Promise.resolve();
+  #closing: Promise<void> | null = null;
+  #stopping: Promise<void> | null = null;
+
+  constructor(parts: LifecycleParts) {
+    this.#settings = parts.settings;
+    this.#parts = parts;
+    this.#replica = parts.replica;
+    this.#reopener = new StorageReopening(parts.settings.clock, parts.settings.random, (error, retryInMs) =>
+      parts.emit('storage-reopen-failed', { error, retryInMs }),
+    );
+  }
+
+  async open(): Promise<void> {
+    const { transport, storage } = this.#settings;
+    const boot = await openBoot(storage, this.#settings, this.#parts.applier, null);
+    try {
+      this.#requireAddressToJoin(boot);
+      await transport.open({
+        identity: { ...boot.self, clusterId: boot.instance.identity.clusterId },
+        receive: (envelope) => this.#replica.receive(envelope),
+        observe: (event) => this.#parts.emit('transport', event),
+        resting: quiescentReplica(this.#settings.raft, this.#replica),
+      });
+    } catch (error) {
+      await boot.instance.close();
+      throw error;
+    }
+    this.#begin(boot);
+  }
+
+  /** Transfers leadership if this replica can, and then stops. Idempotent, and never rejects. */
+  close(): Promise<void> {
+    this.#closing ??= this.#transferLeadershipAndStop();
+    this.#replica.isClosing = true;
+    return this.#closing;
+  }
+
+  /** Stops the replica because of an error. Does nothing if it has already stopped. */
+  stop(error: unknown): void {
+    this.#stop(error instanceof Error ? error : new Error(String(error)));
+  }
+
+  /** Throws if this replica is to join a cluster but has no address to put in its join request. */
+  #requireAddressToJoin({ core }: Boot): void {
+    const { join, ownAddress, transport } = this.#settings;
+    if (join === null || ownAddress.in(core.state) !== null) return;
+    throw new InvalidOptions([
+      `address: the transport listens on all interfaces (${transport.address}), which is not an address that other replicas can ` +
+        'connect to; set the address at which they can reach this replica',
+    ]);
+  }
+
+  #begin(boot: Boot): void {
+    this.#replica.attach(new RunningBoot(boot, this.#parts, this.#actionsFor(boot)));
+  }
+
+  #actionsFor(boot: Boot): BootActions {
+    const isOver = (): boolean => boot !== this.#replica.boot;
+    return {
+      isOver,
+      input: (feed) => {
+        if (!isOver()) this.#replica.input(feed);
+      },
+      send: (envelope) => this.#replica.send(envelope),
+      observe: (observation) => this.#settings.observer?.(observation),
+      emit: this.#parts.emit,
+      wake: () => this.#replica.wake(),
+      storageFailed: (error) => this.#onStorageFailed(boot, error),
+      wipeAndReopen: () => this.#wipeAndReopen(boot),
+      stop: (error) => this.stop(error),
+      stopAfterDrain: (cause) => {
+        this.#replica.stopAfterDrain ??= cause;
+      },
+    };
+  }
+
+  // ---- ending a boot and starting the next
+
+  #onStorageFailed(boot: Boot, error: unknown): void {
+    if (boot !== this.#replica.boot || this.#replica.stopped !== undefined) return;
+    this.#settings.observer?.({ kind: 'write-failed', error });
+    this.#endBoot(boot);
+    this.#parts.emit('storage-failed', { error });
+    this.#reopen(boot, null);
+  }
+
+  /**
+   * Wipes the storage and reopens it as a new incarnation, which must ask to join like any new server. Called
+   * when a peer has seen a higher boot number for this member identity. That means that the disk was copied
+   * or rolled back, so its votes and entries cannot be trusted.
+   */
+  #wipeAndReopen(boot: Boot): void {
+    if (boot !== this.#replica.boot || this.#replica.stopped !== undefined) return;
+    const refusal = refusalToWipe(boot);
+    if (refusal !== null) {
+      this.stop(refusal);
+      return;
+    }
+    this.#endBoot(boot);
+    this.#reopen(boot, boot.self.incarnation);
+  }
+
+  #endBoot({ core }: Boot): void {
+    core.writeFailed(this.#settings.clock.now());
+    for (const effect of core.takeEffects()) {
+      if (effect.kind === 'event') this.#replica.onRaftEvent(effect.event);
+    }
+    this.#replica.detach();
+  }
+
+  #reopen(ended: Boot, forget: Incarnation | null): void {
+    this.#reopening = this.#openAgain(ended, forget).catch((failure: unknown) => this.stop(failure));
+  }
+
+  async #openAgain(ended: Boot, forget: Incarnation | null): Promise<void> {
+    const { storage, transport } = this.#settings;
+    const { applier } = this.#parts;
+    await ended.instance.close().catch(() => {});
+    await applier.idle();
+    const boot = await this.#reopener.open(() => openBoot(storage, this.#settings, applier, forget));
+    if (boot === null) return;
+    if (this.#replica.stopped !== undefined) {
+      await boot.instance.close().catch(() => {});
+      return;
+    }
+    transport.setIdentity({ ...boot.self, clusterId: boot.instance.identity.clusterId });
+    this.#begin(boot);
+    this.#parts.emit('storage-reopened', { boot: boot.self.boot });
+  }
+
+  // ---- shutdown
+
+  async #transferLeadershipAndStop(): Promise<void> {
+    const state = this.#replica.running?.state;
+    // A leader that has no contact with a quorum cannot transfer leadership.
+    if (state?.role === 'leader' && state.quorumConfirmedAt !== null) {
+      await this.#parts.leadership.relinquishLeadership(2 * this.#settings.raft.electionTimeoutMaxMs);
+    }
+    await this.#stop(null);
+  }
+
+  #stop(cause: Error | null): Promise<void> {
+    this.#stopping ??= this.#shutDown(cause);
+    return this.#stopping;
+  }
+
+  async #shutDown(cause: Error | null): Promise<void> {
+    this.#replica.stopped = cause;
+    const { boot } = this.#replica;
+    const { queue, pending, reads, membership, leadership, applier, taker } = this.#parts;
+    this.#replica.detach();
+    queue.failQueued(new Closed(cause));
+    pending.failAll(cause === null ? 'the node was closed' : 'the node was stopped', cause);
+    reads.failAll(new Closed(cause));
+    membership.stop(cause);
+    leadership.stop(cause);
+    taker.stop(new Closed(cause));
+    this.#settings.observer?.({ kind: 'stopped', error: cause });
+    // A user's `apply` that never settles must not prevent the node from closing, so it is abandoned.
+    applier.stop();
+    // Stop reopening immediately. A storage opened after this point would never be closed.
+    this.#reopener.stop();
+    // A failure or hang during closing cannot lose data, because every write that resolved is durable.
+    const leftBehind = await unsettledAfter(this.#settings.clock, CLOSE_WITHIN_MS, {
+      transport: this.#settings.transport.close(),
+      storage: this.#closeStorage(boot),
+    });
+    this.#parts.emit('stopped', { error: cause, leftBehind });
+  }
+
+  async #closeStorage(boot: Boot | null): Promise<void> {
+    // A `storage-failed` listener may close the node just before reopening starts. Yield first so that
+    // `#reopening` is set.
+    await Promise.resolve();
+    await this.#reopening;
+    await boot?.instance.close();
+  }
+}
