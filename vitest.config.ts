@@ -7,8 +7,8 @@ import { ClosingLineReporter } from './test/closing-line-reporter.ts';
 const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url));
 
 /**
- * The slow tests of `npm run test:long`: thousands of crashed and damaged disks, and clusters under every
- * kind of fault.
+ * The slow tests of `npm run test:long`: thousands of crashed and damaged disks, clusters under every
+ * kind of fault, and mutants that the lab must detect.
  */
 const long = [
   'test/examples/kv.e2e.test.ts',
@@ -16,6 +16,7 @@ const long = [
   'test/examples/paused-leader.e2e.test.ts',
   'test/examples/recovery.e2e.test.ts',
   'test/lab/state-machines/private-state.test.ts',
+  'test/lab/zoo/detection.test.ts',
   'test/lab/zoo/no-planted-bug.test.ts',
   'test/lab/certification/certified-storages.test.ts',
   'test/lab/faults/more-faults.test.ts',
@@ -31,11 +32,6 @@ const long = [
   'test/storage/disk/recovery/damage.test.ts',
   'test/storage/disk/storm.test.ts',
 ];
-/**
- * Also part of `npm run test:long`. These tests plant bugs by replacing modules, so each must reload all
- * sources.
- */
-const planted = ['test/lab/planted-bugs/**/*.test.ts'];
 /** Tests that measure the memory of their process, and so must not share it with other tests. */
 const alone = ['test/transport/hostile-frames.test.ts'];
 
@@ -61,13 +57,15 @@ export default defineConfig({
     // Use more workers than cores, because many tests spend their time waiting for real elections and disks.
     maxWorkers: 4,
     execArgv: [...engineFlags],
+    // Node loads the mutated copies of the build directly. Transforming each copy would take much longer.
+    server: { deps: { external: [/\/\.kontiki\/mutant-/] } },
     projects: [
       {
         extends: true,
         test: {
           name: 'shared',
           include: ['test/**/*.test.ts'],
-          exclude: [...long, ...planted, ...alone],
+          exclude: [...long, ...alone],
           // Share modules between test files, because reloading them takes longer than running most files.
           isolate: false,
           testTimeout,
@@ -81,10 +79,6 @@ export default defineConfig({
       {
         extends: true,
         test: { name: 'long', include: long, isolate: false, testTimeout, hookTimeout: testTimeout },
-      },
-      {
-        extends: true,
-        test: { name: 'planted', include: planted, isolate: true, testTimeout, hookTimeout: testTimeout },
       },
     ],
   },

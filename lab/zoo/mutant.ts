@@ -14,6 +14,11 @@ export interface Mutant {
    * real processes.
    */
   readonly instrument?: 'fuzz' | 'certify' | 'processes';
+  /**
+   * Marks a mutant that only a hand-written test has to detect (see test/lab/zoo/detection.test.ts).
+   * `kontiki zoo` skips it unless it is named on the command line.
+   */
+  readonly testOnly?: true;
   /** The path of the compiled file to patch, relative to the build directory. */
   readonly file: string;
   readonly edits: readonly Edit[];

@@ -41,7 +41,7 @@ export const zoo = {
   description:
     'Mutation testing: plant known bugs in copies of this build, and check that `fuzz` finds them.',
   parameters: {
-    '[mutants...]': 'names of the mutants (known bugs) to test (default: all)',
+    '[mutants...]': 'names of the mutants (known bugs) to test (default: all but the test-only ones)',
     '--campaigns <n>': {
       help: 'number of fuzzing campaigns per mutant, each with its own seed',
       default: '5',

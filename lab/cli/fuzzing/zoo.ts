@@ -50,7 +50,9 @@ export async function zooCommand(args: ArgumentsOf<typeof zoo>, env: CliEnvironm
     );
   }
   if (problems.length > 0) return refuse(env, 'zoo', problems);
-  const selected = mutants.filter(({ name }) => args.mutants.length === 0 || args.mutants.includes(name));
+  const selected = mutants.filter(({ name, testOnly }) =>
+    args.mutants.length === 0 ? !testOnly : args.mutants.includes(name),
+  );
   const folder = scratchFolder(join(build, '..', '.kontiki'), 'zoo-', 'mutated copies of the build');
   return interruptible(env, async (signal) => {
     const survivors = await fuzzMutants(selected, env, {

@@ -163,4 +163,17 @@ export const electionMutants: readonly Mutant[] = [
       },
     ],
   },
+  {
+    name: 'group-never-wakes',
+    description: 'A quiescent follower never wakes, so it does not campaign when its leader crashes.',
+    source: 'written for the tests of quiescence',
+    testOnly: true,
+    file: 'src/raft/quiescence.js',
+    edits: [
+      {
+        find: '    if (!state.rests)\n        return;',
+        plant: "    if (!state.rests || state.role !== 'leader')\n        return;",
+      },
+    ],
+  },
 ];

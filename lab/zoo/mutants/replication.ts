@@ -153,4 +153,17 @@ export const replicationMutants: readonly Mutant[] = [
       },
     ],
   },
+  {
+    name: 'commit-without-a-quorum',
+    description: 'A leader commits every entry in its log without waiting for any acknowledgement.',
+    source: 'paper 5.3',
+    testOnly: true,
+    file: 'src/raft/log/commitment.js',
+    edits: [
+      {
+        find: 'export function quorumCommitIndex(state) {',
+        plant: 'export function quorumCommitIndex(state) {\n    return state.log.lastIndex;',
+      },
+    ],
+  },
 ];

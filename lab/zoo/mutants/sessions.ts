@@ -37,4 +37,19 @@ export const sessionMutants: readonly Mutant[] = [
       },
     ],
   },
+  {
+    name: 'snapshot-without-session-results',
+    description:
+      'A snapshot keeps the sessions but omits their results, so a restored replica executes a retry again.',
+    source: 'dissertation 6.3',
+    testOnly: true,
+    file: 'src/node/sessions/snapshot-head.js',
+    edits: [
+      {
+        find: 'encodeHead(content));',
+        plant:
+          'encodeHead({ ...content, sessions: content.sessions.map((session) => ({ ...session, results: [] })) }));',
+      },
+    ],
+  },
 ];

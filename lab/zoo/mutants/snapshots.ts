@@ -68,4 +68,12 @@ export const snapshotMutants: readonly Mutant[] = [
       },
     ],
   },
+  {
+    name: 'snapshot-of-another-group',
+    description: 'All groups that share a storage use the same snapshot store.',
+    source: 'written for the tests of multi-group hosts',
+    testOnly: true,
+    file: 'src/host/group-instance.js',
+    edits: [{ find: '.snapshots(this.#record.log);', plant: ".snapshots('default');" }],
+  },
 ];

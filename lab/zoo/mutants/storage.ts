@@ -120,4 +120,19 @@ export const storageMutants: readonly Mutant[] = [
       },
     ],
   },
+  {
+    name: 'deleted-before-moved',
+    description: 'Old segment files are deleted before their live entries have been moved to a newer file.',
+    source: 'written for the tests of segment reclamation',
+    instrument: 'certify',
+    testOnly: true,
+    file: 'src/storage/disk/log/reclaim-files.js',
+    edits: [
+      {
+        find: 'const moving = shard.submitFill(',
+        plant:
+          'for (const { highest } of backend.pinnedFiles())\n            for (const [group, number] of highest)\n                await backend.dropBelow(group, number + 1);\n        const moving = shard.submitFill(',
+      },
+    ],
+  },
 ];

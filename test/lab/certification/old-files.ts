@@ -4,7 +4,7 @@ import type { Certification, CertifyOptions } from '../../../lab/index.ts';
 import { fileStorage } from '../../../src/storage/index.ts';
 
 const fill: Workload = ['append to all', ...Array.from({ length: 4 }, () => 'append a long entry' as const)];
-const after: Workload = [...fill, ...fill, ...fill, 'append to all', 'compact', 'wait'];
+export const oldFilesWorkload: Workload = [...fill, ...fill, ...fill, 'append to all', 'compact', 'wait'];
 
 /**
  * Certifies the file storage while it moves live entries out of old segment files. One log fills three files
@@ -13,7 +13,7 @@ const after: Workload = [...fill, ...fill, ...fill, 'append to all', 'compact', 
  */
 export function certifyOldFiles(states: CertifyOptions): Promise<Certification> {
   return certifyAfter(
-    after,
+    oldFilesWorkload,
     (platform) => fileStorage({ directory: '/data', segmentBytes: 4096, platform }),
     states,
   );

@@ -1,6 +1,6 @@
-// The scenarios that show the planted bugs; the same ones hold without a bug.
+// Scenarios that expose specific mutants. All of them pass on the unmodified build.
 
-export const noTrouble = 'name: planted\nduration: 10s\n';
+export const noFaults = 'name: planted\nduration: 10s\n';
 
 export const restarts = `
 name: planted
@@ -9,8 +9,8 @@ timeline:
   - {at: 5s, for: 1s, crash: {on: all}}
 `;
 
-/** Old entries survive their leaders, and links are slow enough to tell counting from committing. */
-export const leadersComeAndGo = `
+/** Leaders are repeatedly partitioned on a slow network, so new leaders inherit uncommitted entries. */
+export const leaderChurn = `
 name: planted
 cluster: {replicas: 5}
 network: {latency: 1ms..40ms, loss: 10%, duplicate: 5%}
@@ -21,7 +21,7 @@ ${Array.from({ length: 14 }, (_, i) => `  - {at: ${4 * i + 2}s, for: 2500ms, par
 expect: {recovery-within: 20s}
 `;
 
-/** Voters join and leave in pairs, over links slow enough to tell one majority from the other. */
+/** Voters join and leave in pairs, on a network slow enough for the old and new majorities to differ. */
 export const twoAtOnce = `
 name: planted
 cluster: {replicas: 3, spares: 2, snapshots: {entries: 7, keep-entries: 2}}
@@ -33,7 +33,10 @@ ${Array.from({ length: 2 }, (_, i) => `  - {at: ${6 * i + 2}s, membership: {add:
 expect: {recovery-within: 20s}
 `;
 
-/** Two join while two of the old three are slow to answer: the newcomers and the leader are a majority of five. */
+/**
+ * Two voters join while two of the three old voters are slow. The leader and the new voters form a majority
+ * of the new configuration, but not of the old one.
+ */
 export const slowOldVoters = `
 name: planted
 cluster: {replicas: 3, spares: 2}
@@ -44,8 +47,8 @@ timeline:
   - {at: 2s, membership: {add: [n4, n5]}}
 `;
 
-/** Who lost its disk gets its state from a snapshot. */
-export const followersComeBackEmpty = `
+/** A follower loses its disk and is restored from a snapshot. */
+export const wipedFollower = `
 name: planted
 cluster: {replicas: 3, snapshots: {entries: 20, keep-entries: 5}}
 duration: 8s
@@ -54,7 +57,7 @@ timeline:
   - {at: 3s, for: 1s, wipe: one follower}
 `;
 
-/** Two join, and nothing stands in their way. */
+/** Two voters join, and no faults occur. */
 export const twoJoin = `
 name: planted
 cluster: {replicas: 3, spares: 2}
@@ -65,8 +68,8 @@ timeline:
   - {at: 2s, membership: {add: [n4, n5]}}
 `;
 
-/** Leaders are lost with writes under way, which their clients retry; who was away gets a snapshot. */
-export const writesAreRetried = `
+/** Leaders fail with writes in flight, and clients retry them. Lagging replicas catch up from snapshots. */
+export const retriedWrites = `
 name: planted
 cluster: {replicas: 3, snapshots: {entries: 20, keep-entries: 5}}
 network: {latency: 1ms..15ms, loss: 5%, duplicate: 5%}
@@ -82,11 +85,11 @@ timeline:
 expect: {recovery-within: 20s}
 `;
 
-/** As that, and there are more clients than sessions. */
-export const fewSessions = writesAreRetried.replace('replicas: 3,', 'replicas: 3, sessions: {max: 4},');
+/** Like `retriedWrites`, but with more clients than sessions, so that sessions are evicted. */
+export const fewSessions = retriedWrites.replace('replicas: 3,', 'replicas: 3, sessions: {max: 4},');
 
-/** Busy groups and some that rest lose the process of each one's leader. */
-export const groupsLoseProcesses = `
+/** Each host crashes in turn, so that every group, busy or quiescent, loses its leader. */
+export const groupsLoseLeaders = `
 name: planted
 cluster: {groups: 4, snapshots: {entries: 20, keep-entries: 5}}
 duration: 14s
@@ -95,4 +98,22 @@ timeline:
   - {at: 4s, for: 2s, crash: n1}
   - {at: 7s, for: 2s, crash: n2}
   - {at: 10s, for: 2s, crash: n3}
+`;
+
+/** The host n1 crashes while it leads g4, which gets a request only every few seconds and is quiescent. */
+export const idleGroupLosesLeader = `
+name: planted
+duration: 26s
+cluster: {groups: 4}
+workload: {operations-per-second: 10}
+timeline:
+  - {at: 4s, for: 20s, crash: n1}
+`;
+
+/** The leader stays down for so long that the other replicas must elect a new one. */
+export const longLeaderCrash = `
+name: planted
+duration: 24s
+timeline:
+  - {at: 2s, for: 20s, crash: leader}
 `;

@@ -1,0 +1,29 @@
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { pathToFileURL } from 'node:url';
+import { onTestFinished } from 'vitest';
+import { scratchFolder } from '../../../lab/cli/scratch-folder.ts';
+import { packageFolder } from '../../../lab/package.ts';
+import { mutants } from '../../../lab/zoo/mutants.ts';
+import { plant } from '../../../lab/zoo/plant.ts';
+
+/** The exports of a mutated build that tests use. */
+export type MutatedBuild = typeof import('../../../lab/index.ts') &
+  typeof import('../../../lab/certification/certify.ts') &
+  typeof import('../../../src/storage/index.ts');
+
+/** Plants the named mutant in a copy of the build and imports that copy. It is deleted after the test. */
+export async function mutatedBuild(name: string): Promise<MutatedBuild> {
+  const mutant = mutants.find((one) => one.name === name);
+  if (mutant === undefined) throw new Error(`there is no mutant named ${name}`);
+  // The copy must be inside the package, so that it resolves the same dependencies.
+  const copy = scratchFolder(join(packageFolder, '.kontiki'), 'mutant-', 'a mutated copy of the build');
+  onTestFinished(() => rmSync(copy, { recursive: true, force: true }));
+  plant(mutant, join(packageFolder, 'dist'), copy);
+  const load = (file: string) => import(pathToFileURL(join(copy, file)).href);
+  return {
+    ...(await load('lab/index.js')),
+    ...(await load('lab/certification/certify.js')),
+    ...(await load('src/storage/index.js')),
+  };
+}
