@@ -4,31 +4,11 @@ import type { ClientRequest } from '../common/client-protocol/client-request.ts'
 import { Closed, type KontikiError, NotLeader, OutcomeUnknown, Overloaded } from '../common/errors.ts';
 import { AwaitingCaller } from '../common/requests/caller.ts';
 import { Request, type RequestLimits, type RequestOwner } from '../common/requests/request.ts';
-import type { Timers } from '../common/requests/shared-timer.ts';
-import type { Outcome, ResponseHandler } from './replica-link.ts';
+import type { DispatchedCall, Dispatcher } from './dispatcher.ts';
+import type { Outcome } from './replica-link.ts';
 
 /** Any outcome that a replica can report for a request, except a failure. */
 export type DeliveredOutcome = Exclude<RequestOutcome, { readonly kind: 'failed' }>;
-
-/** The parts of a client call that the dispatcher uses. */
-export interface DispatchedCall extends ResponseHandler {
-  readonly request: Pick<Request<unknown>, 'settled' | 'inLog'>;
-  readonly timeoutMs: number;
-  readonly begunAt: number;
-  nextRequest(): ClientRequest;
-  end(error: KontikiError): void;
-}
-
-export interface CallDispatcher {
-  readonly timers: Timers;
-  readonly whyNoLeader: string;
-  /** True once the client is closing. Failed attempts are then not retried. */
-  readonly isClosing: boolean;
-  now(): number;
-  retry(call: DispatchedCall, failures: number): void;
-  /** Removes a settled call from the calls that are waiting for a replica. */
-  remove(call: DispatchedCall): void;
-}
 
 /**
  * One client call, retried until an attempt gives a final result or the call times out. Use it only for
@@ -42,16 +22,16 @@ export abstract class ClientCall<Value> implements DispatchedCall, RequestOwner<
   readonly begunAt: number;
   /** True if a failed attempt may nevertheless have taken effect. */
   protected outcomeUnknown = false;
-  readonly #dispatcher: CallDispatcher;
+  readonly #dispatcher: Dispatcher;
   readonly #caller = new AwaitingCaller<Value>();
   readonly #onEnded: () => void;
   #failures = 0;
   #lastFailure: KontikiError | null = null;
 
-  constructor(dispatcher: CallDispatcher, limits: RequestLimits, onEnded: () => void) {
+  constructor(dispatcher: Dispatcher, limits: RequestLimits, onEnded: () => void) {
     this.#dispatcher = dispatcher;
     this.timeoutMs = limits.timeoutMs;
-    this.begunAt = dispatcher.now();
+    this.begunAt = dispatcher.clock.now();
     this.#onEnded = onEnded;
     this.request = new Request<Value>(dispatcher.timers, limits, this);
   }
@@ -102,7 +82,7 @@ export abstract class ClientCall<Value> implements DispatchedCall, RequestOwner<
 
   /** Explains why no attempt is in flight, for the timeout or abort error. */
   protected whyWaiting(): string {
-    const { whyNoLeader } = this.#dispatcher;
+    const { whyNoLeader } = this.#dispatcher.cluster;
     return this.#lastFailure === null
       ? whyNoLeader
       : `${whyNoLeader}; the last attempt failed: ${this.#lastFailure.message}`;

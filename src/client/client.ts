@@ -1,4 +1,4 @@
-import { Closed, InvalidOptions, Overloaded, ProposalDropped, ReadFailed } from '../common/errors.ts';
+import { Closed, InvalidOptions, Overloaded, ReadFailed } from '../common/errors.ts';
 import {
   type Anything,
   type ReadOptions,
@@ -7,6 +7,7 @@ import {
 } from '../common/requests/read-options.ts';
 import {
   type GiveUp,
+  giveUpProposal,
   type RequestLimits,
   type RequestOptions,
   refusalOf,
@@ -52,7 +53,7 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
     const onEnded = this.#onEnded;
     this.#settings = settings;
     this.#dispatcher = dispatcher;
-    this.#session = new ManagedSession({ dispatcher, results: codecs.result, timeoutMs, onEnded });
+    this.#session = new ManagedSession(dispatcher, codecs.result, timeoutMs, onEnded);
     this.#readContext = {
       dispatcher,
       answerOf: (outcome) => {
@@ -78,7 +79,7 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
   propose(command: Command, options: RequestOptions = {}): Promise<Result> {
     // Neither this method nor `read` is `async`, which would allocate two more promises per call.
     try {
-      const limits = this.#limitsOf(options, proposalNotStarted);
+      const limits = this.#limitsOf(options, giveUpProposal);
       const encoded = this.#settings.codecs.command.encode(command);
       this.#pendingCalls += 1;
       return this.#session.propose(encoded, limits);
@@ -156,29 +157,24 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
    * @throws if the client is closed or overloaded, the options are invalid, or the signal is already aborted.
    */
   #limitsOf(options: RequestOptions, notStartedError: GiveUp): RequestLimits {
-    const refused = this.#refusal(options, notStartedError);
+    if (this.#closing !== null) throw new Closed(null, 'client');
+    const refused = refusalOf(options, notStartedError);
     if (refused !== null) throw refused;
+    if (this.#pendingCalls >= this.#settings.pendingRequestsMax) {
+      throw new Overloaded(
+        'pending-requests',
+        `${this.#pendingCalls} calls are pending; wait for some to finish`,
+      );
+    }
     return { timeoutMs: options.timeoutMs ?? this.#settings.requestTimeoutMs, signal: options.signal };
   }
 
   readonly #onEnded = (): void => {
     this.#pendingCalls -= 1;
   };
-
-  #refusal(options: RequestOptions, notStartedError: GiveUp): Error | null {
-    if (this.#closing !== null) return new Closed(null, 'client');
-    const problem = refusalOf(options, notStartedError);
-    if (problem !== null || this.#pendingCalls < this.#settings.pendingRequestsMax) return problem;
-    return new Overloaded(
-      'pending-requests',
-      `${this.#pendingCalls} calls are pending; wait for some to finish`,
-    );
-  }
 }
 
 const CLOSE_WITHIN_MS = 1000;
 
 const readNotStarted: GiveUp = (_isSent, why, cause) =>
   new ReadFailed(`the call was not started: ${why}`, { cause });
-const proposalNotStarted: GiveUp = (_isSent, why, cause) =>
-  new ProposalDropped(`the command was not proposed: ${why}`, { cause });

@@ -1,24 +1,35 @@
+import type { ClientRequest } from '../common/client-protocol/client-request.ts';
+import type { KontikiError } from '../common/errors.ts';
 import { Closed, ProposalDropped, ReadFailed } from '../common/errors.ts';
 import { AwaitedRequest } from '../common/requests/awaited-request.ts';
-import type { GiveUp, RequestLimits } from '../common/requests/request.ts';
+import type { GiveUp, Request, RequestLimits } from '../common/requests/request.ts';
 import { SharedTimer } from '../common/requests/shared-timer.ts';
 import type { Clock, TimerHandle } from '../platform/clock.ts';
 import type { Random } from '../platform/random.ts';
 import type { BootstrapMember } from '../raft/message.ts';
-import type { CallDispatcher, DispatchedCall } from './client-call.ts';
 import { ClusterView } from './cluster-view.ts';
-import type { LinkSettings, ReplicaLink } from './replica-link.ts';
+import type { LinkSettings, ReplicaLink, ResponseHandler } from './replica-link.ts';
+
+/** The parts of a client call that the dispatcher uses. */
+export interface DispatchedCall extends ResponseHandler {
+  readonly request: Pick<Request<unknown>, 'settled' | 'inLog'>;
+  readonly timeoutMs: number;
+  readonly begunAt: number;
+  nextRequest(): ClientRequest;
+  end(error: KontikiError): void;
+}
 
 /**
  * Sends each attempt of a client call to a replica that can serve it, as soon as one is reachable, and
  * schedules retries.
  */
-export class Dispatcher implements CallDispatcher {
+export class Dispatcher {
   readonly timers: SharedTimer;
+  /** True once the client is closing. Failed attempts are then not retried. */
   isClosing = false;
-  readonly #clock: Clock;
+  readonly clock: Clock;
   readonly #random: Random;
-  readonly #cluster: ClusterView;
+  readonly cluster: ClusterView;
   /** The calls for which no suitable replica is reachable at the moment. */
   readonly #waiting = new Set<DispatchedCall>();
   readonly #waitingForLeader = new Set<AwaitedRequest<BootstrapMember>>();
@@ -32,14 +43,10 @@ export class Dispatcher implements CallDispatcher {
 
   /** @param requestTimeoutMs - The default timeout. Calls with this timeout share one timer. */
   constructor(members: readonly BootstrapMember[], settings: LinkSettings, requestTimeoutMs: number) {
-    this.#clock = settings.clock;
+    this.clock = settings.clock;
     this.#random = settings.random;
     this.timers = new SharedTimer(settings.clock, requestTimeoutMs);
-    this.#cluster = new ClusterView(members, settings, () => this.#onChange());
-  }
-
-  now(): number {
-    return this.#clock.now();
+    this.cluster = new ClusterView(members, settings, () => this.#onChange());
   }
 
   /**
@@ -51,10 +58,10 @@ export class Dispatcher implements CallDispatcher {
   dispatch(call: DispatchedCall, timeoutMs = call.timeoutMs): void {
     const request = call.nextRequest();
     const isLocal = request.kind === 'read' && request.consistency === 'local';
-    const link = isLocal ? this.#cluster.anyLink : this.#cluster.routeToLeader;
+    const link = isLocal ? this.cluster.anyLink : this.cluster.routeToLeader;
     if (link === null) {
       this.#waiting.add(call);
-      this.#cluster.expectNews();
+      this.cluster.expectNews();
       return;
     }
     this.remove(call);
@@ -69,7 +76,7 @@ export class Dispatcher implements CallDispatcher {
    * replica.
    */
   dispatchAfterWait(call: DispatchedCall): void {
-    if (this.now() - call.begunAt < call.timeoutMs / 10) this.dispatch(call);
+    if (this.clock.now() - call.begunAt < call.timeoutMs / 10) this.dispatch(call);
     else this.#dispatchWithRemainingTime(call);
   }
 
@@ -85,9 +92,10 @@ export class Dispatcher implements CallDispatcher {
    * retry together.
    */
   afterBackoff(failures: number, callback: () => void): void {
-    this.#clock.setTimer(this.#random.integer(1, 2 + Math.min(BACKOFF_MS_MAX, 2 ** failures)), callback);
+    this.clock.setTimer(this.#random.integer(1, 2 + Math.min(BACKOFF_MS_MAX, 2 ** failures)), callback);
   }
 
+  /** Removes a settled call from the calls that are waiting for a replica. */
   remove(call: DispatchedCall): void {
     if (this.#waiting.size > 0) this.#waiting.delete(call);
   }
@@ -98,25 +106,20 @@ export class Dispatcher implements CallDispatcher {
    * @throws ReadFailed on timeout or abort, or Closed if the client is closed.
    */
   waitForLeader(limits: RequestLimits): Promise<BootstrapMember> {
-    const { leader } = this.#cluster;
+    const { leader } = this.cluster;
     if (leader !== null) return Promise.resolve(leader);
-    const request = new AwaitedRequest<BootstrapMember>(this.#clock, limits, this.#noLeader, () =>
+    const request = new AwaitedRequest<BootstrapMember>(this.clock, limits, this.#noLeader, () =>
       this.#waitingForLeader.delete(request),
     );
     this.#waitingForLeader.add(request);
     return request.promise;
   }
 
-  /** Describes the known leader and the state of each link, for the error of a call that timed out. */
-  get whyNoLeader(): string {
-    return this.#cluster.whyNoLeader;
-  }
-
   close(): void {
     for (const call of [...this.#waiting]) call.end(new Closed(null, 'client'));
     for (const request of [...this.#waitingForLeader]) request.fail(new Closed(null, 'client'));
-    for (const timer of this.#deposed.values()) this.#clock.clearTimer(timer);
-    this.#cluster.close();
+    for (const timer of this.#deposed.values()) this.clock.clearTimer(timer);
+    this.cluster.close();
     this.timers.stop();
   }
 
@@ -125,11 +128,11 @@ export class Dispatcher implements CallDispatcher {
    * times out.
    */
   #dispatchWithRemainingTime(call: DispatchedCall): void {
-    this.dispatch(call, Math.max(1, call.begunAt + call.timeoutMs - this.now()));
+    this.dispatch(call, Math.max(1, call.begunAt + call.timeoutMs - this.clock.now()));
   }
 
   #onChange(): void {
-    const { leader, routeToLeader } = this.#cluster;
+    const { leader, routeToLeader } = this.cluster;
     if (leader !== null) for (const request of [...this.#waitingForLeader]) request.succeed(leader);
     if (routeToLeader !== null && routeToLeader !== this.#leader)
       this.#onDeposed(this.#leader, routeToLeader);
@@ -144,10 +147,10 @@ export class Dispatcher implements CallDispatcher {
   #onDeposed(former: ReplicaLink | null, next: ReplicaLink): void {
     this.#leader = next;
     const pendingTimer = this.#deposed.get(next);
-    if (pendingTimer !== undefined) this.#clock.clearTimer(pendingTimer);
+    if (pendingTimer !== undefined) this.clock.clearTimer(pendingTimer);
     this.#deposed.delete(next);
     if (former === null) return;
-    const timer = this.#clock.setTimer(FORMER_LEADER_GRACE_MS, () => {
+    const timer = this.clock.setTimer(FORMER_LEADER_GRACE_MS, () => {
       this.#deposed.delete(former);
       former.abandonRequests(`the client switched to ${next.id} before an answer arrived`);
     });
@@ -155,7 +158,7 @@ export class Dispatcher implements CallDispatcher {
   }
 
   readonly #noLeader: GiveUp = (_isSent, why, cause) =>
-    new ReadFailed(`no leader was found: ${why}; ${this.#cluster.whyNoLeader}`, { cause });
+    new ReadFailed(`no leader was found: ${why}; ${this.cluster.whyNoLeader}`, { cause });
 }
 
 const FORMER_LEADER_GRACE_MS = 250;

@@ -1,22 +1,16 @@
 import type { ClientRequest } from '../common/client-protocol/client-request.ts';
 import type { CommandCodec } from '../common/codec/command-codec.ts';
 import { RenewedSet } from '../common/collections/renewed-set.ts';
-import { Closed } from '../common/errors.ts';
+import { Closed, type KontikiError, OutcomeUnknown, SessionExpired } from '../common/errors.ts';
 import type { RequestLimits } from '../common/requests/request.ts';
+import { giveUpProposal } from '../common/requests/request.ts';
+import { decodeRefusal } from '../common/sessions/kept-refusal.ts';
+import { refusalError } from '../common/sessions/session-outcome.ts';
 import type { DeliveredOutcome } from './client-call.ts';
+import { ClientCall } from './client-call.ts';
 import type { Dispatcher } from './dispatcher.ts';
-import { Proposal, type ProposalContext } from './proposal.ts';
 import { ReadCall } from './read-call.ts';
 import { SessionWindow } from './session-window.ts';
-
-export interface ManagedSessionParts<Result> {
-  readonly dispatcher: Dispatcher;
-  readonly results: CommandCodec<Result>;
-  /** The timeout for opening a session, in milliseconds. */
-  readonly timeoutMs: number;
-  /** Called when a `propose` call settles. */
-  onEnded(): void;
-}
 
 /**
  * The session in which a client proposes its commands, which makes it safe to resend a command whose answer
@@ -24,42 +18,29 @@ export interface ManagedSessionParts<Result> {
  * it.
  */
 export class ManagedSession<Result> {
-  readonly #dispatcher: Dispatcher;
+  readonly dispatcher: Dispatcher;
+  readonly results: CommandCodec<Result>;
+  /** Called when a `propose` call settles. */
+  readonly onEnded: () => void;
+  /** The timeout for opening a session, in milliseconds. */
   readonly #timeoutMs: number;
-  readonly #proposalContext: ProposalContext<Result>;
   #session: SessionWindow | null = null;
   #isOpening = false;
   /** The proposals that are waiting for a session or for space in its window, in call order. */
   readonly #waiting = new RenewedSet<Proposal<Result>>();
   #admitsSoon = false;
 
-  constructor({ dispatcher, results, timeoutMs, onEnded }: ManagedSessionParts<Result>) {
-    this.#dispatcher = dispatcher;
+  constructor(dispatcher: Dispatcher, results: CommandCodec<Result>, timeoutMs: number, onEnded: () => void) {
+    this.dispatcher = dispatcher;
+    this.results = results;
+    this.onEnded = onEnded;
     this.#timeoutMs = timeoutMs;
-    this.#proposalContext = {
-      dispatcher,
-      decode: (result) => results.decode(result),
-      assignSequence: (proposal) => this.#assignSequence(proposal),
-      whyNoSequence: () =>
-        this.#session === null
-          ? `no session is open; ${dispatcher.whyNoLeader}`
-          : `the session window is full (${this.#session.size} unanswered commands)`,
-      onSessionGone: (session) => {
-        if (this.#session === session) this.#session = null;
-      },
-      onReleased: (proposal) => {
-        if (this.#waiting.size === 0) return;
-        this.#waiting.delete(proposal);
-        this.#admitSoon();
-      },
-      onEnded,
-    };
   }
 
   /** Proposes an encoded command, and rejects with the same errors as `Client.propose`. */
   propose(command: Uint8Array, limits: RequestLimits): Promise<Result> {
-    const proposal = new Proposal(this.#proposalContext, command, limits);
-    this.#assignSequence(proposal);
+    const proposal = new Proposal(this, command, limits);
+    this.assignSequence(proposal);
     return proposal.promise;
   }
 
@@ -73,11 +54,30 @@ export class ManagedSession<Result> {
       await this.#call({ kind: 'close-session', session: this.#session.id }, timeoutMs);
   }
 
-  #assignSequence(proposal: Proposal<Result>): void {
-    if (this.#dispatcher.isClosing) proposal.end(new Closed(null, 'client'));
+  whyNoSequence(): string {
+    return this.#session === null
+      ? `no session is open; ${this.dispatcher.cluster.whyNoLeader}`
+      : `the session window is full (${this.#session.size} unanswered commands)`;
+  }
+
+  /** Called when the cluster reports that it no longer knows the session. */
+  onSessionGone(session: SessionWindow): void {
+    if (this.#session === session) this.#session = null;
+  }
+
+  /** Called when a proposal has settled, and so neither holds nor awaits a sequence number. */
+  onReleased(proposal: Proposal<Result>): void {
+    if (this.#waiting.size === 0) return;
+    this.#waiting.delete(proposal);
+    this.#admitSoon();
+  }
+
+  /** Assigns the proposal a sequence number, now or once the window has space, and then dispatches it. */
+  assignSequence(proposal: Proposal<Result>): void {
+    if (this.dispatcher.isClosing) proposal.end(new Closed(null, 'client'));
     else if (this.#waiting.size === 0 && this.#session?.hasRoom) {
       proposal.enter(this.#session);
-      this.#dispatcher.dispatch(proposal);
+      this.dispatcher.dispatch(proposal);
     } else {
       this.#waiting.add(proposal);
       this.#admitSoon();
@@ -103,7 +103,7 @@ export class ManagedSession<Result> {
       if (!session.hasRoom) return;
       this.#waiting.delete(proposal);
       proposal.enter(session);
-      this.#dispatcher.dispatchAfterWait(proposal);
+      this.dispatcher.dispatchAfterWait(proposal);
     }
   }
 
@@ -116,7 +116,7 @@ export class ManagedSession<Result> {
     for (let failures = 1; this.#session === null && this.#waiting.size > 0; failures += 1) {
       const opened = await this.#call({ kind: 'open-session' }, this.#timeoutMs);
       if (opened?.kind === 'session-opened') this.#session = new SessionWindow(opened.session, opened.window);
-      else await new Promise<void>((resolve) => this.#dispatcher.afterBackoff(failures, resolve));
+      else await new Promise<void>((resolve) => this.dispatcher.afterBackoff(failures, resolve));
     }
     this.#isOpening = false;
     if (this.#session !== null) this.#admit(this.#session);
@@ -125,12 +125,89 @@ export class ManagedSession<Result> {
   /** Sends a request that opens or closes a session. Resolves with null if the request fails. */
   #call(request: ClientRequest, timeoutMs: number): Promise<DeliveredOutcome | null> {
     const context = {
-      dispatcher: this.#dispatcher,
+      dispatcher: this.dispatcher,
       answerOf: (outcome: DeliveredOutcome) => outcome,
       onEnded: () => {},
     };
     const call = new ReadCall(context, request, { timeoutMs });
-    this.#dispatcher.dispatch(call);
+    this.dispatcher.dispatch(call);
     return call.promise.catch(() => null);
   }
+}
+
+/**
+ * One command of a client. Every attempt sends the same bytes with the same session and sequence number, so
+ * the command is applied at most once (dissertation 6.3). It moves to a new session only if every attempt in
+ * the old one is known to have had no effect.
+ */
+class Proposal<Result> extends ClientCall<Result> {
+  readonly #manager: ManagedSession<Result>;
+  readonly #command: Uint8Array;
+  #session: SessionWindow | null = null;
+  #sequence = 0;
+
+  constructor(manager: ManagedSession<Result>, command: Uint8Array, limits: RequestLimits) {
+    super(manager.dispatcher, limits, manager.onEnded);
+    this.#manager = manager;
+    this.#command = command;
+  }
+
+  enter(session: SessionWindow): void {
+    this.#session = session;
+    this.#sequence = session.take();
+  }
+
+  nextRequest(): ClientRequest {
+    if (this.#session === null) throw new Error('cannot send a command without a session');
+    const { id: session, lowestUnanswered } = this.#session;
+    return { kind: 'command', session, sequence: this.#sequence, lowestUnanswered, command: this.#command };
+  }
+
+  end(error: KontikiError): void {
+    this.request.fail(this.outcomeUnknown && error.outcomeKnown ? unknownAfter(error) : error);
+  }
+
+  protected onDelivered(outcome: DeliveredOutcome): void {
+    if (outcome.kind === 'refused') this.#onRefused(outcome);
+    else if (outcome.kind !== 'applied') throw new Error(`unexpected answer to a command: ${outcome.kind}`);
+    else if (outcome.isRefusal) this.request.fail(decodeRefusal(outcome.payload));
+    else this.request.succeed(this.#decode(outcome.payload));
+  }
+
+  protected timeoutOrAbortError(isSent: boolean, why: string, cause: unknown): KontikiError {
+    return giveUpProposal(isSent || this.outcomeUnknown, why, cause);
+  }
+
+  protected override onSettled(): void {
+    this.#session?.release(this.#sequence);
+    this.#manager.onReleased(this);
+  }
+
+  protected override whyWaiting(): string {
+    return this.#session === null ? this.#manager.whyNoSequence() : super.whyWaiting();
+  }
+
+  #onRefused(outcome: Extract<DeliveredOutcome, { readonly kind: 'refused' }>): void {
+    const gone = outcome.reason === 'session-gone' ? this.#session : null;
+    if (gone !== null) this.#manager.onSessionGone(gone);
+    if (gone === null || this.outcomeUnknown) throw refusalError(outcome, !this.outcomeUnknown);
+    this.#session = null;
+    this.#manager.assignSequence(this);
+  }
+
+  #decode(result: Uint8Array): Result {
+    try {
+      return this.#manager.results.decode(result);
+    } catch (error) {
+      const why = error instanceof Error ? error.message : String(error);
+      throw new SessionExpired('result-dropped', `its stored result cannot be decoded: ${why}`, false);
+    }
+  }
+}
+
+function unknownAfter(error: KontikiError): OutcomeUnknown {
+  return new OutcomeUnknown(
+    `an earlier attempt may have been applied; the last one was not: ${error.message}`,
+    { cause: error },
+  );
 }

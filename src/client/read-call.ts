@@ -1,10 +1,11 @@
 import type { ClientRequest } from '../common/client-protocol/client-request.ts';
 import { type KontikiError, OutcomeUnknown, ReadFailed } from '../common/errors.ts';
 import type { RequestLimits } from '../common/requests/request.ts';
-import { type CallDispatcher, ClientCall, type DeliveredOutcome } from './client-call.ts';
+import { ClientCall, type DeliveredOutcome } from './client-call.ts';
+import type { Dispatcher } from './dispatcher.ts';
 
 export interface ReadCallContext<Answer> {
-  readonly dispatcher: CallDispatcher;
+  readonly dispatcher: Dispatcher;
   answerOf(outcome: DeliveredOutcome): Answer;
   onEnded(): void;
 }
