@@ -23,7 +23,7 @@ describe.each(['platform', 'doors'])('the option %s', (key) => {
     const node = await RaftNode.open({ ...replica(), stateMachine, bootstrap: { members }, [key]: platform });
     await node.waitForLeader();
     await node.close();
-    expect(calls.flatMap(({ mock }) => mock.calls)).not.toEqual([]);
+    expect(calls.some(({ mock }) => mock.calls.length > 0)).toBe(true);
   });
 
   it('is used by a host', async () => {
@@ -31,7 +31,7 @@ describe.each(['platform', 'doors'])('the option %s', (key) => {
     const host = await RaftHost.open({ ...replica(), [key]: platform });
     await (await host.open('orders', { stateMachine, bootstrap: { members } })).waitForLeader();
     await host.close();
-    expect(calls.flatMap(({ mock }) => mock.calls)).not.toEqual([]);
+    expect(calls.some(({ mock }) => mock.calls.length > 0)).toBe(true);
   });
 
   it('is used by a client', async () => {
