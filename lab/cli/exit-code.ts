@@ -1,3 +1,6 @@
+import { wasMachineTooBusy } from '../report/machine-too-busy.ts';
+import type { RunResult } from '../world/results/run-result.ts';
+
 /** The exit codes of `kontiki`. */
 export const exitCode = {
   /** The command succeeded, and all checks passed. */
@@ -26,3 +29,13 @@ export const exitCode = {
 } as const;
 
 export type ExitCode = (typeof exitCode)[keyof typeof exitCode];
+
+/**
+ * Returns the exit code for a set of runs. It is `undecided` only if every run that did not pass was on a
+ * machine too busy to check time bounds.
+ */
+export function exitCodeOf(results: readonly RunResult[]): ExitCode {
+  const notPassed = results.filter(({ verdict }) => verdict !== 'passed');
+  if (notPassed.length === 0) return exitCode.ok;
+  return notPassed.every(wasMachineTooBusy) ? exitCode.undecided : exitCode.violation;
+}

@@ -1,11 +1,10 @@
 import type { Violation } from '../checkers/checker.ts';
 import { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import { bucketOf } from './bucket.ts';
-import type { Candidate } from './candidate.ts';
+import { type Candidate, readDocument } from './candidate.ts';
 import { pick } from './families.ts';
 import { generateScenario } from './generate-scenario.ts';
 import { mutate } from './mutate.ts';
-import { readDocument } from './read-document.ts';
 import type { CandidateOutcome, CandidateRequest } from './run-candidate.ts';
 import type { WorkerPool } from './worker-pool.ts';
 

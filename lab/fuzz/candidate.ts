@@ -1,4 +1,7 @@
 import { stringify } from 'yaml';
+import { scenarioOf } from '../scenario/parse.ts';
+import { ScenarioError } from '../scenario/problems.ts';
+import type { Scenario } from '../scenario/scenario.ts';
 
 /**
  * A scenario as plain data with the keys of a scenario file. `toYaml` turns it into text for `parseScenario`.
@@ -51,4 +54,17 @@ export function toFileValue({ duration, timeline, ...rest }: ScenarioDocument): 
         ...fault,
       })),
   };
+}
+
+/**
+ * Parses a generated scenario as if it came from a file. Returns null if it is invalid, since random settings
+ * can contradict each other.
+ */
+export function readDocument(document: ScenarioDocument): Scenario | null {
+  try {
+    return scenarioOf(toFileValue(document), 'fuzz');
+  } catch (error) {
+    if (error instanceof ScenarioError) return null;
+    throw error;
+  }
 }

@@ -18,12 +18,7 @@ const family = (
   longestMs: number | null,
   replicasMin: number,
   generate: Family['generate'],
-): Family => ({
-  name,
-  longestMs,
-  replicasMin,
-  generate,
-});
+): Family => ({ name, longestMs, replicasMin, generate });
 
 const one = (random: SimulatedRandom): string => pick(random, ['leader', 'one follower']);
 

@@ -101,14 +101,22 @@ function withOneLoss(timeline: Timeline, replicas: number): Timeline {
     ({ fault }) => has(fault.network, 'latency') && isLate(fault.network),
   );
   return timeline.filter(({ fault }) => {
+    if (!losesServer(fault)) return true;
     const isMove = has(fault.crash, 'moves');
     const isWipe = 'wipe' in fault;
-    if (!isMove && !isWipe && !has(fault.disk, 'rot')) return true;
     const isTolerated =
       mayLose && !('every' in fault) && !(isMove && changes.length > 0) && !(isWipe && hasLateMessages);
     if (isTolerated) mayLose = false;
     return isTolerated;
   });
+}
+
+/**
+ * Whether a fault loses a server: its disk is wiped or corrupted, or it restarts at an address that its peers
+ * do not know.
+ */
+export function losesServer(fault: Settings): boolean {
+  return 'wipe' in fault || has(fault.disk, 'rot') || has(fault.crash, 'moves');
 }
 
 /** A message delay longer than a wiped server needs to rejoin. */

@@ -1,9 +1,8 @@
 import type { Violation } from '../checkers/checker.ts';
 import type { Scenario } from '../scenario/scenario.ts';
 import { bucketOf } from './bucket.ts';
-import type { Candidate, ScenarioDocument, StepDocument } from './candidate.ts';
+import { type Candidate, readDocument, type ScenarioDocument, type StepDocument } from './candidate.ts';
 import { restrictToFaultModel } from './fault-model.ts';
-import { readDocument } from './read-document.ts';
 import type { CandidateOutcome } from './run-candidate.ts';
 import { simplifications } from './simplifications.ts';
 import type { WorkerPool } from './worker-pool.ts';
@@ -45,11 +44,6 @@ export async function shrink(
   return { ...attempts.smallest, runs: attempts.runs };
 }
 
-interface ParsedScenario {
-  readonly document: ScenarioDocument;
-  readonly scenario: Scenario;
-}
-
 /** The state of the shrinker: the smallest failing scenario so far, and the attempts that did not fail. */
 class Attempts {
   smallest: Omit<Shrunk, 'runs'>;
@@ -78,11 +72,17 @@ class Attempts {
     const { seed } = this.smallest.candidate;
     const others = Array.from({ length: this.otherSeeds }, (_, at) => at + 1);
     // Try the current seed first, because it usually still fails.
-    const smallest = { document, scenario };
-    return (await this.#failsWith(smallest, [seed])) || (await this.#failsWith(smallest, others));
+    return (
+      (await this.#failsWith(document, scenario, [seed])) ||
+      (await this.#failsWith(document, scenario, others))
+    );
   }
 
-  async #failsWith({ document, scenario }: ParsedScenario, seeds: readonly number[]): Promise<boolean> {
+  async #failsWith(
+    document: ScenarioDocument,
+    scenario: Scenario,
+    seeds: readonly number[],
+  ): Promise<boolean> {
     const key = JSON.stringify(document);
     const untried = seeds.filter((seed) => !this.#passed.has(`${seed} ${key}`));
     if (untried.length === 0 || !this.#isTimeLeft()) return false;

@@ -10,21 +10,13 @@ export interface Explanation {
   readonly importance: 'news' | 'detail' | 'routine';
 }
 
-export const major = (summary: string, rule: string | null = null): Explanation => ({
-  summary,
-  rule,
-  importance: 'news',
-});
-export const detail = (summary: string, rule: string | null = null): Explanation => ({
-  summary,
-  rule,
-  importance: 'detail',
-});
-export const routine = (summary: string, rule: string | null = null): Explanation => ({
-  summary,
-  rule,
-  importance: 'routine',
-});
+const withImportance =
+  (importance: Explanation['importance']) =>
+  (summary: string, rule: string | null = null): Explanation => ({ summary, rule, importance });
+
+export const major = withImportance('news');
+export const detail = withImportance('detail');
+export const routine = withImportance('routine');
 
 /** Capitalizes the first letter, so that a reason from the core can start a sentence. */
 export function capitalize(text: string): string {

@@ -193,15 +193,11 @@ export class World {
       case 'add':
         return this.#add(action.id, effects);
       case 'remove':
-        return this.#callLeader(effects, (core) => {
-          const result = core.proposeMembership(now, { remove: [action.id] }, null);
-          return result.accepted ? null : result.why;
-        });
+        return this.#callLeader(effects, (core) =>
+          core.proposeMembership(now, { remove: [action.id] }, null),
+        );
       case 'hand-over':
-        return this.#callLeader(effects, (core) => {
-          const result = core.transferLeadership(now, action.to);
-          return result.accepted ? null : result.why;
-        });
+        return this.#callLeader(effects, (core) => core.transferLeadership(now, action.to));
     }
   }
 
@@ -222,10 +218,9 @@ export class World {
    * from the leader's log.
    */
   #add(id: NodeId, effects: Effect[]): string | null {
-    const refused = this.#callLeader(effects, (core) => {
-      const result = core.proposeMembership(this.#now, { add: [identityOf(id)] }, null);
-      return result.accepted ? null : result.why;
-    });
+    const refused = this.#callLeader(effects, (core) =>
+      core.proposeMembership(this.#now, { add: [identityOf(id)] }, null),
+    );
     if (refused !== null || this.replica(id) !== undefined) return refused;
     const initial = { hardState: { term: 0, votedFor: null }, entries: [] };
     const replica = new Replica(id, initial, randomStream(this.#seed, id));
@@ -234,10 +229,15 @@ export class World {
     return null;
   }
 
-  #callLeader(effects: Effect[], input: (core: Raft) => string | null): string | null {
+  /** Makes a request to the leader. Returns the reason if it was refused, and otherwise null. */
+  #callLeader(
+    effects: Effect[],
+    request: (core: Raft) => { accepted: true } | { accepted: false; why: string },
+  ): string | null {
     const { leader } = this;
     if (leader === null) return 'there is no leader';
-    return this.#callCore(leader.id, effects, input);
+    const result = this.#callCore(leader.id, effects, request);
+    return result === null || result.accepted ? null : result.why;
   }
 
   #start(replica: Replica): Effect[] {

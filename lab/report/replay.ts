@@ -1,6 +1,8 @@
+import type { RunResult } from '../world/results/run-result.ts';
+
 /** Returns the command that runs a scenario again with the same seed, quoted for a POSIX shell. */
 export function replayCommand(
-  run: { readonly file: string; readonly seed: number },
+  run: Pick<RunResult, 'file' | 'seed'>,
   options: readonly string[] = [],
 ): string {
   // A file name that starts with a dash would be parsed as an option.
@@ -11,11 +13,7 @@ export function replayCommand(
 /**
  * Returns the command that repeats a finished run in the same environment: the simulator or real processes.
  */
-export function rerunCommand(run: {
-  readonly file: string;
-  readonly seed: number;
-  readonly again?: string;
-}): string {
+export function rerunCommand(run: Pick<RunResult, 'file' | 'seed' | 'again'>): string {
   return run.again ?? replayCommand(run);
 }
 

@@ -11,6 +11,12 @@ export function didYouMean(found: string, words: readonly string[]): string | nu
   return best.distance <= tolerated ? best.word : null;
 }
 
+/** Returns `; did you mean <word>?`, to append to an error message, or an empty string if no word is close. */
+export function spellingHint(found: string, words: readonly string[]): string {
+  const word = didYouMean(found, words);
+  return word === null ? '' : `; did you mean ${word}?`;
+}
+
 /**
  * Normalizes case and separators, so that `electionTimeout`, `election_timeout` and `election-timeout`
  * compare equal.

@@ -1,6 +1,6 @@
 import { z } from 'zod';
-import type { DiskFaultSpec, DiskOperation, DurationRange, Fault, RotTarget } from './scenario.ts';
-import { durationRange, flag, integer, keyword, section, selector, size, wellFormed } from './settings.ts';
+import type { Fault } from './scenario.ts';
+import { durationRange, expecting, flag, integer, keyword, section, selector, size } from './settings.ts';
 
 const failureModes = ['fail', 'hang', 'latency', 'full', 'rot'] as const;
 const placesExpected = 'an integer from 1 to 1000, or all';
@@ -38,42 +38,28 @@ export const disk = section({
         'Default: 1.',
     ),
 })
-  .refine((fault) => failureModes.filter((one) => fault[one] !== undefined).length === 1, {
-    error: `exactly one of ${failureModes.join(', ')}`,
-    when: wellFormed,
+  .refine(
+    (fault) => failureModes.filter((one) => fault[one] !== undefined).length === 1,
+    expecting(`exactly one of ${failureModes.join(', ')}`),
+  )
+  .refine(({ hang }) => hang !== false, expecting('true', 'hang'))
+  .refine(({ full }) => full !== false, expecting(fullExpected, 'full'))
+  .refine(
+    ({ fail, times }) => times === undefined || fail !== undefined,
+    expecting('no `times` without `fail`', 'times'),
+  )
+  .refine(
+    ({ rot, places }) => places === undefined || rot !== undefined,
+    expecting('no `places` without `rot`', 'places'),
+  )
+  .transform(({ on, fail, times = 1, latency, full, rot, places = 1 }): Fault => {
+    const kind = 'disk';
+    if (fail !== undefined) return { kind, on, how: 'fails', operation: fail, times };
+    if (latency !== undefined) return { kind, on, how: 'slows', latency };
+    if (full !== undefined) return { kind, on, how: 'fills', bytesLeft: typeof full === 'number' ? full : 0 };
+    return rot === undefined ? { kind, on, how: 'hangs' } : { kind, on, how: 'rots', what: rot, places };
   })
-  .refine(({ hang }) => hang !== false, { error: 'true', path: ['hang'], when: wellFormed })
-  .refine(({ full }) => full !== false, { error: fullExpected, path: ['full'], when: wellFormed })
-  .refine(({ fail, times }) => times === undefined || fail !== undefined, {
-    error: 'no `times` without `fail`',
-    path: ['times'],
-    when: wellFormed,
-  })
-  .refine(({ rot, places }) => places === undefined || rot !== undefined, {
-    error: 'no `places` without `rot`',
-    path: ['places'],
-    when: wellFormed,
-  })
-  .transform(({ on, ...settings }): Fault => ({ kind: 'disk', on, ...diskFaultOf(settings) }))
   .meta({ oneOf: failureModes.map((one) => ({ required: [one] })) })
   .describe(
     'Makes the disks of the selected replicas fail, hang, slow down, fill up, or corrupt stored data.',
   );
-
-/**
- * Converts the settings to a disk fault. The schema has already checked that exactly one failure mode is set.
- */
-function diskFaultOf(settings: {
-  readonly fail?: DiskOperation | undefined;
-  readonly times?: number | undefined;
-  readonly latency?: DurationRange | undefined;
-  readonly full?: boolean | number | undefined;
-  readonly rot?: RotTarget | undefined;
-  readonly places?: number | 'all' | undefined;
-}): DiskFaultSpec {
-  const { fail, times = 1, latency, full, rot, places = 1 } = settings;
-  if (fail !== undefined) return { how: 'fails', operation: fail, times };
-  if (latency !== undefined) return { how: 'slows', latency };
-  if (full !== undefined) return { how: 'fills', bytesLeft: typeof full === 'number' ? full : 0 };
-  return rot === undefined ? { how: 'hangs' } : { how: 'rots', what: rot, places };
-}

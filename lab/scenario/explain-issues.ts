@@ -1,5 +1,5 @@
 import type { z } from 'zod';
-import { didYouMean } from './did-you-mean.ts';
+import { spellingHint } from './did-you-mean.ts';
 import type { ScenarioProblem } from './problems.ts';
 import type { Path, YamlDocument } from './yaml-document.ts';
 
@@ -89,11 +89,11 @@ function isWrongType(issue: z.core.$ZodIssue): boolean {
 
 function suggest(expected: string, found: unknown): string {
   if (!expected.startsWith('one of ') || typeof found !== 'string') return expected;
-  const intended = didYouMean(found, expected.slice('one of '.length).split(', '));
-  return intended === null ? expected : `${expected}; did you mean ${intended}?`;
+  return expected + spellingHint(found, expected.slice('one of '.length).split(', '));
 }
 
-function valueAt(value: unknown, path: Path): unknown {
+/** Returns the value at `path`, or undefined if the path does not exist. */
+export function valueAt(value: unknown, path: Path): unknown {
   let at: unknown = value;
   for (const part of path) {
     if (typeof at !== 'object' || at === null || !Object.hasOwn(at, part)) return undefined;

@@ -1,9 +1,10 @@
 import { z } from 'zod';
 import { disk } from './disk-settings.ts';
-import type { DurationRange, Fault, PartitionShape, Selector, TriggerName } from './scenario.ts';
+import type { Fault, PartitionShape, Selector, TriggerName } from './scenario.ts';
 import {
   duration,
   durationRange,
+  expecting,
   flag,
   integer,
   keyword,
@@ -16,10 +17,9 @@ import {
   section,
   selector,
   size,
-  wellFormed,
 } from './settings.ts';
 import { stateMachine } from './state-machine-settings.ts';
-import { type PartitionShapeName, partitionShapes, selectorExpected } from './values/selectors.ts';
+import { partitionShapes, selectorExpected } from './values/selectors.ts';
 
 const partitionSettings = section({
   on: selector.optional(),
@@ -43,26 +43,19 @@ const partitionSettings = section({
       'The links alternate between down and up, and each period is sampled from this range. Default: they stay down until the fault ends.',
     ),
 })
-  .refine(({ on, shape }) => on !== undefined || shape !== undefined, {
-    error: selectorExpected,
-    path: ['on'],
-    when: wellFormed,
-  })
-  .refine(({ on, shape }) => on === undefined || shape !== 'ring', {
-    error: 'no `on`: a ring affects all replicas equally',
-    path: ['on'],
-    when: wellFormed,
-  })
-  .refine(({ from, shape }) => from === undefined || shape === undefined, {
-    error: 'no `from`: the shape determines which replicas are connected',
-    path: ['from'],
-    when: wellFormed,
-  })
-  .refine(({ direction, shape }) => direction === undefined || shape === undefined, {
-    error: 'no `direction`: a shape cuts links in both directions',
-    path: ['direction'],
-    when: wellFormed,
-  })
+  .refine(({ on, shape }) => on !== undefined || shape !== undefined, expecting(selectorExpected, 'on'))
+  .refine(
+    ({ on, shape }) => on === undefined || shape !== 'ring',
+    expecting('no `on`: a ring affects all replicas equally', 'on'),
+  )
+  .refine(
+    ({ from, shape }) => from === undefined || shape === undefined,
+    expecting('no `from`: the shape determines which replicas are connected', 'from'),
+  )
+  .refine(
+    ({ direction, shape }) => direction === undefined || shape === undefined,
+    expecting('no `direction`: a shape cuts links in both directions', 'direction'),
+  )
   .meta({ anyOf: [{ required: ['on'] }, { required: ['shape'] }] });
 
 const partition = z
@@ -79,24 +72,13 @@ const partition = z
     'Partitions the network: cuts the selected replicas off from some or all others, or cuts links to form a shape.',
   );
 
-function partitionOf({
-  flap,
-  ...shape
-}: Parameters<typeof shapeOf>[0] & { readonly flap?: DurationRange | undefined }): Fault {
+type PartitionSettings = z.output<typeof partitionSettings>;
+
+function partitionOf({ flap, ...shape }: PartitionSettings): Fault {
   return { kind: 'partition', ...shapeOf(shape), ...(flap === undefined ? {} : { flap }) };
 }
 
-function shapeOf({
-  on,
-  from,
-  direction,
-  shape,
-}: {
-  readonly on?: Selector | undefined;
-  readonly from?: Selector | undefined;
-  readonly direction?: 'both' | 'outgoing' | 'incoming' | undefined;
-  readonly shape?: PartitionShapeName | undefined;
-}): PartitionShape {
+function shapeOf({ on, from, direction, shape }: PartitionSettings): PartitionShape {
   if (shape === 'ring') return { shape, on: { kind: 'all' } };
   if (shape === 'bridge') return { shape, on: on ?? { kind: 'random', count: 1 } };
   // The schema has already checked that `on` is present here.
@@ -122,10 +104,7 @@ const network = section({
 })
   .refine(
     ({ on: _on, from: _from, ...conditions }) => Object.values(conditions).some((one) => one !== undefined),
-    {
-      error: 'at least one of latency, loss, duplicate and bandwidth',
-      when: wellFormed,
-    },
+    expecting('at least one of latency, loss, duplicate and bandwidth'),
   )
   .transform(
     (fault): Fault => ({
@@ -149,10 +128,10 @@ const clock = section({
     .describe('How far the wall clock and the monotonic clock jump. They jump back when the fault ends.'),
   rate: rate().optional().describe('The speed of the clocks relative to true time; 1.0 is accurate.'),
 })
-  .refine((fault) => (fault.offset ?? 0) !== 0 || (fault.rate ?? 1000) !== 1000, {
-    error: 'an offset other than 0ms or a rate other than 1.0',
-    when: wellFormed,
-  })
+  .refine(
+    (fault) => (fault.offset ?? 0) !== 0 || (fault.rate ?? 1000) !== 1000,
+    expecting('an offset other than 0ms or a rate other than 1.0'),
+  )
   .transform(
     (fault): Fault => ({
       kind: 'clock',
@@ -174,21 +153,15 @@ const crash = withSelectorShorthand(
   .transform(({ moves, ...fault }): Fault => ({ kind: 'crash', ...fault, ...(moves ? { moves } : {}) }))
   .describe('Kills the process. It restarts when the fault ends.');
 
-const close = withSelectorShorthand(section({ on: selector }), {})
-  .transform((fault): Fault => ({ kind: 'close', ...fault }))
-  .describe(
-    'Closes the replica gracefully, as for an upgrade, and requires its process to exit. It restarts when the fault ends.',
-  );
+const close = faultWithoutSettings('close').describe(
+  'Closes the replica gracefully, as for an upgrade, and requires its process to exit. It restarts when the fault ends.',
+);
 
-const pause = withSelectorShorthand(section({ on: selector }), {})
-  .transform((fault): Fault => ({ kind: 'pause', ...fault }))
-  .describe('Pauses the process, as SIGSTOP does.');
+const pause = faultWithoutSettings('pause').describe('Pauses the process, as SIGSTOP does.');
 
-const suspend = withSelectorShorthand(section({ on: selector }), {})
-  .transform((fault): Fault => ({ kind: 'suspend', ...fault }))
-  .describe(
-    'Suspends the machine: its monotonic clock stops, and its wall clock jumps forward when the fault ends.',
-  );
+const suspend = faultWithoutSettings('suspend').describe(
+  'Suspends the machine: its monotonic clock stops, and its wall clock jumps forward when the fault ends.',
+);
 
 const wipe = withSelectorShorthand(
   section({
@@ -206,11 +179,9 @@ const wipe = withSelectorShorthand(
     'Kills the process and erases its disk. It restarts with its original options when the fault ends.',
   );
 
-const transferLeadership = withSelectorShorthand(section({ on: selector }), {})
-  .transform((fault): Fault => ({ kind: 'hand-over', ...fault }))
-  .describe(
-    'Asks the leader to transfer leadership to the selected replica. The leader may refuse. This fault ends by itself, so it takes no `for`.',
-  );
+const transferLeadership = faultWithoutSettings('hand-over').describe(
+  'Asks the leader to transfer leadership to the selected replica. The leader may refuse. This fault ends by itself, so it takes no `for`.',
+);
 
 const membershipKinds = ['add', 'add-learners', 'promote', 'demote', 'remove', 'replace', 'update'] as const;
 
@@ -235,18 +206,11 @@ const membership = section({
 })
   .refine(
     (change) => change.any !== undefined || membershipKinds.some((kind) => change[kind] !== undefined),
-    {
-      error: `at least one of ${membershipKinds.join(', ')}, any`,
-      when: wellFormed,
-    },
+    expecting(`at least one of ${membershipKinds.join(', ')}, any`),
   )
   .refine(
     (change) => change.any === undefined || membershipKinds.every((kind) => change[kind] === undefined),
-    {
-      error: `no \`any\` together with ${membershipKinds.join(', ')}`,
-      path: ['any'],
-      when: wellFormed,
-    },
+    expecting(`no \`any\` together with ${membershipKinds.join(', ')}`, 'any'),
   )
   .transform(
     (change): Fault => ({
@@ -335,20 +299,18 @@ export const step = section({
     .meta({ deprecated: true, description: 'Deprecated: use `transfer-leadership`.' }),
   membership: membership.optional(),
 })
-  .refine((item) => acceptedFaultKeys.filter((key) => item[key] !== undefined).length === 1, {
-    error: `exactly one fault: ${faultKeys.join(', ')}`,
-    when: wellFormed,
-  })
-  .refine(({ every, times }) => every === undefined || times !== undefined, {
-    error: '`times` together with `every`',
-    path: ['every'],
-    when: wellFormed,
-  })
-  .refine(({ every, times }) => times === undefined || every !== undefined, {
-    error: '`every` together with `times`',
-    path: ['times'],
-    when: wellFormed,
-  })
+  .refine(
+    (item) => acceptedFaultKeys.filter((key) => item[key] !== undefined).length === 1,
+    expecting(`exactly one fault: ${faultKeys.join(', ')}`),
+  )
+  .refine(
+    ({ every, times }) => every === undefined || times !== undefined,
+    expecting('`times` together with `every`', 'every'),
+  )
+  .refine(
+    ({ every, times }) => times === undefined || every !== undefined,
+    expecting('`every` together with `times`', 'times'),
+  )
   .transform((item) => {
     const key = acceptedFaultKeys.find((one) => item[one] !== undefined);
     const fault = key && item[key];
@@ -376,4 +338,11 @@ function withSelectorShorthand<Full extends z.ZodType<{ on: Selector }>, Default
 ) {
   const short = selector.transform((on) => ({ on, ...defaults }));
   return z.union([short, full], { error: 'a selector such as leader, or a mapping with `on`' });
+}
+
+/** The schema of a fault whose only setting is its selector. */
+function faultWithoutSettings(kind: 'close' | 'pause' | 'suspend' | 'hand-over') {
+  return withSelectorShorthand(section({ on: selector }), {}).transform(
+    (fault): Fault => ({ kind, ...fault }),
+  );
 }

@@ -1,7 +1,6 @@
-import type { Contradiction } from './checks/contradiction.ts';
 import { crossChecks } from './checks/cross-checks.ts';
-import { readPartially } from './checks/partial-scenario.ts';
-import { describeFound, explainIssue, flattenIssues, formatPath } from './explain-issues.ts';
+import { type Contradiction, readPartially } from './checks/partial-scenario.ts';
+import { describeFound, explainIssue, flattenIssues, formatPath, valueAt } from './explain-issues.ts';
 import { ScenarioError, type ScenarioProblem } from './problems.ts';
 import type { Scenario, TimelineStep } from './scenario.ts';
 import { scenarioSchema } from './schema.ts';
@@ -63,31 +62,17 @@ function readScenario(document: YamlDocument, problems: ScenarioProblem[], file:
 }
 
 function explainContradiction(document: YamlDocument, contradiction: Contradiction): ScenarioProblem {
-  const { path, found } = longestExistingPath(document.value, contradiction.path);
+  // Report at the longest prefix of the path that exists. For example, the shorthand `partition: leader` has no
+  // `on` key.
+  const path = contradiction.path.filter(
+    (_, at, all) => valueAt(document.value, all.slice(0, at + 1)) !== undefined,
+  );
   return {
     ...document.locate(path),
     where: formatPath(path),
-    found: describeFound(found),
+    found: describeFound(valueAt(document.value, path)),
     expected: contradiction.expected,
   };
-}
-
-/**
- * Returns the longest prefix of the path that exists in the document, and the value there. For example, the
- * shorthand `partition: leader` has no `on` key.
- */
-function longestExistingPath(
-  value: unknown,
-  path: readonly PropertyKey[],
-): { path: PropertyKey[]; found: unknown } {
-  const known: PropertyKey[] = [];
-  let found = value;
-  for (const part of path) {
-    if (typeof found !== 'object' || found === null || !Object.hasOwn(found, part)) break;
-    found = Reflect.get(found, part);
-    known.push(part);
-  }
-  return { path: known, found };
 }
 
 function nameOf(file: string): string {

@@ -178,10 +178,19 @@ function expectedInsteadOf(
 }
 
 /**
+ * Returns the options for a `refine` that relates several keys of a mapping.
+ *
+ * @param key - The key at which to report the problem. Default: the mapping itself.
+ */
+export function expecting(error: string, key?: string) {
+  return { error, path: key === undefined ? [] : [key], when: wellFormed };
+}
+
+/**
  * Whether a mapping is valid enough to run refinements across its keys. By default zod runs them only if the
  * mapping has no issues at all, so one problem would hide another.
  */
-export function wellFormed(payload: z.core.ParsePayload): boolean {
+function wellFormed(payload: z.core.ParsePayload): boolean {
   return (
     typeof payload.value === 'object' &&
     payload.value !== null &&

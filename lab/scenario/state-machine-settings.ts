@@ -1,5 +1,5 @@
 import type { Fault } from './scenario.ts';
-import { durationRange, flag, integer, section, selector, wellFormed } from './settings.ts';
+import { durationRange, expecting, flag, integer, section, selector } from './settings.ts';
 
 const failureModes = ['hang', 'latency', 'throw'] as const;
 
@@ -19,11 +19,11 @@ export const stateMachine = section({
       'The state machine throws on this many of the next commands. Each time, the replica stops and its process restarts. This fault ends by itself, so it takes no `for`.',
     ),
 })
-  .refine((fault) => failureModes.filter((one) => fault[one] !== undefined).length === 1, {
-    error: `exactly one of ${failureModes.join(', ')}`,
-    when: wellFormed,
-  })
-  .refine(({ hang }) => hang !== false, { error: 'true', path: ['hang'], when: wellFormed })
+  .refine(
+    (fault) => failureModes.filter((one) => fault[one] !== undefined).length === 1,
+    expecting(`exactly one of ${failureModes.join(', ')}`),
+  )
+  .refine(({ hang }) => hang !== false, expecting('true', 'hang'))
   .transform(({ on, latency, throw: times }): Fault => {
     const kind = 'state-machine';
     if (times !== undefined) return { kind, on, how: 'throws', times };

@@ -1,5 +1,6 @@
-import type { ScenarioDocument, Settings, StepDocument } from '../fuzz/candidate.ts';
+import type { ScenarioDocument, StepDocument } from '../fuzz/candidate.ts';
 import { families, pick } from '../fuzz/families.ts';
+import { losesServer } from '../fuzz/fault-model.ts';
 import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
 
 const REPLICAS = 3;
@@ -89,14 +90,4 @@ function generateStep(random: SimulatedRandom, at: number, mayLose: boolean): St
     if (longestMs === null) return { at, fault };
     return { at, for: random.integer(200, Math.min(longestMs, FAULT_INTERVAL_MS / 2) + 1), fault };
   }
-}
-
-/**
- * Whether a fault loses a server: its disk is wiped or corrupted, or it restarts at an address that its peers
- * do not know.
- */
-function losesServer(fault: Settings): boolean {
-  const has = (settings: unknown, name: string): boolean =>
-    typeof settings === 'object' && settings !== null && name in settings;
-  return 'wipe' in fault || has(fault.disk, 'rot') || has(fault.crash, 'moves');
 }

@@ -1,9 +1,8 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { type Progress, runCampaign } from '../../fuzz/campaign.ts';
-import { toYaml } from '../../fuzz/candidate.ts';
+import { readDocument, toYaml } from '../../fuzz/candidate.ts';
 import { counterexampleFile } from '../../fuzz/counterexample-file.ts';
-import { readDocument } from '../../fuzz/read-document.ts';
 import { type Shrunk, shrink } from '../../fuzz/shrink.ts';
 import { type WorkerPool, workerPool } from '../../fuzz/worker-pool.ts';
 import { packageFolder } from '../../package.ts';

@@ -9,10 +9,9 @@ import { runOnProcesses } from '../../world/processes/run-scenario.ts';
 import { SimulatedRandom } from '../../world/simulated/engine/random.ts';
 import type { ArgumentsOf } from '../command.ts';
 import { type CliEnvironment, FileRefused, interruptible, refuse } from '../environment.ts';
-import { type ExitCode, exitCode } from '../exit-code.ts';
+import { type ExitCode, exitCode, exitCodeOf } from '../exit-code.ts';
 import { invalidOption } from '../option-values.ts';
 import { ProgressLine } from '../progress-line.ts';
-import { exitCodeOf } from '../results-exit-code.ts';
 import type { soak } from './commands.ts';
 
 const SECONDS_MIN = 20;

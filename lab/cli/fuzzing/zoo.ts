@@ -4,7 +4,7 @@ import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
-import { didYouMean } from '../../scenario/did-you-mean.ts';
+import { spellingHint } from '../../scenario/did-you-mean.ts';
 import type { Detection } from '../../zoo/detection.ts';
 import type { Mutant } from '../../zoo/mutant.ts';
 import type { MutantRunRequest } from '../../zoo/mutant-run.ts';
@@ -13,6 +13,7 @@ import { plant } from '../../zoo/plant.ts';
 import type { ArgumentsOf } from '../command.ts';
 import { type CliEnvironment, interruptible, refuse } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
+import { invalidOption } from '../option-values.ts';
 import { ProgressLine } from '../progress-line.ts';
 import { scratchFolder } from '../scratch-folder.ts';
 import type { zoo } from './commands.ts';
@@ -32,9 +33,7 @@ const build = fileURLToPath(new URL('../../..', import.meta.url));
 export async function zooCommand(args: ArgumentsOf<typeof zoo>, env: CliEnvironment): Promise<ExitCode> {
   const problems: string[] = [];
   const parseInteger = (option: string, text: string): number => {
-    if (!/^[1-9]\d{0,8}$/.test(text)) {
-      problems.push(`${option}: found ${JSON.stringify(text)}, expected a positive integer`);
-    }
+    if (!/^[1-9]\d{0,8}$/.test(text)) problems.push(invalidOption(option, text, 'a positive integer'));
     return Number(text);
   };
   const campaigns = parseInteger('--campaigns', args.campaigns);
@@ -43,11 +42,7 @@ export async function zooCommand(args: ArgumentsOf<typeof zoo>, env: CliEnvironm
   const jobs = parseInteger('--jobs', args.jobs);
   const known = mutants.map(({ name }) => name);
   for (const name of args.mutants) {
-    if (known.includes(name)) continue;
-    const suggestion = didYouMean(name, known);
-    problems.push(
-      `there is no mutant named ${name}${suggestion === null ? '' : `; did you mean ${suggestion}?`}`,
-    );
+    if (!known.includes(name)) problems.push(`there is no mutant named ${name}${spellingHint(name, known)}`);
   }
   if (problems.length > 0) return refuse(env, 'zoo', problems);
   const selected = mutants.filter(({ name, testOnly }) =>

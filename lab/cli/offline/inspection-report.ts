@@ -24,18 +24,12 @@ export function formatInspection(inspection: Inspection): string {
 /** Formats the result of a full check of a data directory, for `kontiki verify`. */
 export function formatVerification({ directory, groups, findings }: Inspection): string {
   const damage = findings.filter(({ kind }) => kind === 'damage').length;
-  const sum = (of: (group: GroupInspection) => number): number =>
-    groups.reduce((total, group) => total + of(group), 0);
+  const blocks = groups.reduce((total, group) => total + group.blocks.count, 0);
+  const snapshots = groups.flatMap((group) => group.snapshots).filter((one) => one.damage === null);
   const checked = [
     formatCounted(groups.filter(isUsedByGroup).length, 'group'),
-    formatCounted(
-      sum(({ blocks }) => blocks.count),
-      'intact block',
-    ),
-    formatCounted(
-      sum(({ snapshots }) => snapshots.filter((one) => one.damage === null).length),
-      'intact snapshot',
-    ),
+    formatCounted(blocks, 'intact block'),
+    formatCounted(snapshots.length, 'intact snapshot'),
   ].join(', ');
   const verdict = damage === 0 ? 'clean' : `DAMAGED, ${formatCounted(damage, 'finding')}`;
   return `${directory}: ${verdict} (${checked})\n${findings.map((finding) => `  ${formatFinding(finding)}\n`).join('')}`;

@@ -42,7 +42,23 @@ export async function readOnlyCommand<T>(
     try {
       for (const directory of directories) {
         currentDirectory = directory;
-        const read = await readOne(directory, context.read, { scratch, signal, progressLine });
+        const read = await context
+          .read(directory, {
+            platform: nodeStoragePlatform(),
+            scratch: join(scratch, 'copy'),
+            signal,
+            onProgress: ({ doing, done, all }) =>
+              progressLine.update(
+                () => `${directory}: ${doing}: ${formatCount(done)} of ${formatCount(all)}`,
+              ),
+          })
+          .then(
+            (value): ReadResult<T> => ({ directory, refused: null, value }),
+            (error: unknown): ReadResult<T> => {
+              if (!(error instanceof InspectionRefused)) throw error;
+              return { directory, refused: error };
+            },
+          );
         progressLine.clear();
         results.push(read);
         if (read.refused !== null) env.printError(`${read.refused.message}\n`);
@@ -62,26 +78,4 @@ export async function readOnlyCommand<T>(
       rmSync(scratch, { recursive: true, force: true });
     }
   });
-}
-
-async function readOne<T>(
-  directory: string,
-  read: (directory: string, options: ReadingOptions) => Promise<T>,
-  context: { readonly scratch: string; readonly signal: AbortSignal; readonly progressLine: ProgressLine },
-): Promise<ReadResult<T>> {
-  try {
-    const value = await read(directory, {
-      platform: nodeStoragePlatform(),
-      scratch: join(context.scratch, 'copy'),
-      signal: context.signal,
-      onProgress: ({ doing, done, all }) =>
-        context.progressLine.update(
-          () => `${directory}: ${doing}: ${formatCount(done)} of ${formatCount(all)}`,
-        ),
-    });
-    return { directory, refused: null, value };
-  } catch (error) {
-    if (!(error instanceof InspectionRefused)) throw error;
-    return { directory, refused: error };
-  }
 }

@@ -3,6 +3,7 @@ import { formatCounted } from '../../report/quantities.ts';
 import type { ArgumentsOf } from '../command.ts';
 import { type CliEnvironment, refuse } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
+import { invalidOption } from '../option-values.ts';
 import type { restore } from './commands.ts';
 import { formatNewCluster, parseMembers } from './new-cluster.ts';
 import { offlineCommand } from './offline-command.ts';
@@ -15,12 +16,11 @@ export async function restoreCommand(
   const { backup, out, backend, shards } = args;
   const problems: string[] = [];
   const members = parseMembers(args.member, problems);
-  if (backend !== 'files' && backend !== 'level') {
-    problems.push(`--backend: found ${JSON.stringify(backend)}, expected files or level`);
-  }
-  if (!/^\d+$/.test(shards)) problems.push(`--shards: found ${JSON.stringify(shards)}, expected 1 to 64`);
-  if (problems.length > 0) return refuse(env, 'restore', problems, 'created');
-  const settings = { backend: backend === 'level' ? 'level' : 'files', shards: Number(shards) } as const;
+  const isBackend = backend === 'files' || backend === 'level';
+  if (!isBackend) problems.push(invalidOption('--backend', backend, 'files or level'));
+  if (!/^\d+$/.test(shards)) problems.push(invalidOption('--shards', shards, '1 to 64'));
+  if (!isBackend || problems.length > 0) return refuse(env, 'restore', problems, 'created');
+  const settings = { backend, shards: Number(shards) } as const;
   return offlineCommand('restore', env, async (signal) => {
     const cluster = await restoreBackup({ backup, out, members, ...settings, signal });
     const { clusterId, index, term, size } = cluster.backup;

@@ -1,11 +1,11 @@
-import { didYouMean } from '../../scenario/did-you-mean.ts';
+import { spellingHint } from '../../scenario/did-you-mean.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import type { ArgumentsOf } from '../command.ts';
 import type { CliEnvironment } from '../environment.ts';
 import { integerOption, JOBS_MAX, SEED_MAX } from '../option-values.ts';
 import { run } from './commands.ts';
 import { loadScenario } from './load-scenario.ts';
-import { ResultFile } from './result-file.ts';
+import { prepareResultFile, type ResultFile } from './result-file.ts';
 
 /** The command-line arguments of `kontiki run`, before validation. */
 export type RunArguments = ArgumentsOf<typeof run>;
@@ -89,11 +89,15 @@ export function readRunRequest(
   for (const option of more) {
     problems.push(`${option} -: stdout is already used by ${printed} -; write one of them to a file`);
   }
-  const files = outputs.flatMap(([option, path]) =>
-    path === undefined
-      ? []
-      : (ResultFile.prepare(option, path, { scenarios: positionals, env, problems }) ?? []),
-  );
+  const files: ResultFile[] = [];
+  for (const [option, path] of outputs) {
+    if (path === undefined) continue;
+    const file = positionals.includes(path)
+      ? `${option} ${path}: this file is one of the scenarios to run and would be overwritten; choose another file`
+      : prepareResultFile(option, path, env);
+    if (typeof file === 'string') problems.push(file);
+    else files.push(file);
+  }
   if (problems.length > 0) {
     for (const file of files) file.abandon();
     return null;
@@ -115,7 +119,5 @@ function isOption(argument: string): boolean {
 
 function unknownOption(argument: string): string {
   const name = argument.split('=')[0] ?? argument;
-  const suggestion = didYouMean(name, OPTIONS);
-  const hint = suggestion === null ? '' : `; did you mean ${suggestion}?`;
-  return `found the unknown option ${name}, expected one of ${OPTIONS.join(', ')}${hint}`;
+  return `found the unknown option ${name}, expected one of ${OPTIONS.join(', ')}${spellingHint(name, OPTIONS)}`;
 }

@@ -9,13 +9,12 @@ import { WorkerThreads } from '../../worker-threads.ts';
 import { SandboxUnavailable } from '../../world/processes/sandbox-unavailable.ts';
 import type { RunResult } from '../../world/results/run-result.ts';
 import { type CliEnvironment, interruptible, refuse } from '../environment.ts';
-import { type ExitCode, exitCode } from '../exit-code.ts';
+import { type ExitCode, exitCode, exitCodeOf } from '../exit-code.ts';
 import { ProgressLine } from '../progress-line.ts';
-import { exitCodeOf } from '../results-exit-code.ts';
 import { RunRecorder, runsToReport } from './run-recorder.ts';
 import { type RunArguments, type RunRequest, readRunRequest } from './run-request.ts';
 import type { runInThread } from './run-thread.ts';
-import { type FinishedRun, RunsInOrder } from './runs-in-order.ts';
+import { type FinishedRun, runsInOrder } from './runs-in-order.ts';
 import { reportViolations } from './violation-reports.ts';
 import { type ChosenWorld, chooseWorld, type Runner } from './world.ts';
 
@@ -61,9 +60,9 @@ async function runAll(
     request.printsResults ? env.printError(text) : env.print(text);
   const progressLine = new ProgressLine(env);
   const results: RunResult[] = [];
-  const runs = new RunsInOrder(request, world, progressLine, env, signal);
+  const nextRun = runsInOrder(request, world, progressLine, env, signal);
   for (const scenario of request.scenarios) {
-    const finished = await finishedRuns(scenario, request.seeds, { runs, progressLine, world });
+    const finished = await finishedRuns(scenario, request.seeds, nextRun, progressLine, world);
     progressLine.clear();
     results.push(...finished.runs.map(({ result }) => result));
     if (finished.runs.length > 0) printForUser(`${formatRuns(finished.runs, palette)}\n`);
@@ -95,14 +94,16 @@ async function runAll(
 async function finishedRuns(
   scenario: Scenario,
   seeds: readonly number[],
-  { runs, progressLine, world }: { runs: RunsInOrder; progressLine: ProgressLine; world: ChosenWorld },
+  nextRun: () => Promise<FinishedRun | null>,
+  progressLine: ProgressLine,
+  world: ChosenWorld,
 ): Promise<{ runs: FinishedRun[]; stopped: string | null }> {
   const finished: FinishedRun[] = [];
   const many = seeds.length > 1 ? `, ${formatCount(seeds.length)} seeds` : '';
   progressLine.begin(`running ${scenario.name}, seed ${seeds[0]}${many}`);
   for (const seed of seeds) {
     try {
-      const run = await runs.next();
+      const run = await nextRun();
       if (run === null) return { runs: finished, stopped: 'interrupted' };
       finished.push(run);
     } catch (error) {

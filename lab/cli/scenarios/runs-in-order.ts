@@ -1,3 +1,4 @@
+import { once } from 'node:events';
 import { formatCount, formatCounted, formatMoment } from '../../report/quantities.ts';
 import type { RunResult } from '../../world/results/run-result.ts';
 import type { CliEnvironment } from '../environment.ts';
@@ -18,74 +19,53 @@ export interface FinishedRun {
 }
 
 /**
- * Starts the requested runs, possibly in parallel, and returns their results in order: by scenario, then by
- * seed.
+ * Returns a function that yields the result of each requested run in order: by scenario, then by seed. It
+ * starts runs as needed, possibly in parallel, returns null after an interrupt, and rejects if the lab itself
+ * failed.
  */
-export class RunsInOrder {
-  readonly #request: RunRequest;
-  readonly #world: ChosenWorld;
-  readonly #progressLine: ProgressLine;
-  readonly #env: CliEnvironment;
-  readonly #signal: AbortSignal;
-  readonly #aborted: Promise<null>;
-  readonly #inProgress: Promise<FinishedRun>[] = [];
-  #started = 0;
-
-  constructor(
-    request: RunRequest,
-    world: ChosenWorld,
-    progressLine: ProgressLine,
-    env: CliEnvironment,
-    signal: AbortSignal,
-  ) {
-    this.#request = request;
-    this.#world = world;
-    this.#progressLine = progressLine;
-    this.#env = env;
-    this.#signal = signal;
-    this.#aborted = new Promise((resolve) => {
-      signal.addEventListener('abort', () => resolve(null), { once: true });
-    });
-  }
-
-  /** Returns the next result, or null after an interrupt. Rejects if the lab itself failed. */
-  async next(): Promise<FinishedRun | null> {
-    const { scenarios, seeds, jobs } = this.#request;
-    const ahead = jobs === 1 ? 1 : jobs * RUNS_AHEAD_PER_JOB;
-    while (this.#inProgress.length < ahead && this.#started < scenarios.length * seeds.length)
-      this.#startNext();
-    try {
-      // A runner in the middle of a step does not notice the abort signal at once, and Ctrl-C should not wait
-      // for it.
-      const result = await Promise.race([this.#inProgress.shift() ?? null, this.#aborted]);
-      return this.#signal.aborted ? null : result;
-    } catch (error) {
-      if (this.#signal.aborted) return null;
-      throw error;
-    }
-  }
-
-  #startNext(): void {
-    const { scenarios, seeds } = this.#request;
-    const position = this.#started % seeds.length;
-    const scenario = scenarios[Math.floor(this.#started / seeds.length)];
+export function runsInOrder(
+  { scenarios, seeds, jobs }: RunRequest,
+  world: ChosenWorld,
+  progressLine: ProgressLine,
+  env: CliEnvironment,
+  signal: AbortSignal,
+): () => Promise<FinishedRun | null> {
+  const ahead = jobs === 1 ? 1 : jobs * RUNS_AHEAD_PER_JOB;
+  const aborted = once(signal, 'abort').then(() => null);
+  const inProgress: Promise<FinishedRun>[] = [];
+  let started = 0;
+  const startNext = (): void => {
+    const position = started % seeds.length;
+    const scenario = scenarios[Math.floor(started / seeds.length)];
     const seed = seeds[position];
     if (scenario === undefined || seed === undefined) return;
-    this.#started += 1;
+    started += 1;
     const counter = seeds.length > 1 ? ` (${position + 1} of ${formatCount(seeds.length)})` : '';
-    const running = this.#world.runner(scenario, {
+    const running = world.runner(scenario, {
       seed,
-      signal: this.#signal,
+      signal,
       onProgress: ({ virtualMs, operations }) =>
-        this.#progressLine.update(
+        progressLine.update(
           () =>
-            `running ${scenario.name}, seed ${seed}${counter}: ${formatMoment(virtualMs)} of ${this.#world.time} time, ` +
+            `running ${scenario.name}, seed ${seed}${counter}: ${formatMoment(virtualMs)} of ${world.time} time, ` +
             `${formatCounted(operations, 'operation')}`,
         ),
     });
-    const run = running.then((result) => ({ result, endedAtMs: this.#env.now() }));
-    // `next` reports a failure when it reaches this run. Until then, prevent an unhandled rejection.
+    const run = running.then((result) => ({ result, endedAtMs: env.now() }));
+    // A failure is reported when this run's result is requested. Until then, prevent an unhandled rejection.
     run.catch(() => {});
-    this.#inProgress.push(run);
-  }
+    inProgress.push(run);
+  };
+  return async () => {
+    while (inProgress.length < ahead && started < scenarios.length * seeds.length) startNext();
+    try {
+      // A runner in the middle of a step does not notice the abort signal at once, and Ctrl-C should not wait
+      // for it.
+      const result = await Promise.race([inProgress.shift() ?? null, aborted]);
+      return signal.aborted ? null : result;
+    } catch (error) {
+      if (signal.aborted) return null;
+      throw error;
+    }
+  };
 }

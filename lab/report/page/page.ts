@@ -1,4 +1,7 @@
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { deflateSync } from 'node:zlib';
+import { packageFolder } from '../../package.ts';
 import { type RunResult, verdicts } from '../../world/results/run-result.ts';
 import { wasMachineTooBusy } from '../machine-too-busy.ts';
 import { formatCount, formatCounted, formatMoment } from '../quantities.ts';
@@ -10,7 +13,6 @@ import { buildPageData } from './page-data.ts';
 import { pageStyle } from './page-style.ts';
 import type { RunRecording } from './run-recording.ts';
 import type { TimelineData } from './timeline.ts';
-import { viewerScript } from './viewer-script.ts';
 
 export interface RecordedRun {
   readonly result: RunResult;
@@ -187,4 +189,14 @@ function renderRunTable(results: readonly RunResult[], recorded: RunResult | nul
     ...rows,
   );
   return element('section', { class: 'runs', tabindex: 0, 'aria-label': 'All runs' }, table);
+}
+
+/**
+ * The browser script that renders the timeline. `npm run build` bundles `lab/report/viewer` into this file.
+ */
+const viewerFile = join(packageFolder, 'dist', 'lab', 'report', 'viewer.js');
+
+function viewerScript(): string {
+  // An inline script ends at the first `</script`, even inside a string literal.
+  return readFileSync(viewerFile, 'utf8').replaceAll('</script', '<\\/script');
 }

@@ -2,7 +2,7 @@ import type { Lane, TimelineData } from '../page/timeline.ts';
 import type { Band, Layout } from './layout.ts';
 import { lowerBound, type Operations } from './operations.ts';
 import type { Painter } from './painter.ts';
-import { ticksOf } from './span.ts';
+import { type Span, ticksOf } from './span.ts';
 
 /**
  * The charts are rendered without a library because they share one time axis with the replica lanes and
@@ -50,7 +50,9 @@ export function drawLatencies(painter: Painter, operations: Operations, layout: 
     const outcome = operations.outcomes[at];
     if (outcome === 'o') continue;
     const x = painter.x(operations.calledMs[at] ?? 0);
-    drawUnacknowledged(painter, outcome === 'f', x, y(operations.tookMs[at] ?? 0));
+    const top = y(operations.tookMs[at] ?? 0);
+    if (outcome === 'f') drawTriangle(painter, x, top);
+    else painter.cross(x, top, 4);
   }
   for (const [ms, label] of GRID) {
     painter.box(painter.width - 48, y(ms) - 14, 48, 13, 'label');
@@ -59,20 +61,14 @@ export function drawLatencies(painter: Painter, operations: Operations, layout: 
   painter.text('latencies', 4, band.top + 9, 200, 'faint');
 }
 
-/** Renders a failed operation as a triangle, and one with unknown outcome as a cross. */
-function drawUnacknowledged(painter: Painter, failed: boolean, x: number, y: number): void {
+function drawTriangle(painter: Painter, x: number, y: number): void {
   const { context } = painter;
-  if (failed) {
-    context.fillStyle = painter.colour('fault');
-    context.beginPath();
-    context.moveTo(x - 5, y + 4);
-    context.lineTo(x + 5, y + 4);
-    context.lineTo(x, y - 5);
-    context.fill();
-    return;
-  }
-  painter.line([x - 4, y - 4], [x + 4, y + 4], 'bad', 2);
-  painter.line([x - 4, y + 4], [x + 4, y - 4], 'bad', 2);
+  context.fillStyle = painter.colour('fault');
+  context.beginPath();
+  context.moveTo(x - 5, y + 4);
+  context.lineTo(x + 5, y + 4);
+  context.lineTo(x, y - 5);
+  context.fill();
 }
 
 /** The minimum bin width of the throughput chart. A rate over a shorter time is mostly noise. */
@@ -99,13 +95,7 @@ export function drawThroughput(
     if (position !== null)
       painter.box(position.x, band.top + band.height - height, position.width + 0.5, height, 'leader');
   }
-  painter.text(
-    `acknowledged operations, up to ${Math.round(most)} per second`,
-    4,
-    band.top + 8,
-    painter.width - 10,
-    'faint',
-  );
+  drawTitle(painter, band, `acknowledged operations, up to ${Math.round(most)} per second`);
 }
 
 /** The line styles that distinguish the replicas, in lane order. */
@@ -136,35 +126,17 @@ export function drawIndexes(painter: Painter, { lanes }: TimelineData, { indexes
     4 -
     ((index - least) / Math.max(1, most - least)) * (band.height - TITLE_HEIGHT - 4);
   for (const [at, points] of visible.entries()) {
-    const { dash } = lineOf(at);
-    drawSteps(
-      painter,
-      points.map(({ atMs, applied }) => ({ atMs, y: y(applied) })),
-      'fault',
-      dash,
-    );
-    drawSteps(
-      painter,
-      points.map(({ atMs, commit }) => ({ atMs, y: y(commit) })),
-      'leader',
-      dash,
-    );
+    const stepsOf = (index: 'applied' | 'commit') =>
+      points.map((one) => ({ atMs: one.atMs, y: y(one[index]) }));
+    drawSteps(painter, stepsOf('applied'), 'fault', lineOf(at).dash);
+    drawSteps(painter, stepsOf('commit'), 'leader', lineOf(at).dash);
   }
   const lines = lanes.map(({ replica }, at) => `${replica} ${lineOf(at).name}`).join(', ');
   const text = all.length === 0 ? '' : `, ${least} to ${most}`;
-  painter.text(
-    `commit index (blue) and applied index (orange)${text}: ${lines}`,
-    4,
-    band.top + 8,
-    painter.width - 10,
-    'faint',
-  );
+  drawTitle(painter, band, `commit index (blue) and applied index (orange)${text}: ${lines}`);
 }
 
-function visibleIndexes(
-  { indexes }: Lane,
-  { fromMs, toMs }: { fromMs: number; toMs: number },
-): Lane['indexes'] {
+function visibleIndexes({ indexes }: Lane, { fromMs, toMs }: Span): Lane['indexes'] {
   const first = indexes.findLastIndex(({ atMs }) => atMs <= fromMs);
   const end = indexes.findIndex(({ atMs }) => atMs > toMs);
   return indexes.slice(Math.max(0, first), end < 0 ? indexes.length : end + 1);
@@ -220,6 +192,6 @@ export function drawAxis(painter: Painter, { axis }: Layout): void {
   }
 }
 
-export function bandAt(layout: Layout, y: number): Band | undefined {
-  return layout.lanes.find(({ top, height }) => y >= top && y < top + height);
+function drawTitle(painter: Painter, { top }: Band, title: string): void {
+  painter.text(title, 4, top + 8, painter.width - 10, 'faint');
 }

@@ -22,7 +22,7 @@ export function drawLanes(
     const band = layout.lanes[at];
     if (band === undefined) continue;
     const bar = barOf(band, isZoomedIn);
-    for (const stretch of lane.roles) drawRole(painter, stretch, bar);
+    for (const interval of lane.roles) drawRole(painter, interval, bar);
     drawImpairments(painter, lane, bar);
     drawName(painter, lane.replica, bar);
   }

@@ -58,18 +58,13 @@ function drawArrow(
   const y = isLost ? y1 + (y2 - y1) * 0.4 : y2;
   const stroke = isLost ? 'bad' : colourOf(transit.description);
   painter.line([x1, y1], [x2, y], stroke, isBold ? 3 : 1);
-  if (isLost) drawCross(painter, x2, y);
+  if (isLost) painter.cross(x2, y, 3);
   else drawHead(painter, { x1, y1, x2, y2 }, stroke);
   const text = isLost ? `lost: ${transit.description}` : transit.description;
   const down = y2 > y1;
   // Place the label next to the sender's lane, even if the arrow crosses several lanes.
   const gap = { top: down ? y1 : y1 - GAP, height: GAP };
   return { text, x: x1 + 8, y: y1 + (down ? GAP : -GAP) * 0.3, gap, isBold };
-}
-
-function drawCross(painter: Painter, x: number, y: number): void {
-  painter.line([x - 3, y - 3], [x + 3, y + 3], 'bad', 2);
-  painter.line([x - 3, y + 3], [x + 3, y - 3], 'bad', 2);
 }
 
 function drawHead(

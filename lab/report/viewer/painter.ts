@@ -75,6 +75,12 @@ export class Painter {
     context.stroke();
   }
 
+  /** Renders a cross, which marks a lost message or an operation with unknown outcome. */
+  cross(x: number, y: number, radius: number): void {
+    this.line([x - radius, y - radius], [x + radius, y + radius], 'bad', 2);
+    this.line([x - radius, y + radius], [x + radius, y - radius], 'bad', 2);
+  }
+
   /** Fills a rectangle with diagonal lines, so that it can be distinguished without colour. */
   hatch(x: number, y: number, width: number, height: number, stroke: Colour, gap = 7): void {
     const { context } = this;

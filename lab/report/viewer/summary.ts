@@ -1,5 +1,5 @@
 import type { TimelineData } from '../page/timeline.ts';
-import { formatCounted } from '../quantities.ts';
+import { formatCounted, formatMoment } from '../quantities.ts';
 import type { Operations } from './operations.ts';
 import type { Span } from './span.ts';
 
@@ -27,15 +27,11 @@ export function summarize({ lanes, faults }: TimelineData, operations: Operation
   const { from, to } = operations.calledIn(span);
   for (let at = from; at < to; at += 1) counts[operations.outcomes[at] as 'o' | 'f' | 'u'] += 1;
   return [
-    `${seconds(span.fromMs)} to ${seconds(span.toMs)}.`,
+    `${formatMoment(span.fromMs)} to ${formatMoment(span.toMs)}.`,
     `${replicas.join('; ')}.`,
     visibleFaults.length > ITEMS_MAX
       ? `${visibleFaults.length} faults.`
       : visibleFaults.map((what) => `${what}.`).join(' '),
     `Operations: ${counts.o} acknowledged, ${counts.f} failed, ${counts.u} with unknown outcome.`,
   ].join(' ');
-}
-
-export function seconds(ms: number): string {
-  return `${(ms / 1000).toFixed(3)} s`;
 }

@@ -2,11 +2,10 @@ import { failsWrites, whyEndsByItself } from '../fault-traits.ts';
 import type { Expectations, PartitionShape, Selector, TimelineStep } from '../scenario.ts';
 import { formatDuration } from '../values/durations.ts';
 import type { Path } from '../yaml-document.ts';
-import type { Contradiction } from './contradiction.ts';
 import { checkGroups } from './group-checks.ts';
 import { checkLeases } from './lease-checks.ts';
 import { checkMembership, idsUpTo, rangeOf } from './membership-checks.ts';
-import type { PartialScenario, RepeatedStep } from './partial-scenario.ts';
+import type { Contradiction, PartialScenario, RepeatedStep } from './partial-scenario.ts';
 
 /** Finds conflicts between settings that are each valid by themselves. */
 export function crossChecks(scenario: PartialScenario): Contradiction[] {

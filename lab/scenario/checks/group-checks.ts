@@ -1,5 +1,4 @@
-import type { Contradiction } from './contradiction.ts';
-import type { PartialScenario } from './partial-scenario.ts';
+import type { Contradiction, PartialScenario } from './partial-scenario.ts';
 
 /**
  * Rejects settings that are not supported with several groups, where every replica is a member of every group

@@ -1,6 +1,5 @@
 import type { TimelineStep } from '../scenario.ts';
-import type { Contradiction } from './contradiction.ts';
-import type { PartialScenario } from './partial-scenario.ts';
+import type { Contradiction, PartialScenario } from './partial-scenario.ts';
 
 /**
  * Returns the drift between a clock under this fault and an accurate clock, in thousandths. Returns 0 for

@@ -1,8 +1,7 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
 import type { MembershipWish, Selector } from '../scenario.ts';
 import type { Path } from '../yaml-document.ts';
-import type { Contradiction } from './contradiction.ts';
-import type { PartialScenario } from './partial-scenario.ts';
+import type { Contradiction, PartialScenario } from './partial-scenario.ts';
 
 /**
  * Validates membership changes by tracking the set of members through the timeline. Tracking stops at the

@@ -1,5 +1,5 @@
 import type { z } from 'zod';
-import type { FlatIssue } from '../explain-issues.ts';
+import { type FlatIssue, valueAt } from '../explain-issues.ts';
 import { acceptedFaultKeys, step as stepSchema } from '../fault-settings.ts';
 import type {
   DurationRange,
@@ -48,6 +48,12 @@ export interface PartialScenario {
   readonly expect: Expectations | null;
 }
 
+/** A setting that is valid by itself, but conflicts with another setting. */
+export interface Contradiction {
+  readonly path: Path;
+  readonly expected: string;
+}
+
 export function readPartially(value: unknown, issues: readonly FlatIssue[]): PartialScenario {
   const root = mapping(withoutUnknownKeys(value, issues));
   const cluster = mapping(root.cluster);
@@ -90,8 +96,7 @@ function withoutUnknownKeys(value: unknown, issues: readonly FlatIssue[]): unkno
   const copy: unknown = structuredClone(value);
   for (const { path, issue } of issues) {
     if (issue.code !== 'unrecognized_keys') continue;
-    let at: unknown = copy;
-    for (const part of path) at = typeof at === 'object' && at !== null ? Reflect.get(at, part) : undefined;
+    const at = valueAt(copy, path);
     if (typeof at !== 'object' || at === null) continue;
     for (const key of issue.keys) Reflect.deleteProperty(at, key);
   }

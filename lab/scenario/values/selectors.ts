@@ -1,5 +1,5 @@
 import type { NodeId } from '../../../src/raft/identity.ts';
-import { didYouMean } from '../did-you-mean.ts';
+import { spellingHint } from '../did-you-mean.ts';
 import type { Selector } from '../scenario.ts';
 import { expected, type Parsed, parsed } from './parsed.ts';
 
@@ -55,10 +55,7 @@ export function parseSelector(text: string): Parsed<Selector> {
   if (/^n\d+([ ,]+n\d+)+$/.test(words)) {
     return expected(`several ids as a list: [${words.split(/[ ,]+/).join(', ')}]`);
   }
-  const suggestion = didYouMean(words, selectorWords);
-  return expected(
-    suggestion === null ? selectorExpected : `${selectorExpected}; did you mean ${suggestion}?`,
-  );
+  return expected(selectorExpected + spellingHint(words, selectorWords));
 }
 
 export const partitionShapes = ['bridge', 'ring'] as const;
@@ -71,10 +68,7 @@ export function parsePartition(text: string): Parsed<Selector | PartitionShapeNa
   if (shape !== undefined) return parsed(shape);
   const result = parseSelector(text);
   if (result.ok || !result.expected.startsWith(selectorExpected)) return result;
-  const suggestion = didYouMean(text.trim(), [...selectorWords, ...partitionShapes]);
-  return expected(
-    suggestion === null ? partitionExpected : `${partitionExpected}; did you mean ${suggestion}?`,
-  );
+  return expected(partitionExpected + spellingHint(text.trim(), [...selectorWords, ...partitionShapes]));
 }
 
 export const replicaIdsExpected = 'replica ids such as n4 or [n4, n5]';
@@ -87,13 +81,7 @@ export function parseReplicaId(text: string): Parsed<readonly NodeId[]> {
 /** Validates a non-empty list of distinct replica ids, such as `[n1, n3]`. */
 export function parseReplicaIds(ids: readonly string[]): Parsed<readonly NodeId[]> {
   if (ids.length === 0) return expected('at least one replica id, such as [n1]');
-  for (const [position, id] of ids.entries()) {
-    if (!replicaId.test(id)) {
-      return expected(`a list of replica ids such as [n1, n3]; ${JSON.stringify(id)} is not a replica id`);
-    }
-    if (ids.indexOf(id) !== position) return expected(`each replica only once; ${id} appears twice`);
-  }
-  return parsed([...ids]);
+  return validateIds(ids, 'a list of replica ids such as [n1, n3]') ?? parsed([...ids]);
 }
 
 /** Validates replacements such as `{n1: n4}`. Each id may appear only once, on either side. */
@@ -103,10 +91,14 @@ export function parseReplacements(
   const replaced = Object.entries(pairs).map(([id, by]) => ({ id, by }));
   if (replaced.length === 0) return expected(replacementsExpected);
   const ids = replaced.flatMap(({ id, by }) => [id, by]);
+  return validateIds(ids, replacementsExpected) ?? parsed(replaced);
+}
+
+/** Returns the error for the first id that is malformed or repeated, or null if there is none. */
+function validateIds(ids: readonly string[], syntax: string): Parsed<never> | null {
   for (const [position, id] of ids.entries()) {
-    if (!replicaId.test(id))
-      return expected(`${replacementsExpected}; ${JSON.stringify(id)} is not a replica id`);
+    if (!replicaId.test(id)) return expected(`${syntax}; ${JSON.stringify(id)} is not a replica id`);
     if (ids.indexOf(id) !== position) return expected(`each replica only once; ${id} appears twice`);
   }
-  return parsed(replaced);
+  return null;
 }

@@ -3,6 +3,7 @@ import { bucketOf } from '../../../lab/fuzz/bucket.ts';
 import { runCampaign } from '../../../lab/fuzz/campaign.ts';
 import {
   type Candidate,
+  readDocument,
   type ScenarioDocument,
   type Settings,
   type StepDocument,
@@ -12,7 +13,6 @@ import { counterexampleFile } from '../../../lab/fuzz/counterexample-file.ts';
 import { restrictToFaultModel } from '../../../lab/fuzz/fault-model.ts';
 import { generateScenario } from '../../../lab/fuzz/generate-scenario.ts';
 import { mutate } from '../../../lab/fuzz/mutate.ts';
-import { readDocument } from '../../../lab/fuzz/read-document.ts';
 import type { CandidateOutcome, CandidateRequest } from '../../../lab/fuzz/run-candidate.ts';
 import { shrink } from '../../../lab/fuzz/shrink.ts';
 import { inlinePool, type WorkerPool } from '../../../lab/fuzz/worker-pool.ts';

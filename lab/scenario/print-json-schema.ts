@@ -1,3 +1,0 @@
-import { scenarioJsonSchema } from './json-schema.ts';
-
-process.stdout.write(scenarioJsonSchema());
