@@ -117,8 +117,8 @@ function checkSnapshots(state: RaftState, check: Check): void {
   );
   if (receiving !== null) {
     const { writtenOffset, handedOffset, complete, stored, waiting, snapshot: incoming } = receiving;
-    check(writtenOffset <= handedOffset, 'writtenOffset <= submittedOffset', writtenOffset, handedOffset);
-    check(handedOffset <= incoming.size, 'submittedOffset <= size', handedOffset, incoming.size);
+    check(writtenOffset <= handedOffset, 'writtenOffset <= handedOffset', writtenOffset, handedOffset);
+    check(handedOffset <= incoming.size, 'handedOffset <= size', handedOffset, incoming.size);
     check(
       !complete || handedOffset === incoming.size,
       'a complete snapshot has had all its bytes submitted',

@@ -82,7 +82,7 @@ export function decodeClientAnswer(body: Uint8Array): ClientWelcome | { readonly
 export function otherClientVersion(version: number): Refusal {
   return {
     reason: 'other-version',
-    message: `the client speaks version ${version}, this replica ${clientProtocolVersion}: use releases of kontiki that share one`,
+    message: `the client uses protocol version ${version}, but this replica uses ${clientProtocolVersion}: run releases of kontiki with the same protocol version`,
   };
 }
 

@@ -64,7 +64,7 @@ export function checkHello(hello: Hello | OtherVersion, local: TransportIdentity
   if (receiver !== local.id) {
     return {
       reason: 'other-receiver',
-      message: `${sender.id} looks for ${receiver}, but this is ${local.id}: check the addresses of ${receiver} and ${local.id}`,
+      message: `${sender.id} tried to connect to ${receiver}, but reached ${local.id}: check the addresses of ${receiver} and ${local.id}`,
     };
   }
   // Refuse only the same id and incarnation. Another incarnation of the local id is a different server, and
@@ -72,7 +72,7 @@ export function checkHello(hello: Hello | OtherVersion, local: TransportIdentity
   if (sameMember(sender, local)) {
     return {
       reason: 'other-receiver',
-      message: `the dialler calls itself ${local.id}, incarnation ${local.incarnation}, as this replica does: check the address of ${local.id}, and give every replica a data directory of its own`,
+      message: `both ends of the connection are ${local.id} with incarnation ${local.incarnation}: check the address of ${local.id}, and give each replica its own data directory`,
     };
   }
   return checkCluster(sender, local);
@@ -110,7 +110,7 @@ export function judgeAnswer(body: Uint8Array, receiver: NodeId, local: Transport
   if (other.id !== receiver) {
     return {
       reason: 'other-receiver',
-      message: `expected ${receiver} there, but ${other.id} answered: check the address of ${receiver}`,
+      message: `expected ${receiver} at this address, but ${other.id} answered: check the address of ${receiver}`,
     };
   }
   return checkCluster(other, local);
@@ -140,14 +140,14 @@ function checkCluster(other: TransportIdentity, local: TransportIdentity): Refus
   }
   return {
     reason: 'other-cluster',
-    message: `${other.id} belongs to cluster ${other.clusterId}, but ${local.id} to ${local.clusterId}: check addresses and data directories`,
+    message: `${other.id} belongs to cluster ${other.clusterId}, but ${local.id} belongs to ${local.clusterId}: check the addresses and data directories`,
   };
 }
 
 function otherVersion(version: number): Refusal {
   return {
     reason: 'other-version',
-    message: `the other side speaks protocol version ${version}, this one ${protocolVersion}: run releases of kontiki that share a version`,
+    message: `the peer uses protocol version ${version}, but this replica uses ${protocolVersion}: run releases of kontiki with the same protocol version`,
   };
 }
 

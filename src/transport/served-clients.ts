@@ -20,7 +20,7 @@ export class ServedClients {
   ): ConnectResult {
     const accept = this.#groups.get(group);
     if (accept === undefined || endpoint.identity === null) {
-      return `${endpoint.address} serves no clients of group ${group}`;
+      return `${endpoint.address} does not accept clients for group ${group}`;
     }
     const { id, clusterId } = endpoint.identity;
     const welcome = { id, clusterId, messageBytesMax: defaultFrameBytesMax };

@@ -329,7 +329,7 @@ describe('a client', () => {
     const client = connectTo(['a', 'b'], { requestTimeoutMs: 50 });
     await expect(client.propose(1)).rejects.toMatchObject({
       code: 'KONTIKI_PROPOSAL_DROPPED',
-      message: expect.stringMatching(/a at a: .*serves no clients.*b at b: no endpoint is listening at b/),
+      message: expect.stringMatching(/a at a: .*does not accept clients.*b at b: no endpoint is listening at b/),
     });
     await expect(client.read('total')).rejects.toMatchObject({ code: 'KONTIKI_READ_FAILED' });
     await expect(client.waitForLeader()).rejects.toMatchObject({ code: 'KONTIKI_READ_FAILED' });

@@ -26,9 +26,13 @@ describe('over TLS', () => {
   });
 
   it.each([
-    ['without a certificate', undefined, /only encrypted connections are taken: both sides need `tls`/],
+    [
+      'without a certificate',
+      undefined,
+      /only TLS connections are accepted: set the `tls` option on both sides/,
+    ],
     ['with a certificate from another authority', certificateOf('strange-client'), /n1 at/],
-    ["with a member's certificate", certificateOf('n2'), /is not that of a client: it has DNS:n2/],
+    ["with a member's certificate", certificateOf('n2'), /is not a client certificate: it has DNS:n2/],
   ])('a client %s is refused, and the error says why', async (_, tls, why) => {
     const { node } = await cluster.openAlone('n1', { tls: certificateOf('n1') });
     const client = cluster.connect({ tls, requestTimeoutMs: 300 });
@@ -40,12 +44,12 @@ describe('over TLS', () => {
   it("a client refuses a replica that presents another replica's certificate", async () => {
     await cluster.openAlone('n1', { tls: certificateOf('n2') });
     const client = cluster.connect({ tls: certificateOf('client'), requestTimeoutMs: 300 });
-    await expect(client.propose(5)).rejects.toThrow(/the certificate there is not that of n1/);
+    await expect(client.propose(5)).rejects.toThrow(/the presented certificate does not belong to n1/);
   });
 
   it.each([
-    ['when identified by its names', {}, 'client', 'client: it has no alternative name'],
-    ['when identified by isClient', { isClient: isOfClients }, 'n2', 'is that of a client, and not of n2'],
+    ['when identified by its names', {}, 'client', 'client certificate: it has no subject alternative name'],
+    ['when identified by isClient', { isClient: isOfClients }, 'n2', 'belongs to a client, not to n2'],
   ] as const)(
     'a client certificate cannot be used to connect as a replica, %s',
     async (_, rights, holder, why) => {

@@ -9,7 +9,7 @@ const all: [string, MetricDefinition][] = Object.entries(metricCatalogue);
 /** Formats a metric as a table row of docs/metrics.md. */
 function row(name: string, { kind, unit, labels = [], sometimes, help }: MetricDefinition): string {
   const labelList = labels.map((label) => `\`${label}\``).join(', ');
-  return `| \`${name}\` | ${kind} | ${unit} | ${labelList} | ${help}${sometimes ? ' Not always there.' : ''} |`;
+  return `| \`${name}\` | ${kind} | ${unit} | ${labelList} | ${help}${sometimes ? ' Null when not applicable.' : ''} |`;
 }
 
 describe('the metric catalogue', () => {

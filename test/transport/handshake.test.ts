@@ -83,7 +83,7 @@ describe('a hello', () => {
     const body = new Packr({ useRecords: false }).pack(['kontiki', 7, { anything: [1, 2] }]);
     expect(checkHello(decodeHello(body), identity('b'))).toMatchObject({
       reason: 'other-version',
-      message: expect.stringContaining('speaks protocol version 7, this one 2'),
+      message: expect.stringContaining('uses protocol version 7, but this replica uses 2'),
     });
   });
 

@@ -141,7 +141,7 @@ export class TcpInbound {
     if (problem !== null) return { reason: 'not-trusted', message: problem };
     const accept = servedGroups.get(group);
     if (accept === undefined) {
-      const message = `${identity.id} serves no clients of group ${group}: its node has to be opened with \`serveClients: true\``;
+      const message = `${identity.id} does not accept clients for group ${group}: open its node with \`serveClients: true\``;
       return { reason: 'not-served', message };
     }
     const full = this.#owner.clientsFull();

@@ -109,7 +109,7 @@ export class TlsLinks {
     const certificate = socket.getPeerCertificate();
     const answer = runCertificateCallback('isClient', () => isClient(certificate));
     if (answer === true) return null;
-    return `the certificate there is not that of a client: ${answer || namesOf(certificate)}`;
+    return `the presented certificate is not a client certificate: ${answer || namesOf(certificate)}`;
   }
 
   /** Destroys the connections that have not finished the TLS handshake. */
@@ -145,11 +145,13 @@ export class TlsLinks {
     const timer = this.#clock.setTimer(this.#handshakeTimeoutMs, () => raw.destroy());
     raw.once('close', () => this.#clock.clearTimer(timer));
     const code = String(secured.authorizationError);
-    const why = UNTRUSTED_REASONS[code] ?? 'no authority that this side trusts has signed it';
+    const why = UNTRUSTED_REASONS[code] ?? 'it is not signed by a trusted certificate authority';
     const hasCertificate = Object.keys(secured.getPeerCertificate()).length > 0;
     secured.on('error', () => {}).resume();
     acceptor.onRefused(
-      hasCertificate ? `the certificate there is not trusted: ${why} (${code})` : 'no certificate was shown',
+      hasCertificate
+        ? `the presented certificate is not trusted: ${why} (${code})`
+        : 'no certificate was presented',
       secured,
     );
   }
@@ -164,7 +166,7 @@ export class TlsLinks {
   }
 
   #refusePlain(socket: Socket, acceptor: Acceptor): void {
-    acceptor.onRefused('only encrypted connections are taken: both sides need `tls`', socket);
+    acceptor.onRefused('only TLS connections are accepted: set the `tls` option on both sides', socket);
     // Read and discard incoming data. Otherwise this side would never see the other side close.
     socket.resume();
   }
@@ -177,10 +179,10 @@ function verifyMemberCertificate(
 ): string | null {
   const clientResult =
     isClient === undefined ? false : runCertificateCallback('isClient', () => isClient(certificate));
-  if (clientResult === true) return `the certificate there is that of a client, and not of ${id}`;
+  if (clientResult === true) return `the presented certificate belongs to a client, not to ${id}`;
   const answer = clientResult || runCertificateCallback('isOf', () => isOf(id, certificate));
   if (answer === true) return null;
-  return `the certificate there is not that of ${id}: ${answer || namesOf(certificate)}`;
+  return `the presented certificate does not belong to ${id}: ${answer || namesOf(certificate)}`;
 }
 
 /**
@@ -192,17 +194,18 @@ function runCertificateCallback(name: 'isOf' | 'isClient', callback: () => unkno
     const answer = callback();
     // Node's `checkServerIdentity` takes the same arguments and returns an Error to reject, so an Error must
     // not count as true.
-    if (answer instanceof Error || types.isNativeError(answer)) return `tls.${name} gave ${String(answer)}`;
+    if (answer instanceof Error || types.isNativeError(answer))
+      return `tls.${name} returned ${String(answer)}`;
     if (!isPromiseLike(answer)) return Boolean(answer);
     // A promise is always truthy and would accept every certificate, so refuse it whatever it resolves to.
     Promise.resolve(answer).catch(() => {});
-    return `tls.${name} gave a promise`;
+    return `tls.${name} returned a promise`;
   } catch (error) {
     return `tls.${name} threw ${String(error)}`;
   }
 }
 
-const namesOf = ({ subjectaltname = 'no alternative name' }: PeerCertificate): string =>
+const namesOf = ({ subjectaltname = 'no subject alternative name' }: PeerCertificate): string =>
   `it has ${subjectaltname}`;
 
 /** Explanations by OpenSSL error code. The many codes for an unknown signer share a default message. */

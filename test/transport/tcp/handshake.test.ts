@@ -19,7 +19,7 @@ describe('a handshake is refused, and the reason is reported,', () => {
     const a = await world.open('a', {}, one);
     const b = await world.open('b', {}, two);
     a.setPeers(b);
-    const message = expect.stringMatching(/^a belongs to cluster 1{16}, but b to 2{16}: check/);
+    const message = expect.stringMatching(/^a belongs to cluster 1{16}, but b belongs to 2{16}: check/);
     expect(await a.waitForEvent('refused')).toMatchObject({
       peer: 'b',
       address: b.address,
@@ -40,7 +40,7 @@ describe('a handshake is refused, and the reason is reported,', () => {
     expect(await b.waitForEvent('refused')).toMatchObject({
       peer: 'a',
       reason: 'other-receiver',
-      message: expect.stringContaining('a looks for c, but this is b'),
+      message: expect.stringContaining('a tried to connect to c, but reached b'),
     });
   });
 
@@ -70,7 +70,7 @@ describe('a handshake is refused, and the reason is reported,', () => {
     expect(await a.waitForEvent('refused')).toMatchObject({
       peer: null,
       reason: 'other-version',
-      message: expect.stringContaining('speaks protocol version 3, this one 2'),
+      message: expect.stringContaining('uses protocol version 3, but this replica uses 2'),
     });
     await until(() => later.bodies.length > 0, 'the refusal');
     expect(judgeAnswer(later.bodies[0] ?? new Uint8Array(0), 'a', identityOf('later'))?.reason).toBe(

@@ -56,17 +56,19 @@ describe('encrypted links', () => {
     liar.setPeers(n1);
     const refused = await n1.waitForEvent('refused');
     expect(refused).toMatchObject({ peer: 'n3', reason: 'not-trusted' });
-    expect(refused.message).toBe('the certificate there is not that of n3: it has DNS:n2');
+    expect(refused.message).toBe('the presented certificate does not belong to n3: it has DNS:n2');
     const liarSawRefusal = () => liar.events.some((event) => event.kind === 'refused' && event.peer === 'n1');
     await until(liarSawRefusal, 'the impostor to receive the refusal');
-    expect((await n1.waitForEvent('disconnected')).reason).toMatch(/the certificate there is not that of n3/);
+    expect((await n1.waitForEvent('disconnected')).reason).toMatch(
+      /the presented certificate does not belong to n3/,
+    );
   });
 
   it.each([
     [
       'is from another authority',
       'stranger',
-      /trusted: no authority that this side trusts has signed it \(UNABLE_/,
+      /trusted: it is not signed by a trusted certificate authority \(UNABLE_/,
     ],
     ['has expired', 'expired', /trusted: it has expired \(CERT_HAS_EXPIRED\)/],
   ] as const)(
@@ -90,19 +92,19 @@ describe('encrypted links', () => {
   );
 
   it.each([
-    ['throws', () => JSON.parse('{'), /that of n2: tls\.isOf threw SyntaxError/],
-    ['rejects', () => Promise.reject(new Error('no')), /that of n2: tls\.isOf gave a promise/],
+    ['throws', () => JSON.parse('{'), /belong to n2: tls\.isOf threw SyntaxError/],
+    ['rejects', () => Promise.reject(new Error('no')), /belong to n2: tls\.isOf returned a promise/],
     [
       'returns a promise from another realm',
       runInNewContext('async () => false'),
-      /that of n2: tls\.isOf gave a promise/,
+      /belong to n2: tls\.isOf returned a promise/,
     ],
     [
       'returns an Error, as `checkServerIdentity` does',
       () => new Error('no'),
-      /that of n2: tls\.isOf gave Error: no/,
+      /belong to n2: tls\.isOf returned Error: no/,
     ],
-    ['returns a promise', async () => true, /that of n2: tls\.isOf gave a promise/],
+    ['returns a promise', async () => true, /belong to n2: tls\.isOf returned a promise/],
   ])('are refused, without a crash, if `isOf` %s', async (_, isOf, expected) => {
     const n1 = await world.open('n1', { tls: { ...certificateOf('n1'), isOf: isOf as () => boolean } });
     const n2 = await world.open('n2', { tls: certificateOf('n2') });
@@ -117,7 +119,7 @@ describe('encrypted links', () => {
     const port = Number(n1.address.split(':')[1]);
     const socket = connectEncrypted({ host: '127.0.0.1', port, ca, checkServerIdentity: () => undefined });
     socket.on('error', () => {});
-    expect((await n1.waitForEvent('refused')).message).toBe('no certificate was shown');
+    expect((await n1.waitForEvent('refused')).message).toBe('no certificate was presented');
     socket.destroy();
   });
 
@@ -126,7 +128,7 @@ describe('encrypted links', () => {
     const plain = await world.open('n2');
     plain.setPeers(n1);
     expect(await plain.waitForEvent('refused')).toMatchObject({ peer: 'n1', reason: 'not-trusted' });
-    expect((await n1.waitForEvent('refused')).message).toMatch(/^only encrypted connections are taken/);
+    expect((await n1.waitForEvent('refused')).message).toMatch(/^only TLS connections are accepted/);
     const raw = await world.dial(n1);
     raw.frame(encodeHello({ sender: identityOf('n2'), receiver: 'n1', lane: 'data' }));
     await until(() => raw.closed, 'the plaintext connection to close');
