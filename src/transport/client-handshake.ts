@@ -1,9 +1,14 @@
 import type { ClientHello, ClientWelcome } from './client-channel.ts';
 import type { HandshakeRefusal } from './contract.ts';
 import { MalformedFrame } from './errors.ts';
-import type { Refusal } from './handshake.ts';
-import { HeaderReader } from './wire/header-reader.ts';
-import { HeaderWriter } from './wire/header-writer.ts';
+import {
+  checkCount,
+  checkEnd,
+  type OtherVersion,
+  type Refusal,
+  readPreamble,
+  writePreamble,
+} from './handshake.ts';
 
 /**
  * The protocol version in the handshake between a client and a replica. This handshake starts with the magic
@@ -13,11 +18,10 @@ import { HeaderWriter } from './wire/header-writer.ts';
  */
 export const clientProtocolVersion = 1001;
 
-const MAGIC = 'kontiki';
 const FIRST_CLIENT_VERSION = 1001;
 
 export function encodeClientHello({ group }: ClientHello): Uint8Array {
-  return writePreamble().name('group', group).pack();
+  return writePreamble(clientProtocolVersion).name('group', group).pack();
 }
 
 /**
@@ -25,28 +29,23 @@ export function encodeClientHello({ group }: ClientHello): Uint8Array {
  *
  * @throws MalformedFrame
  */
-export function decodeClientHello(body: Uint8Array): ClientHello | { readonly otherVersion: number } | null {
-  const reader = new HeaderReader(body);
-  const count = reader.arrayLength('handshake');
-  const version = readPreamble(reader);
+export function decodeClientHello(body: Uint8Array): ClientHello | OtherVersion | null {
+  const { reader, count, version } = readPreamble(body);
   if (version < FIRST_CLIENT_VERSION) return null;
   if (version !== clientProtocolVersion) return { otherVersion: version };
   const group = reader.name('group');
-  checkEnd({ reader, body, count, expected: 3 });
+  checkCount('handshake', count, 3);
+  checkEnd(reader, body);
   return { group };
 }
 
 export function encodeClientWelcome({ id, clusterId, messageBytesMax }: ClientWelcome): Uint8Array {
-  return writePreamble()
+  return writePreamble(clientProtocolVersion)
     .text('welcome')
     .name('id', id)
     .hexIdOrNull('clusterId', clusterId)
     .integer('messageBytesMax', messageBytesMax)
     .pack();
-}
-
-export function encodeClientRefusal({ reason, message }: Refusal): Uint8Array {
-  return writePreamble().text('refused').text(reason).text(message).pack();
 }
 
 /**
@@ -55,14 +54,13 @@ export function encodeClientRefusal({ reason, message }: Refusal): Uint8Array {
  * @throws MalformedFrame if `body` is neither.
  */
 export function decodeClientAnswer(body: Uint8Array): ClientWelcome | { readonly refused: string } {
-  const reader = new HeaderReader(body);
-  const count = reader.arrayLength('handshake');
-  const version = readPreamble(reader);
+  const { reader, count, version } = readPreamble(body);
   const answer = reader.text('answer');
   if (answer === 'refused') {
     const reason = reader.text('refusal reason');
     const message = reader.text('refusal message');
-    checkEnd({ reader, body, count, expected: 5 });
+    checkCount('handshake', count, 5);
+    checkEnd(reader, body);
     return { refused: explainRefusal(version, reason, message) };
   }
   if (answer !== 'welcome' || version !== clientProtocolVersion) {
@@ -75,7 +73,8 @@ export function decodeClientAnswer(body: Uint8Array): ClientWelcome | { readonly
     clusterId: reader.hexIdOrNull('clusterId'),
     messageBytesMax: reader.integer('messageBytesMax', 1),
   };
-  checkEnd({ reader, body, count, expected: 6 });
+  checkCount('handshake', count, 6);
+  checkEnd(reader, body);
   return welcome;
 }
 
@@ -96,25 +95,4 @@ function explainRefusal(version: number, reason: string, message: string): strin
   return version < FIRST_CLIENT_VERSION && reason === OTHER_VERSION
     ? 'the replica runs a release of kontiki without client support: upgrade it'
     : message;
-}
-
-function writePreamble(): HeaderWriter {
-  return new HeaderWriter().text(MAGIC).integer('protocol version', clientProtocolVersion);
-}
-
-function readPreamble(reader: HeaderReader): number {
-  if (reader.text('magic string') !== MAGIC) throw new MalformedFrame(`does not begin with "${MAGIC}"`);
-  return reader.integer('protocol version', 1);
-}
-
-function checkEnd(found: {
-  readonly reader: HeaderReader;
-  readonly body: Uint8Array;
-  readonly count: number;
-  readonly expected: number;
-}): void {
-  const { reader, body, count, expected } = found;
-  if (count !== expected) throw new MalformedFrame(`handshake has ${count} values, expected ${expected}`);
-  const rest = body.length - reader.position;
-  if (rest !== 0) throw new MalformedFrame(`${rest} trailing bytes after the handshake`);
 }

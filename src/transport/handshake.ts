@@ -43,9 +43,7 @@ export function encodeHello(hello: Hello): Uint8Array {
 
 /** @throws MalformedFrame if `body` is not a valid hello. */
 export function decodeHello(body: Uint8Array): Hello | OtherVersion {
-  const reader = new HeaderReader(body);
-  const count = reader.arrayLength('handshake');
-  const version = readPreamble(reader);
+  const { reader, count, version } = readPreamble(body);
   if (version !== protocolVersion) return { otherVersion: version };
   const isUrgent = count === 8;
   if (!isUrgent) checkCount('hello', count, 7);
@@ -84,8 +82,8 @@ export function encodeWelcome(local: TransportIdentity): Uint8Array {
   return writer.pack();
 }
 
-export function encodeRefusal(refusal: Refusal): Uint8Array {
-  return writePreamble().text('refused').text(refusal.reason).text(refusal.message).pack();
+export function encodeRefusal({ reason, message }: Refusal, version: number = protocolVersion): Uint8Array {
+  return writePreamble(version).text('refused').text(reason).text(message).pack();
 }
 
 /**
@@ -95,9 +93,7 @@ export function encodeRefusal(refusal: Refusal): Uint8Array {
  * @throws MalformedFrame if `body` is not a valid handshake response.
  */
 export function judgeAnswer(body: Uint8Array, receiver: NodeId, local: TransportIdentity): Refusal | null {
-  const reader = new HeaderReader(body);
-  const count = reader.arrayLength('handshake');
-  const version = readPreamble(reader);
+  const { reader, count, version } = readPreamble(body);
   if (version !== protocolVersion) return otherVersion(version);
   const answer = reader.text('answer');
   if (answer === 'refused') {
@@ -118,9 +114,7 @@ export function judgeAnswer(body: Uint8Array, receiver: NodeId, local: Transport
 
 /** @throws MalformedFrame if `body` is not a valid welcome. */
 export function decodeWelcome(body: Uint8Array): TransportIdentity {
-  const reader = new HeaderReader(body);
-  const count = reader.arrayLength('handshake');
-  readPreamble(reader);
+  const { reader, count } = readPreamble(body);
   const answer = reader.text('answer');
   if (answer !== 'welcome')
     throw new MalformedFrame(`unexpected response ${JSON.stringify(answer)} to a hello`);
@@ -164,13 +158,17 @@ const reasons: readonly HandshakeRefusal[] = [
   'not-trusted',
 ];
 
-function writePreamble(): HeaderWriter {
-  return new HeaderWriter().text(MAGIC).integer('protocol version', protocolVersion);
+/** Starts a handshake frame with the magic string and a protocol version. */
+export function writePreamble(version: number = protocolVersion): HeaderWriter {
+  return new HeaderWriter().text(MAGIC).integer('protocol version', version);
 }
 
-function readPreamble(reader: HeaderReader): number {
+/** Reads the start of a handshake frame. `count` is the number of values in the entire frame. */
+export function readPreamble(body: Uint8Array): { reader: HeaderReader; count: number; version: number } {
+  const reader = new HeaderReader(body);
+  const count = reader.arrayLength('handshake');
   if (reader.text('magic string') !== MAGIC) throw new MalformedFrame(`does not begin with "${MAGIC}"`);
-  return reader.integer('protocol version', 1);
+  return { reader, count, version: reader.integer('protocol version', 1) };
 }
 
 function writeIdentity(writer: HeaderWriter, identity: TransportIdentity): void {
@@ -203,11 +201,11 @@ function readReason(reader: HeaderReader): HandshakeRefusal {
   return reason;
 }
 
-function checkCount(label: string, count: number, expected: number): void {
+export function checkCount(label: string, count: number, expected: number): void {
   if (count !== expected) throw new MalformedFrame(`${label} has ${count} values, expected ${expected}`);
 }
 
-function checkEnd(reader: HeaderReader, body: Uint8Array): void {
+export function checkEnd(reader: HeaderReader, body: Uint8Array): void {
   if (reader.position !== body.length) {
     throw new MalformedFrame(`${body.length - reader.position} trailing bytes after the handshake`);
   }

@@ -2,8 +2,9 @@ import type { GroupId, NodeId } from '../../raft/identity.ts';
 import type { Envelope } from '../../raft/message.ts';
 import type { AcceptClient } from '../client-channel.ts';
 import type { LocalEndpoint, TransportEvent, TransportIdentity } from '../contract.ts';
-import type { Counters } from '../counters.ts';
+import { type Counters, countRefusal } from '../counters.ts';
 import { encodeFrame } from '../frame.ts';
+import type { Refusal } from '../handshake.ts';
 import type { TcpSettings } from '../tcp-settings.ts';
 import { EventThrottle } from './event-throttle.ts';
 
@@ -39,6 +40,12 @@ export class TcpContext {
   /** Emits an event, unless the same event was emitted recently. */
   emit(event: TransportEvent): void {
     if (this.#throttle.shouldEmit(event)) this.#local.observe(event);
+  }
+
+  /** Counts and reports a connection from `address` that this endpoint refused. */
+  reportRefusal(peer: NodeId | null, address: string, { reason, message }: Refusal): void {
+    countRefusal(this.counters, reason);
+    this.emit({ kind: 'refused', peer, address, reason, message });
   }
 
   /** Records a successful handshake with `peer`, in either direction. */

@@ -4,16 +4,22 @@ import type { ClusterId, NodeId, ReplicaId } from '../../raft/identity.ts';
 import { formatAddress } from '../address.ts';
 import type { ClientHello } from '../client-channel.ts';
 import {
+  clientProtocolVersion,
   decodeClientHello,
-  encodeClientRefusal,
   encodeClientWelcome,
   otherClientVersion,
 } from '../client-handshake.ts';
 import type { HandshakeRefusal, TransportIdentity } from '../contract.ts';
-import { countRefusal } from '../counters.ts';
 import { MalformedFrame } from '../errors.ts';
 import { encodeFrame } from '../frame.ts';
-import { checkHello, decodeHello, encodeRefusal, encodeWelcome, type Refusal } from '../handshake.ts';
+import {
+  checkHello,
+  decodeHello,
+  encodeRefusal,
+  encodeWelcome,
+  type OtherVersion,
+  type Refusal,
+} from '../handshake.ts';
 import type { Lane } from '../lane.ts';
 import { decodeEnvelope } from '../wire.ts';
 import { keepAliveFrame, type TcpContext } from './context.ts';
@@ -123,10 +129,10 @@ export class TcpInbound {
     this.#owner.onWelcomed(this);
   }
 
-  #onClient(hello: ClientHello | { readonly otherVersion: number }): void {
+  #onClient(hello: ClientHello | OtherVersion): void {
     const served = 'group' in hello ? this.#serve(hello) : otherClientVersion(hello.otherVersion);
     if ('reason' in served) {
-      this.#sendRefusal(null, served, encodeClientRefusal(served));
+      this.#sendRefusal(null, served, encodeRefusal(served, clientProtocolVersion));
       return;
     }
     this.#clearTimer();
@@ -209,8 +215,7 @@ export class TcpInbound {
 
   #reportRefusal(peer: NodeId | null, reason: HandshakeRefusal, message: string): void {
     this.#refused = true;
-    countRefusal(this.#context.counters, reason);
-    this.#context.emit({ kind: 'refused', peer, address: this.#address, reason, message });
+    this.#context.reportRefusal(peer, this.#address, { reason, message });
   }
 
   #onClosed(reason: string): void {

@@ -149,8 +149,6 @@ export class TcpLink {
       this.#context,
       { receiver: id, address: parsed, lane: 'urgent' },
       {
-        onReady: () => {},
-        onUrgentLaneSupported: () => {},
         onEnded: () => {
           this.#urgent = null;
           if (!this.#closed && this.ready)

@@ -32,9 +32,9 @@ export interface CloseInfo {
 }
 
 export interface OutboundOwner {
-  onReady(): void;
+  onReady?(): void;
   /** Called after `onReady` if the peer supports a separate connection for urgent messages. */
-  onUrgentLaneSupported(): void;
+  onUrgentLaneSupported?(): void;
   /** The final callback. It also runs when this side closes the connection. */
   onEnded(ending: CloseInfo): void;
 }
@@ -124,7 +124,7 @@ export class TcpOutbound {
         throw new MalformedFrame(`expected a keep-alive frame, but received ${body.length} bytes`);
       this.#keepAlive.noteReceived();
       // A keep-alive frame that arrives before any ping advertises support for lanes (see `TcpInbound`).
-      if (!this.#keepAlive.hasPinged) this.#owner.onUrgentLaneSupported();
+      if (!this.#keepAlive.hasPinged) this.#owner.onUrgentLaneSupported?.();
       this.#unsolicitedFrames = Math.max(this.#unsolicitedFrames, this.#keepAlive.unsolicited);
       return;
     }
@@ -137,7 +137,7 @@ export class TcpOutbound {
     this.#answeredBy = identity;
     this.#context.settings.clock.clearTimer(this.#timer);
     this.#keepAlive.start();
-    this.#owner.onReady();
+    this.#owner.onReady?.();
   }
 
   #onTimeout(): void {
@@ -168,11 +168,6 @@ export class TcpOutbound {
   #onClosed(reason: string): void {
     this.#context.settings.clock.clearTimer(this.#timer);
     this.#keepAlive.stop();
-    this.#owner.onEnded({
-      reason,
-      wasReady: this.ready,
-      refusal: this.#refusal,
-      malformed: this.#malformed,
-    });
+    this.#owner.onEnded({ reason, wasReady: this.ready, refusal: this.#refusal, malformed: this.#malformed });
   }
 }

@@ -33,7 +33,6 @@ export class TcpSelfProbe {
               resolve(isLoopback(address) ? 'this-machine' : 'others');
             probe.close('self-probe finished');
           },
-          onUrgentLaneSupported: () => {},
           onEnded: () => {
             this.#probes.delete(probe);
             resolve('nobody');

@@ -11,7 +11,7 @@ import type {
   TransportIdentity,
   TransportStats,
 } from '../contract.ts';
-import { countRefusal, newCounters } from '../counters.ts';
+import { newCounters } from '../counters.ts';
 import { errorReason } from '../error-reason.ts';
 import { MalformedFrame, TransportFailed } from '../errors.ts';
 import { encodeFrame, frameHeadBytes, sealFrame } from '../frame.ts';
@@ -104,16 +104,16 @@ class TcpEndpoint implements TcpTransport {
       (socket) => this.#onConnection(socket, context),
     );
     server.maxConnections = CONNECTIONS_MAX;
+    const reportOverloaded = (message: string): void =>
+      context.reportRefusal(null, this.address, { reason: 'overloaded', message });
     server.on('drop', () =>
-      this.#reportOverloaded(context, `the limit of ${CONNECTIONS_MAX} open connections has been reached`),
+      reportOverloaded(`the limit of ${CONNECTIONS_MAX} open connections has been reached`),
     );
     this.#server = server;
     await listen(server, this.#settings);
     // Once listening, a server emits errors only when an accept fails (no file descriptors left, for
     // example), and it keeps running.
-    server.on('error', (error) =>
-      this.#reportOverloaded(context, `cannot accept a connection: ${errorReason(error)}`),
-    );
+    server.on('error', (error) => reportOverloaded(`cannot accept a connection: ${errorReason(error)}`));
     if (this.#state !== 'opening') {
       server.close();
       throw new TransportFailed('this transport was closed while it was opening');
@@ -257,10 +257,9 @@ class TcpEndpoint implements TcpTransport {
     tls.accept(socket, {
       onReady: (ready) => this.#accept(ready, context),
       onRefused: (message, plain) => {
-        countRefusal(context.counters, 'not-trusted');
-        const address = formatAddress({ host, port });
-        context.emit({ kind: 'refused', peer: null, address, reason: 'not-trusted', message });
-        plain?.end(encodeFrame(encodeRefusal({ reason: 'not-trusted', message })));
+        const refusal = { reason: 'not-trusted', message } as const;
+        context.reportRefusal(null, formatAddress({ host, port }), refusal);
+        plain?.end(encodeFrame(encodeRefusal(refusal)));
       },
     });
   }
@@ -296,17 +295,6 @@ class TcpEndpoint implements TcpTransport {
     this.#inbound.get(key)?.destroy('replaced by a newer connection');
     this.#inbound.set(key, inbound);
     this.#links?.wake(inbound.sender.id);
-  }
-
-  #reportOverloaded(context: TcpContext, message: string): void {
-    countRefusal(this.#counters, 'overloaded');
-    context.emit({
-      kind: 'refused',
-      peer: null,
-      address: this.address,
-      reason: 'overloaded',
-      message,
-    });
   }
 }
 

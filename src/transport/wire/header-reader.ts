@@ -1,7 +1,7 @@
 import { bufferOf } from '../../platform/buffer-of.ts';
 import type { RequestId } from '../../raft/identity.ts';
 import { MalformedFrame } from '../errors.ts';
-import { digestPattern } from './header-writer.ts';
+import { checkDigest, checkDuration, checkInteger } from './header-writer.ts';
 import { type CachedString, stringAt } from './string-cache.ts';
 
 /**
@@ -35,19 +35,12 @@ export class HeaderReader {
 
   /** Reads a safe integer that is at least `min`. */
   integer(label: string, min = 0): number {
-    const value = this.#number(label, 'an integer');
-    if (!Number.isSafeInteger(value)) throw new MalformedFrame(`${label} is ${value}, not a safe integer`);
-    if (value < min) throw new MalformedFrame(`${label} is ${value}, less than ${min}`);
-    return value;
+    return checkInteger(label, this.#number(label, 'an integer'), min);
   }
 
   /** Reads a finite, non-negative number. */
   duration(label: string): number {
-    const value = this.#number(label, 'a number');
-    if (!(value >= 0 && value < Number.POSITIVE_INFINITY)) {
-      throw new MalformedFrame(`${label} is ${value}, not a finite non-negative number`);
-    }
-    return value;
+    return checkDuration(label, this.#number(label, 'a number'));
   }
 
   flag(label: string): boolean {
@@ -88,11 +81,7 @@ export class HeaderReader {
 
   /** Reads a SHA-256 digest in hex. */
   digest(label: string): string {
-    const value = this.text(label);
-    if (!digestPattern.test(value)) {
-      throw new MalformedFrame(`${label} ${JSON.stringify(value)} is not 64 lower-case hex digits`);
-    }
-    return value;
+    return checkDigest(label, this.text(label));
   }
 
   /** Reads a UTF-8 string. */

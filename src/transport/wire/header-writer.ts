@@ -15,7 +15,7 @@ export const namePattern = /^[A-Za-z0-9._-]{1,64}$/;
 /** 16 lower-case hex digits: an Incarnation or a ClusterId. */
 export const hexIdPattern = /^[0-9a-f]{16}$/;
 /** 64 lower-case hex digits: a SHA-256. */
-export const digestPattern = /^[0-9a-f]{64}$/;
+const digestPattern = /^[0-9a-f]{64}$/;
 
 /**
  * Writes a header as one MessagePack array with fixed positions. The methods mirror those of `HeaderReader`
@@ -32,17 +32,12 @@ export class HeaderWriter {
   }
 
   integer(label: string, value: number, min = 0): this {
-    if (!Number.isSafeInteger(value)) throw new MalformedFrame(`${label} is ${value}, not a safe integer`);
-    if (value < min) throw new MalformedFrame(`${label} is ${value}, less than ${min}`);
-    return this.#push(value);
+    return this.#push(checkInteger(label, value, min));
   }
 
   /** Writes a finite, non-negative number, which need not be an integer. */
   duration(label: string, value: number): this {
-    if (!(value >= 0 && value < Number.POSITIVE_INFINITY)) {
-      throw new MalformedFrame(`${label} is ${value}, not a finite non-negative number`);
-    }
-    return this.#push(value);
+    return this.#push(checkDuration(label, value));
   }
 
   flag(value: boolean): this {
@@ -79,10 +74,7 @@ export class HeaderWriter {
   }
 
   digest(label: string, value: string): this {
-    if (!digestPattern.test(value)) {
-      throw new MalformedFrame(`${label} ${JSON.stringify(value)} is not 64 lower-case hex digits`);
-    }
-    return this.#push(value);
+    return this.#push(checkDigest(label, value));
   }
 
   nullValue(): this {
@@ -150,3 +142,21 @@ function writeAll(values: readonly HeaderValue[]): void {
 }
 
 const TEXT_BYTES_MAX = 255;
+
+// The writer and the reader share these checks. Each returns its value, or throws MalformedFrame.
+
+export function checkInteger(label: string, value: number, min: number): number {
+  if (!Number.isSafeInteger(value)) throw new MalformedFrame(`${label} is ${value}, not a safe integer`);
+  if (value < min) throw new MalformedFrame(`${label} is ${value}, less than ${min}`);
+  return value;
+}
+
+export function checkDuration(label: string, value: number): number {
+  if (value >= 0 && value < Number.POSITIVE_INFINITY) return value;
+  throw new MalformedFrame(`${label} is ${value}, not a finite non-negative number`);
+}
+
+export function checkDigest(label: string, value: string): string {
+  if (digestPattern.test(value)) return value;
+  throw new MalformedFrame(`${label} ${JSON.stringify(value)} is not 64 lower-case hex digits`);
+}

@@ -69,9 +69,7 @@ export function writeMessage(message: Message, writer: HeaderWriter): readonly U
   switch (message.kind) {
     case 'RequestPreVote':
     case 'RequestVote':
-      writer
-        .integer('kind', Code[message.kind])
-        .integer('term', message.term, 1)
+      writeKindAndTerm(Code[message.kind], message.term, writer)
         .integer('lastLogIndex', message.lastLogIndex)
         .integer('lastLogTerm', message.lastLogTerm);
       if (message.kind === 'RequestVote') writer.flag(message.leadershipTransfer);
@@ -81,24 +79,18 @@ export function writeMessage(message: Message, writer: HeaderWriter): readonly U
       writer.integer('kind', Code[message.kind]).integer('term', message.term).flag(message.granted);
       return noPayloads;
     case 'AppendEntries':
-      writer
-        .integer('kind', Code.AppendEntries)
-        .integer('term', message.term, 1)
+      writeKindAndTerm(Code.AppendEntries, message.term, writer)
         .integer('prevLogIndex', message.prevLogIndex)
         .integer('prevLogTerm', message.prevLogTerm)
         .integer('leaderCommit', message.leaderCommit);
       return writeEntries(message.entries, message, writer);
     case 'AppendEntriesResponse':
       if (message.accepted) {
-        writer
-          .integer('kind', Code.AppendAccepted)
-          .integer('term', message.term, 1)
+        writeKindAndTerm(Code.AppendAccepted, message.term, writer)
           .integer('matchIndex', message.matchIndex)
           .integer('verifiedIndex', message.verifiedIndex);
       } else {
-        writer
-          .integer('kind', Code.AppendRejected)
-          .integer('term', message.term, 1)
+        writeKindAndTerm(Code.AppendRejected, message.term, writer)
           .integer('rejectedIndex', message.rejectedIndex)
           .integer('hintIndex', message.hintIndex)
           .integer('hintTerm', message.hintTerm)
@@ -106,17 +98,13 @@ export function writeMessage(message: Message, writer: HeaderWriter): readonly U
       }
       return noPayloads;
     case 'Heartbeat':
-      writer
-        .integer('kind', Code.Heartbeat)
-        .integer('term', message.term, 1)
+      writeKindAndTerm(Code.Heartbeat, message.term, writer)
         .integer('round', message.round, 1)
         .integer('leaderCommit', message.leaderCommit);
       writeFreshness(message.freshness, writer);
       return noPayloads;
     case 'HeartbeatResponse':
-      writer
-        .integer('kind', Code.HeartbeatResponse)
-        .integer('term', message.term, 1)
+      writeKindAndTerm(Code.HeartbeatResponse, message.term, writer)
         .integer('round', message.round)
         .integer('matchIndex', message.matchIndex)
         .integer('verifiedIndex', message.verifiedIndex)
@@ -125,30 +113,24 @@ export function writeMessage(message: Message, writer: HeaderWriter): readonly U
         .flag(message.nearlyFull ?? false);
       return noPayloads;
     case 'InstallSnapshot':
-      writer.integer('kind', Code.InstallSnapshot).integer('term', message.term, 1);
+      writeKindAndTerm(Code.InstallSnapshot, message.term, writer);
       return writeSnapshotChunk(message, writer);
     case 'InstallSnapshotResponse':
-      writer
-        .integer('kind', Code.InstallSnapshotResponse)
-        .integer('term', message.term, 1)
+      writeKindAndTerm(Code.InstallSnapshotResponse, message.term, writer)
         .integer('snapshotIndex', message.snapshotIndex, 1)
         .integer('snapshotTerm', message.snapshotTerm, 1)
         .integer('offset', message.offset);
       return noPayloads;
     case 'TimeoutNow':
-      writer.integer('kind', Code.TimeoutNow).integer('term', message.term, 1);
+      writeKindAndTerm(Code.TimeoutNow, message.term, writer);
       return noPayloads;
     case 'ReadIndexRequest':
-      writer
-        .integer('kind', Code.ReadIndexRequest)
-        .integer('term', message.term, 1)
+      writeKindAndTerm(Code.ReadIndexRequest, message.term, writer)
         .requestId(message.readId)
         .flag(message.lease);
       return noPayloads;
     case 'ReadIndexResponse':
-      writer
-        .integer('kind', Code.ReadIndexResponse)
-        .integer('term', message.term, 1)
+      writeKindAndTerm(Code.ReadIndexResponse, message.term, writer)
         .requestId(message.readId)
         .integer('index', message.index);
       return noPayloads;
@@ -353,6 +335,10 @@ function readFields(code: number, reader: HeaderReader, bytes: Uint8Array): Mess
     default:
       throw new MalformedFrame(`unknown message kind ${code}`);
   }
+}
+
+function writeKindAndTerm(code: number, term: number, writer: HeaderWriter): HeaderWriter {
+  return writer.integer('kind', code).integer('term', term, 1);
 }
 
 function readCampaign(reader: HeaderReader): Pick<RequestPreVote, 'term' | 'lastLogIndex' | 'lastLogTerm'> {
