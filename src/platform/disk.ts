@@ -94,3 +94,9 @@ export interface DirectoryLock {
    */
   release(): Promise<void>;
 }
+
+/** A rejection handler that turns "no such file" into null, and rethrows every other error. */
+export function nullWhenMissing(error: { readonly code?: unknown }): null {
+  if (error.code === 'ENOENT') return null;
+  throw error;
+}

@@ -1,5 +1,6 @@
 import { open, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { nullWhenMissing } from './disk.ts';
 
 /**
  * Matches one live table in LevelDB's `leveldb.sstables` property: its number, size, first key and last key.
@@ -106,9 +107,4 @@ async function readThrough(path: string): Promise<number | null> {
 /** Decodes a key as LevelDB prints it, with non-printable bytes escaped as `\xNN`. */
 function unescaped(key: string): string {
   return key.replace(/\\x([0-9a-f]{2})/g, (_, hex) => String.fromCharCode(Number.parseInt(hex, 16)));
-}
-
-function nullWhenMissing(error: { readonly code?: unknown }): null {
-  if (error.code === 'ENOENT') return null;
-  throw error;
 }

@@ -1,5 +1,5 @@
 import { crc32 } from '../platform/checksum.ts';
-import { type Digest, sha256 } from '../platform/digest.ts';
+import type { Digest } from '../platform/digest.ts';
 import type { ClusterId, GroupId } from '../raft/identity.ts';
 import { parseConfigurationValue, plainConfiguration } from '../raft/log/entry-codec.ts';
 import type { SnapshotMeta } from '../raft/log/snapshot.ts';
@@ -54,11 +54,6 @@ export function encodeBackupHead(header: BackupHeader): Buffer {
   return Buffer.concat([prefix, text]);
 }
 
-/** Creates the running digest of a backup. Feed it every byte that precedes the trailer. */
-export function backupDigest(): Digest {
-  return sha256();
-}
-
 /** Finishes the digest and returns it as the trailer, the last bytes of a backup. */
 export function encodeBackupTrailer(digest: Digest): Buffer {
   return Buffer.from(digest.finish(), 'hex');
@@ -109,8 +104,10 @@ function headChecksum(prefix: Buffer, text: Buffer): number {
   return crc32(text, crc32(prefix.subarray(0, MAGIC.length + 8)));
 }
 
+type HeaderFields = Record<keyof BackupHeader, unknown>;
+
 function parseHeader(value: unknown): BackupHeader {
-  const fields = value as Record<keyof BackupHeader, unknown>;
+  const fields = value as HeaderFields;
   return {
     clusterId: stringField(fields, 'clusterId', /^[0-9a-f]{16}$/),
     group: stringField(fields, 'group', /^[A-Za-z0-9._-]{1,64}$/),
@@ -122,21 +119,13 @@ function parseHeader(value: unknown): BackupHeader {
   };
 }
 
-function stringField(
-  fields: Record<keyof BackupHeader, unknown>,
-  name: keyof BackupHeader,
-  pattern: RegExp,
-): string {
+function stringField(fields: HeaderFields, name: keyof BackupHeader, pattern: RegExp): string {
   const value = fields[name];
   if (typeof value !== 'string' || !pattern.test(value)) throw new Error(`${name} is ${String(value)}`);
   return value;
 }
 
-function integerField(
-  fields: Record<keyof BackupHeader, unknown>,
-  name: keyof BackupHeader,
-  min: number,
-): number {
+function integerField(fields: HeaderFields, name: keyof BackupHeader, min: number): number {
   const value = fields[name];
   if (!Number.isSafeInteger(value) || (value as number) < min) throw new Error(`${name} is ${String(value)}`);
   return value as number;

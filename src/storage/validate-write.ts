@@ -65,11 +65,7 @@ function describeOutOfOrder(entry: Entry, { index, term }: LogPosition): string 
     : `entry ${entry.index} was submitted where entry ${index + 1} was expected`;
 }
 
-function validateFloor(
-  floor: { readonly index: Index; readonly term: Term },
-  ownTerm: Term,
-  log: LogOutline,
-): string | null {
+function validateFloor(floor: LogPosition, ownTerm: Term, log: LogOutline): string | null {
   const { floorIndex } = log;
   if (floor.index < floorIndex)
     return `the compaction point moves backwards from ${floorIndex} to ${floor.index}`;

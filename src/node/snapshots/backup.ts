@@ -1,7 +1,8 @@
 import { BackupFailed } from '../../common/errors.ts';
+import { sha256 } from '../../platform/digest.ts';
 import type { ClusterId } from '../../raft/identity.ts';
 import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
-import { backupDigest, encodeBackupHead, encodeBackupTrailer } from '../../storage/backup-format.ts';
+import { encodeBackupHead, encodeBackupTrailer } from '../../storage/backup-format.ts';
 import type { SnapshotStorage } from '../../storage/contract.ts';
 import { SnapshotMismatch } from '../../storage/errors.ts';
 import type { AnyNodeParts } from '../assembly.ts';
@@ -26,7 +27,7 @@ export async function* streamBackup(
 ): AsyncGenerator<Uint8Array> {
   const { meta, clusterId, snapshots, release } = await holdSnapshot(parts, takeSnapshot);
   try {
-    const digest = backupDigest();
+    const digest = sha256();
     const head = encodeBackupHead({ ...meta, clusterId, group: parts.settings.group });
     digest.update(head);
     yield head;

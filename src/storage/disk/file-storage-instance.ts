@@ -13,7 +13,7 @@ import type {
   StorageSpace,
   StorageStats,
 } from '../contract.ts';
-import { type LostPromises, StorageFailed, StorageRefused } from '../errors.ts';
+import { type LostPromises, StorageFailed, type StorageRefused } from '../errors.ts';
 import { refuseBadName } from '../names.ts';
 import { asRefusal } from './as-refusal.ts';
 import type { FileStorageSettings } from './file-storage-settings.ts';
@@ -24,10 +24,10 @@ import type { Commit, ShardHost } from './log/shard-host.ts';
 import { shardNumberOf } from './log/shard-number.ts';
 import { type FloorRecord, writeFloor } from './metadata/floor-file.ts';
 import { HardStateFiles } from './metadata/hard-state-file.ts';
-import { type IdentityRecord, writeIdentity } from './metadata/identity-file.ts';
+import { type IdentityRecord, seedOf, writeIdentity } from './metadata/identity-file.ts';
 import { WatermarkFile } from './metadata/watermark-file.ts';
 import { classifyLog, type LogClassification } from './recovery/classify-log.ts';
-import { damagedLogError } from './recovery/damaged-log.ts';
+import { damagedLogError, lostIdentityError } from './recovery/damaged-log.ts';
 import { describeVerdict } from './recovery/describe-verdict.ts';
 import { groupsIn, readRecords } from './recovery/group-records.ts';
 import { latestReadableConfiguration } from './recovery/latest-configuration.ts';
@@ -66,14 +66,11 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
   readonly #counts = { writes: 0, blocks: 0, syncs: 0, bytesWritten: 0, rawBytes: 0 };
   readonly #syncLatency = new Histogram();
 
-  private constructor(
-    settings: FileStorageSettings,
-    found: { readonly identity: IdentityRecord; readonly seed: number; readonly lock: DirectoryLock },
-  ) {
+  private constructor(settings: FileStorageSettings, identity: IdentityRecord, lock: DirectoryLock) {
     this.#settings = settings;
-    this.#identity = found.identity;
-    this.seed = found.seed;
-    this.#lock = found.lock;
+    this.#identity = identity;
+    this.seed = seedOf(identity.incarnation);
+    this.#lock = lock;
     this.#scrub = new Scrub(settings.platform.clock, settings.scrub, () => [...this.#logs.values()]);
   }
 
@@ -83,22 +80,18 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
    */
   static async open(
     settings: FileStorageSettings,
-    found: {
-      readonly identity: IdentityRecord;
-      readonly isNew: boolean;
-      readonly seed: number;
-      readonly lock: DirectoryLock;
-    },
+    found: IdentityRecord,
+    { isNew, lock }: { readonly isNew: boolean; readonly lock: DirectoryLock },
   ): Promise<FileStorageInstance> {
-    const instance = new FileStorageInstance(settings, found);
+    const instance = new FileStorageInstance(settings, found, lock);
     try {
-      await instance.#openFiles(found);
-      if (found.isNew) instance.#refuseUnlessEmpty();
+      await instance.#openFiles({ isNew });
+      if (isNew) instance.#refuseUnlessEmpty();
       else await instance.#refuseDamage();
       instance.#refuseMissingCodec();
       await instance.#files().hardStates.settle();
       for (const { shard } of instance.#shards) await shard.backend.settle();
-      const identity = { ...found.identity, boot: found.identity.boot + 1 };
+      const identity = { ...found, boot: found.boot + 1 };
       await writeIdentity(settings.platform.disk, settings.directory, identity);
       instance.#identity = identity;
       instance.#scrub.start();
@@ -352,13 +345,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     const { hardStates, marks } = this.#files();
     const isEmpty = this.#shards.every(({ found }) => found.isEmpty);
     if (isEmpty && hardStates.isEmpty && marks.groups.length === 0) return;
-    const what = 'the identity file is missing, but there is a log';
-    throw new StorageRefused(
-      'damaged',
-      `${this.#settings.directory}: ${what}. Keep a copy, then restore ` +
-        'the directory from an intact copy or replace this replica.',
-      { lostPromises: { what, configurations: [] } },
-    );
+    throw lostIdentityError(this.#settings.directory, 'the identity file is missing, but there is a log');
   }
 
   async #refuseDamage(): Promise<void> {
@@ -379,10 +366,10 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     const configurations: (Configuration | null)[] = [];
     for (const group of groups) {
       const { shard, found } = this.#shardOf(group);
-      const { records, floor } = await this.#classify(group);
+      const classified = await this.#classify(group);
       const snapshot = await this.#snapshotsOf(group).latest();
       configurations.push(
-        await latestReadableConfiguration({ records, floor, snapshot, found: found.intactOf(group) }, shard),
+        await latestReadableConfiguration(classified, snapshot, found.intactOf(group), shard),
       );
     }
     return { configurations };
@@ -402,8 +389,8 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     { isNew = false }: Pick<OpenLogOptions, 'isNew'> = {},
   ): Promise<{ verdict: Verdict; records: Records; floor: FloorRecord | null }> {
     const { directory, platform } = this.#settings;
-    const places = { disk: platform.disk, directory, seed: this.seed, ...this.#files() };
-    const { records: found, floor } = await readRecords(group, places, this.#shardOf(group).found);
+    const sources = { disk: platform.disk, directory, seed: this.seed, ...this.#files() };
+    const { records: found, floor } = await readRecords(group, sources, this.#shardOf(group).found);
     const records: Records = isNew ? { ...found, hardState: { kind: 'none' } } : found;
     const verdict = recover(records);
     if (this.#settings.logOnly !== true || verdict.kind !== 'hard-state-lost')

@@ -10,14 +10,15 @@ import { asRefusal } from './as-refusal.ts';
 import { FileStorageInstance } from './file-storage-instance.ts';
 import type { FileStorageSettings } from './file-storage-settings.ts';
 import { type CodecName, codecs } from './format/block-header.ts';
+import { noScrub } from './log/scrub.ts';
 import {
   FORMAT_VERSION,
   type FoundIdentity,
   type IdentityRecord,
   readIdentity,
-  seedOf,
 } from './metadata/identity-file.ts';
 import { parentOf } from './parent-of.ts';
+import { lostIdentityError } from './recovery/damaged-log.ts';
 import { finishQuarantine, quarantineStorage } from './recovery/quarantine.ts';
 import { wipeStorage } from './recovery/wipe.ts';
 import { nodeStoragePlatform, type StoragePlatform } from './storage-platform.ts';
@@ -146,7 +147,7 @@ export async function openDirectory(
         // Keep the cluster id, so that the new incarnation can only be admitted to the same cluster.
         const fresh = { ...newIdentity(settings, request.id), clusterId };
         const identity = await quarantineStorage(settings, fresh, lostPromises.what);
-        return openIdentity(settings, identity, { isNew: true, lock });
+        return FileStorageInstance.open(settings, identity, { isNew: true, lock });
       });
       if (request.onSpace !== undefined) instance.watchSpace(request.onSpace);
       return instance;
@@ -173,30 +174,17 @@ async function openFound(
 ): Promise<FileStorageInstance> {
   if (found.kind === 'damaged') {
     const what = 'the identity file is damaged, so it is not known whose storage this is';
-    throw new StorageRefused(
-      'damaged',
-      `${settings.directory}: ${what}. ` +
-        'Keep a copy, then restore the directory from an intact copy or replace this replica.',
-      { lostPromises: { what, configurations: [] } },
-    );
+    throw lostIdentityError(settings.directory, what);
   }
   const before = found.kind === 'found' ? found.identity : null;
   const known = before?.incarnation === request.forget ? null : before;
   const identity = known ?? newIdentity(settings, request.id, before?.putAside);
-  if (before === null) return openIdentity(settings, identity, { isNew: true, lock });
-  if (identity.boot > 0) return openIdentity(settings, identity, { isNew: false, lock });
+  if (before === null) return FileStorageInstance.open(settings, identity, { isNew: true, lock });
+  if (identity.boot > 0) return FileStorageInstance.open(settings, identity, { isNew: false, lock });
   const isQuarantinePending = identity.putAside?.isMoved === false;
   if (!isQuarantinePending) await wipeStorage(settings, identity);
   const cleared = isQuarantinePending ? await finishQuarantine(settings, identity) : identity;
-  return openIdentity(settings, cleared, { isNew: true, lock });
-}
-
-function openIdentity(
-  settings: FileStorageSettings,
-  identity: IdentityRecord,
-  how: { readonly isNew: boolean; readonly lock: DirectoryLock },
-): Promise<FileStorageInstance> {
-  return FileStorageInstance.open(settings, { identity, seed: seedOf(identity.incarnation), ...how });
+  return FileStorageInstance.open(settings, cleared, { isNew: true, lock });
 }
 
 /**
@@ -268,7 +256,7 @@ const KNOWN_OPTIONS: Readonly<Record<keyof FileStorageOptions, true>> = {
 
 function validateOptions(options: FileStorageOptions): string[] {
   if (!isOptions(options)) return [`- expected an object of options, found ${formatValue(options)}`];
-  const { directory, backend, codec, shards, segmentBytes, reserveBytes } = options;
+  const { directory, backend, codec } = options;
   const problems = unknownOptions(options, Object.keys(KNOWN_OPTIONS), '- ');
   const key = platformKey(options);
   const platform = options[key];
@@ -286,37 +274,29 @@ function validateOptions(options: FileStorageOptions): string[] {
   } else if (codec === 'zstd' && work.zstd === null) {
     problems.push(`- codec: "zstd" needs ${nodeVersionsWithZstd}; this Node does not have it`);
   }
-  if (shards !== undefined && !(Number.isInteger(shards) && shards >= 1 && shards <= 64)) {
-    problems.push(`- shards: found ${formatValue(shards)}, expected an integer from 1 to 64`);
-  }
-  if (
-    segmentBytes !== undefined &&
-    !(Number.isSafeInteger(segmentBytes) && segmentBytes >= SEGMENT_BYTES_MIN)
-  ) {
-    problems.push(
-      `- segmentBytes: found ${formatValue(segmentBytes)}, expected an integer of at least ${SEGMENT_BYTES_MIN}`,
-    );
-  }
-  if (reserveBytes !== undefined && !(Number.isSafeInteger(reserveBytes) && reserveBytes >= 0)) {
-    problems.push(`- reserveBytes: found ${formatValue(reserveBytes)}, expected an integer of at least 0`);
-  }
-  return [...problems, ...validateScrubOptions(options)];
-}
-
-function validateScrubOptions({ scrubIntervalMs, scrubBytesPerSecond }: FileStorageOptions): string[] {
-  const problems: string[] = [];
-  const isWithin = (value: number, min: number, max: number): boolean =>
-    Number.isSafeInteger(value) && value >= min && value <= max;
-  if (scrubIntervalMs !== undefined && !isWithin(scrubIntervalMs, 0, SCRUB_INTERVAL_MS_MAX)) {
-    problems.push(
-      `- scrubIntervalMs: found ${formatValue(scrubIntervalMs)}, expected an integer from 0 to ${SCRUB_INTERVAL_MS_MAX}`,
-    );
-  }
-  const bytesMax = Number.MAX_SAFE_INTEGER;
-  if (scrubBytesPerSecond !== undefined && !isWithin(scrubBytesPerSecond, 1024, bytesMax)) {
-    problems.push(
-      `- scrubBytesPerSecond: found ${formatValue(scrubBytesPerSecond)}, expected an integer of at least 1024`,
-    );
+  for (const [name, min, max] of INTEGER_OPTIONS) {
+    const value = options[name];
+    if (value === undefined || (Number.isSafeInteger(value) && value >= min && value <= (max ?? value)))
+      continue;
+    const range = max === null ? `of at least ${min}` : `from ${min} to ${max}`;
+    problems.push(`- ${name}: found ${formatValue(value)}, expected an integer ${range}`);
   }
   return problems;
 }
+
+/** The integer options, each with its minimum and its maximum, if it has one. */
+const INTEGER_OPTIONS = [
+  ['shards', 1, 64],
+  ['segmentBytes', SEGMENT_BYTES_MIN, null],
+  ['reserveBytes', 0, null],
+  ['scrubIntervalMs', 0, SCRUB_INTERVAL_MS_MAX],
+  ['scrubBytesPerSecond', 1024, null],
+] as const;
+
+/** The settings with which the offline tools open a storage: no compression, scrubbing or space reserve. */
+export const offlineSettings = {
+  codec: 'none',
+  segmentBytes: SEGMENT_BYTES,
+  scrub: noScrub,
+  reserveBytes: 0,
+} as const;

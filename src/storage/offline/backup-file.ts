@@ -1,10 +1,10 @@
 import { bufferOf } from '../../platform/buffer-of.ts';
+import { sha256 } from '../../platform/digest.ts';
 import type { Disk, DiskFile } from '../../platform/disk.ts';
 import {
   BACKUP_PREFIX_BYTES,
   BACKUP_TRAILER_BYTES,
   type BackupHeader,
-  backupDigest,
   decodeBackupHead,
   decodeBackupPrefix,
   encodeBackupTrailer,
@@ -96,7 +96,7 @@ async function verify(
   if (size > end + BACKUP_TRAILER_BYTES) {
     throw damaged(path, `it has extra data after its end at byte ${end + BACKUP_TRAILER_BYTES}`);
   }
-  const digest = backupDigest();
+  const digest = sha256();
   for await (const bytes of bytesOf(file, { from: 0, to: end, signal })) digest.update(bytes);
   const trailer = await readBuffer(file, path, end, BACKUP_TRAILER_BYTES);
   if (!encodeBackupTrailer(digest).equals(trailer)) throw damaged(path, 'its checksum does not match');

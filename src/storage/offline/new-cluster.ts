@@ -3,9 +3,8 @@ import type { Entry, Index, Term } from '../../raft/log/entry.ts';
 import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
 import { type Configuration, configurationIdOf } from '../../raft/membership/configuration.ts';
 import type { StorageInstance } from '../contract.ts';
-import { openDirectory, SEGMENT_BYTES } from '../disk/file-storage.ts';
+import { offlineSettings, openDirectory } from '../disk/file-storage.ts';
 import type { FileStorageInstance } from '../disk/file-storage-instance.ts';
-import { noScrub } from '../disk/log/scrub.ts';
 import type { StoragePlatform } from '../disk/storage-platform.ts';
 import type { NewMember } from './new-members.ts';
 
@@ -68,17 +67,7 @@ export async function writeNewCluster(
   try {
     for (const { id } of options.members) {
       const directory = `${options.folder}/${id}`;
-      const settings = {
-        directory,
-        backend,
-        shards,
-        codec: 'none',
-        segmentBytes: SEGMENT_BYTES,
-        scrub: noScrub,
-        reserveBytes: 0,
-        platform,
-      } as const;
-      opened.push(await openDirectory(settings, { id }));
+      opened.push(await openDirectory({ ...offlineSettings, directory, backend, shards, platform }, { id }));
     }
     const members = options.members.map(({ id, address }, position) => {
       return { id, address, incarnation: opened[position]?.identity.incarnation ?? '' };

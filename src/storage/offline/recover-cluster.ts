@@ -92,13 +92,8 @@ export async function recoverCluster(options: RecoverOptions): Promise<Recovery>
       const term = 1 + Math.max(...survivors.map(({ held }) => held?.hardState.term ?? 0));
       const cluster = await withCopy(directory, identity, context, (copy) => {
         const { backend, shards } = identity;
-        return writeNewCluster(initialStateOf(copy, { term, signal }), {
-          folder,
-          members,
-          backend,
-          shards,
-          platform,
-        });
+        const initialState = initialStateOf(copy, { term, signal });
+        return writeNewCluster(initialState, { folder, members, backend, shards, platform });
       });
       signal?.throwIfAborted();
       return { value: { account, cluster }, publish: true };

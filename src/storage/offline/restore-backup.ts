@@ -57,17 +57,11 @@ export async function restoreBackup(options: RestoreOptions): Promise<RestoredCl
     throw new RecoveryRefused('wrong-options', `shards: found ${String(shards)}, expected 1 to 64`);
   }
   return withBackup(platform.disk, path, signal, (backup) =>
-    buildStaged(platform.disk, out, async ({ result }) => {
+    buildStaged(platform.disk, out, async ({ result: folder }) => {
       const { group, index, term, size, digest } = backup.header;
       const snapshot = { meta: { index, term, size, digest }, chunks: () => backup.content() };
       const initialState = { group, term: term + 1, snapshot, entries: noEntries };
-      const cluster = await writeNewCluster(initialState, {
-        folder: result,
-        members,
-        backend,
-        shards,
-        platform,
-      });
+      const cluster = await writeNewCluster(initialState, { folder, members, backend, shards, platform });
       signal?.throwIfAborted();
       return { value: { ...cluster, backup: backup.header }, publish: true };
     }),

@@ -15,7 +15,12 @@ import { WatermarkFile } from '../disk/metadata/watermark-file.ts';
 import { FoundBlocks } from '../disk/recovery/found-blocks.ts';
 import { groupsIn, type RecordSources, readRecords } from '../disk/recovery/group-records.ts';
 import { type FoundHardState, type Records, recover, type Verdict } from '../disk/recovery/recover.ts';
-import { describeMissingFolder, describeUnreadableDatabase, scanShard } from '../disk/recovery/scan-shard.ts';
+import {
+  describeMissingFolder,
+  describeUnreadableDatabase,
+  rootCause,
+  scanShard,
+} from '../disk/recovery/scan-shard.ts';
 import type { StoragePlatform } from '../disk/storage-platform.ts';
 import { InspectionRefused } from '../errors.ts';
 import { codeOf, copyFolder, namesIn, removeFolder } from './folder-tree.ts';
@@ -316,9 +321,7 @@ async function withLock<T>(directory: string, lock: DirectoryLock, body: () => P
     throw new InspectionRefused(
       'in-use',
       `${directory}: a replica was started on it during the inspection. Stop it first.`,
-      {
-        cause,
-      },
+      { cause },
     );
   }
   return result;
@@ -334,9 +337,7 @@ function asRefusal(directory: string, error: unknown): unknown {
     return new InspectionRefused(
       'in-use',
       `${directory} is in use: a replica is running on it. Stop that replica first.`,
-      {
-        cause: error,
-      },
+      { cause: error },
     );
   }
   if (code !== 'EACCES' && code !== 'EPERM' && code !== 'EROFS') return error;
@@ -346,14 +347,4 @@ function asRefusal(directory: string, error: unknown): unknown {
       'writable, to make sure that no replica is running. Run this as the user that runs the replica.',
     { cause: error },
   );
-}
-
-/**
- * Returns the innermost cause of an error, because abstract-level and `StorageRefused` both wrap the errors
- * of LevelDB.
- */
-function rootCause(error: unknown): Error & { readonly code?: string } {
-  let root = error as Error;
-  while (root.cause instanceof Error) root = root.cause;
-  return root;
 }

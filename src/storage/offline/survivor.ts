@@ -1,13 +1,11 @@
 import type { HardState, MissingEntries } from '../../raft/effect.ts';
 import type { GroupId } from '../../raft/identity.ts';
 import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
-import type { Configuration } from '../../raft/membership/configuration.ts';
-import { emptyConfiguration } from '../../raft/membership/configuration.ts';
+import { type Configuration, emptyConfiguration } from '../../raft/membership/configuration.ts';
 import { reconcile } from '../../raft/start.ts';
 import type { LogStorage, SnapshotStorage } from '../contract.ts';
-import { openDirectory, SEGMENT_BYTES } from '../disk/file-storage.ts';
+import { offlineSettings, openDirectory } from '../disk/file-storage.ts';
 import type { FileStorageInstance } from '../disk/file-storage-instance.ts';
-import { noScrub } from '../disk/log/scrub.ts';
 import { type FoundIdentity, type IdentityRecord, readIdentity } from '../disk/metadata/identity-file.ts';
 import { damagedLogError } from '../disk/recovery/damaged-log.ts';
 import type { StoragePlatform } from '../disk/storage-platform.ts';
@@ -103,8 +101,14 @@ export async function withCopy<T>(
   try {
     await copyFolder(platform.disk, { from: directory, to: scratch }, { exclude: NOT_COPIED, signal });
     const { id, backend, shards } = identity;
-    const location = { directory: scratch, backend, shards, segmentBytes: SEGMENT_BYTES, platform } as const;
-    const settings = { ...location, codec: 'none', scrub: noScrub, reserveBytes: 0, logOnly: true } as const;
+    const settings = {
+      ...offlineSettings,
+      directory: scratch,
+      backend,
+      shards,
+      platform,
+      logOnly: true,
+    } as const;
     // Open it as shared, so that damage to another group's log does not matter.
     const instance = await openDirectory(settings, { id, isShared: true });
     try {
@@ -121,13 +125,8 @@ export async function withCopy<T>(
         clusterId: record?.clusterId ?? identity.clusterId,
         incarnation: record?.incarnation ?? identity.incarnation,
       };
-      return await use({
-        held,
-        log,
-        snapshots,
-        lost: instance.lostHardStateOf(name),
-        identity: groupIdentity,
-      });
+      const lost = instance.lostHardStateOf(name);
+      return await use({ held, log, snapshots, lost, identity: groupIdentity });
     } finally {
       await instance.close();
     }
@@ -154,14 +153,10 @@ export async function inspect(
     return { directory, identity, held: null, damage };
   }
   try {
-    const {
-      held,
-      lost,
-      identity: groupIdentity,
-    } = await withCopy(directory, found.identity, options, async (copy) => copy);
-    const { format: _groupFormat, ...inGroup } = groupIdentity;
-    const damage = lost === null ? null : `${directory}: ${lost}`;
-    return { directory, identity: inGroup, held, damage };
+    const opened = await withCopy(directory, found.identity, options, async (copy) => copy);
+    const { format: _groupFormat, ...inGroup } = opened.identity;
+    const damage = opened.lost === null ? null : `${directory}: ${opened.lost}`;
+    return { directory, identity: inGroup, held: opened.held, damage };
   } catch (error) {
     // The error names the temporary copy, so substitute the path that the operator knows.
     const messageOf = (what: Error): string => what.message.replaceAll(options.scratch, directory);

@@ -1,3 +1,4 @@
+import { sha256 } from '../../../src/platform/digest.ts';
 import type { Disk } from '../../../src/platform/disk.ts';
 import { nodeClock } from '../../../src/platform/node-clock.ts';
 import { nodeOpenDatabase } from '../../../src/platform/node-database.ts';
@@ -7,7 +8,6 @@ import type { Entry } from '../../../src/raft/log/entry.ts';
 import type { Configuration } from '../../../src/raft/membership/configuration.ts';
 import {
   type BackupHeader,
-  backupDigest,
   encodeBackupHead,
   encodeBackupTrailer,
 } from '../../../src/storage/backup-format.ts';
@@ -158,7 +158,7 @@ export async function openReplica(
 /** Builds a backup file with the given snapshot content, as `node.backup()` would. */
 export function backupOf(content: string, of: Partial<BackupHeader> = {}): Buffer {
   const bytes = Buffer.from(content);
-  const inner = backupDigest();
+  const inner = sha256();
   inner.update(bytes);
   const head = encodeBackupHead({
     clusterId: CLUSTER,
@@ -170,7 +170,7 @@ export function backupOf(content: string, of: Partial<BackupHeader> = {}): Buffe
     digest: inner.finish(),
     ...of,
   });
-  const outer = backupDigest();
+  const outer = sha256();
   outer.update(head);
   outer.update(bytes);
   return Buffer.concat([head, bytes, encodeBackupTrailer(outer)]);

@@ -1,4 +1,3 @@
-import type { Work } from '../../../platform/work.ts';
 import type { HardState } from '../../../raft/effect.ts';
 import type { GroupId } from '../../../raft/identity.ts';
 import type { Entry, Index, Term } from '../../../raft/log/entry.ts';
@@ -6,11 +5,10 @@ import { entryBytes } from '../../../raft/log/entry-size.ts';
 import type { LogFloor, LogHole, LogStorage, RecoveredLog, WriteRequest } from '../../contract.ts';
 import { EntriesGone, type StorageFailed } from '../../errors.ts';
 import { mistakeIn } from '../../validate-write.ts';
-import type { Backend } from '../backends/backend.ts';
 import type { LogEnd } from '../format/block-header.ts';
 import { isHole, type LiveBlock, type LiveBlocks } from './live-blocks.ts';
 import { readAhead } from './read-ahead.ts';
-import { checkBlock, entriesOf, type StoredBlock } from './stored-block.ts';
+import { type BlockReader, checkBlock, entriesOf, type StoredBlock } from './stored-block.ts';
 import { TermRuns } from './term-runs.ts';
 
 /**
@@ -24,13 +22,16 @@ export interface OpenRecord {
 }
 
 /** The operations that a log needs from its shard. */
-export interface LogShard {
-  readonly backend: Backend;
-  readonly work: Work;
-  /** The initial value of the storage's block checksums. */
-  readonly seed: number;
+export interface LogShard extends BlockReader {
+  readonly host: LogHost;
   submit(log: GroupLog, request: WriteRequest): Promise<void>;
   submitRepair(log: GroupLog, entries: readonly Entry[]): Promise<RecoveredLog | null>;
+}
+
+/** The operations that a log needs from the storage instance that owns its shard. */
+export interface LogHost {
+  /** The initial value of the storage's block checksums. */
+  readonly seed: number;
   /** The error that poisoned the storage, or null while it is healthy. */
   readonly failure: StorageFailed | null;
   fail(what: string, cause: unknown): StorageFailed;
@@ -118,11 +119,11 @@ export class GroupLog implements LogStorage {
 
   /** The error that failed this log or the whole storage, or null while both are healthy. */
   get failure(): StorageFailed | null {
-    return this.#shard.failure ?? this.#ownFailure;
+    return this.#shard.host.failure ?? this.#ownFailure;
   }
 
   get isFailedAlone(): boolean {
-    return this.#ownFailure !== null && this.#shard.failure === null;
+    return this.#ownFailure !== null && this.#shard.host.failure === null;
   }
 
   /**
@@ -144,7 +145,7 @@ export class GroupLog implements LogStorage {
         lastIndex: queued.lastIndex,
         termAt: (index) => queued.termAt(index),
       });
-    if (problem !== null) return Promise.reject(this.#shard.fail(problem, undefined));
+    if (problem !== null) return Promise.reject(this.#shard.host.fail(problem, undefined));
     const { hardState, cutFrom, entries, floor } = request;
     if (this.#endsDamage(request)) this.#isQueuedDamaged = false;
     if (hardState !== undefined) this.#queuedHardState = hardState;
@@ -239,7 +240,8 @@ export class GroupLog implements LogStorage {
     // still be live.
     const index = Math.min(Math.max(firstIndex, this.floor.index + 1), lastIndex);
     if (this.#blockOf(index)?.block !== block) return this.failure === null;
-    return this.#readUnlessRemoved(block, index, () => checkBlock(block, this.#shard)).then(
+    const { backend, host } = this.#shard;
+    return this.#readUnlessRemoved(block, index, () => checkBlock(block, backend, host.seed)).then(
       () => true,
       () => false,
     );
@@ -294,13 +296,15 @@ export class GroupLog implements LogStorage {
       if (this.#blockOf(index)?.block.header.number !== header.number) return null;
       const last = header.firstIndex + header.entryCount - 1;
       const what = `${this.label}: block ${header.number}, entries ${header.firstIndex} to ${last}, cannot be read`;
-      throw this.#shard.isShared ? this.#failAlone(block, what, cause) : this.#shard.fail(what, cause);
+      throw this.#shard.host.isShared
+        ? this.#failAlone(block, what, cause)
+        : this.#shard.host.fail(what, cause);
     }
   }
 
   #failAlone(block: StoredBlock, what: string, cause: unknown): StorageFailed {
     this.damaged.add(block);
-    this.#ownFailure ??= this.#shard.failureOf(what, cause);
+    this.#ownFailure ??= this.#shard.host.failureOf(what, cause);
     this.#resolveFailed(this.#ownFailure);
     return this.#ownFailure;
   }

@@ -1,5 +1,6 @@
 import type { BlockContent } from '../format/block.ts';
 import type { GroupLog, OpenRecord } from './group-log.ts';
+import { nextBlockPosition } from './next-blocks.ts';
 
 /**
  * Builds a log's open record, the empty block that voids the blocks which recovery discarded.
@@ -11,16 +12,6 @@ export function openRecordContent(
   { cutFrom, voidFrom }: OpenRecord,
   commitOffset: number,
 ): BlockContent {
-  return {
-    group: log.group,
-    number: log.nextNumber,
-    firstIndex: cutFrom,
-    predecessor: log.end,
-    hardStateTerm: log.hardState.term,
-    durableNumber: voidFrom - 1,
-    voidFrom,
-    repairs: false,
-    commitOffset,
-    entries: [],
-  };
+  const position = nextBlockPosition(log, { firstIndex: cutFrom, repairs: false, commitOffset });
+  return { ...position, durableNumber: voidFrom - 1, voidFrom, entries: [] };
 }

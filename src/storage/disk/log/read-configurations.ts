@@ -1,8 +1,6 @@
-import type { Work } from '../../../platform/work.ts';
 import type { ConfigurationEntry, Index } from '../../../raft/log/entry.ts';
-import type { Backend } from '../backends/backend.ts';
 import type { LiveBlocks } from './live-blocks.ts';
-import { entriesOf, type StoredBlock } from './stored-block.ts';
+import { type BlockReader, entriesOf, type StoredBlock } from './stored-block.ts';
 
 /**
  * Returns the configuration entries after `floorIndex` up to `lastIndex`, in order. Only blocks that contain
@@ -11,7 +9,7 @@ import { entriesOf, type StoredBlock } from './stored-block.ts';
  * @throws Error if such a block cannot be read.
  */
 export async function readConfigurations(
-  reader: { readonly backend: Backend; readonly work: Work },
+  reader: BlockReader,
   blocks: LiveBlocks<StoredBlock>,
   range: { readonly floorIndex: Index; readonly lastIndex: Index },
 ): Promise<ConfigurationEntry[]> {

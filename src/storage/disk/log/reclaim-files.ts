@@ -1,9 +1,9 @@
 import type { GroupId } from '../../../raft/identity.ts';
 import type { Entry, Index } from '../../../raft/log/entry.ts';
 import { entryBytes } from '../../../raft/log/entry-size.ts';
-import type { StorageFailed } from '../../errors.ts';
 import type { Backend } from '../backends/backend.ts';
 import type { GroupLog } from './group-log.ts';
+import type { ShardHost } from './shard-host.ts';
 import { findStragglers, type Straggler } from './stragglers.ts';
 
 /**
@@ -21,15 +21,9 @@ export interface Fill {
 /** The operations that `reclaimFiles` needs from a shard. */
 export interface ReclaimableShard {
   readonly backend: Backend;
-  readonly failure: StorageFailed | null;
+  readonly host: ShardHost;
   /** True once the shard is being closed. */
   readonly isClosing: boolean;
-  /** Returns a group's log, or null if it has not been opened by this storage instance. */
-  logOf(group: GroupId): GroupLog | null;
-  /**
-   * Returns the number below which a group's blocks are obsolete, as far as is known without opening its log.
-   */
-  deadBelow(group: GroupId): number;
   /** Queues `fill` to run exclusively: the shard writes nothing else until it finishes. */
   submitFill<T>(fill: () => Promise<T>): Promise<T>;
   writeOpenRecords(logs: readonly GroupLog[]): Promise<void>;
@@ -50,14 +44,14 @@ export interface ReclaimableShard {
  * before them looks the same as in any repaired log (see recover.ts).
  */
 export async function reclaimFiles(shard: ReclaimableShard): Promise<void> {
-  const { backend } = shard;
-  if (shard.isClosing || shard.failure !== null) return;
-  const logOf = (group: GroupId): GroupLog | null => shard.logOf(group);
+  const { backend, host } = shard;
+  if (shard.isClosing || host.failure !== null) return;
+  const logOf = (group: GroupId): GroupLog | null => host.logOf(group);
   for (const group of new Set(backend.pinnedFiles().flatMap(({ highest }) => [...highest.keys()]))) {
-    if (logOf(group) === null) await backend.dropBelow(group, shard.deadBelow(group));
+    if (logOf(group) === null) await backend.dropBelow(group, host.deadBelow(group));
   }
   let remaining = findStragglers(backend.pinnedFiles(), logOf);
-  while (remaining.length > 0 && !shard.isClosing && shard.failure === null) {
+  while (remaining.length > 0 && !shard.isClosing && host.failure === null) {
     const moves = await nextMoves(remaining);
     const moving = shard.submitFill(() => move(shard, moves));
     for (const { log } of moves) log.track(moving);
@@ -119,7 +113,7 @@ function entriesStillToMove({ log, upTo, entries }: Move): Entry[] {
  * Whether the log's entries may still be moved. It may have been closed and reopened as a different object.
  */
 function isMovable(shard: ReclaimableShard, log: GroupLog): boolean {
-  return shard.logOf(log.group) === log && log.isMovable;
+  return shard.host.logOf(log.group) === log && log.isMovable;
 }
 
 /**

@@ -2,10 +2,9 @@ import type { Work } from '../../../platform/work.ts';
 import type { HardState } from '../../../raft/effect.ts';
 import type { GroupId } from '../../../raft/identity.ts';
 import type { Index } from '../../../raft/log/entry.ts';
-import type { StorageFailed } from '../../errors.ts';
 import type { CodecName } from '../format/block-header.ts';
 import type { FloorRecord } from '../metadata/floor-file.ts';
-import type { GroupLog } from './group-log.ts';
+import type { GroupLog, LogHost } from './group-log.ts';
 
 /** The statistics of one commit, which is one append and one sync. */
 export interface Commit {
@@ -17,14 +16,9 @@ export interface Commit {
 }
 
 /** The operations that a shard needs from the storage instance that owns it. */
-export interface ShardHost {
+export interface ShardHost extends LogHost {
   readonly work: Work;
   readonly codec: CodecName;
-  readonly seed: number;
-  readonly failure: StorageFailed | null;
-  fail(what: string, cause: unknown): StorageFailed;
-  readonly isShared: boolean;
-  failureOf(what: string, cause: unknown): StorageFailed;
   saveHardState(group: GroupId, hardState: HardState): Promise<void>;
   saveFloor(group: GroupId, floor: FloorRecord): Promise<void>;
   dropSnapshotsBelow(group: GroupId, index: Index): Promise<void>;

@@ -45,7 +45,7 @@ interface PendingFill {
  */
 export class Shard implements LogShard, ReclaimableShard {
   readonly backend: Backend;
-  readonly #host: ShardHost;
+  readonly host: ShardHost;
   readonly #compression: Compression;
   /** The arena for the batch being committed. Batches encoded ahead of time allocate their own buffers. */
   readonly #memory: CommitMemory | null;
@@ -60,49 +60,21 @@ export class Shard implements LogShard, ReclaimableShard {
 
   constructor(backend: Backend, host: ShardHost) {
     this.backend = backend;
-    this.#host = host;
+    this.host = host;
     this.#memory = backend.copiesBlocks ? new CommitMemory() : null;
     this.#compression = new Compression(host.codec, host.work);
   }
 
   get work(): Work {
-    return this.#host.work;
-  }
-
-  get seed(): number {
-    return this.#host.seed;
-  }
-
-  get failure(): StorageFailed | null {
-    return this.#host.failure;
-  }
-
-  logOf(group: GroupId): GroupLog | null {
-    return this.#host.logOf(group);
-  }
-
-  deadBelow(group: GroupId): number {
-    return this.#host.deadBelow(group);
-  }
-
-  get isShared(): boolean {
-    return this.#host.isShared;
-  }
-
-  failureOf(what: string, cause: unknown): StorageFailed {
-    return this.#host.failureOf(what, cause);
+    return this.host.work;
   }
 
   get pending(): number {
     return this.#queue.reduce((sum, job) => sum + requestsOf(job).length, this.#inFlight);
   }
 
-  fail(what: string, cause: unknown): StorageFailed {
-    return this.#host.fail(what, cause);
-  }
-
   submit(log: GroupLog, request: WriteRequest): Promise<void> {
-    const { failure } = this.#host;
+    const { failure } = this.host;
     if (failure !== null) return Promise.reject(failure);
     return new Promise((resolve, reject) => {
       this.#enqueue({ log, request, resolve, reject });
@@ -115,7 +87,7 @@ export class Shard implements LogShard, ReclaimableShard {
   }
 
   submitFill<T>(fill: () => Promise<T>): Promise<T> {
-    const { failure } = this.#host;
+    const { failure } = this.host;
     if (failure !== null) return Promise.reject(failure);
     return new Promise((resolve, reject) => {
       const run = async (): Promise<() => void> => {
@@ -134,7 +106,7 @@ export class Shard implements LogShard, ReclaimableShard {
     for (const log of logs) {
       const { openRecord } = log;
       if (openRecord === null) continue;
-      const block = sealPlain(openRecordContent(log, openRecord, commitOffset), this.#host.seed);
+      const block = sealPlain(openRecordContent(log, openRecord, commitOffset), this.host.seed);
       records.push({ log, cutFrom: openRecord.cutFrom, block });
       commitOffset += block.bytes.length;
     }
@@ -142,7 +114,7 @@ export class Shard implements LogShard, ReclaimableShard {
     try {
       await this.backend.append(records.map(({ block }) => block));
     } catch (cause) {
-      throw this.#host.fail('the open record could not be written', cause);
+      throw this.host.fail('the open record could not be written', cause);
     }
     for (const { log, cutFrom, block } of records) {
       const { number } = block.header;
@@ -153,7 +125,7 @@ export class Shard implements LogShard, ReclaimableShard {
         cutFrom > log.end.index
           ? { ...log.end, number }
           : { number, index: cutFrom - 1, term: termBefore(log, cutFrom) };
-      this.#host.advanceWatermark(log.group, number);
+      this.host.advanceWatermark(log.group, number);
     }
   }
 
@@ -171,7 +143,7 @@ export class Shard implements LogShard, ReclaimableShard {
         repairs: true,
         commitOffset,
       });
-      const block = seal(blockPosition, body, this.#host.seed);
+      const block = seal(blockPosition, body, this.host.seed);
       log.nextNumber += 1;
       log.end = { ...log.end, number: blockPosition.number };
       sealed.push({ log, block });
@@ -187,12 +159,12 @@ export class Shard implements LogShard, ReclaimableShard {
    */
   compact(group: GroupId, { index, lowestNumber }: Pick<FloorRecord, 'index' | 'lowestNumber'>): void {
     this.#compaction = this.#compaction.then(async () => {
-      if (this.#host.failure !== null) return;
+      if (this.host.failure !== null) return;
       try {
-        await this.#host.dropSnapshotsBelow(group, index);
+        await this.host.dropSnapshotsBelow(group, index);
         await this.backend.dropBelow(group, lowestNumber);
       } catch (cause) {
-        this.#host.fail('data made obsolete by a snapshot could not be deleted', cause);
+        this.host.fail('data made obsolete by a snapshot could not be deleted', cause);
       }
     });
     this.#scheduleReclaim();
@@ -223,7 +195,7 @@ export class Shard implements LogShard, ReclaimableShard {
     this.#compaction = this.#compaction.then(async () => {
       this.#isReclaimScheduled = false;
       await reclaimFiles(this).catch((cause: unknown) => {
-        this.#host.fail('mostly obsolete segment files could not be reclaimed', cause);
+        this.host.fail('mostly obsolete segment files could not be reclaimed', cause);
       });
     });
   }
@@ -282,7 +254,7 @@ export class Shard implements LogShard, ReclaimableShard {
   }
 
   #failJob(job: Batch | PendingFill, cause: unknown): void {
-    const failure = this.#host.fail('a write or sync failed, so what reached the disk is unknown', cause);
+    const failure = this.host.fail('a write or sync failed, so what reached the disk is unknown', cause);
     this.#inFlight = 0;
     for (const { reject } of requestsOf(job)) reject(failure);
   }
@@ -290,10 +262,10 @@ export class Shard implements LogShard, ReclaimableShard {
   async #commit(batch: Batch): Promise<() => void> {
     if (batch.drafts.some(hasPrerequisites)) await this.#writePrerequisites(batch.drafts);
     if (batch.packing !== null) await batch.packing;
-    const sealed = sealDrafts(batch.drafts, this.#host.seed);
+    const sealed = sealDrafts(batch.drafts, this.host.seed);
     if (sealed.length > 0) await this.#append(sealed);
     if (batch.floor !== null) await this.#moveFloor(batch.floor.log, batch.floor.to);
-    this.#host.written(batch.writes.length);
+    this.host.written(batch.writes.length);
     return batch.resolve;
   }
 
@@ -301,7 +273,7 @@ export class Shard implements LogShard, ReclaimableShard {
     // A block is submitted only after the hard state of its term is durable. A block with a higher term than
     // the hard state then proves that the hard state was lost, so recovery never has to guess a vote.
     await Promise.all(
-      drafts.map(({ log, hardState }) => hardState && this.#host.saveHardState(log.group, hardState)),
+      drafts.map(({ log, hardState }) => hardState && this.host.saveHardState(log.group, hardState)),
     );
     for (const { log, hardState } of drafts) log.hardState = hardState ?? log.hardState;
     await this.writeOpenRecords(drafts.map(({ log }) => log));
@@ -312,12 +284,12 @@ export class Shard implements LogShard, ReclaimableShard {
     const hole = log.holes().find(({ from, to }) => from <= last && last <= to);
     if (hole === undefined) return null;
     const problem = validateRepair(entries, hole, log.termAt(hole.from - 1));
-    if (problem !== null) throw this.#host.fail(problem, undefined);
+    if (problem !== null) throw this.host.fail(problem, undefined);
     await this.writeOpenRecords([log]);
     await this.fill([{ log, entries }]);
     const recovered = await this.#currentStateOf(log);
     log.onRepaired(recovered);
-    this.#host.written(1);
+    this.host.written(1);
     return recovered;
   }
 
@@ -330,18 +302,18 @@ export class Shard implements LogShard, ReclaimableShard {
     try {
       return await recoveredLog(this, log.blocks, { hardState, floor, lastIndex, damage });
     } catch (cause) {
-      throw this.#host.fail('a configuration of the repaired log cannot be read', cause);
+      throw this.host.fail('a configuration of the repaired log cannot be read', cause);
     }
   }
 
   #append(sealed: readonly NextBlock[]): Promise<void> {
-    const beganAt = this.#host.now();
+    const beganAt = this.host.now();
     const prepareWatermarks = (): void => {
-      for (const { log, block } of sealed) this.#host.prepareWatermark(log.group, block.header.number);
+      for (const { log, block } of sealed) this.host.prepareWatermark(log.group, block.header.number);
     };
     return this.backend
       .append(sealed.map(blockOf), prepareWatermarks)
-      .then((locations) => this.#onDurable(sealed, locations, this.#host.now() - beganAt));
+      .then((locations) => this.#onDurable(sealed, locations, this.host.now() - beganAt));
   }
 
   #onDurable(sealed: readonly NextBlock[], locations: readonly BlockLocation[], tookMs: number): void {
@@ -358,9 +330,9 @@ export class Shard implements LogShard, ReclaimableShard {
       log.durableNumber = block.header.number;
       bytes += block.bytes.length;
       rawBytes += block.bytes.length - block.header.bodyLength + block.header.rawLength;
-      this.#host.advanceWatermark(log.group, block.header.number);
+      this.host.advanceWatermark(log.group, block.header.number);
     }
-    this.#host.synced({ blocks: sealed.length, bytes, rawBytes, tookMs });
+    this.host.synced({ blocks: sealed.length, bytes, rawBytes, tookMs });
   }
 
   /**
@@ -379,7 +351,7 @@ export class Shard implements LogShard, ReclaimableShard {
     // ends.
     const lowestNumber = agrees && log.end.index > index ? Math.min(needed, log.end.number) : needed;
     const { durableNumber } = log;
-    await this.#host.saveFloor(log.group, { ...floor, lowestNumber, durableNumber });
+    await this.host.saveFloor(log.group, { ...floor, lowestNumber, durableNumber });
     log.floor = floor;
     log.isFloorOnDisk = true;
     if (log.end.index <= index || !agrees) log.end = { number: log.end.number, index, term };

@@ -10,6 +10,12 @@ export interface StoredBlock {
   readonly location: BlockLocation;
 }
 
+/** The backend that a block is read from, and the codecs that decompress it. */
+export interface BlockReader {
+  readonly backend: Backend;
+  readonly work: Work;
+}
+
 /**
  * Reads, verifies and decodes a block's entries. The block may have been damaged since it was scanned or
  * written.
@@ -20,7 +26,7 @@ export interface StoredBlock {
  */
 export async function entriesOf(
   block: StoredBlock,
-  { backend, work }: { readonly backend: Backend; readonly work: Work },
+  { backend, work }: BlockReader,
   prefetched?: Buffer,
 ): Promise<Entry[]> {
   const isIntact = (found: Buffer): boolean => bodyIsIntact(block.header, found);
@@ -34,10 +40,7 @@ export async function entriesOf(
  *
  * @throws Error if the block is unreadable or corrupt. The next open detects that too.
  */
-export async function checkBlock(
-  block: StoredBlock,
-  { backend, seed }: { readonly backend: Backend; readonly seed: number },
-): Promise<void> {
+export async function checkBlock(block: StoredBlock, backend: Backend, seed: number): Promise<void> {
   await bytesOf(block, backend, (found) => isIntactBlock(block, found, seed));
 }
 

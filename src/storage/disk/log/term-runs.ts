@@ -1,4 +1,5 @@
 import type { Entry, Index, Term, TermRun } from '../../../raft/log/entry.ts';
+import type { LogPosition, RecoveredLog } from '../../contract.ts';
 
 /**
  * The terms of a log from its floor (compaction point) to its end, without the entries. Consistency checks
@@ -10,18 +11,14 @@ export class TermRuns {
   #lastIndex: Index;
   readonly #runs: TermRun[] = [];
 
-  constructor(floor: { readonly index: Index; readonly term: Term }) {
+  constructor(floor: LogPosition) {
     this.floorIndex = floor.index;
     this.floorTerm = floor.term;
     this.#lastIndex = floor.index;
   }
 
   /** Creates the term runs of a recovered log. */
-  static of(log: {
-    readonly floor: { readonly index: Index; readonly term: Term };
-    readonly runs: readonly TermRun[];
-    readonly lastIndex: Index;
-  }): TermRuns {
+  static of(log: Pick<RecoveredLog, 'runs' | 'lastIndex'> & { readonly floor: LogPosition }): TermRuns {
     const terms = new TermRuns(log.floor);
     for (const [at, run] of log.runs.entries()) {
       const to = (log.runs[at + 1]?.firstIndex ?? log.lastIndex + 1) - 1;
@@ -77,7 +74,7 @@ export class TermRuns {
    * Returns a copy that is compacted up to `floor`. The copy is empty if the log does not have that term at
    * that index.
    */
-  withFloor(floor: { readonly index: Index; readonly term: Term }): TermRuns {
+  withFloor(floor: LogPosition): TermRuns {
     if (this.termAt(floor.index) !== floor.term) return new TermRuns(floor);
     const runs: TermRun[] = [];
     for (const [at, run] of this.#runs.entries()) {

@@ -17,3 +17,10 @@ export function damagedLogError(
     lost === undefined ? {} : { lostPromises: { what: report, ...lost } },
   );
 }
+
+/** Creates the error for a storage whose identity file is missing or damaged, as described by `what`. */
+export function lostIdentityError(directory: string, what: string): StorageRefused {
+  const advice = 'Keep a copy, then restore the directory from an intact copy or replace this replica.';
+  const lostPromises = { what, configurations: [] };
+  return new StorageRefused('damaged', `${directory}: ${what}. ${advice}`, { lostPromises });
+}

@@ -1,10 +1,8 @@
-import type { Work } from '../../../platform/work.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import type { Configuration } from '../../../raft/membership/configuration.ts';
 import type { SnapshotMeta } from '../../contract.ts';
-import type { Backend } from '../backends/backend.ts';
 import { readConfigurations } from '../log/read-configurations.ts';
-import type { StoredBlock } from '../log/stored-block.ts';
+import type { BlockReader, StoredBlock } from '../log/stored-block.ts';
 import type { FloorRecord } from '../metadata/floor-file.ts';
 import { type Records, recover } from './recover.ts';
 import { replay } from './replay.ts';
@@ -16,18 +14,10 @@ import { replay } from './replay.ts';
  * @param found - The log's intact blocks, in number order.
  */
 export async function latestReadableConfiguration(
-  {
-    records,
-    floor,
-    snapshot,
-    found,
-  }: {
-    readonly records: Records;
-    readonly floor: FloorRecord | null;
-    readonly snapshot: SnapshotMeta | null;
-    readonly found: readonly StoredBlock[];
-  },
-  reader: { readonly backend: Backend; readonly work: Work },
+  { records, floor }: { readonly records: Records; readonly floor: FloorRecord | null },
+  snapshot: SnapshotMeta | null,
+  found: readonly StoredBlock[],
+  reader: BlockReader,
 ): Promise<Configuration | null> {
   const known: { index: Index; configuration: Configuration | null }[] = [];
   for (const one of [floor, snapshot]) if (one !== null) known.push(one);

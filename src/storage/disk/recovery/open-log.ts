@@ -35,7 +35,7 @@ export async function openGroupLog(
   const coveredDamage =
     covered === null ? {} : { covered: { ...covered, report: `${label}: ${covered.report}` } };
   const failed = (cause: unknown): never => {
-    throw shard.fail(`a configuration of group ${group} cannot be read`, cause);
+    throw shard.host.fail(`a configuration of group ${group} cannot be read`, cause);
   };
   const lost = lostFloor && {
     floor: lostFloor,

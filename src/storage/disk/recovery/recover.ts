@@ -3,7 +3,7 @@ import type { Index, Term, TermRun } from '../../../raft/log/entry.ts';
 import type { LogHole, LogPosition } from '../../contract.ts';
 import type { BlockHeader, LogEnd } from '../format/block-header.ts';
 import { isHole, lastBefore } from '../log/live-blocks.ts';
-import { type LogStart, replay } from './replay.ts';
+import { replay } from './replay.ts';
 
 /** One group's raw on-disk state, which `recover` interprets. */
 export interface Records {
@@ -22,7 +22,7 @@ export interface Records {
    * Set if the snapshot for the floor (compaction point) is lost: the position of the newest intact older
    * snapshot, all zero if there is none. Absent or null otherwise. See lost-snapshot.ts.
    */
-  readonly below?: LogStart | null;
+  readonly below?: LogPosition | null;
 }
 
 /**
@@ -227,7 +227,7 @@ function openingWithoutTail(
   found: {
     readonly live: readonly IntactBlock[];
     readonly floor: FoundFloor | null;
-    readonly below: LogStart | null;
+    readonly below: LogPosition | null;
     readonly hardState: HardState;
     readonly nextNumber: number;
   },

@@ -1,12 +1,9 @@
-import type { Work } from '../../../platform/work.ts';
-import type { HardState } from '../../../raft/effect.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import type { Configuration } from '../../../raft/membership/configuration.ts';
-import type { CoveredDamage, LogDamage, LogFloor, RecoveredLog } from '../../contract.ts';
-import type { Backend } from '../backends/backend.ts';
+import type { LogFloor, RecoveredLog } from '../../contract.ts';
 import type { LiveBlocks } from '../log/live-blocks.ts';
 import { readConfigurations } from '../log/read-configurations.ts';
-import type { StoredBlock } from '../log/stored-block.ts';
+import type { BlockReader, StoredBlock } from '../log/stored-block.ts';
 
 /**
  * Builds the `RecoveredLog` up to `lastIndex`, the entry before the first missing one. Reads the blocks that
@@ -15,15 +12,9 @@ import type { StoredBlock } from '../log/stored-block.ts';
  * @throws Error if such a block cannot be read.
  */
 export async function recoveredLog(
-  reader: { readonly backend: Backend; readonly work: Work },
+  reader: BlockReader,
   blocks: LiveBlocks<StoredBlock>,
-  known: {
-    readonly hardState: HardState;
-    readonly floor: LogFloor;
-    readonly lastIndex: Index;
-    readonly damage: LogDamage | null;
-    readonly covered?: CoveredDamage;
-  },
+  known: Omit<RecoveredLog, 'runs' | 'configurations'>,
 ): Promise<RecoveredLog> {
   const range = { floorIndex: known.floor.index, lastIndex: known.lastIndex };
   const configurations = await readConfigurations(reader, blocks, range);
@@ -37,7 +28,7 @@ export async function recoveredLog(
  * @throws Error if a block with a configuration entry cannot be read.
  */
 export async function latestKnownConfiguration(
-  reader: { readonly backend: Backend; readonly work: Work },
+  reader: BlockReader,
   blocks: LiveBlocks<StoredBlock>,
   { floor, end }: { readonly floor: LogFloor; readonly end: { readonly index: Index } },
 ): Promise<Configuration | null> {

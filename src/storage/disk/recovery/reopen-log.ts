@@ -23,17 +23,16 @@ export async function reopenGroupLog(
   log: GroupLog,
   snapshot: SnapshotMeta | null | undefined,
 ): Promise<GroupLog> {
-  const { group, label, blocks, end, hardState, nextNumber, openRecord } = log;
-  const { isFloorOnDisk } = log;
+  const { group, label, blocks, end, hardState, nextNumber, openRecord, isFloorOnDisk } = log;
   const common = { label, blocks, end, nextNumber, openRecord, isFloorOnDisk };
   if (openRecord !== null && openRecord.cutFrom <= end.index) {
     // The log's tail was missing when it was first opened, and nothing has been written since.
     if (log.damaged.size === 0) return new GroupLog(shard, group, { ...common, recovered: log.recovered });
-    throw shard.fail(`${label}: further blocks of an already damaged log cannot be read`, undefined);
+    throw shard.host.fail(`${label}: further blocks of an already damaged log cannot be read`, undefined);
   }
   for (const block of log.damaged) {
     // Check the block again, because the disk error may have been transient.
-    const isReadable = await retryOnIoError(() => checkBlock(block, shard)).then(
+    const isReadable = await retryOnIoError(() => checkBlock(block, shard.backend, shard.host.seed)).then(
       (read) => 'value' in read,
       () => false,
     );
@@ -46,7 +45,7 @@ export async function reopenGroupLog(
   const { index, term, configuration } = start;
   const holes = blocks.gaps({ floorIndex: index, lastIndex: end.index }).filter(isHole);
   const failed = (cause: unknown): never => {
-    throw shard.fail(`a configuration of group ${group} cannot be read`, cause);
+    throw shard.host.fail(`a configuration of group ${group} cannot be read`, cause);
   };
   const known: Configuration | null = isSnapshotLost
     ? await latestKnownConfiguration(shard, blocks, { floor: log.floor, end }).catch(failed)

@@ -1,4 +1,5 @@
-import type { Index, Term } from '../../../raft/log/entry.ts';
+import type { Index } from '../../../raft/log/entry.ts';
+import type { LogPosition } from '../../contract.ts';
 import type { LogEnd } from '../format/block-header.ts';
 import { type Gap, LiveBlocks, type ReplayedHeader } from '../log/live-blocks.ts';
 
@@ -9,14 +10,6 @@ export interface Replay<B extends { readonly header: ReplayedHeader }> {
   readonly end: LogEnd;
   /** The ranges after the start of the log for which no block certainly provides the entries. */
   readonly gaps: readonly Gap[];
-}
-
-/**
- * The position after which a log starts. Entries up to and including it are not expected in the log's blocks.
- */
-export interface LogStart {
-  readonly index: Index;
-  readonly term: Term;
 }
 
 /**
@@ -31,8 +24,8 @@ export interface LogStart {
  */
 export function replay<B extends { readonly header: ReplayedHeader }>(
   live: readonly B[],
-  floor: LogStart | null,
-  below: LogStart | null = null,
+  floor: LogPosition | null,
+  below: LogPosition | null = null,
 ): Replay<B> {
   const { index: floorIndex, term: floorTerm } = floor ?? { index: 0, term: 0 };
   const blocks = new LiveBlocks<B>(below === null ? null : { index: floorIndex, term: floorTerm });

@@ -58,7 +58,7 @@ async function closingOnFailure<T>(backend: Backend, body: () => Promise<T>): Pr
 }
 
 /** Returns the innermost cause of an error, because abstract-level wraps the errors of LevelDB. */
-function rootCause(error: unknown): Error {
+export function rootCause(error: unknown): Error & { readonly code?: string } {
   let root = error as Error;
   while (root.cause instanceof Error) root = root.cause;
   return root;

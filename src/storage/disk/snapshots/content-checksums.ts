@@ -1,4 +1,5 @@
 import { crc32 } from '../../../platform/checksum.ts';
+import type { SnapshotRange } from '../../snapshot-range.ts';
 
 /**
  * The size of a checksummed piece, which is read in full to verify any part of it. At 4 bytes per checksum, a
@@ -28,10 +29,7 @@ export class ContentChecksums {
   }
 
   /** Widens a range to piece boundaries, giving the bytes that must be read to verify it. */
-  alignRange({ offset, length }: { readonly offset: number; readonly length: number }): {
-    readonly offset: number;
-    readonly length: number;
-  } {
+  alignRange({ offset, length }: SnapshotRange): SnapshotRange {
     const from = offset - (offset % PIECE_BYTES);
     const to = Math.min(Math.ceil((offset + length) / PIECE_BYTES) * PIECE_BYTES, this.#length);
     return { offset: from, length: to - from };

@@ -19,11 +19,6 @@ export async function checkSnapshot(
   seed: number,
   read: (offset: number, length: number) => Promise<Uint8Array>,
 ): Promise<CheckedSnapshot> {
-  const corrupt = (meta: SnapshotMeta | null, why: string): CheckedSnapshot => ({
-    isIntact: false,
-    meta,
-    why,
-  });
   const meta = await readSnapshotRecord(read, seed);
   if (meta === null) return corrupt(null, 'its metadata record cannot be read');
   if (snapshotName(meta) !== name)
@@ -43,3 +38,5 @@ export async function checkSnapshot(
     ? { isIntact: true, meta, sums }
     : corrupt(meta, 'its digest does not match');
 }
+
+const corrupt = (meta: SnapshotMeta | null, why: string): CheckedSnapshot => ({ isIntact: false, meta, why });

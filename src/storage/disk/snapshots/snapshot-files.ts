@@ -1,5 +1,5 @@
 import { sha256 } from '../../../platform/digest.ts';
-import type { Disk, DiskFile } from '../../../platform/disk.ts';
+import { type Disk, type DiskFile, nullWhenMissing } from '../../../platform/disk.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import { type SnapshotMeta, sameSnapshot } from '../../../raft/log/snapshot.ts';
 import type { LogPosition, SnapshotStorage } from '../../contract.ts';
@@ -407,9 +407,4 @@ async function withFile<T>(file: DiskFile, body: () => Promise<T>): Promise<T> {
   } finally {
     await file.close();
   }
-}
-
-function nullWhenMissing(error: { readonly code?: unknown }): null {
-  if (error.code === 'ENOENT') return null;
-  throw error;
 }
