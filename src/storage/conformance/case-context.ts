@@ -12,7 +12,7 @@ export interface StorageFixture {
 }
 
 /** Registers one test case, which runs against a fresh fixture. */
-export type InPlace = (fact: string, body: (place: Place) => Promise<void>) => void;
+export type InPlace = (name: string, body: (context: Place) => Promise<void>) => void;
 
 /** The context of one test case: its fixture, and the storage instances opened on it. */
 export class Place {

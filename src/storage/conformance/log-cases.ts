@@ -9,13 +9,14 @@ import {
   configuration,
   contentOf,
   hardStateWithTerm,
+  positionAt,
   sameEntries,
   Writer,
 } from './requests.ts';
 
 /** Conformance cases for the log: written data reads back unchanged, before and after reopening. */
-export function logCases(defineCase: InPlace): void {
-  defineCase('reads back every kind of entry', async (context) => {
+export function logCases(it: InPlace): void {
+  it('reads back every kind of entry', async (context) => {
     const entries: Entry[] = [
       { kind: 'configuration', index: 1, term: 1, clusterId: '00000000000000aa', configuration },
       { kind: 'noop', index: 2, term: 1 },
@@ -44,7 +45,7 @@ export function logCases(defineCase: InPlace): void {
     deepStrictEqual(reopened.recovered.configurations, [entries[0], entries[5]]);
   });
 
-  defineCase('persists term and vote, written alone or together with entries', async (context) => {
+  it('persists term and vote, written alone or together with entries', async (context) => {
     const writer = new Writer(await (await context.open()).openLog('a'));
     const votedFor = { id: 'n2', incarnation: '0123456789abcdef' };
     await writer.write({ hardState: { term: 3, votedFor } });
@@ -57,43 +58,37 @@ export function logCases(defineCase: InPlace): void {
     sameEntries(await contentOf(third, 2), commands(1, 2, 7));
   });
 
-  defineCase(
-    'persists the `missing` field of the hard state until a hard state without it is written',
-    async (context) => {
-      const states = [
-        { term: 3, votedFor: null, missing: { term: 3, index: 17 } },
-        { term: 4, votedFor: null, missing: { term: 4, index: null } },
-        { term: 4, votedFor: null },
-      ];
-      for (const hardState of states) {
-        const writer = new Writer(await (await context.reopen()).openLog('a'));
-        await writer.write({ hardState });
-        await writer.write({ entries: [command(writer.log.recovered.lastIndex + 1, hardState.term)] });
-        for (let opening = 0; opening < 2; opening += 1) {
-          const { recovered } = await (await context.reopen()).openLog('a');
-          deepStrictEqual(recovered.hardState, hardState);
-          strictEqual(recovered.damage, null);
-        }
+  it('persists the `missing` field of the hard state until a hard state without it is written', async (context) => {
+    const states = [
+      { term: 3, votedFor: null, missing: { term: 3, index: 17 } },
+      { term: 4, votedFor: null, missing: { term: 4, index: null } },
+      { term: 4, votedFor: null },
+    ];
+    for (const hardState of states) {
+      const writer = new Writer(await (await context.reopen()).openLog('a'));
+      await writer.write({ hardState });
+      await writer.write({ entries: [command(writer.log.recovered.lastIndex + 1, hardState.term)] });
+      for (let opening = 0; opening < 2; opening += 1) {
+        const { recovered } = await (await context.reopen()).openLog('a');
+        deepStrictEqual(recovered.hardState, hardState);
+        strictEqual(recovered.damage, null);
       }
-    },
-  );
+    }
+  });
 
-  defineCase(
-    '`termAt` returns the terms of durable entries and of the compaction point, and null otherwise',
-    async (context) => {
-      const writer = new Writer(await (await context.open()).openLog('a'));
-      strictEqual(writer.log.termAt(0), 0);
-      await writer.write({ ...hardStateWithTerm(5), entries: [...commands(1, 4, 1), ...commands(5, 7, 3)] });
-      await writer.write({ floor: { index: 2, term: 1, configuration } });
-      await writer.write({ cutFrom: 7, entries: commands(7, 8, 5) });
-      const terms = [null, 1, 1, 1, 3, 3, 5, 5, null];
-      const termsOf = (log: Writer['log']) => terms.map((_, i) => log.termAt(i + 1));
-      deepStrictEqual(termsOf(writer.log), terms);
-      deepStrictEqual(termsOf(await (await context.reopen()).openLog('a')), terms);
-    },
-  );
+  it('`termAt` returns the terms of durable entries and of the compaction point, and null otherwise', async (context) => {
+    const writer = new Writer(await (await context.open()).openLog('a'));
+    strictEqual(writer.log.termAt(0), 0);
+    await writer.write({ ...hardStateWithTerm(5), entries: [...commands(1, 4, 1), ...commands(5, 7, 3)] });
+    await writer.write({ floor: positionAt(2) });
+    await writer.write({ cutFrom: 7, entries: commands(7, 8, 5) });
+    const terms = [null, 1, 1, 1, 3, 3, 5, 5, null];
+    const termsOf = (log: Writer['log']) => terms.map((_, i) => log.termAt(i + 1));
+    deepStrictEqual(termsOf(writer.log), terms);
+    deepStrictEqual(termsOf(await (await context.reopen()).openLog('a')), terms);
+  });
 
-  defineCase('ignores `repair` while no entry is missing', async (context) => {
+  it('ignores `repair` while no entry is missing', async (context) => {
     const writer = new Writer(await (await context.open()).openLog('a'));
     strictEqual(await writer.log.repair(commands(1, 2, 1)), null);
     await writer.write({ ...hardStateWithTerm(1), entries: commands(1, 3, 1) });
@@ -106,7 +101,7 @@ export function logCases(defineCase: InPlace): void {
     sameEntries(await contentOf(reopened.log, 4), commands(1, 4, 1));
   });
 
-  defineCase('truncates the log, with or without appending replacement entries', async (context) => {
+  it('truncates the log, with or without appending replacement entries', async (context) => {
     const writer = new Writer(await (await context.open()).openLog('a'));
     const expectContent = async (to: number, expected: readonly Entry[]): Promise<void> => {
       sameEntries(await contentOf(writer.log, to), expected);
@@ -126,35 +121,32 @@ export function logCases(defineCase: InPlace): void {
     deepStrictEqual([empty.lastIndex, empty.runs], [0, []]);
   });
 
-  defineCase(
-    'resolves writes in call order while many appends and truncations are in flight',
-    async (context) => {
-      const writer = new Writer(await (await context.open()).openLog('a'));
-      const order: number[] = [];
-      const writes: Promise<void>[] = [];
-      const write = (change: Parameters<Writer['write']>[0]): void => {
-        const number = writes.length;
-        writes.push(writer.write(change).then(() => void order.push(number)));
-      };
-      write(hardStateWithTerm(1));
-      for (let index = 1; index <= 30; index += 1) write({ entries: commands(index, index, 1) });
-      write({ ...hardStateWithTerm(2), cutFrom: 11, entries: commands(11, 12, 2) });
-      write({ entries: commands(13, 13, 2) });
-      write({ cutFrom: 13 });
-      write({ ...hardStateWithTerm(3) });
-      write({ entries: commands(13, 14, 3) });
-      await Promise.all(writes);
-      deepStrictEqual(
-        order,
-        writes.map((_, i) => i),
-      );
-      const expected = [...commands(1, 10, 1), ...commands(11, 12, 2), ...commands(13, 14, 3)];
-      sameEntries(await contentOf(writer.log, 14), expected);
-      sameEntries(await contentOf(await (await context.reopen()).openLog('a'), 14), expected);
-    },
-  );
+  it('resolves writes in call order while many appends and truncations are in flight', async (context) => {
+    const writer = new Writer(await (await context.open()).openLog('a'));
+    const order: number[] = [];
+    const writes: Promise<void>[] = [];
+    const write = (change: Parameters<Writer['write']>[0]): void => {
+      const number = writes.length;
+      writes.push(writer.write(change).then(() => void order.push(number)));
+    };
+    write(hardStateWithTerm(1));
+    for (let index = 1; index <= 30; index += 1) write({ entries: commands(index, index, 1) });
+    write({ ...hardStateWithTerm(2), cutFrom: 11, entries: commands(11, 12, 2) });
+    write({ entries: commands(13, 13, 2) });
+    write({ cutFrom: 13 });
+    write({ ...hardStateWithTerm(3) });
+    write({ entries: commands(13, 14, 3) });
+    await Promise.all(writes);
+    deepStrictEqual(
+      order,
+      writes.map((_, i) => i),
+    );
+    const expected = [...commands(1, 10, 1), ...commands(11, 12, 2), ...commands(13, 14, 3)];
+    sameEntries(await contentOf(writer.log, 14), expected);
+    sameEntries(await contentOf(await (await context.reopen()).openLog('a'), 14), expected);
+  });
 
-  defineCase('reads any range up to a byte limit, and always returns at least one entry', async (context) => {
+  it('reads any range up to a byte limit, and always returns at least one entry', async (context) => {
     const writer = new Writer(await (await context.open()).openLog('a'));
     await writer.write(hardStateWithTerm(1));
     for (let index = 1; index <= 12; index += 3)
@@ -172,7 +164,7 @@ export function logCases(defineCase: InPlace): void {
     await writer.write({ entries: commands(13, 13, 1) });
   });
 
-  defineCase('reads durable entries while more are being written', async (context) => {
+  it('reads durable entries while more are being written', async (context) => {
     const writer = new Writer(await (await context.open()).openLog('a'));
     await writer.write({ ...hardStateWithTerm(1), entries: commands(1, 5, 1) });
     const writes = [6, 7, 8].map((index) => writer.write({ entries: commands(index, index, 1) }));
@@ -181,7 +173,7 @@ export function logCases(defineCase: InPlace): void {
     sameEntries(await contentOf(writer.log, 8), commands(1, 8, 1));
   });
 
-  defineCase('keeps the logs of different groups separate', async (context) => {
+  it('keeps the logs of different groups separate', async (context) => {
     const groups = ['a', 'b', '.', '..', 'A', 'x'.repeat(64)];
     const instance = await context.open();
     const writers: Writer[] = [];
@@ -199,7 +191,7 @@ export function logCases(defineCase: InPlace): void {
     }
   });
 
-  defineCase('rejects an invalid write, and every later write of any group', async (context) => {
+  it('rejects an invalid write, and every later write of any group', async (context) => {
     const instance = await context.open();
     const writer = new Writer(await instance.openLog('a'));
     const other = new Writer(await instance.openLog('b'));
@@ -219,30 +211,27 @@ export function logCases(defineCase: InPlace): void {
     ['appends an entry with a lower term than the previous entry', { entries: commands(6, 6, 1) }],
     ['appends an entry with a higher term than the hard state', { entries: commands(6, 6, 3) }],
     ['lowers the term of the hard state', hardStateWithTerm(1)],
-    ['moves the compaction point backwards', { floor: { index: 1, term: 1, configuration } }],
-    ['changes the term of the current compaction point', { floor: { index: 2, term: 2, configuration } }],
-    [
-      'sets a compaction point with a higher term than the hard state',
-      { floor: { index: 9, term: 3, configuration } },
-    ],
+    ['moves the compaction point backwards', { floor: positionAt(1) }],
+    ['changes the term of the current compaction point', { floor: positionAt(2, 2) }],
+    ['sets a compaction point with a higher term than the hard state', { floor: positionAt(9, 3) }],
   ] as const) {
-    defineCase(`fails, and keeps its data, on a write that ${what}`, async (context) => {
+    it(`fails, and keeps its data, on a write that ${what}`, async (context) => {
       const writer = new Writer(await (await context.open()).openLog('a'));
       await writer.write({ ...hardStateWithTerm(2), entries: [...commands(1, 3, 1), ...commands(4, 5, 2)] });
-      await writer.write({ floor: { index: 2, term: 1, configuration } });
+      await writer.write({ floor: positionAt(2) });
       await rejects(writer.write(change), StorageFailed);
       await rejects(writer.write({ entries: commands(6, 6, 2) }), StorageFailed);
 
       const reopened = new Writer(await (await context.reopen()).openLog('a'));
       deepStrictEqual(reopened.log.recovered.hardState, { term: 2, votedFor: null });
-      deepStrictEqual(reopened.log.recovered.floor, { index: 2, term: 1, configuration });
+      deepStrictEqual(reopened.log.recovered.floor, positionAt(2));
       const expected = [...commands(3, 3, 1), ...commands(4, 5, 2)];
       sameEntries(await contentOf(reopened.log, reopened.log.recovered.lastIndex), expected);
       await reopened.write({ entries: commands(6, 6, 2) });
     });
   }
 
-  defineCase('counts writes, syncs, blocks and bytes in `stats`', async (context) => {
+  it('counts writes, syncs, blocks and bytes in `stats`', async (context) => {
     const instance = await context.open();
     const before = instance.stats();
     const writer = new Writer(await instance.openLog('a'));

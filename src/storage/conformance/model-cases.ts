@@ -10,26 +10,23 @@ const WRITES = 30;
  * Model-based cases: applies random writes, several in flight at once, and compares the log with a plain
  * array.
  */
-export function modelCases(defineCase: InPlace): void {
+export function modelCases(it: InPlace): void {
   for (const seed of [1, 2]) {
-    defineCase(
-      `matches an in-memory model across several reopenings (random writes, seed ${seed})`,
-      async (context) => {
-        const random = seededRandom(seed);
-        const model = new Model(random);
-        for (let round = 0; round < ROUNDS; round += 1) {
-          const writer = new Writer(await (await context.reopen()).openLog('a'));
-          await assertMatchesModel(writer, model);
-          const writes: Promise<void>[] = [];
-          for (let i = 0; i < WRITES; i += 1) {
-            writes.push(writer.write(model.next()));
-            if (random(4) === 0) await Promise.all(writes.splice(0));
-          }
-          await Promise.all(writes);
+    it(`matches an in-memory model across several reopenings (random writes, seed ${seed})`, async (context) => {
+      const random = seededRandom(seed);
+      const model = new Model(random);
+      for (let round = 0; round < ROUNDS; round += 1) {
+        const writer = new Writer(await (await context.reopen()).openLog('a'));
+        await assertMatchesModel(writer, model);
+        const writes: Promise<void>[] = [];
+        for (let i = 0; i < WRITES; i += 1) {
+          writes.push(writer.write(model.next()));
+          if (random(4) === 0) await Promise.all(writes.splice(0));
         }
-        await assertMatchesModel(new Writer(await (await context.reopen()).openLog('a')), model);
-      },
-    );
+        await Promise.all(writes);
+      }
+      await assertMatchesModel(new Writer(await (await context.reopen()).openLog('a')), model);
+    });
   }
 }
 

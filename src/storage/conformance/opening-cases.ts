@@ -1,25 +1,22 @@
 import { deepStrictEqual, match, rejects, strictEqual, throws } from 'node:assert/strict';
 import { StorageFailed, StorageRefused } from '../errors.ts';
 import type { InPlace } from './case-context.ts';
-import { commands, contentOf, hardStateWithTerm, sameEntries, Writer } from './requests.ts';
+import { commands, contentOf, emptyLog, hardStateWithTerm, sameEntries, Writer } from './requests.ts';
 
 const isRefused = (reason: string) => (error: unknown) =>
   error instanceof StorageRefused && error.reason === reason;
 
 /** Conformance cases for opening and closing: identity, boot numbers, and which callers are refused. */
-export function openingCases(defineCase: InPlace): void {
-  defineCase(
-    'creates its incarnation once, and increments the boot number on every open',
-    async (context) => {
-      const first = (await context.open()).identity;
-      match(first.incarnation, /^[0-9a-f]{16}$/);
-      deepStrictEqual([first.id, first.boot, first.clusterId], ['n1', 1, null]);
-      deepStrictEqual((await context.reopen()).identity, { ...first, boot: 2 });
-      deepStrictEqual((await context.reopen()).identity, { ...first, boot: 3 });
-    },
-  );
+export function openingCases(it: InPlace): void {
+  it('creates its incarnation once, and increments the boot number on every open', async (context) => {
+    const first = (await context.open()).identity;
+    match(first.incarnation, /^[0-9a-f]{16}$/);
+    deepStrictEqual([first.id, first.boot, first.clusterId], ['n1', 1, null]);
+    deepStrictEqual((await context.reopen()).identity, { ...first, boot: 2 });
+    deepStrictEqual((await context.reopen()).identity, { ...first, boot: 3 });
+  });
 
-  defineCase('persists the adopted cluster id and refuses to adopt a different one', async (context) => {
+  it('persists the adopted cluster id and refuses to adopt a different one', async (context) => {
     const instance = await context.open();
     await instance.adoptCluster('00000000000000aa');
     strictEqual(instance.identity.clusterId, '00000000000000aa');
@@ -28,7 +25,7 @@ export function openingCases(defineCase: InPlace): void {
     strictEqual((await context.reopen()).identity.clusterId, '00000000000000aa');
   });
 
-  defineCase('refuses another replica, another cluster and a second concurrent open', async (context) => {
+  it('refuses another replica, another cluster and a second concurrent open', async (context) => {
     const instance = await context.open();
     await rejects(context.storage().open({ id: 'n1' }), isRefused('in-use'));
     await instance.adoptCluster('00000000000000aa');
@@ -40,20 +37,17 @@ export function openingCases(defineCase: InPlace): void {
     await same.close();
   });
 
-  defineCase(
-    'stays locked by the current instance when an earlier instance is closed a second time',
-    async (context) => {
-      const first = await context.open();
-      await first.close();
-      const second = await context.open();
-      await first.close();
-      await rejects(context.storage().open({ id: 'n1' }), isRefused('in-use'));
-      const writer = new Writer(await second.openLog('a'));
-      await writer.write(hardStateWithTerm(1));
-    },
-  );
+  it('stays locked by the current instance when an earlier instance is closed a second time', async (context) => {
+    const first = await context.open();
+    await first.close();
+    const second = await context.open();
+    await first.close();
+    await rejects(context.storage().open({ id: 'n1' }), isRefused('in-use'));
+    const writer = new Writer(await second.openLog('a'));
+    await writer.write(hardStateWithTerm(1));
+  });
 
-  defineCase('refuses invalid replica ids and group names', async (context) => {
+  it('refuses invalid replica ids and group names', async (context) => {
     for (const name of ['', 'a/b', '../a', 'ä', 'x'.repeat(65)]) {
       await rejects(context.storage().open({ id: name }), isRefused('wrong-options'));
     }
@@ -64,62 +58,49 @@ export function openingCases(defineCase: InPlace): void {
     }
   });
 
-  defineCase('opens a new log as empty, and refuses to open the same log twice', async (context) => {
+  it('opens a new log as empty, and refuses to open the same log twice', async (context) => {
     const instance = await context.open();
     const { recovered } = await instance.openLog('a');
-    deepStrictEqual(recovered, {
-      hardState: { term: 0, votedFor: null },
-      floor: { index: 0, term: 0, configuration: null },
-      lastIndex: 0,
-      runs: [],
-      configurations: [],
-      damage: null,
-    });
+    deepStrictEqual(recovered, emptyLog);
     await rejects(instance.openLog('a'));
   });
 
-  defineCase(
-    'reopens a closed log under a higher boot number, if it implements `closeLog`',
-    async (context) => {
-      const instance = await context.open();
-      if (instance.closeLog === undefined) return;
-      const writer = new Writer(await instance.openLog('a'));
-      const writes = [writer.write(hardStateWithTerm(1)), writer.write({ entries: commands(1, 3, 1) })];
-      const other = new Writer(await instance.openLog('b'));
-      await other.write(hardStateWithTerm(1));
-      await instance.closeLog('a');
-      await Promise.all(writes);
+  it('reopens a closed log under a higher boot number, if it implements `closeLog`', async (context) => {
+    const instance = await context.open();
+    if (instance.closeLog === undefined) return;
+    const writer = new Writer(await instance.openLog('a'));
+    const writes = [writer.write(hardStateWithTerm(1)), writer.write({ entries: commands(1, 3, 1) })];
+    const other = new Writer(await instance.openLog('b'));
+    await other.write(hardStateWithTerm(1));
+    await instance.closeLog('a');
+    await Promise.all(writes);
 
-      const { recovered } = await instance.openLog('a');
-      strictEqual(instance.identity.boot, 2);
-      deepStrictEqual([recovered.hardState.term, recovered.lastIndex], [1, 3]);
-      deepStrictEqual(recovered.runs, [{ term: 1, firstIndex: 1 }]);
-      await other.write({ entries: commands(1, 1, 1) });
-      await rejects(instance.openLog('a'));
-      strictEqual((await context.reopen()).identity.boot, 3);
-    },
-  );
+    const { recovered } = await instance.openLog('a');
+    strictEqual(instance.identity.boot, 2);
+    deepStrictEqual([recovered.hardState.term, recovered.lastIndex], [1, 3]);
+    deepStrictEqual(recovered.runs, [{ term: 1, firstIndex: 1 }]);
+    await other.write({ entries: commands(1, 1, 1) });
+    await rejects(instance.openLog('a'));
+    strictEqual((await context.reopen()).identity.boot, 3);
+  });
 
-  defineCase(
-    'keeps acknowledged writes when closed with writes pending, and rejects writes afterwards',
-    async (context) => {
-      const instance = await context.open();
-      const writer = new Writer(await instance.openLog('a'));
-      const written: number[] = [];
-      const writes = [writer.write(hardStateWithTerm(1))];
-      for (let index = 1; index <= 20; index += 1) {
-        const write = writer.write({ entries: commands(index, index, 1) });
-        writes.push(write.then(() => void written.push(index)));
-      }
-      const closed = Promise.all([instance.close(), instance.close()]);
-      await Promise.allSettled(writes);
-      await closed;
-      await rejects(writer.write({ entries: [] }), StorageFailed);
-      const log = await (await context.reopen()).openLog('a');
-      const { lastIndex } = log.recovered;
-      const acknowledged = written.at(-1) ?? 0;
-      strictEqual(lastIndex >= acknowledged, true, `${lastIndex} entries, ${acknowledged} acknowledged`);
-      sameEntries(await contentOf(log, lastIndex), commands(1, lastIndex, 1));
-    },
-  );
+  it('keeps acknowledged writes when closed with writes pending, and rejects writes afterwards', async (context) => {
+    const instance = await context.open();
+    const writer = new Writer(await instance.openLog('a'));
+    const written: number[] = [];
+    const writes = [writer.write(hardStateWithTerm(1))];
+    for (let index = 1; index <= 20; index += 1) {
+      const write = writer.write({ entries: commands(index, index, 1) });
+      writes.push(write.then(() => void written.push(index)));
+    }
+    const closed = Promise.all([instance.close(), instance.close()]);
+    await Promise.allSettled(writes);
+    await closed;
+    await rejects(writer.write({ entries: [] }), StorageFailed);
+    const log = await (await context.reopen()).openLog('a');
+    const { lastIndex } = log.recovered;
+    const acknowledged = written.at(-1) ?? 0;
+    strictEqual(lastIndex >= acknowledged, true, `${lastIndex} entries, ${acknowledged} acknowledged`);
+    sameEntries(await contentOf(log, lastIndex), commands(1, lastIndex, 1));
+  });
 }

@@ -1,7 +1,8 @@
 import { deepStrictEqual } from 'node:assert/strict';
 import type { Entry, Index, Term } from '../../raft/log/entry.ts';
 import type { Configuration } from '../../raft/membership/configuration.ts';
-import type { LogStorage, SnapshotMeta, SnapshotStorage, WriteRequest } from '../contract.ts';
+import type { LogStorage, RecoveredLog, SnapshotMeta, SnapshotStorage, WriteRequest } from '../contract.ts';
+import type { Place } from './case-context.ts';
 
 /** A sample cluster configuration for the compaction points and snapshots that the cases write. */
 export const configuration: Configuration = {
@@ -72,4 +73,23 @@ export function sameEntries(found: readonly Entry[], expected: readonly Entry[])
       ? { ...entry, payload: Buffer.from(entry.payload).toString('hex') }
       : entry;
   deepStrictEqual(found.map(plain), expected.map(plain));
+}
+
+/** The state that a log reports when nothing has been written to it. */
+export const emptyLog: RecoveredLog = {
+  hardState: { term: 0, votedFor: null },
+  floor: { index: 0, term: 0, configuration: null },
+  lastIndex: 0,
+  runs: [],
+  configurations: [],
+  damage: null,
+};
+
+/** Returns the position of a snapshot or compaction point. */
+export const positionAt = (index: Index, term: Term = 1) => ({ index, term, configuration });
+
+/** Opens the storage, and the snapshots and log of group `a`. */
+export async function openGroup(context: Place) {
+  const instance = await context.open();
+  return { instance, snapshots: instance.snapshots('a'), writer: new Writer(await instance.openLog('a')) };
 }

@@ -2,15 +2,15 @@ import { deepStrictEqual, rejects, strictEqual } from 'node:assert/strict';
 import type { SnapshotMeta } from '../contract.ts';
 import { SnapshotMismatch, StorageFailed } from '../errors.ts';
 import type { InPlace } from './case-context.ts';
-import { bytesOf, commands, configuration, hardStateWithTerm, Writer } from './requests.ts';
+import { bytesOf, commands, configuration, hardStateWithTerm, openGroup, positionAt } from './requests.ts';
 
 /** Conformance cases for snapshot storage: a snapshot is either complete or not visible at all. */
-export function snapshotCases(defineCase: InPlace): void {
-  defineCase('reads back byte ranges of a snapshot, before and after reopening', async (context) => {
+export function snapshotCases(it: InPlace): void {
+  it('reads back byte ranges of a snapshot, before and after reopening', async (context) => {
     const content = Buffer.from(Array.from({ length: 5000 }, (_, i) => i % 251));
     const snapshots = (await context.open()).snapshots('a');
     strictEqual(await snapshots.latest(), null);
-    const at = { index: 7, term: 2, configuration };
+    const at = positionAt(7, 2);
     const meta = await snapshots.write(at, [content.subarray(0, 1), content.subarray(1)]);
     deepStrictEqual([meta.index, meta.term, meta.size], [7, 2, 5000]);
     deepStrictEqual(meta.configuration, configuration);
@@ -22,137 +22,120 @@ export function snapshotCases(defineCase: InPlace): void {
     }
   });
 
-  defineCase('returns the newest snapshot of each group from `latest`', async (context) => {
+  it('returns the newest snapshot of each group from `latest`', async (context) => {
     const instance = await context.open();
     const [a, b] = [instance.snapshots('a'), instance.snapshots('b')];
-    await a.write({ index: 9, term: 1, configuration }, [Buffer.from('old')]);
-    const newest = await a.write({ index: 10, term: 3, configuration }, [Buffer.from('new')]);
-    const other = await b.write({ index: 2, term: 1, configuration }, []);
+    await a.write(positionAt(9), [Buffer.from('old')]);
+    const newest = await a.write(positionAt(10, 3), [Buffer.from('new')]);
+    const other = await b.write(positionAt(2), []);
     const reopened = await context.reopen();
     deepStrictEqual(await reopened.snapshots('a').latest(), newest);
     deepStrictEqual(await reopened.snapshots('b').latest(), other);
     strictEqual(other.size, 0);
   });
 
-  defineCase('keeps the previous snapshot when writing the next one fails', async (context) => {
+  it('keeps the previous snapshot when writing the next one fails', async (context) => {
     const snapshots = (await context.open()).snapshots('a');
-    const meta = await snapshots.write({ index: 1, term: 1, configuration }, [Buffer.from('whole')]);
-    const broken = snapshots.write({ index: 2, term: 1, configuration }, interrupted());
+    const meta = await snapshots.write(positionAt(1), [Buffer.from('whole')]);
+    const broken = snapshots.write(positionAt(2), interrupted());
     await rejects(broken, /the state machine went away/);
     deepStrictEqual(await snapshots.latest(), meta);
     const reopened = (await context.reopen()).snapshots('a');
     deepStrictEqual(await reopened.latest(), meta);
-    const next = await reopened.write({ index: 2, term: 1, configuration }, [Buffer.from('next')]);
+    const next = await reopened.write(positionAt(2), [Buffer.from('next')]);
     strictEqual((await bytesOf(reopened, next)).toString(), 'next');
   });
 
-  defineCase(
-    'keeps the newest snapshot when several are written concurrently or out of order',
-    async (context) => {
-      const snapshots = (await context.open()).snapshots('a');
-      const written = [3, 5, 4].map((index) =>
-        snapshots.write({ index, term: 1, configuration }, [Buffer.from(`state at ${index}`)]),
-      );
-      const newest = (await Promise.all(written))[1];
-      await snapshots.write({ index: 2, term: 1, configuration }, [Buffer.from('late')]);
-      for (const open of [async () => snapshots, async () => (await context.reopen()).snapshots('a')]) {
-        const found = await open();
-        const latest = await found.latest();
-        deepStrictEqual(latest, newest);
-        if (latest !== null) strictEqual((await bytesOf(found, latest)).toString(), 'state at 5');
-      }
-    },
-  );
+  it('keeps the newest snapshot when several are written concurrently or out of order', async (context) => {
+    const snapshots = (await context.open()).snapshots('a');
+    const written = [3, 5, 4].map((index) =>
+      snapshots.write(positionAt(index), [Buffer.from(`state at ${index}`)]),
+    );
+    const newest = (await Promise.all(written))[1];
+    await snapshots.write(positionAt(2), [Buffer.from('late')]);
+    for (const open of [async () => snapshots, async () => (await context.reopen()).snapshots('a')]) {
+      const found = await open();
+      const latest = await found.latest();
+      deepStrictEqual(latest, newest);
+      if (latest !== null) strictEqual((await bytesOf(found, latest)).toString(), 'state at 5');
+    }
+  });
 
-  defineCase(
-    'clamps snapshot reads to the end of the content, and rejects invalid ranges',
-    async (context) => {
-      const snapshots = (await context.open()).snapshots('a');
-      const meta = await snapshots.write({ index: 1, term: 1, configuration }, [Buffer.from('state')]);
-      const text = async (offset: number, length: number): Promise<string> =>
-        Buffer.from(await snapshots.read(meta, { offset, length })).toString();
-      deepStrictEqual([await text(3, 100), await text(5, 1), await text(9, 9)], ['te', '', '']);
-      for (const [offset, length] of [
-        [-1, 2],
-        [0, -1],
-        [0.5, 1],
-        [0, Number.NaN],
-      ] as const) {
-        await rejects(text(offset, length), RangeError);
-      }
-      const unknown = { ...meta, index: 2, digest: '0'.repeat(64) };
-      await rejects(snapshots.read(unknown, { offset: 0, length: 1 }), SnapshotMismatch);
-      strictEqual((await bytesOf(snapshots, meta)).toString(), 'state');
-    },
-  );
+  it('clamps snapshot reads to the end of the content, and rejects invalid ranges', async (context) => {
+    const snapshots = (await context.open()).snapshots('a');
+    const meta = await snapshots.write(positionAt(1), [Buffer.from('state')]);
+    const text = async (offset: number, length: number): Promise<string> =>
+      Buffer.from(await snapshots.read(meta, { offset, length })).toString();
+    deepStrictEqual([await text(3, 100), await text(5, 1), await text(9, 9)], ['te', '', '']);
+    for (const [offset, length] of [
+      [-1, 2],
+      [0, -1],
+      [0.5, 1],
+      [0, Number.NaN],
+    ] as const) {
+      await rejects(text(offset, length), RangeError);
+    }
+    const unknown = { ...meta, index: 2, digest: '0'.repeat(64) };
+    await rejects(snapshots.read(unknown, { offset: 0, length: 1 }), SnapshotMismatch);
+    strictEqual((await bytesOf(snapshots, meta)).toString(), 'state');
+  });
 
-  defineCase(
-    'keeps a snapshot when the log is compacted up to it, and rejects snapshot writes once closed',
-    async (context) => {
-      const instance = await context.open();
-      const snapshots = instance.snapshots('a');
-      const writer = new Writer(await instance.openLog('a'));
-      await writer.write({ ...hardStateWithTerm(1), entries: commands(1, 6, 1) });
-      const stateBytes = Buffer.from('state');
-      await snapshots.write({ index: 2, term: 1, configuration }, [stateBytes]);
-      const meta = await snapshots.write({ index: 4, term: 1, configuration }, [stateBytes]);
-      await writer.write({ floor: { index: 4, term: 1, configuration } });
-      deepStrictEqual(await snapshots.latest(), meta);
-      let openGate = (): void => {};
-      const gate = new Promise<void>((resolve) => {
-        openGate = resolve;
-      });
-      const pendingWrite = snapshots.write({ index: 6, term: 1, configuration }, halves(gate));
-      const failed = rejects(pendingWrite, StorageFailed);
-      await instance.close();
-      openGate();
-      await failed;
-      await rejects(snapshots.write({ index: 5, term: 1, configuration }, [stateBytes]), StorageFailed);
-      await rejects(snapshots.latest(), StorageFailed);
-      const reopened = (await context.reopen()).snapshots('a');
-      deepStrictEqual(await reopened.latest(), meta);
-      strictEqual((await bytesOf(reopened, meta)).toString(), 'state');
-    },
-  );
+  it('keeps a snapshot when the log is compacted up to it, and rejects snapshot writes once closed', async (context) => {
+    const { instance, snapshots, writer } = await openGroup(context);
+    await writer.write({ ...hardStateWithTerm(1), entries: commands(1, 6, 1) });
+    const stateBytes = Buffer.from('state');
+    await snapshots.write(positionAt(2), [stateBytes]);
+    const meta = await snapshots.write(positionAt(4), [stateBytes]);
+    await writer.write({ floor: positionAt(4) });
+    deepStrictEqual(await snapshots.latest(), meta);
+    let openGate = (): void => {};
+    const gate = new Promise<void>((resolve) => {
+      openGate = resolve;
+    });
+    const pendingWrite = snapshots.write(positionAt(6), halves(gate));
+    const failed = rejects(pendingWrite, StorageFailed);
+    await instance.close();
+    openGate();
+    await failed;
+    await rejects(snapshots.write(positionAt(5), [stateBytes]), StorageFailed);
+    await rejects(snapshots.latest(), StorageFailed);
+    const reopened = (await context.reopen()).snapshots('a');
+    deepStrictEqual(await reopened.latest(), meta);
+    strictEqual((await bytesOf(reopened, meta)).toString(), 'state');
+  });
 
-  defineCase(
-    'keeps a held snapshot through newer snapshots and compactions until it is released',
-    async (context) => {
-      const instance = await context.open();
-      const snapshots = instance.snapshots('a');
-      const writer = new Writer(await instance.openLog('a'));
-      await writer.write({ ...hardStateWithTerm(1), entries: commands(1, 9, 1) });
-      const writeSnapshot = (index: number): Promise<SnapshotMeta> =>
-        snapshots.write({ index, term: 1, configuration }, [Buffer.from(`state at ${index}`)]);
-      const floorAt = (index: number): Promise<void> =>
-        writer.write({ floor: { index, term: 1, configuration } });
-      const held = await writeSnapshot(2);
-      const [release, releaseToo] = [await snapshots.hold(held), await snapshots.hold(held)];
-      const middle = await writeSnapshot(4);
-      await bytesOf(snapshots, middle);
-      for (const index of [5, 6]) await writeSnapshot(index);
-      // Reading a held snapshot does not count as the "last read", so `middle` is still retained.
-      await bytesOf(snapshots, held);
-      strictEqual((await bytesOf(snapshots, middle)).toString(), 'state at 4');
-      await floorAt(6);
-      release();
-      release();
-      await writeSnapshot(7);
-      await floorAt(7);
-      strictEqual((await bytesOf(snapshots, held)).toString(), 'state at 2');
-      releaseToo();
-      await writeSnapshot(8);
-      await floorAt(8);
-      await rejects(snapshots.read(held, { offset: 0, length: 1 }), SnapshotMismatch);
-      await rejects(snapshots.hold(held), SnapshotMismatch);
-      const latest = await writeSnapshot(9);
-      const releaseLast = await snapshots.hold(latest);
-      await instance.close();
-      releaseLast();
-      const reopened = (await context.reopen()).snapshots('a');
-      deepStrictEqual(await reopened.latest(), latest);
-    },
-  );
+  it('keeps a held snapshot through newer snapshots and compactions until it is released', async (context) => {
+    const { instance, snapshots, writer } = await openGroup(context);
+    await writer.write({ ...hardStateWithTerm(1), entries: commands(1, 9, 1) });
+    const writeSnapshot = (index: number): Promise<SnapshotMeta> =>
+      snapshots.write(positionAt(index), [Buffer.from(`state at ${index}`)]);
+    const floorAt = (index: number): Promise<void> => writer.write({ floor: positionAt(index) });
+    const held = await writeSnapshot(2);
+    const [release, releaseToo] = [await snapshots.hold(held), await snapshots.hold(held)];
+    const middle = await writeSnapshot(4);
+    await bytesOf(snapshots, middle);
+    for (const index of [5, 6]) await writeSnapshot(index);
+    // Reading a held snapshot does not count as the "last read", so `middle` is still retained.
+    await bytesOf(snapshots, held);
+    strictEqual((await bytesOf(snapshots, middle)).toString(), 'state at 4');
+    await floorAt(6);
+    release();
+    release();
+    await writeSnapshot(7);
+    await floorAt(7);
+    strictEqual((await bytesOf(snapshots, held)).toString(), 'state at 2');
+    releaseToo();
+    await writeSnapshot(8);
+    await floorAt(8);
+    await rejects(snapshots.read(held, { offset: 0, length: 1 }), SnapshotMismatch);
+    await rejects(snapshots.hold(held), SnapshotMismatch);
+    const latest = await writeSnapshot(9);
+    const releaseLast = await snapshots.hold(latest);
+    await instance.close();
+    releaseLast();
+    const reopened = (await context.reopen()).snapshots('a');
+    deepStrictEqual(await reopened.latest(), latest);
+  });
 }
 
 async function* halves(gate: Promise<void>): AsyncGenerator<Uint8Array> {

@@ -3,9 +3,7 @@ import { sha256 } from '../../platform/digest.ts';
 import type { SnapshotMeta } from '../contract.ts';
 import { SnapshotMismatch } from '../errors.ts';
 import type { InPlace } from './case-context.ts';
-import { bytesOf, commands, configuration, hardStateWithTerm, Writer } from './requests.ts';
-
-const at = (index: number, term = 1) => ({ index, term, configuration });
+import { bytesOf, commands, hardStateWithTerm, openGroup, positionAt, Writer } from './requests.ts';
 
 function contentOfText(text: string): { readonly size: number; readonly digest: string } {
   const digest = sha256();
@@ -17,12 +15,12 @@ function contentOfText(text: string): { readonly size: number; readonly digest: 
  * Conformance cases for snapshots that are received from a leader, or sent to a follower while newer ones are
  * written.
  */
-export function transferCases(defineCase: InPlace): void {
-  defineCase('accepts a snapshot that has the expected size and digest', async (context) => {
+export function transferCases(it: InPlace): void {
+  it('accepts a snapshot that has the expected size and digest', async (context) => {
     const snapshots = (await context.open()).snapshots('a');
     const expected = contentOfText('the state');
-    const meta = await snapshots.write(at(3), [Buffer.from('the '), Buffer.from('state')], expected);
-    deepStrictEqual(meta, { ...at(3), ...expected });
+    const meta = await snapshots.write(positionAt(3), [Buffer.from('the '), Buffer.from('state')], expected);
+    deepStrictEqual(meta, { ...positionAt(3), ...expected });
     deepStrictEqual(await (await context.reopen()).snapshots('a').latest(), meta);
   });
 
@@ -33,15 +31,13 @@ export function transferCases(defineCase: InPlace): void {
     ['expected to be empty but is not', 'x', contentOfText('')],
     ['unexpectedly empty', '', contentOfText('x')],
   ] as const) {
-    defineCase(`discards a snapshot that is ${what}, and stays usable`, async (context) => {
-      const instance = await context.open();
-      const snapshots = instance.snapshots('a');
-      const writer = new Writer(await instance.openLog('a'));
-      const before = await snapshots.write(at(2), [Buffer.from('before')]);
+    it(`discards a snapshot that is ${what}, and stays usable`, async (context) => {
+      const { snapshots, writer } = await openGroup(context);
+      const before = await snapshots.write(positionAt(2), [Buffer.from('before')]);
       const chunks = [Buffer.from(text.slice(0, 4)), Buffer.from(text.slice(4))];
-      await rejects(snapshots.write(at(3), chunks, expected), SnapshotMismatch);
+      await rejects(snapshots.write(positionAt(3), chunks, expected), SnapshotMismatch);
       // The bad content must not replace a good snapshot at the same index either.
-      await rejects(snapshots.write(at(2), chunks, expected), SnapshotMismatch);
+      await rejects(snapshots.write(positionAt(2), chunks, expected), SnapshotMismatch);
       deepStrictEqual(await snapshots.latest(), before);
       await writer.write({ ...hardStateWithTerm(1), entries: commands(1, 2, 1) });
       const reopened = (await context.reopen()).snapshots('a');
@@ -50,7 +46,7 @@ export function transferCases(defineCase: InPlace): void {
     });
   }
 
-  defineCase('stops reading snapshot chunks once they exceed the expected size', async (context) => {
+  it('stops reading snapshot chunks once they exceed the expected size', async (context) => {
     const snapshots = (await context.open()).snapshots('a');
     let chunksPulled = 0;
     let ended = false;
@@ -64,136 +60,122 @@ export function transferCases(defineCase: InPlace): void {
         ended = true;
       }
     }
-    await rejects(snapshots.write(at(3), endless(), { ...contentOfText('x'), size: 95 }), SnapshotMismatch);
+    await rejects(
+      snapshots.write(positionAt(3), endless(), { ...contentOfText('x'), size: 95 }),
+      SnapshotMismatch,
+    );
     deepStrictEqual([chunksPulled, ended], [10, true]);
   });
 
-  defineCase(
-    'still accepts log writes and snapshots after a source of snapshot chunks throws',
-    async (context) => {
-      const instance = await context.open();
-      const snapshots = instance.snapshots('a');
-      const writer = new Writer(await instance.openLog('a'));
-      const abandoned = new Error('the leader is gone');
-      async function* broken(): AsyncGenerator<Uint8Array> {
-        yield Buffer.from('half');
-        throw abandoned;
+  it('still accepts log writes and snapshots after a source of snapshot chunks throws', async (context) => {
+    const { snapshots, writer } = await openGroup(context);
+    const abandoned = new Error('the leader is gone');
+    async function* broken(): AsyncGenerator<Uint8Array> {
+      yield Buffer.from('half');
+      throw abandoned;
+    }
+    for (let times = 0; times < 3; times += 1) {
+      await rejects(
+        snapshots.write(positionAt(3), broken(), contentOfText('half a state')),
+        (e) => e === abandoned,
+      );
+      strictEqual(await snapshots.latest(), null);
+    }
+    await writer.write({ ...hardStateWithTerm(1), entries: commands(1, 2, 1) });
+    const meta = await snapshots.write(positionAt(3), [Buffer.from('state')]);
+    deepStrictEqual(await snapshots.latest(), meta);
+  });
+
+  it('keeps the oldest snapshot at or above the durable compaction point readable', async (context) => {
+    const { snapshots, writer } = await openGroup(context);
+    await writer.write({ ...hardStateWithTerm(1), entries: commands(1, 20, 1) });
+    const older = await snapshots.write(positionAt(10), [Buffer.from('older')]);
+    const newer = await snapshots.write(positionAt(20), [Buffer.from('newer')]);
+    strictEqual((await bytesOf(snapshots, older)).toString(), 'older');
+    await writer.write({ floor: positionAt(10) });
+    strictEqual((await bytesOf(snapshots, older)).toString(), 'older');
+    const reopened = await context.reopen();
+    deepStrictEqual(await reopened.snapshots('a').latest(), newer);
+    strictEqual((await bytesOf(reopened.snapshots('a'), older)).toString(), 'older');
+
+    await new Writer(await reopened.openLog('a')).write({ floor: positionAt(11) });
+    await eventually(() => rejects(bytesOf(reopened.snapshots('a'), older), SnapshotMismatch));
+    strictEqual((await bytesOf(reopened.snapshots('a'), newer)).toString(), 'newer');
+    // A read that rejects with SnapshotMismatch must not fail the storage.
+    await reopened.snapshots('a').write(positionAt(21), [Buffer.from('newest')]);
+  });
+
+  it('retains only the oldest, the newest and the most recently read of many snapshots', async (context) => {
+    const { snapshots, writer } = await openGroup(context);
+    await writer.write({ ...hardStateWithTerm(1), entries: commands(1, 20, 1) });
+    const written: SnapshotMeta[] = [];
+    const kept = async (): Promise<number[]> => {
+      const indexes: number[] = [];
+      for (const meta of written) {
+        const found = await bytesOf(snapshots, meta).catch((error: unknown) => error);
+        if (found instanceof Uint8Array) indexes.push(meta.index);
+        else strictEqual(found instanceof SnapshotMismatch, true);
       }
-      for (let times = 0; times < 3; times += 1) {
-        await rejects(
-          snapshots.write(at(3), broken(), contentOfText('half a state')),
-          (e) => e === abandoned,
-        );
-        strictEqual(await snapshots.latest(), null);
-      }
-      await writer.write({ ...hardStateWithTerm(1), entries: commands(1, 2, 1) });
-      const meta = await snapshots.write(at(3), [Buffer.from('state')]);
-      deepStrictEqual(await snapshots.latest(), meta);
-    },
-  );
+      return indexes;
+    };
+    const write = async (index: number): Promise<SnapshotMeta> => {
+      const meta = await snapshots.write(positionAt(index), [Buffer.from(`state at ${index}`)]);
+      written.push(meta);
+      return meta;
+    };
+    for (const index of [2, 4, 6, 8]) await write(index);
+    deepStrictEqual(await kept(), [2, 8]);
+    const transferred = await write(10);
+    await snapshots.read(transferred, { offset: 0, length: 5 });
+    for (const index of [12, 14, 16]) {
+      await write(index);
+      strictEqual((await bytesOf(snapshots, transferred)).toString(), 'state at 10');
+    }
+    await writer.write({ floor: positionAt(3) });
+    await eventually(async () => deepStrictEqual(await kept(), [10, 16]));
+    await writer.write({ floor: positionAt(11) });
+    await eventually(async () => deepStrictEqual(await kept(), [16]));
+    deepStrictEqual((await (await context.reopen()).snapshots('a').latest())?.index, 16);
+  });
 
-  defineCase(
-    'keeps the oldest snapshot at or above the durable compaction point readable',
-    async (context) => {
-      const instance = await context.open();
-      const snapshots = instance.snapshots('a');
-      const writer = new Writer(await instance.openLog('a'));
-      await writer.write({ ...hardStateWithTerm(1), entries: commands(1, 20, 1) });
-      const older = await snapshots.write(at(10), [Buffer.from('older')]);
-      const newer = await snapshots.write(at(20), [Buffer.from('newer')]);
-      strictEqual((await bytesOf(snapshots, older)).toString(), 'older');
-      await writer.write({ floor: at(10) });
-      strictEqual((await bytesOf(snapshots, older)).toString(), 'older');
-      const reopened = await context.reopen();
-      deepStrictEqual(await reopened.snapshots('a').latest(), newer);
-      strictEqual((await bytesOf(reopened.snapshots('a'), older)).toString(), 'older');
-
-      await new Writer(await reopened.openLog('a')).write({ floor: at(11) });
-      await eventually(() => rejects(bytesOf(reopened.snapshots('a'), older), SnapshotMismatch));
-      strictEqual((await bytesOf(reopened.snapshots('a'), newer)).toString(), 'newer');
-      // A read that rejects with SnapshotMismatch must not fail the storage.
-      await reopened.snapshots('a').write(at(21), [Buffer.from('newest')]);
-    },
-  );
-
-  defineCase(
-    'retains only the oldest, the newest and the most recently read of many snapshots',
-    async (context) => {
-      const instance = await context.open();
-      const snapshots = instance.snapshots('a');
-      const writer = new Writer(await instance.openLog('a'));
-      await writer.write({ ...hardStateWithTerm(1), entries: commands(1, 20, 1) });
-      const written: SnapshotMeta[] = [];
-      const kept = async (): Promise<number[]> => {
-        const indexes: number[] = [];
-        for (const meta of written) {
-          const found = await bytesOf(snapshots, meta).catch((error: unknown) => error);
-          if (found instanceof Uint8Array) indexes.push(meta.index);
-          else strictEqual(found instanceof SnapshotMismatch, true);
-        }
-        return indexes;
-      };
-      const write = async (index: number): Promise<SnapshotMeta> => {
-        const meta = await snapshots.write(at(index), [Buffer.from(`state at ${index}`)]);
-        written.push(meta);
-        return meta;
-      };
-      for (const index of [2, 4, 6, 8]) await write(index);
-      deepStrictEqual(await kept(), [2, 8]);
-      const transferred = await write(10);
-      await snapshots.read(transferred, { offset: 0, length: 5 });
-      for (const index of [12, 14, 16]) {
-        await write(index);
-        strictEqual((await bytesOf(snapshots, transferred)).toString(), 'state at 10');
-      }
-      await writer.write({ floor: at(3) });
-      await eventually(async () => deepStrictEqual(await kept(), [10, 16]));
-      await writer.write({ floor: at(11) });
-      await eventually(async () => deepStrictEqual(await kept(), [16]));
-      deepStrictEqual((await (await context.reopen()).snapshots('a').latest())?.index, 16);
-    },
-  );
-
-  defineCase(
-    'rejects reads of a snapshot that was replaced by another with the same index and term',
-    async (context) => {
-      const snapshots = (await context.open()).snapshots('a');
-      const local = await snapshots.write(at(10), [Buffer.from('own')]);
-      const received = await snapshots.write(at(10), [Buffer.from('received')], contentOfText('received'));
-      await rejects(snapshots.read(local, { offset: 0, length: 3 }), SnapshotMismatch);
-      strictEqual((await bytesOf(snapshots, received)).toString(), 'received');
-      const reopened = (await context.reopen()).snapshots('a');
-      await rejects(reopened.read(local, { offset: 0, length: 3 }), SnapshotMismatch);
-      deepStrictEqual(await reopened.latest(), received);
-    },
-  );
+  it('rejects reads of a snapshot that was replaced by another with the same index and term', async (context) => {
+    const snapshots = (await context.open()).snapshots('a');
+    const local = await snapshots.write(positionAt(10), [Buffer.from('own')]);
+    const received = await snapshots.write(
+      positionAt(10),
+      [Buffer.from('received')],
+      contentOfText('received'),
+    );
+    await rejects(snapshots.read(local, { offset: 0, length: 3 }), SnapshotMismatch);
+    strictEqual((await bytesOf(snapshots, received)).toString(), 'received');
+    const reopened = (await context.reopen()).snapshots('a');
+    await rejects(reopened.read(local, { offset: 0, length: 3 }), SnapshotMismatch);
+    deepStrictEqual(await reopened.latest(), received);
+  });
 
   for (const [what, index, term] of [
     ['lies beyond the end of the log', 9, 2],
     ['has a different term than the entry at its index', 2, 2],
     ['lies at the end of the log', 3, 1],
   ] as const) {
-    defineCase(
-      `after reopening, returns a snapshot that ${what}, and can compact up to it`,
-      async (context) => {
-        const instance = await context.open();
-        const writer = new Writer(await instance.openLog('a'));
-        await writer.write({ ...hardStateWithTerm(1), entries: commands(1, 3, 1) });
-        const meta = await instance.snapshots('a').write(at(index, term), [Buffer.from('state')]);
+    it(`after reopening, returns a snapshot that ${what}, and can compact up to it`, async (context) => {
+      const instance = await context.open();
+      const writer = new Writer(await instance.openLog('a'));
+      await writer.write({ ...hardStateWithTerm(1), entries: commands(1, 3, 1) });
+      const meta = await instance.snapshots('a').write(positionAt(index, term), [Buffer.from('state')]);
 
-        const reopened = await context.reopen();
-        deepStrictEqual(await reopened.snapshots('a').latest(), meta);
-        const next = new Writer(await reopened.openLog('a'));
-        strictEqual(next.log.recovered.lastIndex, 3);
-        // The write includes a hard state, because the snapshot's term may be higher than the durable term.
-        await next.write({ ...hardStateWithTerm(2), floor: at(index, term) });
-        await next.write({ entries: commands(index + 1, index + 1, 2) });
-        const third = await context.reopen();
-        deepStrictEqual(await third.snapshots('a').latest(), meta);
-        const { recovered } = await third.openLog('a');
-        deepStrictEqual([recovered.floor.index, recovered.lastIndex], [index, index + 1]);
-      },
-    );
+      const reopened = await context.reopen();
+      deepStrictEqual(await reopened.snapshots('a').latest(), meta);
+      const next = new Writer(await reopened.openLog('a'));
+      strictEqual(next.log.recovered.lastIndex, 3);
+      // The write includes a hard state, because the snapshot's term may be higher than the durable term.
+      await next.write({ ...hardStateWithTerm(2), floor: positionAt(index, term) });
+      await next.write({ entries: commands(index + 1, index + 1, 2) });
+      const third = await context.reopen();
+      deepStrictEqual(await third.snapshots('a').latest(), meta);
+      const { recovered } = await third.openLog('a');
+      deepStrictEqual([recovered.floor.index, recovered.lastIndex], [index, index + 1]);
+    });
   }
 }
 

@@ -5,9 +5,10 @@ import type { InPlace, Place } from './case-context.ts';
 import {
   bytesOf,
   commands,
-  configuration,
   contentOf,
+  emptyLog,
   hardStateWithTerm,
+  positionAt,
   sameEntries,
   Writer,
 } from './requests.ts';
@@ -21,21 +22,21 @@ async function fill(context: Place): Promise<StorageIdentity> {
   for (const group of groups) {
     const writer = new Writer(await instance.openLog(group));
     await writer.write({ ...hardStateWithTerm(2), entries: commands(1, 6, 2) });
-    await instance.snapshots(group).write({ index: 4, term: 2, configuration }, [Buffer.from('state')]);
-    await writer.write({ floor: { index: 3, term: 2, configuration } });
+    await instance.snapshots(group).write(positionAt(4, 2), [Buffer.from('state')]);
+    await writer.write({ floor: positionAt(3, 2) });
   }
   return instance.identity;
 }
 
 /** Conformance cases for the `forget` option, which wipes a storage only if it has the given incarnation. */
-export function wipeCases(defineCase: InPlace): void {
-  defineCase('lists every group that has data, if it implements `groups`', async (context) => {
+export function wipeCases(it: InPlace): void {
+  it('lists every group that has data, if it implements `groups`', async (context) => {
     await fill(context);
     const listed = (await context.reopen()).groups;
     if (listed !== undefined) deepStrictEqual(listed.toSorted(), groups.toSorted());
   });
 
-  defineCase('is wiped and gets a new incarnation when `forget` names its incarnation', async (context) => {
+  it('is wiped and gets a new incarnation when `forget` names its incarnation', async (context) => {
     const old = await fill(context);
     const instance = await context.reopen({ forget: old.incarnation });
     const { identity } = instance;
@@ -44,17 +45,10 @@ export function wipeCases(defineCase: InPlace): void {
     deepStrictEqual([identity.id, identity.boot, identity.clusterId], ['n1', 1, null]);
     for (const group of groups) {
       const writer = new Writer(await instance.openLog(group));
-      deepStrictEqual(writer.log.recovered, {
-        hardState: { term: 0, votedFor: null },
-        floor: { index: 0, term: 0, configuration: null },
-        lastIndex: 0,
-        runs: [],
-        configurations: [],
-        damage: null,
-      });
+      deepStrictEqual(writer.log.recovered, emptyLog);
       strictEqual(await instance.snapshots(group).latest(), null);
       await writer.write({ ...hardStateWithTerm(1), entries: commands(1, 2, 1) });
-      await instance.snapshots(group).write({ index: 1, term: 1, configuration }, [Buffer.from('new')]);
+      await instance.snapshots(group).write(positionAt(1), [Buffer.from('new')]);
     }
     await instance.adoptCluster('00000000000000bb');
 
@@ -69,7 +63,7 @@ export function wipeCases(defineCase: InPlace): void {
     }
   });
 
-  defineCase('keeps its data when `forget` names a different incarnation', async (context) => {
+  it('keeps its data when `forget` names a different incarnation', async (context) => {
     const old = await fill(context);
     const instance = await context.reopen({ forget: '0000000000000000' });
     deepStrictEqual(instance.identity, { ...old, boot: 2 });
@@ -77,7 +71,7 @@ export function wipeCases(defineCase: InPlace): void {
     sameEntries(await contentOf(log, log.recovered.lastIndex), commands(4, 6, 2));
   });
 
-  defineCase('accepts `forget` before it exists and before it holds any data', async (context) => {
+  it('accepts `forget` before it exists and before it holds any data', async (context) => {
     const first = (await context.open({ forget: '0000000000000000' })).identity;
     deepStrictEqual([first.boot, first.clusterId], [1, null]);
     const second = (await context.reopen({ forget: first.incarnation })).identity;
@@ -86,16 +80,13 @@ export function wipeCases(defineCase: InPlace): void {
     deepStrictEqual((await context.reopen()).identity, { ...second, boot: 2 });
   });
 
-  defineCase(
-    'refuses to open for another replica or cluster, and is not wiped by their `forget`',
-    async (context) => {
-      const old = await fill(context);
-      await (await context.reopen()).close();
-      const forget = old.incarnation;
-      const isRefused = (error: unknown): boolean => error instanceof StorageRefused;
-      await rejects(context.storage().open({ id: 'n2', forget }), isRefused);
-      await rejects(context.storage().open({ id: 'n1', forget, clusterId: '00000000000000bb' }), isRefused);
-      deepStrictEqual((await context.open()).identity, { ...old, boot: 3 });
-    },
-  );
+  it('refuses to open for another replica or cluster, and is not wiped by their `forget`', async (context) => {
+    const old = await fill(context);
+    await (await context.reopen()).close();
+    const forget = old.incarnation;
+    const isRefused = (error: unknown): boolean => error instanceof StorageRefused;
+    await rejects(context.storage().open({ id: 'n2', forget }), isRefused);
+    await rejects(context.storage().open({ id: 'n1', forget, clusterId: '00000000000000bb' }), isRefused);
+    deepStrictEqual((await context.open()).identity, { ...old, boot: 3 });
+  });
 }

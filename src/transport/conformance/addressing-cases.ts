@@ -3,8 +3,8 @@ import { heartbeat } from './messages.ts';
 import { endOfTurn, type Replica, type TestCase } from './world.ts';
 
 /** Conformance cases for which peer a message reaches. */
-export function addressingCases(testCase: TestCase): void {
-  testCase('drops and counts a message to an unknown peer', async (world) => {
+export function addressingCases(it: TestCase): void {
+  it('drops and counts a message to an unknown peer', async (world) => {
     const [a, b] = await world.openPair();
     a.transport.setPeers([]);
     const before = a.transport.stats();
@@ -13,23 +13,20 @@ export function addressingCases(testCase: TestCase): void {
     strictEqual(a.transport.stats().messagesSent, before.messagesSent);
   });
 
-  testCase(
-    "does not deliver to a different replica that listens at the recipient's address",
-    async (world) => {
-      const [a, b] = await world.openPair();
-      const other = await world.open('other');
-      a.setPeers([b, { id: 'astray', incarnation: null, address: other.address }]);
-      for (let round = 1; round <= 5; round += 1) {
-        a.transport.send(a.envelope({ id: 'astray', incarnation: null }, heartbeat(round)));
-        await world.reach(a, b);
-      }
-      strictEqual(other.received.length, 0);
-      a.setPeers([b, other]);
-      await world.reach(a, other);
-    },
-  );
+  it("does not deliver to a different replica that listens at the recipient's address", async (world) => {
+    const [a, b] = await world.openPair();
+    const other = await world.open('other');
+    a.setPeers([b, { id: 'astray', incarnation: null, address: other.address }]);
+    for (let round = 1; round <= 5; round += 1) {
+      a.transport.send(a.envelope({ id: 'astray', incarnation: null }, heartbeat(round)));
+      await world.reach(a, b);
+    }
+    strictEqual(other.received.length, 0);
+    a.setPeers([b, other]);
+    await world.reach(a, other);
+  });
 
-  testCase('is reachable at the address that it reports', async (world) => {
+  it('is reachable at the address that it reports', async (world) => {
     const [a, b] = await world.openPair();
     const at = b.transport.address;
     strictEqual(at === a.transport.address, false);
@@ -38,7 +35,7 @@ export function addressingCases(testCase: TestCase): void {
     strictEqual(b.transport.address, at);
   });
 
-  testCase("sends to a peer's new address after it moves, and no longer to the old one", async (world) => {
+  it("sends to a peer's new address after it moves, and no longer to the old one", async (world) => {
     const [a, b] = await world.openPair();
     const moved = await world.open(b.id);
     a.setPeers([moved]);
@@ -49,7 +46,7 @@ export function addressingCases(testCase: TestCase): void {
     strictEqual(moved.received.length, 0);
   });
 
-  testCase('delivers to the addressed incarnation when two peers share an id', async (world) => {
+  it('delivers to the addressed incarnation when two peers share an id', async (world) => {
     const a = await world.open('a');
     const [b, duplicate] = [await world.open('b'), await world.open('b', { incarnation: OTHER })];
     a.setPeers([b, duplicate]);
@@ -60,32 +57,26 @@ export function addressingCases(testCase: TestCase): void {
     strictEqual(duplicate.received.length, 0);
   });
 
-  testCase(
-    'falls back to the peer listed without an incarnation when no incarnation matches',
-    async (world) => {
-      const a = await world.open('a');
-      const [b, duplicate] = [await world.open('b'), await world.open('b', { incarnation: OTHER })];
-      a.setPeers([b, { id: 'b', incarnation: null, address: duplicate.address }]);
-      await world.reach(a, duplicate, { id: 'b', incarnation: UNLISTED });
-      await world.reach(a, b);
-      strictEqual(duplicate.received.length, 0);
-    },
-  );
+  it('falls back to the peer listed without an incarnation when no incarnation matches', async (world) => {
+    const a = await world.open('a');
+    const [b, duplicate] = [await world.open('b'), await world.open('b', { incarnation: OTHER })];
+    a.setPeers([b, { id: 'b', incarnation: null, address: duplicate.address }]);
+    await world.reach(a, duplicate, { id: 'b', incarnation: UNLISTED });
+    await world.reach(a, b);
+    strictEqual(duplicate.received.length, 0);
+  });
 
-  testCase(
-    'treats the recipient as unknown when its id is listed only with other incarnations',
-    async (world) => {
-      const [a, b] = await world.openPair();
-      const before = a.transport.stats();
-      a.transport.send(a.envelope({ id: b.id, incarnation: UNLISTED }, heartbeat(1)));
-      strictEqual(a.transport.stats().droppedUnknownPeer, before.droppedUnknownPeer + 1);
-      strictEqual(a.transport.stats().messagesSent, before.messagesSent);
-      a.setPeers([b, { id: b.id, incarnation: UNLISTED, address: b.address }]);
-      await world.reach(a, b, { id: b.id, incarnation: UNLISTED });
-    },
-  );
+  it('treats the recipient as unknown when its id is listed only with other incarnations', async (world) => {
+    const [a, b] = await world.openPair();
+    const before = a.transport.stats();
+    a.transport.send(a.envelope({ id: b.id, incarnation: UNLISTED }, heartbeat(1)));
+    strictEqual(a.transport.stats().droppedUnknownPeer, before.droppedUnknownPeer + 1);
+    strictEqual(a.transport.stats().messagesSent, before.messagesSent);
+    a.setPeers([b, { id: b.id, incarnation: UNLISTED, address: b.address }]);
+    await world.reach(a, b, { id: b.id, incarnation: UNLISTED });
+  });
 
-  testCase('sends to the first peer with the id when the envelope has no incarnation', async (world) => {
+  it('sends to the first peer with the id when the envelope has no incarnation', async (world) => {
     const a = await world.open('a');
     const [b, duplicate] = [await world.open('b'), await world.open('b', { incarnation: OTHER })];
     const anyB = { id: 'b', incarnation: null };
@@ -97,7 +88,7 @@ export function addressingCases(testCase: TestCase): void {
     strictEqual(b.received.length, 0);
   });
 
-  testCase('reaches one process through two peer entries that differ only in incarnation', async (world) => {
+  it('reaches one process through two peer entries that differ only in incarnation', async (world) => {
     const [a, b] = await world.openPair();
     a.setPeers([{ id: b.id, incarnation: OTHER, address: b.address }, b]);
     for (let round = 0; round < 5; round += 1) {
@@ -108,7 +99,7 @@ export function addressingCases(testCase: TestCase): void {
     deepStrictEqual(disconnectReasons(b), []);
   });
 
-  testCase('receives from two processes with the same id without disconnecting either', async (world) => {
+  it('receives from two processes with the same id without disconnecting either', async (world) => {
     const c = await world.open('c');
     const [b, duplicate] = [await world.open('b'), await world.open('b', { incarnation: OTHER })];
     for (const one of [b, duplicate]) one.setPeers([c]);
@@ -119,28 +110,25 @@ export function addressingCases(testCase: TestCase): void {
     deepStrictEqual([...disconnectReasons(b), ...disconnectReasons(duplicate), ...disconnectReasons(c)], []);
   });
 
-  testCase('lets two incarnations of one id reach each other', async (world) => {
+  it('lets two incarnations of one id reach each other', async (world) => {
     const [b, successor] = [await world.open('b'), await world.open('b', { incarnation: OTHER })];
     for (const one of [b, successor]) one.setPeers([b, successor]);
     await world.reach(b, successor);
     await world.reach(successor, b);
   });
 
-  testCase(
-    'keeps its connections when setPeers() is called repeatedly with the same peers',
-    async (world) => {
-      const [a, b] = await world.openPair();
-      for (let round = 1; round <= 100; round += 1) {
-        a.setPeers([b]);
-        a.transport.send(a.envelope(b, heartbeat(round)));
-      }
-      await world.until(() => b.received.length >= 100, '100 heartbeats to arrive');
-      strictEqual(b.received.length, 100);
-      deepStrictEqual(disconnectReasons(a), []);
-    },
-  );
+  it('keeps its connections when setPeers() is called repeatedly with the same peers', async (world) => {
+    const [a, b] = await world.openPair();
+    for (let round = 1; round <= 100; round += 1) {
+      a.setPeers([b]);
+      a.transport.send(a.envelope(b, heartbeat(round)));
+    }
+    await world.until(() => b.received.length >= 100, '100 heartbeats to arrive');
+    strictEqual(b.received.length, 100);
+    deepStrictEqual(disconnectReasons(a), []);
+  });
 
-  testCase('is unaffected by later changes to the array passed to setPeers()', async (world) => {
+  it('is unaffected by later changes to the array passed to setPeers()', async (world) => {
     const [a, b] = await world.openPair();
     const peers = [{ id: b.id, incarnation: b.incarnation, address: b.address }];
     a.transport.setPeers(peers);

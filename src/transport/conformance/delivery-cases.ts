@@ -4,8 +4,8 @@ import { append, heartbeat, oneOfEachKind, pattern, query } from './messages.ts'
 import type { TestCase } from './world.ts';
 
 /** Conformance cases for delivery: a message either arrives unchanged, or is dropped and counted. */
-export function deliveryCases(testCase: TestCase): void {
-  testCase('delivers every kind of message unchanged', async (world) => {
+export function deliveryCases(it: TestCase): void {
+  it('delivers every kind of message unchanged', async (world) => {
     const [a, b] = await world.openPair();
     for (const message of oneOfEachKind) {
       const sent = a.envelope(b, message);
@@ -15,7 +15,7 @@ export function deliveryCases(testCase: TestCase): void {
     }
   });
 
-  testCase('delivers asynchronously, and shares no memory with the sender', async (world) => {
+  it('delivers asynchronously, and shares no memory with the sender', async (world) => {
     const [a, b] = await world.openPair();
     const payload = new Uint8Array([1, 2, 3]);
     a.transport.send(a.envelope(b, append([payload])));
@@ -25,7 +25,7 @@ export function deliveryCases(testCase: TestCase): void {
     deepStrictEqual(b.received[0]?.message, append([new Uint8Array([1, 2, 3])]));
   });
 
-  testCase('delivers an envelope with a null cluster id and a null incarnation', async (world) => {
+  it('delivers an envelope with a null cluster id and a null incarnation', async (world) => {
     const [a, b] = await world.openPair();
     const sent: Envelope = {
       ...a.envelope(b, query),
@@ -37,7 +37,7 @@ export function deliveryCases(testCase: TestCase): void {
     deepStrictEqual(b.received[0], sent);
   });
 
-  testCase('delivers and counts each message of a burst exactly once', async (world) => {
+  it('delivers and counts each message of a burst exactly once', async (world) => {
     const [a, b] = await world.openPair();
     const before = {
       sent: a.transport.stats().messagesSent,
@@ -55,7 +55,7 @@ export function deliveryCases(testCase: TestCase): void {
     await world.until(() => a.transport.stats().queuedBytes === 0, 'the queue to empty');
   });
 
-  testCase('delivers large messages intact, in both directions at once', async (world) => {
+  it('delivers large messages intact, in both directions at once', async (world) => {
     const [a, b] = await world.openPair();
     const large = append([pattern(1_000_000), pattern(1), pattern(300_000)]);
     a.transport.send(a.envelope(b, large));
@@ -65,7 +65,7 @@ export function deliveryCases(testCase: TestCase): void {
     deepStrictEqual(b.received[0]?.message, large);
   });
 
-  testCase('drops and counts a message to a peer that has closed', async (world) => {
+  it('drops and counts a message to a peer that has closed', async (world) => {
     const [a, b] = await world.openPair();
     await b.close();
     const before = a.transport.stats().droppedDisconnected;
@@ -75,7 +75,7 @@ export function deliveryCases(testCase: TestCase): void {
     }, 'a message to the closed peer to be dropped');
   });
 
-  testCase('drops a message that the wire format forbids, and reports why', async (world) => {
+  it('drops a message that the wire format forbids, and reports why', async (world) => {
     const [a, b] = await world.openPair();
     a.transport.send(
       a.envelope(b, { kind: 'Heartbeat', term: -1, round: 1, leaderCommit: 0, freshness: null }),

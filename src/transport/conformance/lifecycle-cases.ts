@@ -4,8 +4,8 @@ import { heartbeat } from './messages.ts';
 import { endOfTurn, identityOf, type TestCase } from './world.ts';
 
 /** Conformance cases for opening and closing an endpoint. */
-export function lifecycleCases(testCase: TestCase): void {
-  testCase('reaches a peer that restarts at the same address', async (world) => {
+export function lifecycleCases(it: TestCase): void {
+  it('reaches a peer that restarts at the same address', async (world) => {
     const [a, b] = await world.openPair();
     await b.close();
     const again = await world.open(b.id, { at: b.address });
@@ -14,7 +14,7 @@ export function lifecycleCases(testCase: TestCase): void {
     await world.reach(again, a);
   });
 
-  testCase('delivers nothing to a closed endpoint', async (world) => {
+  it('delivers nothing to a closed endpoint', async (world) => {
     const [a, b] = await world.openPair();
     a.transport.send(a.envelope(b, heartbeat(1)));
     await b.close();
@@ -26,23 +26,20 @@ export function lifecycleCases(testCase: TestCase): void {
     strictEqual(b.received.length, count);
   });
 
-  testCase(
-    'never throws from send(), even before open, after close or when sending to itself',
-    async (world) => {
-      const [a, b] = await world.openPair();
-      a.setPeers([a, b]);
-      a.transport.send(a.envelope(a, heartbeat(1)));
-      const unopened = world.fixture.endpoint();
-      unopened.setPeers([{ id: b.id, incarnation: null, address: b.address }]);
-      unopened.send(a.envelope(b, heartbeat(1)));
-      strictEqual(unopened.stats().messagesSent, 0);
-      await a.close();
-      a.transport.send(a.envelope(b, heartbeat(1)));
-      strictEqual(b.received.length, 0);
-    },
-  );
+  it('never throws from send(), even before open, after close or when sending to itself', async (world) => {
+    const [a, b] = await world.openPair();
+    a.setPeers([a, b]);
+    a.transport.send(a.envelope(a, heartbeat(1)));
+    const unopened = world.fixture.endpoint();
+    unopened.setPeers([{ id: b.id, incarnation: null, address: b.address }]);
+    unopened.send(a.envelope(b, heartbeat(1)));
+    strictEqual(unopened.stats().messagesSent, 0);
+    await a.close();
+    a.transport.send(a.envelope(b, heartbeat(1)));
+    strictEqual(b.received.length, 0);
+  });
 
-  testCase('can be opened only once, and closed any number of times', async (world) => {
+  it('can be opened only once, and closed any number of times', async (world) => {
     const [a] = await world.openPair();
     const local = { identity: identityOf('again'), receive: () => {}, observe: () => {} };
     await rejects(a.transport.open(local), TransportFailed);
@@ -51,7 +48,7 @@ export function lifecycleCases(testCase: TestCase): void {
     await rejects(a.transport.open(local), TransportFailed);
   });
 
-  testCase('fails to open with an "in use" error when the address is taken', async (world) => {
+  it('fails to open with an "in use" error when the address is taken', async (world) => {
     const [a] = await world.openPair();
     const second = world.fixture.endpoint(a.address);
     const local = { identity: identityOf('second'), receive: () => {}, observe: () => {} };
