@@ -3,8 +3,7 @@ import type { Index } from '../raft/log/entry.ts';
 import { sameSnapshot } from '../raft/log/snapshot.ts';
 import type { SnapshotMeta, SnapshotStorage } from './contract.ts';
 import { SnapshotMismatch, type StorageFailed } from './errors.ts';
-import { refuseLongerContent, refuseOtherContent } from './expected-content.ts';
-import { rangeWithin } from './snapshot-range.ts';
+import { rangeWithin, refuseLongerContent, refuseOtherContent } from './snapshot-validation.ts';
 
 interface KeptSnapshot {
   readonly meta: SnapshotMeta;

@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
 import { lockError } from '../../src/platform/node-lock.ts';
-import { asRefusal } from '../../src/storage/disk/as-refusal.ts';
+import { asRefusal } from '../../src/storage/disk/refusals.ts';
 
 const LOCK = 'lock /data/lock/LOCK:';
 

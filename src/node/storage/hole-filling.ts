@@ -1,7 +1,7 @@
 import type { ClusterId } from '../../raft/identity.ts';
 import type { Entry, Term } from '../../raft/log/entry.ts';
 import type { LogHole } from '../../storage/contract.ts';
-import { validateRepair } from '../../storage/validate-repair.ts';
+import { validateRepair } from '../../storage/validate-write.ts';
 
 /** The facts from the surrounding log against which entries for a hole are validated. */
 export interface HoleContext {

@@ -6,7 +6,6 @@ import { formatValue, isOptions, platformKey, unknownOptions } from '../../raft/
 import type { Storage, StorageOpenRequest } from '../contract.ts';
 import { StorageRefused } from '../errors.ts';
 import { refuseBadName } from '../names.ts';
-import { asRefusal } from './as-refusal.ts';
 import { FileStorageInstance } from './file-storage-instance.ts';
 import type { FileStorageSettings } from './file-storage-settings.ts';
 import { type CodecName, codecs } from './format/block-header.ts';
@@ -18,9 +17,9 @@ import {
   readIdentity,
 } from './metadata/identity-file.ts';
 import { parentOf } from './parent-of.ts';
-import { lostIdentityError } from './recovery/damaged-log.ts';
 import { finishQuarantine, quarantineStorage } from './recovery/quarantine.ts';
 import { wipeStorage } from './recovery/wipe.ts';
+import { asRefusal, lostIdentityError } from './refusals.ts';
 import { nodeStoragePlatform, type StoragePlatform } from './storage-platform.ts';
 
 export const SEGMENT_BYTES = 64 * 1024 * 1024;

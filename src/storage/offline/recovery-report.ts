@@ -3,8 +3,7 @@ import type { ClusterId, GroupId, MemberId } from '../../raft/identity.ts';
 import { isVoter } from '../../raft/membership/configuration.ts';
 import type { LogPosition } from '../contract.ts';
 import { RecoveryRefused } from '../errors.ts';
-import { chooseSurvivor } from './choose-survivor.ts';
-import { lastOf } from './log-summary.ts';
+import { chooseSurvivor, lastOf } from './choose-survivor.ts';
 import type { NewMember } from './new-members.ts';
 import type { Held, Survivor } from './survivor.ts';
 

@@ -6,7 +6,6 @@ import type { Backend, Scan } from '../disk/backends/backend.ts';
 import { makeBackend } from '../disk/backends/make-backend.ts';
 import { unreadableShard } from '../disk/backends/unreadable.ts';
 import { SEGMENT_BYTES } from '../disk/file-storage.ts';
-import { shardNumberOf } from '../disk/log/shard-number.ts';
 import { entriesOf, type StoredBlock } from '../disk/log/stored-block.ts';
 import type { FloorRecord } from '../disk/metadata/floor-file.ts';
 import { HardStateFiles, hardStateNames } from '../disk/metadata/hard-state-file.ts';
@@ -14,6 +13,7 @@ import { FORMAT_VERSION, type IdentityRecord, readIdentity, seedOf } from '../di
 import { WatermarkFile } from '../disk/metadata/watermark-file.ts';
 import { FoundBlocks } from '../disk/recovery/found-blocks.ts';
 import { groupsIn, type RecordSources, readRecords } from '../disk/recovery/group-records.ts';
+import { shardNumberOf } from '../disk/recovery/open-shard.ts';
 import { type FoundHardState, type Records, recover, type Verdict } from '../disk/recovery/recover.ts';
 import {
   describeMissingFolder,

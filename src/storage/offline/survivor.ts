@@ -7,13 +7,13 @@ import type { LogStorage, SnapshotStorage } from '../contract.ts';
 import { offlineSettings, openDirectory } from '../disk/file-storage.ts';
 import type { FileStorageInstance } from '../disk/file-storage-instance.ts';
 import { type FoundIdentity, type IdentityRecord, readIdentity } from '../disk/metadata/identity-file.ts';
-import { damagedLogError } from '../disk/recovery/damaged-log.ts';
+import { damagedLogError } from '../disk/refusals.ts';
 import type { StoragePlatform } from '../disk/storage-platform.ts';
 import { RecoveryRefused, StorageFailed, StorageRefused } from '../errors.ts';
 import { type LogRecord, LogRecords, openRegistry, REGISTRY } from '../log-records.ts';
+import type { HeldLog } from './choose-survivor.ts';
 import { codeOf, copyFolder, namesIn, removeFolder, UnreadableFile } from './folder-tree.ts';
 import { liveGroups } from './hosted-groups.ts';
-import type { HeldLog } from './log-summary.ts';
 
 /** A directory that was passed as a survivor, and its data for the group being recovered. */
 export interface Survivor {

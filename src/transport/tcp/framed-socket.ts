@@ -1,7 +1,6 @@
 import type { Socket } from 'node:net';
 import type { Counters } from '../counters.ts';
-import { errorReason } from '../error-reason.ts';
-import { MalformedFrame } from '../errors.ts';
+import { errorReason, MalformedFrame } from '../errors.ts';
 import { FrameReader } from '../frame.ts';
 import { handshakeBytesMax } from '../handshake.ts';
 import { paceMinorGc } from './gc-pacing.ts';

@@ -2,7 +2,7 @@ import type { Socket } from 'node:net';
 import type { TimerHandle } from '../../platform/clock.ts';
 import type { ClusterId, NodeId, ReplicaId } from '../../raft/identity.ts';
 import { formatAddress } from '../address.ts';
-import type { ClientHello } from '../client-channel.ts';
+import type { AcceptClient, ChannelOwner, ClientChannel, ClientHello } from '../client-channel.ts';
 import {
   clientProtocolVersion,
   decodeClientHello,
@@ -24,8 +24,7 @@ import type { Lane } from '../lane.ts';
 import { decodeEnvelope } from '../wire.ts';
 import { keepAliveFrame, type TcpContext } from './context.ts';
 import { FramedSocket } from './framed-socket.ts';
-import { messageHeadBytes } from './message-batch.ts';
-import { TcpServedClient } from './served-client.ts';
+import { eachMessage, MessageBatch, messageHeadBytes } from './message-batch.ts';
 
 /** The callbacks through which an accepted connection notifies its endpoint. */
 export interface InboundOwner {
@@ -231,3 +230,47 @@ export class TcpInbound {
 }
 
 const UNREAD_BYTES_MAX = 64 * 1024;
+
+/** The replica's end of the connection to an accepted client. */
+class TcpServedClient implements ClientChannel {
+  readonly #socket: FramedSocket;
+  readonly #batch: MessageBatch;
+  readonly #owner: ChannelOwner;
+  #isClosed = false;
+
+  constructor(socket: FramedSocket, accept: AcceptClient) {
+    this.#socket = socket;
+    this.#batch = new MessageBatch(socket);
+    this.#owner = accept(this);
+  }
+
+  get queuedBytes(): number {
+    return this.#batch.queuedBytes;
+  }
+
+  send(message: Uint8Array): void {
+    this.#batch.add(message);
+  }
+
+  close(reason: string): void {
+    this.#batch.flush();
+    this.#socket.destroySoon(reason);
+  }
+
+  /** May throw MalformedFrame. */
+  onFrame(body: Uint8Array): void {
+    if (body.length > 0) eachMessage(body, this.#receive);
+    // Reply to a ping only when nothing is queued, so that replies cannot pile up for a client that never
+    // reads.
+    else if (this.#socket.queuedBytes === 0) this.#socket.write(keepAliveFrame);
+  }
+
+  onClosed(reason: string): void {
+    this.#isClosed = true;
+    this.#owner.closed(reason);
+  }
+
+  readonly #receive = (message: Uint8Array): void => {
+    if (!this.#isClosed) this.#owner.receive(message);
+  };
+}

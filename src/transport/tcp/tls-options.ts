@@ -2,7 +2,7 @@ import { createSecureContext, type PeerCertificate, type SecureContextOptions } 
 import { isDeepStrictEqual } from 'node:util';
 import type { NodeId } from '../../raft/identity.ts';
 import { formatValue, isOptions, unknownOptions } from '../../raft/option-validation.ts';
-import { errorReason } from '../error-reason.ts';
+import { errorReason } from '../errors.ts';
 
 /**
  * The certificates with which members authenticate each other, as PEM strings or Buffers in the format of

@@ -5,7 +5,7 @@ import type { Clock } from '../../platform/clock.ts';
 import { isPromiseLike } from '../../platform/promise-like.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { Address } from '../address.ts';
-import { errorReason } from '../error-reason.ts';
+import { errorReason } from '../errors.ts';
 import { type Certificates, contextOf, type TlsOptions } from './tls-options.ts';
 
 /** Receives the outcome of `TlsLinks.accept`. At most one callback is called per connection. */

@@ -12,8 +12,7 @@ import type {
   TransportStats,
 } from '../contract.ts';
 import { newCounters } from '../counters.ts';
-import { errorReason } from '../error-reason.ts';
-import { MalformedFrame, TransportFailed } from '../errors.ts';
+import { errorReason, MalformedFrame, TransportFailed } from '../errors.ts';
 import { encodeFrame, frameHeadBytes, sealFrame } from '../frame.ts';
 import { encodeRefusal } from '../handshake.ts';
 import { type Lane, laneOf } from '../lane.ts';

@@ -1,12 +1,12 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { chooseSurvivor } from '../../../src/storage/offline/choose-survivor.ts';
 import {
+  chooseSurvivor,
   compareLogs,
   type HeldLog,
   lastMatchingIndex,
   termAtIndex,
-} from '../../../src/storage/offline/log-summary.ts';
+} from '../../../src/storage/offline/choose-survivor.ts';
 import { type OldReplica, playOldCluster, stepOf } from './old-cluster.ts';
 
 /**

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import type { TransportEvent } from '../../../src/transport/contract.ts';
-import { errorReason } from '../../../src/transport/error-reason.ts';
+import { errorReason } from '../../../src/transport/errors.ts';
 import { EventThrottle } from '../../../src/transport/tcp/event-throttle.ts';
 import { ManualClock } from '../../node/manual-clock.ts';
 

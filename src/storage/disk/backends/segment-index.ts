@@ -1,7 +1,7 @@
 import { crc32 } from '../../../platform/checksum.ts';
 import { readIntegerLE } from '../../../platform/read-integer.ts';
 import { isIntactBlock } from '../format/block.ts';
-import { type BlockHeader, parseHeader } from '../format/block-header.ts';
+import { type BlockHeader, headerLength, parseHeader } from '../format/block-header.ts';
 import type { SegmentBytes } from './segment-bytes.ts';
 import type { SegmentBlock, SegmentScan } from './segment-scan.ts';
 
@@ -90,4 +90,32 @@ export async function checkIndexed(
 /** Describes a block that was once written completely, but is now corrupt or unreadable. */
 export function asLost({ group, number }: BlockHeader): Extract<SegmentBlock, { intact: false }> {
   return { intact: false, group, number, torn: false };
+}
+
+const INITIAL_BYTES = 4096;
+
+/**
+ * A growable buffer of encoded block headers. The headers are copied, because a view would keep its whole
+ * block in memory.
+ */
+export class HeaderBuffer {
+  #buffer = Buffer.allocUnsafe(INITIAL_BYTES);
+  #length = 0;
+
+  /** @param block - The encoded block, starting with its header. */
+  add({ group, runs }: BlockHeader, block: Buffer): void {
+    const header = block.subarray(0, headerLength(group, runs.length));
+    const end = this.#length + header.length;
+    if (end > this.#buffer.length) {
+      const grown = Buffer.allocUnsafe(Math.max(end, 2 * this.#buffer.length));
+      grown.set(this.bytes);
+      this.#buffer = grown;
+    }
+    this.#buffer.set(header, this.#length);
+    this.#length = end;
+  }
+
+  get bytes(): Buffer {
+    return this.#buffer.subarray(0, this.#length);
+  }
 }

@@ -7,8 +7,7 @@ import { EntriesGone, type StorageFailed } from '../../errors.ts';
 import { mistakeIn } from '../../validate-write.ts';
 import type { LogEnd } from '../format/block-header.ts';
 import { isHole, type LiveBlock, type LiveBlocks } from './live-blocks.ts';
-import { readAhead } from './read-ahead.ts';
-import { type BlockReader, checkBlock, entriesOf, type StoredBlock } from './stored-block.ts';
+import { type BlockReader, checkBlock, entriesOf, readAhead, type StoredBlock } from './stored-block.ts';
 import { TermRuns } from './term-runs.ts';
 
 /**

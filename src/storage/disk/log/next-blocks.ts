@@ -1,7 +1,7 @@
 import type { Index, Term } from '../../../raft/log/entry.ts';
-import { type BlockPosition, type SealedBlock, seal } from '../format/block.ts';
+import { type BlockContent, type BlockPosition, type SealedBlock, seal } from '../format/block.ts';
 import type { Draft } from './batch.ts';
-import type { GroupLog } from './group-log.ts';
+import type { GroupLog, OpenRecord } from './group-log.ts';
 
 /** One block of a commit, together with the log it belongs to. */
 export interface NextBlock {
@@ -51,4 +51,18 @@ export function nextBlockPosition(
 
 export function termBefore(log: GroupLog, index: Index): Term {
   return log.termAt(index - 1) ?? 0;
+}
+
+/**
+ * Builds a log's open record, the empty block that voids the blocks which recovery discarded.
+ *
+ * @param commitOffset - The offset of the block within its commit.
+ */
+export function openRecordContent(
+  log: GroupLog,
+  { cutFrom, voidFrom }: OpenRecord,
+  commitOffset: number,
+): BlockContent {
+  const position = nextBlockPosition(log, { firstIndex: cutFrom, repairs: false, commitOffset });
+  return { ...position, durableNumber: voidFrom - 1, voidFrom, entries: [] };
 }

@@ -3,7 +3,7 @@ import type { GroupId } from '../../../raft/identity.ts';
 import type { Entry, Index } from '../../../raft/log/entry.ts';
 import type { LogFloor, RecoveredLog, WriteRequest } from '../../contract.ts';
 import type { StorageFailed } from '../../errors.ts';
-import { validateRepair } from '../../validate-repair.ts';
+import { validateRepair } from '../../validate-write.ts';
 import type { Backend, BlockLocation } from '../backends/backend.ts';
 import { type SealedBlock, seal, sealPlain } from '../format/block.ts';
 import { Compression } from '../format/compression.ts';
@@ -14,8 +14,13 @@ import { Batch, type Draft, type PendingWrite, pack } from './batch.ts';
 import { CommitMemory } from './commit-memory.ts';
 import type { GroupLog, LogShard } from './group-log.ts';
 import { lastBefore } from './live-blocks.ts';
-import { type NextBlock, nextBlockPosition, sealDrafts, termBefore } from './next-blocks.ts';
-import { openRecordContent } from './open-record.ts';
+import {
+  type NextBlock,
+  nextBlockPosition,
+  openRecordContent,
+  sealDrafts,
+  termBefore,
+} from './next-blocks.ts';
 import { type Fill, type ReclaimableShard, reclaimFiles } from './reclaim-files.ts';
 import type { ShardHost } from './shard-host.ts';
 

@@ -1,10 +1,10 @@
 import type { Index } from '../../../raft/log/entry.ts';
 import type { Configuration } from '../../../raft/membership/configuration.ts';
 import type { SnapshotMeta } from '../../contract.ts';
-import { readConfigurations } from '../log/read-configurations.ts';
 import type { BlockReader, StoredBlock } from '../log/stored-block.ts';
 import type { FloorRecord } from '../metadata/floor-file.ts';
 import { type Records, recover } from './recover.ts';
+import { readConfigurations } from './recovered-log.ts';
 import { replay } from './replay.ts';
 
 /**

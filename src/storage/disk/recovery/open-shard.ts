@@ -1,3 +1,4 @@
+import { crc32 } from '../../../platform/checksum.ts';
 import type { GroupId } from '../../../raft/identity.ts';
 import type { Backend } from '../backends/backend.ts';
 import { makeBackend } from '../backends/make-backend.ts';
@@ -100,4 +101,12 @@ async function backendOf(options: ShardOptions): Promise<Backend> {
   const folder = `${options.directory}/${shardName(options.number)}`;
   await options.platform.disk.makeDirectory(folder);
   return makeBackend(options, folder, options.seed);
+}
+
+/**
+ * Returns the shard that stores a group's log. The mapping is not recorded on disk, so this function must
+ * never change.
+ */
+export function shardNumberOf(group: GroupId, shards: number): number {
+  return crc32(Buffer.from(group, 'latin1')) % shards;
 }

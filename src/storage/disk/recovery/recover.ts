@@ -20,7 +20,7 @@ export interface Records {
   readonly floor: FoundFloor | 'damaged' | null;
   /**
    * Set if the snapshot for the floor (compaction point) is lost: the position of the newest intact older
-   * snapshot, all zero if there is none. Absent or null otherwise. See lost-snapshot.ts.
+   * snapshot, all zero if there is none. Absent or null otherwise. See classify-log.ts.
    */
   readonly below?: LogPosition | null;
 }

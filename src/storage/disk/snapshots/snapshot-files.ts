@@ -4,11 +4,15 @@ import type { Index } from '../../../raft/log/entry.ts';
 import { type SnapshotMeta, sameSnapshot } from '../../../raft/log/snapshot.ts';
 import type { LogPosition, SnapshotStorage } from '../../contract.ts';
 import { SnapshotDamaged, SnapshotMismatch, StorageFailed } from '../../errors.ts';
-import { type ExpectedContent, refuseLongerContent, refuseOtherContent } from '../../expected-content.ts';
-import { rangeWithin, type SnapshotRange } from '../../snapshot-range.ts';
+import {
+  type ExpectedContent,
+  rangeWithin,
+  refuseLongerContent,
+  refuseOtherContent,
+  type SnapshotRange,
+} from '../../snapshot-validation.ts';
 import { encodeRecord } from '../format/record.ts';
-import type { ContentChecksums } from './content-checksums.ts';
-import { checkSnapshot } from './snapshot-check.ts';
+import { type ContentChecksums, checkSnapshot } from './snapshot-check.ts';
 import {
   contentOffset,
   isSnapshotName,

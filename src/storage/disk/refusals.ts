@@ -1,4 +1,4 @@
-import { StorageFailed, StorageRefused } from '../errors.ts';
+import { type LostPromises, StorageFailed, StorageRefused } from '../errors.ts';
 
 const NOT_WRITABLE: ReadonlySet<string> = new Set([
   // LevelDB cannot open for a reason other than corruption, or a handle that is not closed yet still holds
@@ -52,4 +52,29 @@ function systemCode(error: unknown): string | undefined {
   const { code, cause } = error as { code?: unknown; cause?: { code?: unknown } };
   const inner = code === 'LEVEL_DATABASE_NOT_OPEN' ? cause?.code : code;
   return typeof inner === 'string' ? inner : undefined;
+}
+
+/**
+ * Creates the error for a log that is too damaged to open.
+ *
+ * @param report - Names the shard, the group and the damage.
+ */
+export function damagedLogError(
+  directory: string,
+  report: string,
+  lost?: Omit<LostPromises, 'what'>,
+): StorageRefused {
+  return new StorageRefused(
+    'damaged',
+    `${directory}: ${report}. A crash alone cannot cause this. Keep a copy, then restore the directory ` +
+      'from an intact copy or replace this replica.',
+    lost === undefined ? {} : { lostPromises: { what: report, ...lost } },
+  );
+}
+
+/** Creates the error for a storage whose identity file is missing or damaged, as described by `what`. */
+export function lostIdentityError(directory: string, what: string): StorageRefused {
+  const advice = 'Keep a copy, then restore the directory from an intact copy or replace this replica.';
+  const lostPromises = { what, configurations: [] };
+  return new StorageRefused('damaged', `${directory}: ${what}. ${advice}`, { lostPromises });
 }
