@@ -169,7 +169,7 @@ describe('one-line descriptions', () => {
     ],
     [
       { kind: 'event', event: { kind: 'no-transfer-target', stalled: 'storage' } },
-      'its storage stands still, and no voter can take over',
+      'its storage is stalled, and no voter can take over',
     ],
     [
       { kind: 'event', event: { kind: 'leader-changed', term: 4, leader: null } },

@@ -103,7 +103,7 @@ describe('a cluster of Raft cores under random faults', () => {
               events.filter(
                 (event) => event.kind === 'leadership-transfer-begun' && reason.test(event.reason),
               ).length;
-            seen.hung += transferCount(/storage stands still/);
+            seen.hung += transferCount(/storage is stalled/);
             seen.full += transferCount(/nearly full/);
             const count = (wanted: string): number => events.filter(({ kind }) => kind === wanted).length;
             seen.truncated += count('log-truncated');

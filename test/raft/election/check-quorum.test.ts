@@ -143,7 +143,7 @@ describe('a leader without a quorum (dissertation 6.2)', () => {
       kind: 'role-changed',
       term: 2,
       role: 'follower',
-      reason: 'no quorum answered its heartbeats',
+      reason: 'no quorum acknowledged its heartbeats',
     });
   });
 

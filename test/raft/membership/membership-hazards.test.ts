@@ -316,7 +316,7 @@ test('a change that is waiting for a wiped member is aborted so that the member 
   expect(requestJoin(cluster, 'a', { id: 'd', generation: 2 })).toBe('waiting-for-change');
   expect(cluster.eventsOf('a', 'membership-ended').at(-1)).toMatchObject({
     outcome: 'aborted',
-    reason: 'd lost its disk, and asks to be let in again',
+    reason: 'd lost its data and is asking to rejoin',
   });
   expect(requestJoin(cluster, 'a', { id: 'd', generation: 2 })).toBe('replacing');
 });

@@ -67,7 +67,7 @@ describe('catching up new servers (dissertation 4.2.1)', () => {
     cluster.run(500, withoutEntries);
     expect(cluster.outcome('a')).toBe('aborted');
     expect(cluster.membersAt('b')).toBe('abc||');
-    expect(cluster.eventsOf('a', 'membership-ended').at(-1)?.reason).toBe('d got no further for 5000 ms');
+    expect(cluster.eventsOf('a', 'membership-ended').at(-1)?.reason).toBe('d made no progress for 5000 ms');
   });
 
   test('the change is not aborted if the new server makes slow progress', () => {

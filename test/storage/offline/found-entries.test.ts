@@ -104,7 +104,7 @@ describe('listing the entries of a repaired log offline', () => {
       [11, 17],
     ]);
     const ranges = ['1-10 in 1', '11-17 in 6', '18-20 in 5', '21-30 in 3'];
-    expect(await found(disk, 1, 30)).toEqual({ verdict: 'clean', told: ranges });
+    expect(await found(disk, 1, 30)).toEqual({ verdict: 'clean', ranges });
   });
 
   it('yields those in intact blocks if the log is damaged again', async () => {

@@ -114,7 +114,7 @@ describe('an `observe` callback', () => {
     transport.setPeers([rude]);
     await until(() => eventCount > 0, 'the failure to be reported');
     await wait(30);
-    expect({ told: eventCount, dialled }).toEqual({ eventCount: 1, dialled: 1 });
+    expect({ eventCount, dialled }).toEqual({ eventCount: 1, dialled: 1 });
     await transport.close();
   });
 });

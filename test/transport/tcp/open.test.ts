@@ -129,7 +129,7 @@ describe('closing an endpoint', () => {
 
   it('while it is dialling stops all further connection attempts', async () => {
     const a = await world.open('a');
-    const closedPeer = await world.open('nobody');
+    const closedPeer = await world.open('closed');
     await closedPeer.transport.close();
     a.setPeers(closedPeer);
     await a.transport.close();
