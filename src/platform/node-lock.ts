@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Level } from 'level';
 import { isDamagedDatabase } from './database.ts';
-import type { DirectoryLock } from './disk.ts';
+import { type DirectoryLock, nullWhenMissing } from './disk.ts';
 import { acquireSocketLock } from './socket-lock.ts';
 
 /** The real paths of the directories that this thread has locked. */
@@ -126,13 +126,7 @@ async function makeLockFile(folder: string): Promise<void> {
 }
 
 async function exists(path: string): Promise<boolean> {
-  try {
-    await fs.promises.stat(path);
-    return true;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return false;
-    throw error;
-  }
+  return (await fs.promises.stat(path).catch(nullWhenMissing)) !== null;
 }
 
 function locked(directory: string, cause?: unknown): Error {

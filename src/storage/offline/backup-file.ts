@@ -35,11 +35,9 @@ export async function withBackup<T>(
   const file = await openBackup(disk, path);
   try {
     const { header, contentAt } = await readHead(file, path);
-    await verify(file, { path, header, contentAt, signal });
-    return await use({
-      header,
-      content: () => bytesOf(file, { from: contentAt, to: contentAt + header.size, signal }),
-    });
+    const end = contentAt + header.size;
+    await verify(file, path, end, signal);
+    return await use({ header, content: () => bytesOf(file, { from: contentAt, to: end, signal }) });
   } finally {
     await file.close();
   }
@@ -78,17 +76,7 @@ async function readHead(
   return { header: head.header, contentAt: BACKUP_PREFIX_BYTES + text.length };
 }
 
-async function verify(
-  file: DiskFile,
-  backup: {
-    readonly path: string;
-    readonly header: BackupHeader;
-    readonly contentAt: number;
-    readonly signal: AbortSignal | undefined;
-  },
-): Promise<void> {
-  const { path, header, contentAt, signal } = backup;
-  const end = contentAt + header.size;
+async function verify(file: DiskFile, path: string, end: number, signal?: AbortSignal): Promise<void> {
   const size = await file.size();
   if (size < end + BACKUP_TRAILER_BYTES) {
     throw damaged(path, `it is truncated, with ${size} of ${end + BACKUP_TRAILER_BYTES} bytes`);

@@ -46,17 +46,12 @@ export function brokenBlocks({ group, shard, floor }: ClassifiedGroup): Finding[
     if (block.intact) return [];
     const { number, torn } = block;
     const at = { shard: shard.number, group, blocks: { from: number, to: number } };
+    if (torn)
+      return [{ kind: 'note', ...at, what: `block ${number} was left incomplete by an interrupted write` }];
     const isDead = number < (floor?.lowestNumber ?? 0);
     const corrupted = `block ${number} was corrupted after it was written`;
-    return torn
-      ? [{ kind: 'note', ...at, what: `block ${number} was left incomplete by an interrupted write` }]
-      : [
-          {
-            kind: 'damage',
-            ...at,
-            what: isDead ? `${corrupted}; it is no longer part of the log` : corrupted,
-          },
-        ];
+    const what = isDead ? `${corrupted}; it is no longer part of the log` : corrupted;
+    return [{ kind: 'damage', ...at, what }];
   });
 }
 

@@ -75,7 +75,10 @@ export async function writeNewCluster(
     const clusterId = Buffer.from(platform.random.bytes(8)).toString('hex');
     const bootstrap = { clusterId, configuration: configurationOf(members, initialState.snapshot) };
     let last = { index: 0, term: 0 };
-    for (const instance of opened) last = await writeMember(instance, initialState, bootstrap);
+    for (const instance of opened) {
+      await instance.adoptCluster(clusterId);
+      last = await writeInitialState(instance, initialState, bootstrap);
+    }
     return { ...bootstrap, group: initialState.group, members, last };
   } finally {
     // Everything written is already durable, so errors on close are ignored.
@@ -90,15 +93,6 @@ export async function writeNewCluster(
 function configurationOf(voters: NewCluster['members'], snapshot: InitialSnapshot | null): Configuration {
   const at = snapshot === null ? { index: 1, term: 1 } : snapshot.meta;
   return { id: configurationIdOf(at), voters, outgoing: [], learners: [], retired: [] };
-}
-
-async function writeMember(
-  instance: FileStorageInstance,
-  initialState: InitialState,
-  bootstrap: ClusterBootstrap,
-): Promise<NewCluster['last']> {
-  await instance.adoptCluster(bootstrap.clusterId);
-  return writeInitialState(instance, initialState, bootstrap);
 }
 
 /**

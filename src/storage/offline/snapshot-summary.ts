@@ -38,26 +38,18 @@ export async function summarizeSnapshots(
     const file = `${folder}/${name}`;
     stopped.step({ doing: `checking snapshots of group ${group}`, done, all: names.length });
     if (!isSnapshotName(name)) {
-      findings.push({
-        kind: 'note',
-        group,
-        file,
-        what: name.endsWith('.new')
-          ? `${file} is left over from an unfinished snapshot`
-          : `${file} was not written by a replica, and is left in place`,
-      });
+      const what = name.endsWith('.new')
+        ? `${file} is left over from an unfinished snapshot`
+        : `${file} was not written by a replica, and is left in place`;
+      findings.push({ kind: 'note', group, file, what });
       continue;
     }
     const { summary, meta } = await summarizeSnapshot(stopped, { file, name, group });
     snapshots.push(summary);
     if (meta !== null && meta.index >= (latest?.index ?? 0)) latest = meta;
     if (summary.damage !== null) {
-      findings.push({
-        kind: 'damage',
-        group,
-        file,
-        what: `the snapshot ${file} is damaged: ${summary.damage}`,
-      });
+      const what = `the snapshot ${file} is damaged: ${summary.damage}`;
+      findings.push({ kind: 'damage', group, file, what });
     }
   }
   return { snapshots, latest, findings };

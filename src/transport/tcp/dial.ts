@@ -81,7 +81,7 @@ class TcpClientChannel implements DialledChannel {
 
   send(message: Uint8Array): void {
     this.#keepAlive.noteSent();
-    this.#batch.add(message);
+    this.#batch.send(message);
   }
 
   expectNews(): void {
@@ -89,8 +89,7 @@ class TcpClientChannel implements DialledChannel {
   }
 
   close(reason: string): void {
-    this.#batch.flush();
-    this.#socket.destroySoon(reason);
+    this.#batch.close(reason);
   }
 
   #onFrame(body: Uint8Array): void {

@@ -232,29 +232,16 @@ export class TcpInbound {
 const UNREAD_BYTES_MAX = 64 * 1024;
 
 /** The replica's end of the connection to an accepted client. */
-class TcpServedClient implements ClientChannel {
+class TcpServedClient {
+  readonly channel: ClientChannel;
   readonly #socket: FramedSocket;
-  readonly #batch: MessageBatch;
   readonly #owner: ChannelOwner;
   #isClosed = false;
 
   constructor(socket: FramedSocket, accept: AcceptClient) {
     this.#socket = socket;
-    this.#batch = new MessageBatch(socket);
-    this.#owner = accept(this);
-  }
-
-  get queuedBytes(): number {
-    return this.#batch.queuedBytes;
-  }
-
-  send(message: Uint8Array): void {
-    this.#batch.add(message);
-  }
-
-  close(reason: string): void {
-    this.#batch.flush();
-    this.#socket.destroySoon(reason);
+    this.channel = new MessageBatch(socket);
+    this.#owner = accept(this.channel);
   }
 
   /** May throw MalformedFrame. */

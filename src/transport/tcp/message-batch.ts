@@ -1,3 +1,4 @@
+import type { ClientChannel } from '../client-channel.ts';
 import { MalformedFrame } from '../errors.ts';
 import { frameHeadBytes, readUint32, sealFrame, writeUint32 } from '../frame.ts';
 import type { FramedSocket } from './framed-socket.ts';
@@ -9,7 +10,7 @@ export const messageHeadBytes = 4;
  * Combines the messages sent between a client and a replica in one event-loop turn into a single frame. Most
  * of these messages are small, and cost less to send than a frame does.
  */
-export class MessageBatch {
+export class MessageBatch implements ClientChannel {
   readonly #socket: FramedSocket;
   #messages: Uint8Array[] = [];
   #bytes = 0;
@@ -22,18 +23,23 @@ export class MessageBatch {
     return this.#bytes + this.#socket.queuedBytes;
   }
 
-  add(message: Uint8Array): void {
+  send(message: Uint8Array): void {
     const bytes = messageHeadBytes + message.length;
     // A large message gets its own frame, so that batching never makes a frame larger than the largest
     // message needs.
-    if (this.#bytes + bytes > BATCH_BYTES_MAX) this.flush();
+    if (this.#bytes + bytes > BATCH_BYTES_MAX) this.#flush();
     this.#messages.push(message);
     this.#bytes += bytes;
     // Flush after the promise callbacks already queued in this event-loop turn, which may add more messages.
-    if (this.#messages.length === 1) process.nextTick(() => this.flush());
+    if (this.#messages.length === 1) process.nextTick(() => this.#flush());
   }
 
-  flush(): void {
+  close(reason: string): void {
+    this.#flush();
+    this.#socket.destroySoon(reason);
+  }
+
+  #flush(): void {
     if (this.#messages.length === 0) return;
     const frame = Buffer.allocUnsafe(frameHeadBytes + this.#bytes);
     let at = frameHeadBytes;

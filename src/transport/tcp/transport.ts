@@ -188,7 +188,7 @@ class TcpEndpoint implements TcpTransport {
     this.#settings.tls?.close();
     for (const inbound of [...this.#handshaking, ...this.#inbound.values()])
       inbound.destroy('endpoint closed');
-    for (const { client } of [...this.#clients]) client?.close('endpoint closed');
+    for (const { client } of [...this.#clients]) client?.channel.close('endpoint closed');
     await stopped;
   }
 

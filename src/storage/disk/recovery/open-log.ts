@@ -35,7 +35,7 @@ export async function openGroupLog(
   const live = found.liveOf(group, verdict.live);
   const { blocks } = lostFloor === null ? replay(live, floor) : replay(live, lostFloor, floor);
   blocks.cutFrom(cutFrom);
-  const { index, term, configuration } = floor ?? { index: 0, term: 0, configuration: null };
+  const { index, term, configuration } = floor ?? emptyStart;
   const coveredDamage =
     covered === null ? {} : { covered: { ...covered, report: `${label}: ${covered.report}` } };
   const failed = (cause: unknown): never => {

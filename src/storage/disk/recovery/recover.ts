@@ -1,8 +1,8 @@
 import type { HardState } from '../../../raft/effect.ts';
-import type { Index, Term, TermRun } from '../../../raft/log/entry.ts';
+import type { Index, TermRun } from '../../../raft/log/entry.ts';
 import type { LogHole, LogPosition } from '../../contract.ts';
 import type { BlockHeader, LogEnd } from '../format/block-header.ts';
-import { isHole, lastBefore } from '../log/live-blocks.ts';
+import { isHole, lastBefore, type ReplayedHeader } from '../log/live-blocks.ts';
 import { replay } from './replay.ts';
 
 /** One group's raw on-disk state, which `recover` interprets. */
@@ -31,18 +31,8 @@ export interface Records {
 export type Stray = 'none' | 'torn' | 'damaged';
 
 export type FoundBlock =
-  | ({ readonly intact: true } & Pick<
-      BlockHeader,
-      | 'number'
-      | 'firstIndex'
-      | 'entryCount'
-      | 'runs'
-      | 'predecessor'
-      | 'repairs'
-      | 'hardStateTerm'
-      | 'durableNumber'
-      | 'voidFrom'
-    >)
+  | ({ readonly intact: true } & ReplayedHeader &
+      Pick<BlockHeader, 'hardStateTerm' | 'durableNumber' | 'voidFrom'>)
   /**
    * An invalid block. `torn` is true if part of it was never written, as after an interrupted write, and
    * false if it was corrupted later.
@@ -56,9 +46,7 @@ export type FoundHardState =
   | { readonly kind: 'found'; readonly hardState: HardState }
   | { readonly kind: 'damaged' };
 
-export interface FoundFloor {
-  readonly index: Index;
-  readonly term: Term;
+export interface FoundFloor extends LogPosition {
   /** Blocks with lower numbers are obsolete, whatever their entry indexes are. */
   readonly lowestNumber: number;
   /** The highest block number that was durable when the floor was written. */
