@@ -9,8 +9,7 @@ import { nodeStoragePlatform, type StoragePlatform } from '../storage/disk/stora
 import { RecoveryRefused, StorageRefused } from '../storage/errors.ts';
 import { type LogRecord, REGISTRY } from '../storage/log-records.ts';
 import { namesIn, removeAll, removeFolder } from '../storage/offline/folder-tree.ts';
-import { initialStateOf } from '../storage/offline/initial-state.ts';
-import { writeInitialState } from '../storage/offline/new-cluster.ts';
+import { initialStateOf, writeInitialState } from '../storage/offline/new-cluster.ts';
 import { withLocks } from '../storage/offline/recover-cluster.ts';
 import { identityIn, type OpenedCopy, withCopy } from '../storage/offline/survivor.ts';
 import { GroupRegistry } from './group-registry.ts';

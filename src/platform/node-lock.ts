@@ -1,10 +1,11 @@
 import * as fs from 'node:fs';
+import { stat } from 'node:fs/promises';
+import { createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { Level } from 'level';
 import { isDamagedDatabase } from './database.ts';
 import { type DirectoryLock, nullWhenMissing } from './disk.ts';
-import { acquireSocketLock } from './socket-lock.ts';
 
 /** The real paths of the directories that this thread has locked. */
 const lockedHere = new Set<string>();
@@ -175,4 +176,56 @@ function causeOf(error: unknown): Error & { readonly code?: string } {
   const { cause } = error as { cause?: unknown };
   if (cause instanceof Error) return cause;
   return error instanceof Error ? error : new Error(String(error));
+}
+
+export interface SocketLock {
+  release(): Promise<void>;
+}
+
+/** The length of a Unix socket address, including the leading zero byte of an abstract name. */
+const ADDRESS_BYTES = 108;
+
+/**
+ * Locks a file by listening on a Linux abstract Unix socket whose name is derived from the file's identity.
+ * Only one process or thread in a network namespace can listen on a name. It keeps the name regardless of
+ * what happens to the file's descriptors, and loses it when it exits for any reason.
+ *
+ * @returns The lock; `held` if another process or thread has it; or null if abstract sockets are unavailable
+ *   or the file does not exist.
+ */
+async function acquireSocketLock(file: string): Promise<SocketLock | 'held' | null> {
+  if (process.platform !== 'linux') return null;
+  const name = await socketNameOf(file);
+  if (name === null) return null;
+  // The socket exists only to reserve its name, so close any connection immediately.
+  const server = createServer((socket) => socket.destroy());
+  server.unref();
+  const listening = new Promise<SocketLock | 'held' | null>((resolve) => {
+    // Keep this listener attached. Later errors come from failed incoming connections and do not affect the
+    // lock.
+    server.on('error', ({ code }: NodeJS.ErrnoException) => resolve(code === 'EADDRINUSE' ? 'held' : null));
+    // Without `exclusive`, a worker of Node's cluster module would have the primary process listen on its
+    // behalf.
+    server.listen({ path: name, exclusive: true }, () => {
+      resolve({ release: () => new Promise((done) => server.close(() => done())) });
+    });
+  });
+  // Node's permission model may forbid listening. Treat that as abstract sockets being unavailable.
+  return listening.catch(() => null);
+}
+
+/**
+ * Returns the socket name for a file, which is the same for every path that leads to it. The name includes
+ * the modification time, which is constant because the file is never written. That distinguishes files with
+ * equal device and inode numbers, which can occur in the shared folders of virtual machines.
+ */
+async function socketNameOf(file: string): Promise<string | null> {
+  try {
+    const { dev, ino, mtimeNs } = await stat(file, { bigint: true });
+    // Pad the name to the full length. Node 20 pads a shorter one with zeros, which would make it a different
+    // name.
+    return `\0kontiki-lock-${dev}-${ino}-${mtimeNs}`.padEnd(ADDRESS_BYTES, '.');
+  } catch {
+    return null;
+  }
 }

@@ -16,7 +16,6 @@ import type {
 import { type LostPromises, StorageFailed, type StorageRefused } from '../errors.ts';
 import { refuseBadName } from '../names.ts';
 import type { FileStorageSettings } from './file-storage-settings.ts';
-import { refuseMissingCodec } from './format/missing-codec.ts';
 import type { GroupLog } from './log/group-log.ts';
 import { Scrub } from './log/scrub.ts';
 import type { Commit, ShardHost } from './log/shard-host.ts';
@@ -27,11 +26,11 @@ import { WatermarkFile } from './metadata/watermark-file.ts';
 import { classifyLog, type LogClassification } from './recovery/classify-log.ts';
 import { describeVerdict } from './recovery/describe-verdict.ts';
 import { groupsIn, readRecords } from './recovery/group-records.ts';
-import { latestReadableConfiguration } from './recovery/latest-configuration.ts';
 import { openGroupLog, reopenGroupLog } from './recovery/open-log.ts';
 import { type OpenedShard, openShard, shardName, shardNumberOf } from './recovery/open-shard.ts';
 import { hardStateOf, type Records, type RefusedVerdict, recover, type Verdict } from './recovery/recover.ts';
-import { asRefusal, damagedLogError, lostIdentityError } from './refusals.ts';
+import { latestReadableConfiguration } from './recovery/recovered-log.ts';
+import { asRefusal, damagedLogError, lostIdentityError, refuseMissingCodec } from './refusals.ts';
 import { SnapshotFiles } from './snapshots/snapshot-files.ts';
 import { SpaceWatch } from './space-watch.ts';
 

@@ -1,5 +1,5 @@
 import type { GroupId } from '../../raft/identity.ts';
-import { contentOffset } from '../disk/snapshots/snapshot-record.ts';
+import { contentOffset } from '../disk/snapshots/snapshot-format.ts';
 import { LogRecords, parseRecords, REGISTRY } from '../log-records.ts';
 import { entriesIn } from './found-entries.ts';
 import { summarizeSnapshots } from './snapshot-summary.ts';

@@ -6,8 +6,7 @@ import type { FoundIdentity, IdentityRecord } from '../disk/metadata/identity-fi
 import { nodeStoragePlatform, type StoragePlatform } from '../disk/storage-platform.ts';
 import { RecoveryRefused } from '../errors.ts';
 import { codeOf } from './folder-tree.ts';
-import { initialStateOf } from './initial-state.ts';
-import { type NewCluster, writeNewCluster } from './new-cluster.ts';
+import { initialStateOf, type NewCluster, writeNewCluster } from './new-cluster.ts';
 import { type NewMember, refuseBadMembers } from './new-members.ts';
 import { buildRecoveryReport, type RecoveryAccount } from './recovery-report.ts';
 import { buildStaged } from './staging.ts';

@@ -1,8 +1,7 @@
 import type { GroupId } from '../../raft/identity.ts';
 import type { Index, Term } from '../../raft/log/entry.ts';
 import type { SnapshotMeta } from '../contract.ts';
-import { checkSnapshot } from '../disk/snapshots/snapshot-check.ts';
-import { isSnapshotName, parseSnapshotName } from '../disk/snapshots/snapshot-record.ts';
+import { checkSnapshot, isSnapshotName, parseSnapshotName } from '../disk/snapshots/snapshot-format.ts';
 import type { Finding } from './finding.ts';
 import { namesIn } from './folder-tree.ts';
 import type { StoppedDirectory } from './stopped-directory.ts';

@@ -11,8 +11,7 @@ import type { FloorRecord } from '../disk/metadata/floor-file.ts';
 import { HardStateFiles, hardStateNames } from '../disk/metadata/hard-state-file.ts';
 import { FORMAT_VERSION, type IdentityRecord, readIdentity, seedOf } from '../disk/metadata/identity-file.ts';
 import { WatermarkFile } from '../disk/metadata/watermark-file.ts';
-import { FoundBlocks } from '../disk/recovery/found-blocks.ts';
-import { groupsIn, type RecordSources, readRecords } from '../disk/recovery/group-records.ts';
+import { FoundBlocks, groupsIn, type RecordSources, readRecords } from '../disk/recovery/group-records.ts';
 import { shardNumberOf } from '../disk/recovery/open-shard.ts';
 import { type FoundHardState, type Records, recover, type Verdict } from '../disk/recovery/recover.ts';
 import {

@@ -6,8 +6,16 @@ import { bodyIsIntact, type SealedBlock } from '../format/block.ts';
 import type { Backend, BlockLocation, PinnedFile, Scan, ScannedBlock, ScanOptions } from './backend.ts';
 import { nearbyExtents } from './nearby-extents.ts';
 import { SegmentBytes } from './segment-bytes.ts';
-import { asIndexed, asLost, checkIndexed, HeaderBuffer, type IndexedBlock } from './segment-index.ts';
-import { numberIn, SEGMENT_NAME, SegmentIndexes } from './segment-indexes.ts';
+import {
+  asIndexed,
+  asLost,
+  checkIndexed,
+  HeaderBuffer,
+  type IndexedBlock,
+  numberIn,
+  SEGMENT_NAME,
+  SegmentIndexes,
+} from './segment-index.ts';
 import { type SegmentScan, scanSegment } from './segment-scan.ts';
 import { StrayBytes } from './stray-bytes.ts';
 import { retryOnIoError } from './unreadable.ts';

@@ -7,7 +7,7 @@ import type { FileStorageSettings } from '../file-storage-settings.ts';
 import { Shard } from '../log/shard.ts';
 import type { ShardHost } from '../log/shard-host.ts';
 import type { WatermarkFile } from '../metadata/watermark-file.ts';
-import { FoundBlocks } from './found-blocks.ts';
+import { FoundBlocks } from './group-records.ts';
 import { freeQuarantineFolder } from './quarantine.ts';
 import { describeMissingFolder, scanShard } from './scan-shard.ts';
 

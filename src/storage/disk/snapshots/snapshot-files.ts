@@ -12,15 +12,16 @@ import {
   type SnapshotRange,
 } from '../../snapshot-validation.ts';
 import { encodeRecord } from '../format/record.ts';
-import { type ContentChecksums, checkSnapshot } from './snapshot-check.ts';
 import {
+  type ContentChecksums,
+  checkSnapshot,
   contentOffset,
   isSnapshotName,
   parseSnapshotName,
   readSnapshotRecord,
   type SnapshotPosition,
   snapshotName,
-} from './snapshot-record.ts';
+} from './snapshot-format.ts';
 
 const TEMP_SUFFIX = '.new';
 /**

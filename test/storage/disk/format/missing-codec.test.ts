@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { nodeWork } from '../../../../src/platform/node-work.ts';
 import type { Work } from '../../../../src/platform/work.ts';
-import { refuseMissingCodec } from '../../../../src/storage/disk/format/missing-codec.ts';
+import { refuseMissingCodec } from '../../../../src/storage/disk/refusals.ts';
 import { StorageRefused } from '../../../../src/storage/errors.ts';
 import { fileStorage, type Storage, type StorageDoors } from '../../../../src/storage/index.ts';
 import { type BackendName, Machine } from '../machine.ts';
