@@ -1,5 +1,5 @@
-import type { FreshAsOf } from './reads/state.ts';
-import type { RaftState } from './state.ts';
+import type { FreshAsOf } from '../../src/raft/reads/state.ts';
+import type { RaftState } from '../../src/raft/state.ts';
 
 /**
  * Serializes the state so that states with the same behaviour give the same string. Times are relative to
