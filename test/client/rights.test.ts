@@ -48,7 +48,12 @@ describe('over TLS', () => {
   });
 
   it.each([
-    ['when identified by its names', {}, 'client', 'client certificate: it has no subject alternative name'],
+    [
+      'when identified by its names',
+      {},
+      'client',
+      'does not belong to client: it has no subject alternative name',
+    ],
     ['when identified by isClient', { isClient: isOfClients }, 'n2', 'belongs to a client, not to n2'],
   ] as const)(
     'a client certificate cannot be used to connect as a replica, %s',

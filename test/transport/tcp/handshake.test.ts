@@ -49,7 +49,7 @@ describe('a handshake is refused, and the reason is reported,', () => {
     const twin = await world.dialAs('b', b);
     expect(judgeAnswer(twin.bodies[0] ?? new Uint8Array(0), 'b', identityOf('b'))).toMatchObject({
       reason: 'other-receiver',
-      message: expect.stringContaining('give every replica a data directory of its own'),
+      message: expect.stringContaining('give each replica its own data directory'),
     });
     expect(await b.waitForEvent('refused')).toMatchObject({ peer: 'b', reason: 'other-receiver' });
   });
