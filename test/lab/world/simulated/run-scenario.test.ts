@@ -207,7 +207,7 @@ describe('a scenario run', () => {
     const injectedAt = injections[0]?.atMs ?? 0;
     expect(injectedAt).toBeGreaterThan(3000);
     expect(violation?.message).toBe(
-      `n1, leader of term 2, was taken away at ${injectedAt} ms, and within 5 ms none of n2, n3 led a later term`,
+      `n1, leader of term 2, was disabled by a fault at ${injectedAt} ms, and within 5 ms none of n2, n3 led a later term`,
     );
     expect(violation?.atMs).toBe(injectedAt + 5);
     expect(trace.length).toBeGreaterThan(20);
