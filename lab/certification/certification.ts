@@ -1,13 +1,19 @@
 import type { DamageKind } from './faults/damage.ts';
 import type { Verdict } from './verification/check-recovery.ts';
 
-/** The result of certifying a storage. */
+/**
+ * The result of `certify`, which tests a storage implementation against simulated power loss and disk
+ * corruption.
+ */
 export interface Certification {
-  /** The number of workloads run. Each starts with a new storage, and they get longer step by step. */
+  /**
+   * The number of workloads (sequences of storage operations) that were run. Each starts with an empty
+   * storage, and later workloads are longer than earlier ones.
+   */
   readonly workloads: number;
   /**
-   * The number of distinct disk images opened. It can be lower than the number of states, because different
-   * crash points can leave the same image.
+   * The number of distinct disk contents on which the storage was opened. It can be lower than the number of
+   * states tried, because power loss at different moments can leave identical disks.
    */
   readonly disks: number;
   readonly crashes: CrashCounts;
@@ -28,8 +34,8 @@ export interface CrashCounts {
    */
   readonly moments: number;
   /**
-   * The number of crash points at which every possible state was tried. At the others, the states were
-   * sampled.
+   * The number of simulated moments of power loss for which every disk state that could result was tried. For
+   * the other moments, only a sample of the states was tried.
    */
   readonly completeMoments: number;
 }
@@ -37,16 +43,19 @@ export interface CrashCounts {
 export interface DamageCounts {
   readonly states: number;
   /**
-   * The number of damaged states in which the damage went undetected on open, but was detected by a read and
-   * reported on the next open.
+   * The number of corrupted disks on which the storage opened normally, detected the corruption only when it
+   * read the data, and was then opened a second time to report it.
    */
   readonly foundByReading: number;
-  /** For each kind of damage, how often each verdict occurred. */
+  /**
+   * For each kind of injected corruption, how often the storage reacted in each way (`Verdict`), for example
+   * by recovering everything or by refusing to open.
+   */
   readonly verdicts: Readonly<Partial<Record<DamageKind, Readonly<Partial<Record<Verdict, number>>>>>>;
   /**
-   * For each file that the storage can do without entirely, how often it nevertheless reported damage in that
-   * file. This is safe, because the damaged data may have been newer than anything else on disk, but it takes
-   * a replica out of service unnecessarily.
+   * By file path, how often the storage reported damage in a file that it does not need: when that file is
+   * deleted, the storage recovers everything. Such a report is safe, because the damaged data may have been
+   * newer than anything else on disk, but it takes a replica out of service unnecessarily.
    */
   readonly inVain: Readonly<Record<string, number>>;
 }

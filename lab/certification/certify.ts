@@ -11,23 +11,32 @@ import { Recorder, type Recording } from './verification/recording.ts';
 import { describeWorkload, isUseful, type Step, steps, type Workload } from './verification/workload.ts';
 
 export interface CertifyOptions {
-  /** The random seed. The same seed produces the same states. Default: 1. */
+  /** The random seed. The same seed makes `certify` try the same disk states. Default: 1. */
   readonly seed?: number | undefined;
-  /** The approximate number of power-loss states to try. Default: 5000. */
+  /**
+   * The approximate number of disk states left by a simulated power loss on which to open the storage.
+   * Default: 5000.
+   */
   readonly crashStates?: number | undefined;
-  /** The approximate number of damaged states to try, each with a single corruption. Default: 5000. */
+  /**
+   * The approximate number of corrupted disks, each with a single corruption, on which to open the storage.
+   * Default: 5000.
+   */
   readonly damagedStates?: number | undefined;
 }
 
 interface Settings extends Required<{ [Name in keyof CertifyOptions]: number }> {
   /**
-   * The steps that every workload begins with. Crash states are tried only from the start of the last of
-   * these steps.
+   * The storage operations (steps) that every test workload begins with. Power loss is simulated only during
+   * the last of these steps and during the steps that follow.
    */
   readonly after: Workload;
 }
 
-/** The maximum number of bit flips to try per stopped storage, for short and for long workloads. */
+/**
+ * The maximum number of single-bit corruptions to try on the disk that a short workload leaves behind.
+ * `FLIPS_OF_LONG` is the same limit for long workloads.
+ */
 const FLIPS_OF_SHORT = 100;
 const FLIPS_OF_LONG = 400;
 const LONG_STEPS = 8;
@@ -51,8 +60,8 @@ export function certify(factory: StorageFactory, options: CertifyOptions = {}): 
 }
 
 /**
- * Like `certify`, but starts every workload with the steps in `after`. Use it to reach states that workloads
- * of a practical length would rarely reach.
+ * Like `certify`, but starts every test workload with the storage operations in `after`. Use it to reach
+ * storage states that generated workloads of a practical length would rarely reach.
  */
 export function certifyAfter(
   after: Workload,
@@ -165,7 +174,7 @@ class Certifier {
           checkCrashRecovery(await this.#reader.read(state.image), expectation);
         } catch (error) {
           const { length } = recording.journal;
-          const fault = `power loss after record ${position} of ${length} leaves: ${state.describe()}`;
+          const fault = `power loss after disk operation ${position} of ${length} leaves: ${state.describe()}`;
           throw failed(recording, fault, asCheckFailed(error), position);
         }
       }
@@ -241,7 +250,10 @@ function failed(
   });
 }
 
-/** Yields every workload that starts with the steps in `after`, shortest first. */
+/**
+ * Yields every workload (sequence of storage operations) that starts with the steps in `after`, shortest
+ * first. Steps that would have no effect are left out.
+ */
 function* workloadsByLength(after: Workload): Generator<Workload> {
   let ofLength: Workload[] = [after];
   while (true) {

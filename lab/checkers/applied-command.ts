@@ -16,8 +16,8 @@ export function appliedCommand({ entry, result }: Applied): Uint8Array | null {
 }
 
 /**
- * Returns the command inside a session entry, whether or not it was executed, or null if the entry has no
- * command.
+ * Returns the user's command inside the payload of a client-session log entry, whether or not the command was
+ * executed. Returns null if the entry carries no command.
  */
 export function commandIn(payload: Uint8Array): Uint8Array | null {
   const record = parseSessionRecord(payload);

@@ -10,13 +10,16 @@ export interface CheckerResult {
 }
 
 /**
- * Runs several checkers on the same observations. A checker that reports a violation is not called again; the
- * others continue.
+ * Passes every event observed in a test cluster to several checkers, each of which verifies one property. A
+ * checker that reports a violation is not called again; the others continue.
  */
 export class CheckerSet {
   readonly #all: readonly Checker[];
   #active: readonly Checker[];
-  /** A cache of the active checkers that watch each kind of replica observation. */
+  /**
+   * Caches, for each kind of event that a replica can report, the checkers that subscribe to that kind and
+   * have not reported a violation yet.
+   */
   readonly #byObservationKind = new Map<Observation['kind'], readonly Checker[]>();
   readonly #violations: Violation[] = [];
   readonly #shadows = new ShadowStates();
@@ -33,7 +36,11 @@ export class CheckerSet {
     return this.#violations;
   }
 
-  /** @returns The first violation found for this observation, or null. */
+  /**
+   * Passes one observed event to the checkers that subscribe to it.
+   *
+   * @returns The first violation that the event reveals, or null.
+   */
   observe(observation: WorldObservation): Violation | null {
     let first: Violation | null = null;
     for (const checker of this.#checkersFor(observation)) {

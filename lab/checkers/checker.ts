@@ -3,9 +3,10 @@ import type { NodeId } from '../../src/raft/identity.ts';
 import type { RotTarget } from '../scenario/scenario.ts';
 
 /**
- * One event of a run, passed to the checkers in a single total order. `replica` names the machine on which
- * the event happened. That name equals the id of the replica on the machine, except for a duplicate replica,
- * which runs under the id of another machine's replica.
+ * One event observed in a test cluster, simulated or real. The checkers receive all events in a single total
+ * order. `replica` names the machine on which the event happened. That name equals the id of the replica on
+ * the machine, unless the replica was started from a copy of another machine's disk and runs under that
+ * replica's id.
  */
 export type WorldObservation =
   | {
@@ -27,8 +28,8 @@ export type WorldObservation =
       readonly places: number;
     }
   /**
-   * The disk was wiped after a crash. The next storage opened on it has a new incarnation, so it counts as a
-   * different server.
+   * The disk was wiped after a crash. The next storage opened on it gets a new incarnation (storage id), so
+   * the replica counts as a different server.
    */
   | { readonly atMs: number; readonly replica: NodeId; readonly kind: 'wiped' }
   /** The disk was rolled back to an earlier state after a crash. All later writes are gone. */
@@ -55,8 +56,8 @@ export interface Violation {
   /** The time limit that was exceeded at `atMs`. Absent if the violation does not depend on timing. */
   readonly withinMs?: number;
   /**
-   * Set in runs on real processes if the host stalled one of the processes for much of `withinMs`, which
-   * makes the result inconclusive.
+   * Set in runs on real processes if the machine that runs the test stalled one of the processes for much of
+   * the time limit `withinMs`. Missing the limit is then inconclusive, because the stall may have caused it.
    */
   readonly withheld?: true;
 }
@@ -71,8 +72,8 @@ export interface Checker {
   /** The checked property in one sentence, with a reference to its source. */
   readonly property: string;
   /**
-   * The kinds of replica observation that the checker receives. Default: all kinds. Machine events, such as
-   * crashes and wipes, are always delivered.
+   * The kinds of event reported by replicas that the checker subscribes to. Default: all kinds. Events of the
+   * machine itself, such as crashes and disk wipes, are always delivered.
    */
   readonly watches?: readonly Observation['kind'][];
   observe?(observation: WorldObservation): Finding;

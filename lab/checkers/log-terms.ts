@@ -122,13 +122,17 @@ export class LogTerms {
   }
 
   /**
-   * Returns the first index of the next term run after `index`, or `lastIndex + 1` if there is no later run.
+   * Returns the first index after `index` at which the term changes, or `lastIndex + 1` if the term stays the
+   * same to the end of the log.
    */
   #nextChange(index: Index): Index {
     return this.#runs[this.#runOf(index) + 1]?.firstIndex ?? this.lastIndex + 1;
   }
 
-  /** Returns the array position of the last run that starts at or before `index`. */
+  /**
+   * Returns the array position of the run (consecutive entries with the same term) that contains `index`: the
+   * last run that starts at or before it.
+   */
   #runOf(index: Index): number {
     let low = 0;
     let high = this.#runs.length - 1;

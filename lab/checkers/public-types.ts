@@ -1,6 +1,6 @@
 import type * as internal from './checker.ts';
 
-/** A property violation, as the result of a run reports it. */
+/** A violation of a checked property, in the form in which it appears in the result of a test run. */
 export interface ReportedViolation extends internal.Violation {
   /** @deprecated Use `message`. */
   readonly sentence: string;

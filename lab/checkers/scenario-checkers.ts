@@ -28,7 +28,8 @@ export function clusterCheckers(
   const hasSessions = workload.sessions || hasExternalClients(workload);
   const isDriftWithinBound = clockDriftPerMille !== null && staysWithinDrift(timeline, clockDriftPerMille);
   return [
-    // This checker comes first: once there are two clusters, that is the cause of any other violation.
+    // This checker comes first, so that its violation is the one reported: if two clusters were bootstrapped,
+    // any other violation is only a consequence of that.
     new OneCluster(),
     ...standardCheckers({
       history,
@@ -52,7 +53,7 @@ export interface ReplicaSources {
  * send to each other.
  *
  * @param isOwnBuild - False if the replica runs a different build of the library. The checkers that read the
- *   core's state are then omitted, because its layout may differ.
+ *   Raft core's internal state are then omitted, because its layout may differ.
  */
 export function replicaCheckers(
   { cluster, expect }: Scenario,
@@ -66,7 +67,8 @@ export function replicaCheckers(
     ...(entriesMax === null && bytesMax === null
       ? []
       : [new LogBounded({ entriesMax, bytesMax, diskBytes })]),
-    // The limit is doubled because proposals and reads are limited separately.
+    // The limit on pending requests applies to proposals and reads separately, so their total may be twice
+    // the limit.
     ...(memoryBounded && isOwnBuild
       ? [new MemoryBounded({ pendingRequestsMax: 2 * cluster.limits.pendingRequests, pendingRequests })]
       : []),

@@ -42,14 +42,14 @@ export class ShadowState {
    */
   lost: LogTerms | null = null;
   /**
-   * The floor (compaction point) that is still recorded on disk while the snapshot behind it is lost. As soon
-   * as a newer snapshot is stored, the log begins at this floor again, even if the newer snapshot's floor has
-   * not been written yet.
+   * Set while the replica's snapshot is lost, so that its log begins earlier than before: the old floor
+   * (compaction point), which is still recorded on disk. As soon as a newer snapshot is stored, the log
+   * begins at this old floor again, even if the log has not yet been compacted to the newer snapshot.
    */
   lostFloor: LogPosition | null = null;
   /**
-   * Earlier durable versions of the log, from before each truncation. They can reappear if damage destroys
-   * the truncating write.
+   * Earlier durable versions of the log, from before each truncation. The storage may recover one of them if
+   * disk corruption destroys the write that truncated it.
    */
   former: LogTerms[] = [];
   persistedHardState: HardState;
@@ -73,15 +73,15 @@ export class ShadowState {
   }
 
   /**
-   * The highest index that would survive a crash now. It comes from the log, or from a stored snapshot whose
-   * floor (compaction point) has not been written yet.
+   * The highest log index that is certain to survive a crash now, given that pending truncations may already
+   * have reached the disk. It comes from the log, or from a stored snapshot if that reaches further.
    */
   get durableEnd(): Index {
     let end = this.persisted.lastIndex;
     for (const { cutFrom, floor } of this.pending) {
       if (cutFrom !== null && cutFrom <= end) end = cutFrom - 1;
-      // A floor that conflicts with the log discards the entries above it. The entries up to it are in a
-      // snapshot.
+      // A pending write that moves the floor (compaction point) to an entry that conflicts with the log
+      // discards all later entries. The entries up to the floor survive in a snapshot.
       if (floor !== null && floor.index < end && !this.persisted.mayHold(floor.index, floor.term)) {
         end = floor.index;
       }
@@ -108,10 +108,13 @@ export class ShadowState {
     return index <= this.durableEnd && this.persisted.mayHold(index, term);
   }
 
-  /** Carries the history of this disk over to `next`, the shadow state for the reopened storage. */
+  /**
+   * Copies what is known about this disk's past (votes, snapshot, lost entries and earlier logs) to `next`,
+   * the record that tracks the same storage after it was reopened.
+   */
   carryOverTo(next: ShadowState, { damage, floor }: Pick<RecoveredLog, 'damage' | 'floor'>): void {
-    // A log that begins before its previous compaction point has lost the snapshot for that point, and all
-    // later entries.
+    // If the recovered log begins before its previous compaction point, the snapshot for that point is lost,
+    // and all later entries count as missing.
     const isLost = floor.index < this.expected.floorIndex;
     next.snapshot = isLost ? { index: floor.index, term: floor.term } : this.snapshot;
     if (isLost) next.lostFloor = { index: this.expected.floorIndex, term: this.expected.floorTerm };
@@ -165,8 +168,10 @@ export class ShadowState {
 
   /**
    * Yields each log that a crash could leave: the log after the last acknowledged write, and after each
-   * prefix of the pending writes. If `floor` is the lost compaction point, each log is also yielded compacted
-   * to that point.
+   * prefix of the pending writes.
+   *
+   * @param floor - The compaction point of the recovered log. If it equals `lostFloor` (the compaction point
+   *   of a lost snapshot), each log is also yielded compacted to that point.
    */
   *possible(floor: { readonly index: Index }): Generator<PossibleLog> {
     const restoredFloor = this.lostFloor?.index === floor.index ? this.lostFloor : null;
@@ -195,9 +200,10 @@ export class ShadowState {
   }
 
   /**
-   * Returns the log that was acknowledged when damage was detected, truncated after `end`. Returns null if
-   * `end` is not an entry of that log. While a leader's entries replace a lost snapshot from the beginning,
-   * the compaction point on disk still shows how far the lost part reached.
+   * Returns the log that the replica had acknowledged before disk damage was detected, cut off after `end`.
+   * Returns null if `end` is not an entry of that log. This is needed for a replica that lost its snapshot
+   * and is refilling its log from the leader: its storage still reports the old compaction point as the `end`
+   * of what is missing.
    */
   lostUpTo(end: LogPosition | null): LogTerms | null {
     if (end === null || this.lost === null || this.lost.termAt(end.index) !== end.term) return null;
@@ -230,8 +236,8 @@ export class ShadowState {
 }
 
 /**
- * One log that a disk may hold after a crash. The generator mutates it, so it is valid only until the next
- * one is requested.
+ * One log that a disk may hold after a crash. `ShadowState.possible` mutates the logs that it yields, so each
+ * is valid only until the next one is requested.
  */
 interface PossibleLog {
   /** The entries before the first missing one. */
@@ -243,8 +249,8 @@ interface PossibleLog {
 }
 
 /**
- * Returns a copy of a possible log that is compacted up to this entry, as it is again once a newer snapshot
- * has been stored.
+ * Returns a copy of `possible` that is compacted up to this entry. A log whose snapshot was lost returns to
+ * its old compaction point in this way once a newer snapshot has been stored.
  */
 function afterFloor({ index, term }: LogPosition, possible: PossibleLog): PossibleLog {
   const persisted = possible.persisted.copy();
@@ -255,8 +261,9 @@ function afterFloor({ index, term }: LogPosition, possible: PossibleLog): Possib
 }
 
 /**
- * Returns whether the first log extends past the floor (compaction point) of the second. If it does not, none
- * of its entries can reappear in the second.
+ * Returns whether an earlier version of a log (the first argument) extends past the floor (compaction point)
+ * of the current log (the second). If it does not, none of its entries can reappear after disk damage, so it
+ * need not be remembered.
  */
 function reachesPastFloor({ lastIndex }: LogTerms, { floorIndex }: LogTerms): boolean {
   return lastIndex > floorIndex;
@@ -272,19 +279,22 @@ function reachesPastFloor({ lastIndex }: LogTerms, { floorIndex }: LogTerms): bo
 export class ShadowStates {
   readonly #byMachine = new Map<NodeId, ShadowState>();
   /**
-   * The shadow states by incarnation. An incarnation has several if a copy of its data directory runs on
-   * another machine under the same id.
+   * The records of issued and durable writes (shadow states), by incarnation (storage id). An incarnation has
+   * several if a copy of its data directory runs on another machine under the same id.
    */
   readonly #byIncarnation = new Map<Incarnation, readonly ShadowState[]>();
 
-  /** Returns the shadow state of the replica that runs, or last ran, on this machine. */
+  /**
+   * Returns the record of issued and durable writes (shadow state) for the replica that runs, or last ran, on
+   * this machine.
+   */
   of(machine: NodeId): ShadowState | null {
     return this.#byMachine.get(machine) ?? null;
   }
 
   /**
-   * Returns the shadow states of this member identity: normally one, several if its disk was copied, and none
-   * before it first opens its storage.
+   * Returns the records of issued and durable writes (shadow states) for this member: normally one, several
+   * if its disk was copied, and none before it first opens its storage.
    */
   ofMember({ id, incarnation }: MemberId): readonly ShadowState[] {
     const shadows = this.#byIncarnation.get(incarnation) ?? [];
@@ -310,7 +320,8 @@ export class ShadowStates {
         if (event.kind === 'log-repaired') this.#byMachine.get(replica)?.repaired(event.to);
         break;
       }
-      // A restore also reveals a snapshot whose process crashed before it could report having stored it.
+      // Restoring a snapshot also proves that it is stored. This matters if the process that stored it
+      // crashed before it could emit `snapshot-stored`.
       case 'restored':
       case 'snapshot-stored': {
         const shadow = this.#byMachine.get(replica);
@@ -339,8 +350,8 @@ export class ShadowStates {
  */
 export abstract class ShadowStateChecker {
   /**
-   * The shadow states of all replicas, as they were before the observation being checked. The `CheckerSet`
-   * updates them and shares one instance among all of its checkers.
+   * The records of every replica's issued and durable writes (shadow states), as they were before the event
+   * being checked. The `CheckerSet` updates them and shares one instance among all of its checkers.
    */
   shadows = new ShadowStates();
 }

@@ -16,7 +16,10 @@ import { Monotone } from './raft/monotone.ts';
 import { ReplicaEquality, type StateDigest } from './raft/replica-equality.ts';
 import { StateMachineSafety } from './raft/state-machine-safety.ts';
 
-/** The inputs that the checkers of the key-value workload need in addition to the observations. */
+/**
+ * The inputs that the checkers of the key-value workload need in addition to the stream of events observed on
+ * the replicas.
+ */
 export interface StandardCheckersOptions extends Pick<ExactlyOnceOptions, 'history' | 'decodeCommand'> {
   /** Decodes a result that a session stored for retries. Null if the clients do not use sessions. */
   readonly decodeResult: ((result: Uint8Array) => unknown) | null;

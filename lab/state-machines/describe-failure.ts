@@ -12,7 +12,11 @@ export interface Effort {
 
 const COMMANDS_SHOWN = 30;
 
-/** @param replay - The value of the `replay` option that reproduces the failure. */
+/**
+ * Builds the report of a bug that a single state machine reproduces without a cluster.
+ *
+ * @param replay - The value of the `replay` option that reproduces the failure.
+ */
 export function describeStandaloneFailure(
   { fault, trial, shrinks }: StandaloneFailure,
   effort: Effort,
@@ -20,7 +24,7 @@ export function describeStandaloneFailure(
 ): string {
   const { commands, snapshotAfter } = trial;
   const lines = commands.map((command, at) => `${at + 1}. ${printBriefly(command)}`);
-  // Show the snapshot's position only for failures that involve it.
+  // Mark where in the command list the snapshot was taken, but only if the bug is in `snapshot` or `restore`.
   if (/^(snapshot|restore)/.test(fault.kind)) lines.splice(snapshotAfter, 0, '   -- snapshot taken here --');
   return describe(fault, {
     where: 'A single state machine reproduces the failure with these commands:',
@@ -60,7 +64,10 @@ interface Evidence {
   readonly where: string;
   readonly lines: readonly string[];
   readonly effort: Effort;
-  /** The number of successful shrink steps, or null if they were not counted. */
+  /**
+   * The number of times that the failing case was reduced to a smaller one that still fails, or null if this
+   * was not counted.
+   */
   readonly shrinks: number | null;
   readonly replay: string;
 }

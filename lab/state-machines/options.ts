@@ -10,8 +10,9 @@ export type ResultOf<Machine extends AnyStateMachine> = Awaited<ReturnType<Machi
 export type QueryOf<Machine extends AnyStateMachine> = Parameters<Machine['query']>[0];
 
 /**
- * A fast-check arbitrary from any version of fast-check. The type is structural because the library's classes
- * have private fields, which makes its versions incompatible with each other.
+ * A fast-check arbitrary (value generator) from any version of fast-check. The type is declared structurally
+ * because fast-check's classes have private fields, so TypeScript treats those from different versions as
+ * incompatible.
  */
 export interface Arbitrary<T> {
   generate(random: never, biasFactor: number | undefined): { readonly value: T };
@@ -71,7 +72,10 @@ export interface UnderFaultsOptions<Machine extends AnyStateMachine> {
    * A scenario from `parseScenario` that defines the cluster and its faults, to use instead of random ones.
    */
   readonly scenario?: Scenario;
-  /** The replay string from a failure message. If set, only that failure is rerun. */
+  /**
+   * The string that a failure message gives for reproducing that failure, such as `cluster:42`. If set, only
+   * that failing case is run.
+   */
   readonly replay?: string;
 }
 

@@ -20,18 +20,23 @@ import { validateOptions } from './validate-options.ts';
 const TIME_MS = 4_000;
 const SEQUENCES = 200;
 /**
- * The `_UNTIL` constants are the deadlines of the phases, as fractions of the time budget. The time after the
- * cluster phase is reserved for shrinking a failure.
+ * The fraction of the time budget after which testing without a cluster stops. The other `_UNTIL` constants
+ * are the deadlines of the later phases. The time after the cluster phase is reserved for shrinking a
+ * failure.
  */
 const STANDALONE_UNTIL = 0.3;
 /**
- * The first cluster stops its clients and faults at this deadline and is checked as far as it got, however
- * slow the host or the user's code is.
+ * The fraction of the time budget after which the first simulated cluster stops its clients and faults. Its
+ * shortened run is still checked, so that at least one cluster is tested however slow the machine or the
+ * user's code is.
  */
 const FIRST_CLUSTER_UNTIL = 0.6;
 const CLUSTERS_UNTIL = 0.8;
 const SHRINK_UNTIL = 0.95;
-/** The number of client queries to reuse when a cluster failure is retried on a standalone state machine. */
+/**
+ * The number of the clients' queries to reuse when trying to reproduce a cluster's failure on a single state
+ * machine.
+ */
 const QUERIES_REPLAYED = 5;
 
 /**
@@ -94,7 +99,8 @@ class Trials {
 
   async #searchStandalone(seed: number, path?: string): Promise<void> {
     const first = firstTrial(this.#search, seed);
-    // The first trial ignores the time budget, because a test that ran no standalone trial proves nothing.
+    // The first test case ignores the time budget, because otherwise a slow machine could pass without
+    // testing the state machine on its own at all.
     const fault = path === undefined ? await faultOf(this.#subject, first) : null;
     const { found: smallest, sequences } = await searchStandalone(this.#search, {
       seed,
@@ -114,7 +120,8 @@ class Trials {
   async #searchClusters(): Promise<void> {
     const { runs = Number.POSITIVE_INFINITY } = this.#options;
     let longestMs = 0;
-    // Always run at least one cluster, however busy the host is, because a test without one proves nothing.
+    // Always run at least one cluster, however busy the machine is, because otherwise the test could pass
+    // without injecting any fault.
     while (
       this.#tried.clusters < runs &&
       (this.#tried.clusters === 0 || this.#remainingMs(CLUSTERS_UNTIL) > 0)
@@ -157,7 +164,8 @@ class Trials {
       examples: snapshotPositions.map((snapshotAfter) => ({ commands, snapshotAfter, queries })),
     });
     if (found !== null) {
-      // The commands came from a cluster run, so the replay string must refer to that run.
+      // The failure was reproduced without a cluster, but with commands taken from a cluster run. Only that
+      // run can regenerate them, so the `replay` string in the report must refer to it.
       const replay = clusterReplay(first.trial);
       throw new StateMachineAtFault(describeStandaloneFailure(found, this.#tried, replay), found.fault.kind);
     }
@@ -176,5 +184,5 @@ class Trials {
 }
 
 const SEEDS = 2 ** 31;
-/** The fast-check counterexample path of the first example. */
+/** The path by which fast-check's replay identifies the first test case that it runs. */
 const FIRST_PATH = '0';

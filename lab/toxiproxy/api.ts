@@ -50,7 +50,10 @@ const changeProxy: Handler = async (registry, [name = ''], body) =>
 const changeToxic: Handler = async (registry, [proxy = '', toxic = ''], body) =>
   json(toxicJson(await registry.changeToxic(proxy, toxic, body())));
 
-/** The handlers by path and HTTP method. In a path, `*` matches a proxy or toxic name. */
+/**
+ * The request handlers by URL path and HTTP method. In a path, `*` matches the name of a proxy or of a toxic
+ * (an injected network fault).
+ */
 const routes: Readonly<Record<string, Readonly<Record<string, Handler>>>> = {
   version: {
     GET: async () => ({
@@ -61,7 +64,8 @@ const routes: Readonly<Record<string, Readonly<Record<string, Handler>>>> = {
   },
   proxies: {
     GET: async (registry) => {
-      // Build the JSON by hand, because an object would move numeric names to the front.
+      // Build the JSON by hand to keep the proxies sorted by name. A JavaScript object would move
+      // integer-like names to the front.
       const fields = registry.all.map((one) => `${encode(one.name)}:${encode(proxyJson(one))}`);
       return { status: 200, type: 'application/json', body: `{${fields.join()}}` };
     },
@@ -144,7 +148,10 @@ export async function handle(
   }
 }
 
-/** Returns the decoded proxy and toxic names in a path, or null if their percent-encoding is invalid. */
+/**
+ * Returns the decoded names of the proxy and the toxic (injected network fault) in a URL path, or null if
+ * their percent-encoding is invalid.
+ */
 function namesIn(parts: readonly string[]): string[] | null {
   try {
     return parts.filter((_, at) => at % 2 === 1).map(decodeURIComponent);

@@ -1,13 +1,17 @@
 /**
- * A piece of a stream, with the time at which it arrived or was last released. Delays are measured from that
- * time, so that the delays of consecutive chunks do not accumulate.
+ * A piece of proxied data, with the time at which it arrived or at which an earlier delay released it. An
+ * injected delay is measured from that time, so that the delays of consecutive chunks overlap instead of
+ * adding up.
  */
 export interface Chunk {
   readonly bytes: Buffer;
   readonly atMs: number;
 }
 
-/** A queue of chunks between two consecutive stages of a link. */
+/**
+ * A queue of data chunks between two consecutive stages of a proxied connection. Each stage applies one
+ * injected network fault (toxic).
+ */
 export class Channel {
   /** Called when a chunk is added or the channel is closed. */
   onReadable: () => void = () => {};
@@ -50,8 +54,8 @@ export class Channel {
   }
 
   /**
-   * Moves all queued chunks to `next`, and closes `next` if this channel is closed. Used when the stage that
-   * reads this channel is removed.
+   * Moves all queued chunks to `next`, and closes `next` if this channel is closed. Used to keep the queued
+   * data when the injected network fault (toxic) that reads this channel is removed.
    */
   drainInto(next: Channel): void {
     this.#capacity = Number.POSITIVE_INFINITY;

@@ -11,14 +11,14 @@ export interface NamedToxic extends Toxic {
 
 /**
  * A proxied connection between a client and the upstream server. When one side closes, the other is closed
- * too, as soon as the toxics allow.
+ * too, after any delay from injected network faults (toxics).
  */
 export class Connection {
   readonly #sockets: readonly [Socket, Socket];
   readonly #links: Readonly<Record<Direction, Link>>;
   /**
-   * Whether a `reset_peer` toxic existed when the connection opened. Such a connection always ends with a TCP
-   * reset.
+   * Whether a `reset_peer` fault (toxic) was configured when the connection opened. Such a connection always
+   * ends with a TCP reset instead of a normal close.
    */
   readonly #resets: boolean;
 
@@ -54,7 +54,7 @@ export class Connection {
     return this.#sockets.every((socket) => socket.closed);
   }
 
-  /** Closes both sockets, discarding any data that the toxics are holding back. */
+  /** Closes both sockets, discarding any data that injected network faults (toxics) are still delaying. */
   close(): void {
     for (const socket of this.#sockets) this.#close(socket);
   }

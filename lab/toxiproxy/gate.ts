@@ -10,8 +10,8 @@ export function callLater(callback: () => void, ms: number): NodeJS.Timeout {
 }
 
 /**
- * Lets one task wait until another wakes it. A wake-up without a waiter is ignored, so the waiter must check
- * its condition in the same event-loop turn before it waits.
+ * Lets one async task wait until another wakes it by calling `open`. A call to `open` while no task is
+ * waiting is lost, so the waiting task must check its condition and call `wait` without yielding in between.
  */
 export class Gate {
   #open: (() => void) | null = null;

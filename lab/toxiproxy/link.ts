@@ -8,14 +8,18 @@ const CAPACITY = 16;
 const passThrough: Toxic = { kind: noop, attributes: {}, toxicity: 1 };
 
 /**
- * One direction of a connection. Data flows from one socket through a chain of toxics to the other socket.
+ * One direction of a proxied connection. Data flows from one socket through a chain of injected network
+ * faults (toxics) to the other socket.
  */
 export class Link {
   readonly #random: () => number;
   readonly #end = new Channel(CAPACITY);
-  /** The chain of stages. The first is a pass-through stage that is never removed. */
+  /**
+   * The stages that the data passes through, in order, one per injected network fault (toxic). An extra first
+   * stage forwards data unchanged and is never removed.
+   */
   readonly #stages: Stage[] = [];
-  /** The stages by toxic name. */
+  /** The stage that applies each injected network fault (toxic), by the toxic's name. */
   readonly #byName = new Map<string, Stage>();
 
   constructor(
@@ -36,12 +40,13 @@ export class Link {
     this.#stages.unshift(first);
     for (const stage of this.#stages) stage.start();
     this.#read(from, first.input);
-    // The opposite link sees this socket close, and its toxics may delay the close for the other side.
+    // Close only the destination socket. The link for the opposite direction sees that and closes the other
+    // socket, after any delay from its own injected faults (toxics).
     const end = (): void => close(to);
     this.#write(to).then(end, end);
   }
 
-  /** Adds a toxic at the end of the chain. */
+  /** Adds an injected network fault (toxic) at the end of the chain that the data passes through. */
   async add(name: string, toxic: Toxic): Promise<void> {
     const previous = this.#stages.at(-1) as Stage;
     await previous.halt();

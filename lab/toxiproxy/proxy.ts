@@ -8,14 +8,23 @@ export interface ProxySettings {
   readonly enabled: boolean;
 }
 
-/** A toxic together with the `type` and `stream` strings from the request that created it. */
+/**
+ * An injected network fault (toxic), together with the `type` and `stream` strings from the API request that
+ * created it.
+ */
 export interface ConfiguredToxic extends NamedToxic {
   readonly type: string;
-  /** The direction as spelled in the request, in its original case. */
+  /**
+   * The direction that the fault applies to, `upstream` or `downstream`, in the letter case that the API
+   * request used.
+   */
   readonly stream: string;
 }
 
-/** A proxy that listens at one address and forwards data through its toxics to an upstream address. */
+/**
+ * A TCP proxy that listens at one address and forwards data to an upstream address, applying its injected
+ * network faults (toxics) on the way.
+ */
 export class TcpProxy {
   readonly name: string;
   readonly #random: () => number;
@@ -34,7 +43,10 @@ export class TcpProxy {
     return this.#settings;
   }
 
-  /** The upstream toxics followed by the downstream ones, each in order of creation. */
+  /**
+   * The proxy's injected network faults (toxics): first those on data sent upstream, then those on data sent
+   * downstream, each in order of creation.
+   */
   get toxics(): readonly ConfiguredToxic[] {
     const of = (direction: Direction): ConfiguredToxic[] =>
       this.#toxics.filter((toxic) => toxic.direction === direction);
@@ -60,7 +72,8 @@ export class TcpProxy {
       this.#settings = { ...to, listen: isMoved || !before.enabled ? to.listen : before.listen };
       return;
     }
-    // Release the old address first, because the new one may be another name for it.
+    // Stop listening at the old address first, because the new one may be the same address under another name
+    // and would then still be in use.
     this.#stopListening();
     try {
       this.#settings = { ...to, listen: await this.#listen(to.listen) };
@@ -104,7 +117,8 @@ export class TcpProxy {
     } catch (error) {
       throw new Error(`listen tcp: ${error instanceof Error ? error.message : String(error)}`);
     }
-    // Allow half-open sockets, so that the links and their toxics decide when a connection closes.
+    // Allow half-open sockets, so that Node does not close a socket as soon as its peer does. Injected faults
+    // (toxics) may have to delay the close.
     const server = createServer({ allowHalfOpen: true, pauseOnConnect: true }, (client) =>
       this.#accept(client),
     );
@@ -144,7 +158,8 @@ export class TcpProxy {
     server.once('error', refuse);
     const listener = this.#server;
     server.once('connect', () => {
-      // From here on, the links decide when to close the client's socket.
+      // The upstream connection is open, so an error on it must no longer destroy the client's socket
+      // directly. The `Connection` now decides when to close that socket.
       server.off('error', refuse).on('error', () => {});
       // The client has gone, or the proxy was stopped or moved, while the upstream connection was being
       // opened.

@@ -51,10 +51,11 @@ export class Registry {
   }
 
   /**
-   * Creates the listed proxies. An existing proxy with the same name and addresses is left unchanged.
+   * Creates the proxies listed in the request body. An existing proxy with the same name and addresses is
+   * left unchanged.
    *
-   * @param created - Receives each proxy as it is handled, so that the caller has them even if a later one
-   *   fails.
+   * @param created - Each listed proxy is pushed to this array as it is handled, so that the caller has them
+   *   even if a later one fails.
    */
   async populate(body: unknown, created: TcpProxy[]): Promise<void> {
     if (!Array.isArray(body)) throw new Refusal(400, 'bad request body: json: cannot unmarshal into a list');
@@ -83,7 +84,7 @@ export class Registry {
     for (const name of [...this.#proxies.keys()]) this.remove(name);
   }
 
-  /** Enables every proxy and removes all toxics. */
+  /** Enables every proxy and removes all injected network faults (toxics). */
   async reset(): Promise<void> {
     for (const proxy of this.all) {
       await orRefuse(proxy.change({ ...proxy.settings, enabled: true }));
@@ -110,7 +111,10 @@ export class Registry {
     return toxic;
   }
 
-  /** Updates a toxic. Only its attributes and toxicity can change. */
+  /**
+   * Updates an injected network fault (toxic). Only its attributes and its toxicity (the probability that it
+   * affects a connection) can change.
+   */
   async changeToxic(proxyName: string, name: string, body: unknown): Promise<ConfiguredToxic> {
     const existing = this.toxic(proxyName, name);
     const { toxicity = existing.toxicity, attributes } = read(body, TOXIC_FIELDS);
@@ -126,8 +130,8 @@ export class Registry {
   }
 
   /**
-   * Applies new settings to a proxy and removes its toxics. If the proxy cannot listen at the new address, it
-   * is left unchanged.
+   * Applies new settings to a proxy and removes its injected network faults (toxics). If the proxy cannot
+   * listen at the new address, it is left unchanged.
    */
   async #replace(proxy: TcpProxy, fields: NewProxy): Promise<void> {
     await orRefuse(proxy.change(settingsOf(fields)));
@@ -155,7 +159,11 @@ function read<Types extends FieldTypes>(body: unknown, types: Types): Fields<Typ
   }
 }
 
-/** @param where - The position of the proxy in a list, as a suffix for error messages. */
+/**
+ * Reads and validates the definition of one proxy from a request body.
+ *
+ * @param where - The position of the proxy in a list, as a suffix for error messages.
+ */
 function readProxy(body: unknown, where: string): NewProxy {
   const { name = '', upstream = '', ...optional } = read(body, PROXY_FIELDS);
   if (name === '') throw new Refusal(400, `missing required field: name${where}`);
@@ -167,7 +175,10 @@ function settingsOf({ listen = '', upstream, enabled = true }: NewProxy): ProxyS
   return { listen, upstream, enabled };
 }
 
-/** Merges the given attributes into the previous ones. An attribute that was never set is 0. */
+/**
+ * Merges the attributes that a request gives for an injected network fault (toxic), such as its latency, into
+ * the fault's previous attributes. An attribute that was never set is 0.
+ */
 function attributesOf(names: readonly string[], given: unknown, before: Attributes): Attributes {
   const parsed = read(given, Object.fromEntries(names.map((name) => [name, 'int' as const])));
   return Object.fromEntries(names.map((name) => [name, parsed[name] ?? before[name] ?? 0]));

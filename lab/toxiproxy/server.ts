@@ -8,7 +8,10 @@ export interface ToxiproxyOptions {
   readonly host?: string;
   /** The port of the HTTP API, or 0 for any free port. Default: 8474. */
   readonly port?: number;
-  /** The source of randomness for toxics, returning values in [0, 1). Default: `Math.random`. */
+  /**
+   * The source of randomness for injected network faults (toxics), returning values in [0, 1). Default:
+   * `Math.random`.
+   */
   readonly random?: () => number;
 }
 
@@ -73,8 +76,8 @@ export class Toxiproxy {
 }
 
 /**
- * Returns a request handler that runs conflicting changes one at a time. A request joins the queue only when
- * its body is complete, so a slow client blocks no others.
+ * Returns an HTTP request handler that runs requests that modify the same proxy one at a time. A request
+ * joins the queue only when its body is complete, so a slow client blocks no others.
  */
 function serializedHandler(
   registry: Registry,
@@ -99,13 +102,14 @@ function serializedHandler(
 }
 
 /**
- * Serializes the changes to each proxy, because concurrent ones would interfere. Different proxies have
- * separate queues, because a change can take long: removing a `reset_peer` toxic waits for its reset.
+ * Runs the API requests that modify a proxy one at a time, because concurrent ones would interfere. Different
+ * proxies have separate queues, because a request can take long: removing a `reset_peer` fault (toxic) waits
+ * until its delayed connection reset has happened.
  */
 class ChangeQueue {
   /**
-   * The latest pending change for each proxy since the last global change. Requests that create a proxy share
-   * the empty key.
+   * The latest pending request for each proxy, by name, since the last request that affects all proxies (such
+   * as `/reset`). Requests that create a proxy have no name in their path and share the empty key.
    */
   readonly #last = new Map<string, Promise<void>>();
   #lastOfAll: Promise<void> = Promise.resolve();

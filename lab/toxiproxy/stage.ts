@@ -2,19 +2,22 @@ import { Channel, type Chunk } from './channel.ts';
 import { callLater, Gate } from './gate.ts';
 import { type Attributes, noop, type Stream, type ToxicKind } from './toxics.ts';
 
-/** A toxic's kind and current settings. */
+/**
+ * An injected network fault, which Toxiproxy calls a toxic: its kind, such as latency or a bandwidth limit,
+ * and its current settings.
+ */
 export interface Toxic {
   readonly kind: ToxicKind;
   readonly attributes: Attributes;
-  /** The probability, from 0 to 1, that the toxic affects a given connection. */
+  /** The probability, from 0 to 1, that this injected fault (toxic) affects a given connection. */
   readonly toxicity: number;
 }
 
 const CAPACITY = 16;
 
 /**
- * Runs one toxic on one direction of one connection. Each time the stage starts, the toxicity decides at
- * random whether the toxic is active.
+ * Applies one injected network fault (toxic) to one direction of one connection. Each time the stage starts,
+ * the fault is activated with the probability `toxicity`; otherwise data passes through unchanged.
  */
 export class Stage implements Stream {
   readonly state = { passed: 0 };
@@ -36,7 +39,10 @@ export class Stage implements Stream {
     output.onWritable = () => this.#gate.open();
   }
 
-  /** Whether removing this stage must close the connection. */
+  /**
+   * Whether removing the injected network fault (toxic) that this stage applies must also close the
+   * connection.
+   */
   get closesWhenRemoved(): boolean {
     return this.#isActive && this.#toxic.kind.closesWhenRemoved === true;
   }
@@ -52,7 +58,10 @@ export class Stage implements Stream {
     });
   }
 
-  /** Interrupts the toxic. Resolves when the toxic has stopped and has passed on the data that it held. */
+  /**
+   * Interrupts the injected network fault (toxic) so that it can be changed or removed. Resolves when it has
+   * stopped and has forwarded the data that it was delaying.
+   */
   halt(): Promise<void> {
     this.#isInterrupted = true;
     this.#gate.open();
@@ -88,8 +97,9 @@ export class Stage implements Stream {
   }
 
   /**
-   * Writes a chunk to the output, and waits while the output is full. An interrupt ends the wait and exceeds
-   * the capacity, so that a stalled reader cannot block a change to the toxic.
+   * Writes a chunk to the output queue, first waiting while that queue is full. If the stage is interrupted,
+   * the wait ends and the chunk is queued beyond the capacity, so that a stalled reader cannot block a
+   * request to change or remove the injected fault (toxic).
    */
   async send(bytes: Buffer, atMs = performance.now()): Promise<void> {
     while (this.output.isFull && !this.#isInterrupted) await this.#gate.wait();

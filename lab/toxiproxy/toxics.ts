@@ -1,38 +1,61 @@
 import type { Chunk } from './channel.ts';
 
-/** The interface through which a toxic reads and writes one direction of one connection. */
+/**
+ * The interface through which an injected network fault (toxic) reads and writes the data in one direction of
+ * one connection.
+ */
 export interface Stream {
   /**
-   * Returns the next chunk. Returns `closed` after the last chunk, `interrupted` if the toxic was changed or
-   * removed, and `idle` if nothing arrived for `idleMs`.
+   * Returns the next chunk of data. Returns `closed` after the last chunk, `interrupted` if the injected
+   * fault (toxic) is being changed or removed, and `idle` if nothing arrived for `idleMs`.
    */
   next(idleMs?: number): Promise<Chunk | 'closed' | 'interrupted' | 'idle'>;
-  /** Waits for `ms`. Returns false if the toxic was interrupted first. */
+  /**
+   * Waits for `ms`. Returns false if the wait was cut short to change, add or remove an injected fault
+   * (toxic).
+   */
   sleep(ms: number): Promise<boolean>;
-  /** Waits for `ms`, ignoring interrupts. */
+  /**
+   * Waits for the full `ms`, even if the injected fault (toxic) is to be changed or removed in the meantime.
+   */
   sleepUninterruptibly(ms: number): Promise<void>;
   send(bytes: Buffer, atMs?: number): Promise<void>;
   /** Closes the connection. */
   close(): void;
   random(): number;
-  /** Per-connection state that survives changes to the toxic. */
+  /**
+   * The number of bytes that the `limit_data` fault (toxic) has let through on this connection. The count is
+   * kept when the fault's settings are changed.
+   */
   readonly state: { passed: number };
 }
 
 export type Attributes = Readonly<Record<string, number>>;
 
 export interface ToxicKind {
-  /** The attribute names, in the order in which the API returns them. */
+  /**
+   * The names of the settings that this kind of network fault (toxic) takes, such as `latency` and `jitter`,
+   * in the order in which the API returns them.
+   */
   readonly attributes: readonly string[];
   /** Returns an error message if the attributes are invalid, and otherwise null. */
   readonly validate?: (attributes: Attributes) => string | null;
-  /** The number of chunks that the toxic's input queue holds. */
+  /**
+   * The number of data chunks that can be queued in front of this kind of network fault (toxic) before the
+   * sender has to wait.
+   */
   readonly capacity?: number;
-  /** Whether removing the toxic closes the connections that it was affecting. */
+  /** Whether removing this kind of network fault (toxic) closes the connections that it was affecting. */
   readonly closesWhenRemoved?: boolean;
-  /** Whether connections that open while the toxic exists end with a TCP reset. */
+  /**
+   * Whether connections that open while this kind of network fault (toxic) is configured end with a TCP
+   * reset.
+   */
   readonly resets?: boolean;
-  /** Processes the stream until the toxic is interrupted or the stream closes. */
+  /**
+   * Applies the network fault (toxic) to the stream's data, until the stream closes or is interrupted to
+   * change or remove the fault.
+   */
   run(stream: Stream, attributes: Attributes): Promise<void>;
 }
 
@@ -58,7 +81,10 @@ const latency: ToxicKind = {
   },
 };
 
-/** The bandwidth toxic splits data into pieces that each take at most this long to send. */
+/**
+ * The fault that limits bandwidth splits data into pieces that each take at most this long to send at the
+ * configured rate.
+ */
 const PIECE_MS = 100;
 
 const bandwidth: ToxicKind = {

@@ -7,9 +7,14 @@ import { RecordedDatabase } from './recorded-database.ts';
 export type ModelNode = ModelFile | ModelFolder;
 
 export class ModelFolder {
-  /** The directory entries that programs see. */
+  /**
+   * The entries of this simulated folder as programs see them, including changes that have not been synced.
+   */
   readonly names = new Map<string, ModelNode>();
-  /** The directory entries that are durable. */
+  /**
+   * The entries of this simulated folder that have been synced, and are therefore certain to survive a power
+   * loss.
+   */
   readonly durable = new Map<string, ModelNode>();
 }
 
@@ -21,8 +26,8 @@ export interface NameChange {
   readonly number: number;
   readonly record: JournalRecord;
   /**
-   * The directory entries that the change updates. Syncing the folder of the first step makes the entire
-   * change durable.
+   * The directory entries that this create, remove or rename updates. A rename updates two: the destination,
+   * then the source. Syncing the folder of the first entry makes all of them durable.
    */
   readonly steps: readonly NameStep[];
 }
@@ -30,7 +35,10 @@ export interface NameChange {
 export interface NameStep {
   readonly folder: ModelFolder;
   readonly name: string;
-  /** The node that the name now refers to, or null if the name is removed. */
+  /**
+   * The file or folder that the directory entry refers to after the update, or null if the update removes the
+   * entry.
+   */
   readonly node: ModelNode | null;
 }
 
@@ -50,7 +58,10 @@ export class DiskModel {
   readonly databases = new Map<string, RecordedDatabase>();
   unsyncedNames: NameChange[] = [];
   readonly unsyncedFiles = new Set<ModelFile>();
-  /** Called for each change, immediately after the change takes effect. */
+  /**
+   * Called for each operation that modifies or syncs the simulated disk, immediately after the operation
+   * takes effect.
+   */
   onRecord: ((record: JournalRecord) => void) | null = null;
   #lastChange = 0;
 
@@ -61,21 +72,29 @@ export class DiskModel {
   }
 
   /**
-   * The number of the latest change. A sync covers the changes up to the value that this had when the sync
-   * was called.
+   * The sequence number of the latest change to any file or folder. A sync reads this number when it is
+   * called, and makes only the changes up to that number durable.
    */
   get lastChange(): number {
     return this.#lastChange;
   }
 
-  /** @throws ENOENT, ENOTDIR, EISDIR. */
+  /**
+   * Returns the file at `path`.
+   *
+   * @throws An error with the code ENOENT, ENOTDIR or EISDIR.
+   */
   file(path: string): ModelFile {
     const node = this.#find(path);
     if (node instanceof ModelFolder) throw modelError('EISDIR', `open '${path}'`);
     return node;
   }
 
-  /** @throws ENOENT, ENOTDIR. */
+  /**
+   * Returns the folder at `path`.
+   *
+   * @throws An error with the code ENOENT or ENOTDIR.
+   */
   folder(path: string): ModelFolder {
     const node = this.#find(path);
     if (node instanceof ModelFile) throw modelError('ENOTDIR', `open '${path}'`);
@@ -156,8 +175,8 @@ export class DiskModel {
   }
 
   /**
-   * Makes a folder's directory changes up to `upTo` durable. A rename between folders becomes durable when
-   * the destination folder is synced.
+   * Makes the creates, removes and renames in a folder durable, up to the change with sequence number `upTo`.
+   * A rename between folders becomes durable when the destination folder is synced.
    */
   syncFolder(path: string, upTo: number): void {
     const folder = this.folder(path);
@@ -182,7 +201,10 @@ export class DiskModel {
     });
   }
 
-  /** Returns only the durable state, which is certain to survive a power loss. */
+  /**
+   * Returns a copy of the disk's content that includes only synced data, which is certain to survive a power
+   * loss.
+   */
   durableImage(): Image {
     return imageOf({
       folder: this.root,
@@ -227,8 +249,8 @@ export class DiskModel {
 }
 
 /**
- * Builds an image of everything reachable from a folder. The caller's functions choose each folder's entries
- * and each file's bytes.
+ * Builds a disk image (a copy of the disk's content) from everything reachable from a folder. The caller's
+ * functions choose which version, synced or not, of each folder's entries and each file's bytes to use.
  */
 export function imageOf(view: {
   readonly folder: ModelFolder;
@@ -239,7 +261,8 @@ export function imageOf(view: {
   const folders: string[] = [];
   const files = new Map<string, Uint8Array>();
   const walk = (folder: ModelFolder, at: string): void => {
-    // Sort by name, because a Map's insertion order reflects history that a disk does not keep.
+    // Sort by name, so that equal disks give equal images. A Map's order depends on when its entries were
+    // added, which a disk does not record.
     for (const [name, node] of [...view.namesOf(folder)].sort(([a], [b]) => (a < b ? -1 : 1))) {
       const path = `${at}/${name}`;
       if (node instanceof ModelFile) files.set(path, view.bytesOf(node));

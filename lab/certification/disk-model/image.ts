@@ -26,8 +26,8 @@ type Batch = readonly TableChange[];
 const digests = new WeakMap<Uint8Array | Batch, string>();
 
 /**
- * Returns a hash of an image's content. Images share their byte arrays, so most per-file digests come from a
- * cache.
+ * Returns a hash of a disk image's content. Files that did not change share their byte arrays between images,
+ * so the hash of each array is cached and rarely needs to be computed.
  */
 export function imageKey({ folders, files, databases }: Image): string {
   const hash = createHash('sha256').update(folders.join('\n'));

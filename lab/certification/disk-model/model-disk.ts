@@ -5,8 +5,8 @@ import { type DiskModel, modelError, type OpenFile } from './disk-model.ts';
 import type { Process } from './process.ts';
 
 /**
- * The size of the zero-filled area that the storage preallocates. It is small so that some commits always
- * have to extend it.
+ * The number of zero bytes that the storage preallocates beyond the data it has written. The value is small
+ * so that even short test workloads fill this area and have to extend it.
  */
 const ZEROS_AHEAD_BYTES = 2048;
 
@@ -33,7 +33,7 @@ export function modelDisk(model: DiskModel, process: Process): Disk {
     remove: (given) => process.run(() => model.remove(normalizePath(given))),
     removeDirectory: (given) => process.run(() => model.removeFolder(normalizePath(given))),
     syncDirectory: (given) => {
-      // The sync does not cover changes made after this call.
+      // The sync completes later, but covers only the changes made before it was called.
       const upTo = model.lastChange;
       return process.sync(takesTime, () => model.syncFolder(normalizePath(given), upTo));
     },

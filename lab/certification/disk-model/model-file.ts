@@ -9,7 +9,7 @@ export type FileChange = { readonly number: number } & (
  * between the two. Byte arrays are never mutated, so disk images can share them.
  */
 export class ModelFile {
-  /** The path at which the file was created, used in descriptions. */
+  /** The path at which the file was created. It is used only to name the file in failure reports. */
   readonly path: string;
   cached: Uint8Array;
   durable: Uint8Array;
@@ -26,7 +26,9 @@ export class ModelFile {
     this.unsynced.push(change);
   }
 
-  /** Makes all changes with a number up to and including `upTo` durable. */
+  /**
+   * Makes this file's unsynced changes durable, up to and including the change with sequence number `upTo`.
+   */
   sync(upTo: number): void {
     const later: FileChange[] = [];
     for (const change of this.unsynced) {
@@ -34,7 +36,7 @@ export class ModelFile {
       else later.push(change);
     }
     this.unsynced = later;
-    // The contents are now equal, so share one array.
+    // With no unsynced change left, the durable and cached contents are equal, so they can share one array.
     if (later.length === 0) this.durable = this.cached;
   }
 }
@@ -55,8 +57,8 @@ export function withWrite(bytes: Uint8Array, offset: number, data: Uint8Array): 
 }
 
 /**
- * Returns a copy of `bytes`, padded with zeros to `length`. It uses Node's buffer pool, because separate
- * allocations would cost more than all the work done on them.
+ * Returns a copy of `bytes`, padded with zeros to `length`. The copy comes from Node's buffer pool, because
+ * allocating a separate buffer for each copy would take longer than everything else that is done with it.
  */
 function copyWithLength(bytes: Uint8Array, length: number): Uint8Array {
   const result = Buffer.allocUnsafe(length);

@@ -1,6 +1,6 @@
 /**
- * The liveness, locks and pending syncs of one simulated process. Disk operations that are in progress when
- * the process dies never settle.
+ * One simulated process: whether it is alive, which locks it holds and how many of its disk syncs are
+ * pending. The promises of disk operations that are in progress when the process dies never settle.
  */
 export class Process {
   alive = true;
@@ -24,8 +24,9 @@ export class Process {
   }
 
   /**
-   * Runs an operation that makes data durable. If `takesTime` is true, the operation is delayed by one
-   * event-loop turn. Code that fails to await the sync then runs first, while the data is not durable yet.
+   * Runs a simulated disk sync. If `takesTime` is true, `body` is delayed by one event-loop turn. This
+   * exposes a storage that forgets to await a sync: its code continues first, while the data is not durable
+   * yet.
    */
   async sync<T>(takesTime: boolean, body: () => T): Promise<T> {
     if (!this.alive) return never();
@@ -51,8 +52,8 @@ export class Turn {
   }
 
   /**
-   * Cancels the wait. Without this, operations that complete immediately would each leave an immediate
-   * queued, because no event-loop turn ends between them.
+   * Cancels the wait for the next event-loop turn by clearing its `setImmediate`. Otherwise a long run of
+   * operations that complete without yielding to the event loop would pile up one unused `setImmediate` each.
    */
   cancel(): void {
     if (this.#immediate !== null) clearImmediate(this.#immediate);

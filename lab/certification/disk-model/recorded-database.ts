@@ -34,12 +34,15 @@ export class RecordedDatabase extends DatabaseContent {
     return this.#batches.at(-1)?.length ?? 0;
   }
 
-  /** The number of trailing batches that a power loss could discard. */
+  /** The number of write batches since the last synced one. A power loss could discard them. */
   get unsynced(): number {
     return this.#batches.length - this.#synced;
   }
 
-  /** Returns an image with all synced batches and the first `kept` unsynced ones. */
+  /**
+   * Returns the database as a power loss could leave it: with all synced write batches and the first `kept`
+   * unsynced ones.
+   */
   image(kept = this.unsynced): DatabaseImage {
     return { batches: this.#batches.slice(0, this.#synced + kept), opens: this.opens };
   }

@@ -14,14 +14,14 @@ import { Process, Turn } from './process.ts';
 import { ProcessClock } from './process-clock.ts';
 
 /**
- * Creates the storage under test from simulated platform interfaces. It is called once for each simulated
- * process that opens the storage.
+ * Creates the storage under test, given the simulated disk, clock and other platform interfaces that it must
+ * use. It is called once for each simulated process that opens the storage.
  */
 export type StorageFactory = (platform: StorageDoors) => Storage;
 
 /**
- * After this many idle event-loop turns, the storage is assumed to be waiting for a timer, and the clock is
- * advanced.
+ * If a storage operation is still pending after this many idle event-loop turns, it is assumed to be waiting
+ * for a timer, and the simulated clock is advanced.
  */
 const IDLE_TURNS = 20;
 const TURNS_MAX = 10_000;
@@ -92,7 +92,7 @@ const compressor = (magic: number): Compressor => ({
 });
 
 /**
- * Implements the `Work` platform interface without threads. Its compressors shorten long entries, as real
- * ones do.
+ * Implements `Work`, the interface through which the storage compresses data, without threads. The fake
+ * compressors shorten long entries, as real ones do.
  */
 const inlineWork: Work = { gzip: compressor(magics.gzip), zstd: compressor(magics.zstd) };

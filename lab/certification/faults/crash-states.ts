@@ -13,24 +13,32 @@ import { everySubsetOf, outcomesOf } from './torn-write.ts';
 
 export interface CrashState {
   readonly image: Image;
-  /** Describes what happened to each unsynced change in this state. */
+  /**
+   * Describes, for each change that was unsynced when power was lost, whether it survived in this disk state.
+   */
   describe(): string;
 }
 
 export interface CrashStates {
   readonly states: readonly CrashState[];
-  /** True if `states` lists every possible state, false if it is a sample. */
+  /** True if `states` lists every disk state that the power loss could leave, false if it is a sample. */
   readonly complete: boolean;
 }
 
-/** If a folder has at most this many unsynced directory changes, every subset of them is tried. */
+/**
+ * If a folder has at most this many unsynced creates, removes and renames, every subset of them is tried as
+ * the set that survives a power loss.
+ */
 const EVERY_SUBSET_UP_TO = 4;
-/** The maximum number of different contents to try for one file at one crash point. */
+/**
+ * The maximum number of different contents to try for one file with unsynced writes, for one simulated power
+ * loss.
+ */
 const CONTENTS_MAX = 48;
 
 /**
- * One independent choice of what survives a power loss. The first choice keeps no unsynced change, and the
- * last keeps all of them.
+ * The alternatives for what survives a power loss in one file, folder or database, chosen independently of
+ * the others. The first alternative keeps none of its unsynced changes, and the last keeps all of them.
  */
 interface Decision {
   readonly choices: number;
@@ -80,7 +88,8 @@ export function crashStates(model: DiskModel, random: SimulatedRandom, statesMax
 }
 
 /**
- * Returns every combination of choices, or a sample without duplicates if there are more than `statesMax`.
+ * Returns every way to pick one alternative from each decision, as arrays of the picked positions. If there
+ * are more than `statesMax` ways, returns a sample without duplicates.
  */
 function choicesOf(
   decisions: readonly Decision[],
@@ -124,8 +133,8 @@ class FileDecision implements Decision {
   readonly file: ModelFile;
   readonly contents: readonly Uint8Array[];
   /**
-   * The file's durable and cached bytes at the crash point. They are captured here because the file continues
-   * to change.
+   * The file's synced bytes at the moment of the simulated power loss; `#cached` also includes its unsynced
+   * writes. Both are saved here because the workload goes on to change the file.
    */
   readonly #durable: Uint8Array;
   readonly #cached: Uint8Array;
@@ -139,7 +148,8 @@ class FileDecision implements Decision {
       contents = distinct(contents.flatMap((bytes) => outcomesOf(bytes, change)));
       contents = sample(contents, file.cached, random);
     }
-    // The content with all writes kept must come last, and only once.
+    // The last alternative of a `Decision` must keep every unsynced write, so put that content last and
+    // remove its duplicates.
     this.contents = [...contents.filter((bytes) => !isSame(bytes, file.cached)), file.cached];
   }
 
@@ -184,7 +194,10 @@ class NameDecision implements Decision {
   }
 }
 
-/** Chooses how many of a database's unsynced batches survive. */
+/**
+ * Returns the alternatives for a database after a power loss: any number of its unsynced write batches
+ * survives, from none to all.
+ */
 function databaseDecision(path: string, unsynced: number): Decision {
   return {
     choices: unsynced + 1,

@@ -9,7 +9,7 @@ export interface DatabaseDamage {
   readonly description: string;
 }
 
-/** The maximum number of bit flips to try in one value. */
+/** The maximum number of single-bit corruptions to try on one value stored in the database. */
 const FLIPS_MAX = 64;
 
 /**
@@ -45,8 +45,8 @@ function vanishedRuns(batches: DatabaseImage['batches']): DatabaseDamage[] {
 }
 
 /**
- * Returns damages that each revert a single key to one of its earlier values. The reverted change may be a
- * delete.
+ * Returns corrupted copies of the database, each with a single key reverted to one of its earlier values.
+ * This includes a deleted key that reappears.
  */
 function olderValues(batches: DatabaseImage['batches']): DatabaseDamage[] {
   const changes = new Map<string, TableChange[]>();

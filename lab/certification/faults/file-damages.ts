@@ -6,18 +6,20 @@ import { databaseDamages } from './database-damages.ts';
 import { SECTOR_BYTES } from './torn-write.ts';
 
 /**
- * In files up to this size, every bit is flipped in turn. Up to `EVERY_BYTE_UP_TO`, one bit of each byte is.
+ * In a file of up to this many bytes, flipping each single bit is a candidate corruption. In a larger file of
+ * up to `EVERY_BYTE_UP_TO` bytes, one random bit of each byte is a candidate.
  */
 const EVERY_BIT_UP_TO = 1024;
 const EVERY_BYTE_UP_TO = 16 * 1024;
 /**
- * The number of random offsets to flip, besides the non-zero bytes, in a file larger than `EVERY_BYTE_UP_TO`.
+ * In a file larger than `EVERY_BYTE_UP_TO`, bit flips are tried in the non-zero bytes and at this many
+ * additional random offsets.
  */
 const RANDOM_OFFSETS = 512;
 
 /**
- * Returns one damage per file, in which that file is deleted. If a storage works without a file, damage in
- * that file should not stop it either.
+ * Returns one damaged copy of the disk per file, with that file deleted. These copies show which files the
+ * storage can do without; corruption in such a file should not stop the storage either.
  */
 export function missingFiles(image: Image): Damage[] {
   return [...image.files.keys()].map((path) => ({
@@ -29,8 +31,9 @@ export function missingFiles(image: Image): Damage[] {
 }
 
 /**
- * Returns the damages other than bit flips in files: zeroed and truncated files, and database corruptions.
- * There are few of them, and they are the most revealing.
+ * Returns copies of the disk with one coarse corruption each: a zeroed file or sector, a truncated file, or a
+ * corrupted database. Compared with bit flips in files, there are few of these, and they are the most likely
+ * to expose bugs.
  */
 export function largeDamages(image: Image, random: SimulatedRandom): Damage[] {
   const files = [...image.files].flatMap(([path, bytes]) => [
@@ -48,7 +51,10 @@ export function largeDamages(image: Image, random: SimulatedRandom): Damage[] {
   return [...files, ...databases];
 }
 
-/** Returns one function per bit flip. Each builds its damaged image only when it is called. */
+/**
+ * Returns one function for each single-bit corruption of a file on the disk. Each function builds its
+ * corrupted copy of the disk only when it is called.
+ */
 export function bitFlips(image: Image, random: SimulatedRandom): (() => Damage)[] {
   return [...image.files].flatMap(([path, bytes]) =>
     bitsOf(bytes, random).map(({ at, bit }) => () => ({

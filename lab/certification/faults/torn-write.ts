@@ -3,8 +3,9 @@ import { type FileChange, withChange, withWrite } from '../disk-model/model-file
 /** The size of a sector, the unit that a disk writes atomically. */
 export const SECTOR_BYTES = 512;
 /**
- * For a write of up to this many sectors, every subset of sectors is tried. For a larger write, only the
- * prefixes, each single sector, and all but one sector are.
+ * When power loss interrupts a write of up to this many sectors, every subset of its sectors is tried as the
+ * part that reached the disk. For a larger write, the subsets tried are each prefix, each single sector, and
+ * all sectors but one.
  */
 const EVERY_SUBSET_UP_TO = 3;
 

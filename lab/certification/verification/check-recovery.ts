@@ -24,10 +24,14 @@ import {
 import type { OpenResult, RecoveredGroup, RecoveredSnapshot, RecoveredState } from './recovered-state.ts';
 
 /**
- * How a storage handled a damaged disk. `clean` means that it recovered everything. `refused` and `failed`
- * mean that it threw an error, and `holes`, `lost tail` and `snapshot lost` name the loss that it reported.
- * `made anew` means that a storage with no votes, entries or snapshots reopened with a new incarnation. `put
- * aside` means that the storage refused to open, and then quarantined its data when asked to.
+ * How a storage reacted to a corrupted disk:
+ *
+ * - `clean`: it recovered everything.
+ * - `refused`, `failed`: it threw `StorageRefused` or `StorageFailed`.
+ * - `holes`, `lost tail`: it reported missing entries in a log whose end is known, or unknown.
+ * - `snapshot lost`: its logs are intact, but the latest snapshot is gone.
+ * - `made anew`: it held no votes, entries or snapshots, and reopened under a new incarnation (storage id).
+ * - `put aside`: it refused to open, and then moved its data to quarantine when asked to.
  */
 export type Verdict =
   | 'clean'
@@ -98,8 +102,9 @@ export function checkDamageRecovery(result: OpenResult, expectation: Expectation
 }
 
 /**
- * Checks the storage that replaces a quarantined one. It must have a new incarnation, report where the old
- * data was moved, be empty, and not belong to a different cluster.
+ * Checks the fresh storage that is created after a damaged storage's files were moved aside (quarantined). It
+ * must have a new incarnation (storage id), report where the old data was moved, be empty, and not belong to
+ * a different cluster.
  */
 function checkReplacement(
   { recovered, error, followUpFailure }: NonNullable<OpenResult['replacement']>,
@@ -142,7 +147,10 @@ export function checkIntact(recovered: RecoveredState, expectation: Expectation)
   }
 }
 
-/** Checks that the storage kept its incarnation and cluster id, and increased its boot number. */
+/**
+ * Checks that the reopened storage kept its incarnation (the id it was created with) and its cluster id, and
+ * increased its boot number, which counts how often it has been opened.
+ */
 function checkIdentity(expectation: Expectation, identity: StorageIdentity): void {
   const { incarnation, boot } = expectation;
   if (incarnation === null) return;
@@ -181,10 +189,11 @@ function checkLog(expectation: Expectation, group: GroupId, { log }: RecoveredGr
 }
 
 /**
- * Checks a log that reports damage. Its term and vote, the entries that it claims to hold, and its reported
- * end must all be correct. If its end is unknown, it may be a prefix of any earlier state of the log, because
- * the write that replaced that state may be lost too. Losing the floor (compaction point) turns everything
- * below it into a hole. Losing the snapshot does the same, starting from an older snapshot if one exists.
+ * Checks a log for which the storage reports missing entries. The term and vote, the entries that the storage
+ * claims to hold, and the reported last entry must all be correct. If the storage does not know where the log
+ * ended, the log may be a prefix of any earlier version, because the write that replaced that version may be
+ * lost too. If the record of the compaction point (floor) is lost, all entries below that point count as
+ * missing. The same holds if the snapshot is lost, except for the entries that an older snapshot covers.
  */
 function checkDamagedLog(expectation: Expectation, group: GroupId, recovered: RecoveredGroup): void {
   const { log, damage } = recovered;
@@ -203,15 +212,15 @@ function checkDamagedLog(expectation: Expectation, group: GroupId, recovered: Re
   const end = damage?.end ?? null;
   if (end !== null && (end.index !== last || end.term !== termAt(expected, last))) {
     throw new CheckFailed({
-      expected: `the end of ${group} at ${last}`,
-      found: `${end.index} of term ${end.term}`,
+      expected: `the log of ${group} to end at entry ${last}`,
+      found: `a reported end at entry ${end.index} of term ${end.term}`,
     });
   }
   for (const [position, { from, to }] of (damage?.holes ?? []).entries()) {
     if (from > (damage?.holes[position - 1]?.to ?? lastIndexOf(log)) && from <= to && to <= last) continue;
     throw new CheckFailed({
-      expected: `holes in order up to entry ${last}`,
-      found: `a hole from ${from} to ${to}`,
+      expected: `ranges of missing entries in ascending order, up to entry ${last}`,
+      found: `entries ${from} to ${to} reported as missing`,
     });
   }
 }
@@ -259,7 +268,7 @@ function isSameHardState({ hardState }: LogState, expected: LogState): boolean {
   );
 }
 
-/** Returns whether the storage has no term, vote, entries or snapshots in any group. */
+/** Returns whether no term, vote, entry or snapshot has been written to the storage for any Raft group. */
 function isUnused(expectation: Expectation): boolean {
   return groups.every((group) => {
     const { snapshots } = groupOf(expectation, group);

@@ -5,7 +5,10 @@ import type { WriteRequest } from '../../../src/storage/contract.ts';
 import type { ExpectedSnapshot } from './expectation.ts';
 import { type LogState, lastIndexOf, termAt } from './log-state.ts';
 
-/** The Raft groups that workloads use. With two shards, each shard holds one of them. */
+/**
+ * The Raft groups that the test workloads write to. If the storage is split into two shards, each group falls
+ * into a different shard.
+ */
 export const groups = ['orders', 'users'] as const;
 export const cluster = '00000000000000aa';
 const voter = { id: 'n2', incarnation: '0123456789abcdef' };
@@ -57,8 +60,8 @@ export function snapshotBeyond(log: LogState, group: GroupId): ExpectedSnapshot 
 }
 
 /**
- * Builds a write that raises the floor (compaction point). If the log has at least two entries the last one
- * is kept, so that entries remain above the floor.
+ * Builds a write that compacts the log by raising its floor (compaction point). If the log has at least two
+ * entries, the last one is not compacted, so that the log does not become empty.
  */
 export function floorBelow(log: LogState): Request {
   const last = lastIndexOf(log);

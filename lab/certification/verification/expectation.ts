@@ -8,26 +8,38 @@ import { emptyLog, type LogState, stepsOf } from './log-state.ts';
  * writes.
  */
 export interface Expectation {
-  /** The storage's incarnation, or null until an `open` has completed. */
+  /**
+   * The id that the storage was created with (its incarnation), which it must keep when reopened. Null until
+   * an `open` has completed.
+   */
   readonly incarnation: Incarnation | null;
-  /** The highest boot number that a completed `open` has returned. */
+  /**
+   * The highest boot number that a completed `open` has returned. The boot number counts the openings of a
+   * storage, so the next `open` must return a higher one.
+   */
   readonly boot: number;
-  /** The acceptable cluster ids: normally one, or two while a new id is being adopted. */
+  /**
+   * The cluster ids that the storage may report when reopened. There is normally one; while an `adoptCluster`
+   * call is pending, both the old and the new id are acceptable.
+   */
   readonly clusterIds: readonly (ClusterId | null)[];
   readonly groups: ReadonlyMap<GroupId, GroupExpectation>;
 }
 
 export interface GroupExpectation {
   /**
-   * The acceptable logs: first the acknowledged log, then the log after each successive part of the pending
-   * writes.
+   * The logs that the storage may recover after a crash. The first contains only the acknowledged writes, and
+   * each later one adds the next part (hard state, entries or compaction) of the pending writes.
    */
   readonly admissible: readonly {
     readonly log: LogState;
     readonly write: number;
     readonly isComplete: boolean;
   }[];
-  /** Every state that the log has ever had, oldest first. Losing the log's tail can leave any of them. */
+  /**
+   * Every version that the log has ever had, oldest first. If corruption destroys the most recent writes, the
+   * storage may fall back to any of these versions.
+   */
   readonly past: readonly LogState[];
   /** The last snapshot whose write was acknowledged, or null. */
   readonly snapshot: ExpectedSnapshot | null;
@@ -48,7 +60,10 @@ const emptyGroup: GroupExpectation = {
   snapshots: [],
 };
 
-/** The expectation for a new storage. `groups` lists only the groups that have been written or recovered. */
+/**
+ * The state that a storage must have when it is first created. `groups` is empty because a Raft group is
+ * added only once its log has been written or recovered.
+ */
 export const emptyExpectation: Expectation = {
   incarnation: null,
   boot: 0,
@@ -80,7 +95,10 @@ export function acknowledged(expectation: Expectation, group: GroupId, write: nu
   return withGroup(expectation, group, { admissible: admissible.slice(first) });
 }
 
-/** Makes a recovered log the only acceptable log of its group, which discards all pending writes. */
+/**
+ * Returns the expectation for a storage that has just been reopened: from now on, the group's log must equal
+ * the recovered `log`, and the writes that were pending before the restart are forgotten.
+ */
 export function withRecoveredLog(expectation: Expectation, group: GroupId, log: LogState): Expectation {
   return withGroup(expectation, group, { admissible: [{ log, write: 0, isComplete: true }] });
 }

@@ -20,18 +20,25 @@ import {
 import { type OpenResult, type RecoveredState, readRecoveredState } from './recovered-state.ts';
 
 const CACHE_SIZE_MAX = 5000;
-/** The ways in which the process can end after the follow-up write. A hash of the image selects one. */
+/**
+ * The ways to end the simulated process after it has made one more write to a recovered storage, to test that
+ * this write survives. A hash of the disk image selects one of them.
+ */
 const endings = ['closed', 'killed', 'cut off from power'] as const;
 
 /**
- * Opens the storage under test on disk images and reads back its state. The result depends only on the image,
- * and many crash points leave the same image, so results are cached.
+ * Opens the storage under test on disk images (copies of a disk's content) and reads back its state. The
+ * result depends only on the image, and power loss at different moments often leaves the same image, so
+ * results are cached.
  */
 export class ImageReader {
   readonly #factory: StorageFactory;
   readonly #random: SimulatedRandom;
   readonly #results = new Map<string, OpenResult>();
-  /** The cached results for images that were produced by a follow-up write to another image. */
+  /**
+   * Caches, by disk content, the results of reopening a recovered storage after one more entry was appended
+   * to each of its logs as a test.
+   */
   readonly #reopened = new Map<string, Pick<OpenResult, 'recovered' | 'error'>>();
   #disks = 0;
 
@@ -40,7 +47,10 @@ export class ImageReader {
     this.#random = random;
   }
 
-  /** The number of images opened so far, not counting cache hits. */
+  /**
+   * The number of disk images on which the storage has been opened so far, not counting those whose result
+   * came from the cache.
+   */
   get disks(): number {
     return this.#disks;
   }
@@ -59,14 +69,18 @@ export class ImageReader {
   async #open(image: Image, ending: number): Promise<OpenResult> {
     const model = new DiskModel(image);
     const result = await this.#openOn(model, image, ending);
-    // Damage that only a read detects is unknown at the first open, but the next open must report it, so open
-    // again.
+    // A storage may open normally and detect corruption only when it reads the data. It must then report that
+    // corruption the next time it is opened, so open it again.
     if (!(result.error instanceof StorageFailed)) return { ...result, isSecondOpen: false };
     const left = model.image();
     return { ...(await this.#openOn(new DiskModel(left), left, ending)), isSecondOpen: true };
   }
 
-  /** @param image - The initial content of the disk model. */
+  /**
+   * Opens the storage on `model` and reads its state. If no log reports damage, also tests one further write.
+   *
+   * @param image - The content of `model` before the storage is opened on it.
+   */
   async #openOn(model: DiskModel, image: Image, ending: number): Promise<Omit<OpenResult, 'isSecondOpen'>> {
     const storageProcess = new StorageProcess(this.#factory, model, this.#random);
     try {
@@ -85,7 +99,10 @@ export class ImageReader {
     }
   }
 
-  /** Opens the image with quarantine enabled, and checks that none of the old data is deleted. */
+  /**
+   * Opens the storage on this disk image with the option to quarantine, that is, to move unusable data aside
+   * and start empty. Checks that none of the old data is deleted.
+   */
   async #openWithQuarantine(image: Image, ending: number): Promise<OpenResult['replacement']> {
     const model = new DiskModel(image);
     const storageProcess = new StorageProcess(this.#factory, model, this.#random);
@@ -155,8 +172,8 @@ export class ImageReader {
 }
 
 /**
- * Returns a failure if a file or database in `before` no longer exists in `after`. The data may have moved to
- * another path.
+ * Returns a failure if the content of a file or database on the disk `before` is found nowhere on the disk
+ * `after`. Content that has only moved to another path is not lost.
  */
 function findLostData(before: Image, after: Image): CheckFailed | null {
   const files = [...after.files.values()];
@@ -175,8 +192,8 @@ function findLostData(before: Image, after: Image): CheckFailed | null {
 }
 
 /**
- * Adds a result to a cache, clearing the cache first if it is full. Crash points that leave the same image
- * are close together, so old results are rarely needed again.
+ * Adds a result to a cache that is keyed by disk content, clearing the cache first if it is full. Identical
+ * disks mostly come from power losses simulated in quick succession, so old results are rarely needed again.
  */
 function addToCache<T>(cache: Map<string, T>, key: string, result: T): void {
   if (cache.size >= CACHE_SIZE_MAX) cache.clear();

@@ -25,20 +25,23 @@ import { readRecoveredState } from './recovered-state.ts';
 import { describeWorkload, type Step, type Workload } from './workload.ts';
 
 /**
- * The simulated duration of a `wait` step. It is long enough for any background work that a storage does when
- * idle.
+ * The simulated time for which a workload's `wait` step leaves the storage idle. It is long enough for any
+ * background work that a storage does when idle.
  */
 const WAIT_MS = 1000;
-/** The maximum number of states to try at one crash point. If there are more, they are sampled. */
+/**
+ * The maximum number of resulting disk states to try for one simulated power loss. If there are more, they
+ * are sampled.
+ */
 const STATES_PER_CRASH_POINT = 48;
 const [first] = content.groups;
 
 /**
- * The disk states that a power loss could leave after one journal record, and the state that the storage must
- * recover from them.
+ * One moment at which power loss is simulated, between two disk operations: the disk states that it could
+ * leave, and the data that the storage must recover from each of them.
  */
 export interface CrashPoint {
-  /** The number of journal records before the power loss. */
+  /** The number of disk operations that the storage had performed before the simulated power loss. */
   readonly position: number;
   readonly states: readonly CrashState[];
   readonly complete: boolean;
@@ -54,21 +57,23 @@ export interface Recording {
   readonly workload: Workload;
   readonly journal: readonly JournalRecord[];
   /**
-   * The crash points in the workload's last step. Those in earlier steps are covered by shorter workloads.
+   * The moments of simulated power loss during the workload's last step. Power loss during earlier steps is
+   * tested by the shorter workloads that end with those steps.
    */
   readonly crashPoints: readonly CrashPoint[];
   readonly killed: Stopped;
   readonly closed: Stopped;
   /**
-   * A failure that occurred while running the workload itself, before any crash state or damage was tried.
-   * Null if there was none.
+   * A failure that occurred while running the workload itself, before the storage was opened on any of the
+   * resulting crashed or corrupted disks. Null if there was none.
    */
   readonly failure: CheckFailed | null;
 }
 
 /**
- * Runs a workload on a disk model that journals every operation, and enumerates the states that a power loss
- * could leave after each operation of the last step.
+ * Runs a workload (a sequence of storage calls, or steps) on a simulated disk that records every disk
+ * operation. For each disk operation of the last step, it enumerates the disk states that a power loss at
+ * that moment could leave.
  */
 export class Recorder {
   readonly #factory: StorageFactory;
@@ -78,7 +83,10 @@ export class Recorder {
   readonly #crashPoints: CrashPoint[] = [];
   #expectation = emptyExpectation;
   #enumerates = false;
-  /** If set, the process loses power at the next journal record that matches this predicate. */
+  /**
+   * If set, the simulated process loses power right after the next disk operation that matches this
+   * predicate.
+   */
   #losesPowerAt: ((record: JournalRecord) => boolean) | null = null;
   #model: DiskModel;
   #storageProcess: StorageProcess;
@@ -238,7 +246,8 @@ export class Recorder {
   }
 
   /**
-   * Simulates power loss while a long entry is being written, and restarts on a randomly chosen crash state.
+   * Simulates power loss while a long entry is being written, and restarts the storage on a random one of the
+   * disk states that this could leave.
    */
   async #losePower(stepIndex: number): Promise<void> {
     const random = this.#random.stream(describeWorkload(this.#workload.slice(0, stepIndex + 1)));
@@ -286,8 +295,9 @@ export class Recorder {
   }
 
   /**
-   * Updates the expectation of the latest crash point. Power may be lost just before the next journal record,
-   * so every write acknowledged until then must survive.
+   * Updates the data that must survive the most recently recorded moment of power loss. The disk stays the
+   * same until the next disk operation, so power could be lost as late as just before it, and every write
+   * acknowledged until then must survive.
    */
   #updateLastExpectation(): void {
     const last = this.#crashPoints.pop();

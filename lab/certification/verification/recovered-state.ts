@@ -22,7 +22,10 @@ export interface RecoveredGroup {
   /** The recovered log. For a damaged log, only the entries before the first missing one. */
   readonly log: LogState;
   readonly damage: LogDamage | null;
-  /** The entries that a damaged log holds between and after its holes. */
+  /**
+   * The entries that a damaged log still holds after its first missing entry, between and after the missing
+   * ranges.
+   */
   readonly beyond: readonly Entry[];
   readonly snapshot: RecoveredSnapshot | null;
 }
@@ -47,8 +50,8 @@ export async function readRecoveredState(
   const logs = new Map<GroupId, LogStorage>();
   const byGroup = new Map<GroupId, RecoveredGroup>();
   for (const group of groups) {
-    // Pass the snapshot to `openLog`, as a node does, so that a lost snapshot is reported as a hole in the
-    // log.
+    // Pass the snapshot to `openLog`, as a node does. If the snapshot is lost, the storage then reports the
+    // entries that it covered as missing from the log.
     const snapshot = await readSnapshot(storageProcess, instance, group);
     const log = await storageProcess.drive(instance.openLog(group, { snapshot: snapshot?.meta ?? null }));
     logs.set(group, log);
@@ -99,8 +102,8 @@ async function readSnapshot(
 }
 
 /**
- * Checks that the log's last index, term runs, `termAt` and list of configurations agree with the entries
- * themselves.
+ * Checks that the metadata that the storage reports for a log agrees with the entries themselves: the last
+ * index, the runs of entries with equal terms, `termAt`, and the list of configurations.
  */
 function checkMetadata(log: LogStorage, state: LogState): void {
   const { lastIndex, runs, configurations } = log.recovered;
@@ -127,7 +130,10 @@ function checkMetadata(log: LogStorage, state: LogState): void {
   });
 }
 
-/** The result of opening a storage on one disk image, before it is compared with any expectation. */
+/**
+ * The raw result of opening a storage on one simulated disk and reading its data, before it is compared with
+ * the data that should be there.
+ */
 export interface OpenResult {
   /** The recovered state, or null if opening or reading the storage failed with `error`. */
   readonly recovered: RecoveredState | null;
@@ -143,8 +149,8 @@ export interface OpenResult {
    */
   readonly followUpFailure: CheckFailed | null;
   /**
-   * The result of reopening with quarantine enabled, after the storage refused to open because its durable
-   * state was lost. Null if there was no such refusal.
+   * If the storage refused to open because its durable state was lost, the result of opening it again with
+   * permission to move the old data aside (quarantine) and start empty. Otherwise null.
    */
   readonly replacement: Omit<OpenResult, 'replacement'> | null;
 }

@@ -1,6 +1,6 @@
 /**
- * The steps that workloads are built from. Each is one thing that a replica does with its storage, or one
- * kind of restart.
+ * The steps from which the test workloads for a storage are built. Each is one thing that a replica does with
+ * its storage, or one kind of restart.
  */
 export const steps = [
   'append',
@@ -25,8 +25,9 @@ export function describeWorkload(workload: Workload): string {
 }
 
 /**
- * Returns whether `step` has any effect after the steps in `before`. If it has none, the workload without it
- * tests the same behaviour.
+ * Returns whether `step` has any effect on the storage after the steps in `before`. For example, compacting
+ * has none before any entry is written. A workload with such a step is skipped, because it tests the same
+ * behaviour as the workload without it.
  */
 export function isUseful(before: Workload, step: Step): boolean {
   const last = before.at(-1);

@@ -3,16 +3,16 @@ import type { LogDamage, RecoveredLog } from '../../../src/storage/contract.ts';
 import { LogTerms } from '../log-terms.ts';
 
 /**
- * Compares the damage that a recovered log reports with the log as it was before the damage. Returns a
+ * Checks a storage's report of missing log entries against the log as it was before the damage. Returns a
  * description of the first false claim, or null if the report is accurate. Every original entry must either
- * be held before the first hole, or lie between that hole and the log's end, which must be reported correctly
- * or as unknown.
+ * still be held, before the first missing range (hole), or lie between that range and the log's end, which
+ * must be reported correctly or as unknown.
  *
  * If the snapshot may have been lost, the log may begin before its floor (compaction point): after an older
  * snapshot, or at index 0.
  *
- * A lost tail may include a write that truncated the log. The truncated entries then reappear, so the
- * recovered log may also be a prefix of one of the `former` logs.
+ * If the most recent writes are lost, they may include one that truncated the log. The truncated entries then
+ * reappear, so the recovered log may also be a prefix of one of the `former` logs.
  */
 export function findFalseClaim(
   recovered: RecoveredLog & { readonly damage: LogDamage },
@@ -23,10 +23,10 @@ export function findFalseClaim(
   const found = new LogTerms(recovered);
   const isEarlier = mayLackSnapshot && found.floorIndex < expected.floorIndex;
   if (!isEarlier && (found.floorIndex !== expected.floorIndex || found.floorTerm !== expected.floorTerm)) {
-    return `a log that begins after ${found.floorIndex}, but it began after ${expected.floorIndex}`;
+    return `a log that begins after entry ${found.floorIndex}, but it began after entry ${expected.floorIndex}`;
   }
   if (damage.end === null) {
-    if (damage.holes.length > 0) return 'holes in a log whose tail is lost';
+    if (damage.holes.length > 0) return 'ranges of missing entries in a log whose end is unknown';
     return [expected, ...former].some((log) => isPrefixOf(found, log))
       ? null
       : describeDifference(found, expected);
@@ -41,15 +41,16 @@ export function findFalseClaim(
 
 function findFalseHole({ holes }: LogDamage, heldThrough: Index, expected: LogTerms): string | null {
   if (holes[0]?.from !== heldThrough + 1) {
-    const first = holes[0] === undefined ? 'no hole' : `a hole starting at ${holes[0].from}`;
+    const first =
+      holes[0] === undefined ? 'no missing entries' : `missing entries starting at entry ${holes[0].from}`;
     return `${first} in a log that is intact only up to ${heldThrough}`;
   }
   let after = heldThrough;
   for (const { from, to, anchor } of holes) {
     if (from <= after || to < from || to > expected.lastIndex) {
-      return `a hole from ${from} to ${to} after entry ${after} of ${expected.lastIndex}`;
+      return `missing entries ${from} to ${to}, which is not a range between entry ${after} and the last entry ${expected.lastIndex}`;
     }
-    const anchored = `a hole from ${from} to ${to} with entry ${anchor.index} of term ${anchor.term} as its anchor`;
+    const anchored = `missing entries ${from} to ${to}, to be verified against entry ${anchor.index} of term ${anchor.term}`;
     if (anchor.index !== to && anchor.index !== to + 1) return anchored;
     const term = expected.termAt(anchor.index);
     if (anchor.index >= expected.floorIndex && !expected.mayHold(anchor.index, anchor.term)) {

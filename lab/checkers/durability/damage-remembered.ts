@@ -8,8 +8,8 @@ import { ShadowStateChecker } from '../shadow-state.ts';
 /**
  * Checks that a replica whose disk lost entries still votes according to the log that it had before. Until
  * its log is again at least as up to date, by (term, index), the replica must not campaign and must not vote
- * for a candidate whose log is behind the lost one. The checker uses the lab's shadow state, so it does not
- * rely on what the replica knows about the loss.
+ * for a candidate whose log is behind the lost one. The checker uses its own record of the replica's writes
+ * (the shadow state), so it does not rely on what the replica knows about the loss.
  *
  * Does not check: damage that has not been detected yet, or pre-votes, which are not binding.
  */

@@ -4,14 +4,18 @@ import { ShadowStateChecker } from '../shadow-state.ts';
 
 /**
  * Checks that at least one replica detected damage in its log, and that by the end of the run every such
- * replica again holds as much as it had acknowledged. Both the lab's shadow state and the replica's own state
- * must confirm the repair. Other checkers verify the content of the repaired log.
+ * replica again holds as much as it had acknowledged. Both the checker's own record of the replica's writes
+ * (the shadow state) and the replica's hard state must confirm the repair. Other checkers verify the content
+ * of the repaired log.
  */
 export class DamageRepaired extends ShadowStateChecker implements Checker {
   readonly name = 'damage-repaired';
   readonly property = 'Log damage is detected, and is repaired by the end of the run (docs/decisions/0010).';
   readonly #damaged = new Set<NodeId>();
-  /** The replicas whose hard state reported missing entries at their last step. */
+  /**
+   * The replicas whose hard state, when last observed, still recorded that log entries are missing because of
+   * disk damage.
+   */
   readonly #reportingMissing = new Set<NodeId>();
 
   observe(world: WorldObservation): string | null {

@@ -77,14 +77,14 @@ export class DurableBeforeSend extends ShadowStateChecker implements Checker {
     { kind, term, matchIndex }: { kind: string; term: Term; matchIndex: Index },
   ): string | null {
     if (matchIndex === 0) return null;
-    // Build the text lazily, because almost every message passes the check.
+    // Build the violation text lazily, because almost every acknowledgement is valid and needs none.
     const describeAcknowledgement = (): string =>
       `${replica} reported to ${to.id} in ${kind} of term ${term} that it holds up to entry ${matchIndex}`;
     if (shadow.persistedHardState.term < term) {
       return `${describeAcknowledgement()}, but only term ${shadow.persistedHardState.term} was durable`;
     }
     if (matchIndex > shadow.durableEnd)
-      return `${describeAcknowledgement()}, but only entry ${shadow.durableEnd} was durable`;
+      return `${describeAcknowledgement()}, but its log was durable only up to entry ${shadow.durableEnd}`;
     const heldTerm = shadow.durableTermAt(matchIndex);
     const leaderShadow = this.shadows
       .ofMember({ id: to.id, incarnation: to.incarnation ?? '' })

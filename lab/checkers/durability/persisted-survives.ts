@@ -35,8 +35,8 @@ export class PersistedSurvives extends ShadowStateChecker implements Checker {
     'A reopened storage holds every write it acknowledged, and no state it never had (paper, figure 2).';
   readonly watches = ['opened', 'received'] as const;
   /**
-   * The machines whose replica was notified, in its current boot, that the cluster no longer accepts its
-   * member identity.
+   * The machines whose replica may discard its storage, because the cluster has notified it, since that
+   * storage was last opened, that it is no longer accepted as a member.
    */
   readonly #mayWipe = new Set<NodeId>();
   readonly #rolledBack = new Set<NodeId>();
@@ -67,10 +67,10 @@ export class PersistedSurvives extends ShadowStateChecker implements Checker {
   }
 
   /**
-   * Records that the storage opened without damage. The hard state, identity and compaction point are read on
-   * every open, so after two such opens bit rot no longer excuses their loss. Two are needed because rot that
-   * occurs during one open shows only at the next. Rot in the log can still show much later, when the entry
-   * is read.
+   * Records that a storage with injected bit rot opened without finding damage. Every open reads the hard
+   * state, the identity and the compaction point, so after two clean opens the rot cannot be in them, and
+   * losing them later is a violation. One clean open is not enough, because rot injected during an open shows
+   * only at the next. Rot in log entries can still show much later, when the entry is read.
    */
   #recordIntactOpen(replica: NodeId): void {
     const rot = this.#rot.get(replica);
@@ -114,19 +114,23 @@ export class PersistedSurvives extends ShadowStateChecker implements Checker {
 
 type Opened = Extract<Observation, { readonly kind: 'opened' }>;
 
-/** The ways in which snapshots may have changed where a recovered log begins. */
+/**
+ * The ways in which a lost or newly stored snapshot can explain why a recovered log begins at a different
+ * index than expected.
+ */
 interface SnapshotEffects {
   readonly mayBeLost: boolean;
   /**
-   * True if a snapshot covers the damaged entries, so that the log begins after that snapshot instead of
-   * after its floor (compaction point).
+   * True if the log has damaged entries that a snapshot covers. The recovered log may then begin after that
+   * snapshot instead of after its recorded compaction point.
    */
   readonly fillHole: boolean;
 }
 
 /**
- * Returns whether the replica has a snapshot at `index`. A replica that crashed before it could report a
- * stored snapshot restarts with that snapshot's index as its applied index.
+ * Returns whether the replica has a snapshot at `index`. A crash can come between storing a snapshot and
+ * reporting it to the checkers. That snapshot is recognized by the applied index with which the replica
+ * restarts, which equals the snapshot's index.
  */
 function isSnapshotAt(index: Index, { snapshot }: ShadowState, appliedIndex: Index): boolean {
   return index === snapshot.index || (index > snapshot.index && index === appliedIndex);
@@ -135,13 +139,16 @@ function isSnapshotAt(index: Index, { snapshot }: ShadowState, appliedIndex: Ind
 interface RotState {
   readonly affectsDurableState: boolean;
   readonly affectsSnapshots: boolean;
-  /** True if the storage has been opened without damage since the bit rot. */
+  /**
+   * True if the storage has been opened without finding damage since bit rot was last injected on its disk.
+   */
   readonly wasOpenedIntact: boolean;
 }
 
 /**
- * Returns whether the message permits the replica to wipe its storage. A message addressed to a different
- * incarnation or boot number does not, even if it arrives now.
+ * Returns whether the message tells the replica that the cluster no longer accepts it, which permits it to
+ * wipe its storage. The message counts only if it is addressed to the current storage (incarnation) and its
+ * current opening (boot number); a delayed message for an earlier one does not.
  */
 function permitsWipe({ to, message }: Envelope, shadow: ShadowState | null): boolean {
   if (message.kind !== 'JoinAnswer' || message.answer !== 'boot-went-back' || shadow === null) return false;
@@ -180,8 +187,8 @@ function checkLog(
   const reportsMissing = recovered.hardState.missing !== undefined;
   for (const { expected, persisted } of shadow.possible(recovered.floor)) {
     const logs = asRecovered(expected, recovered.floor, snapshots);
-    // Power loss may have undone the removal of an older snapshot, while the entries after that snapshot are
-    // still on disk.
+    // If the latest snapshot is lost, the log may begin earlier than expected: power loss may have undone the
+    // removal of an older snapshot, and the entries after that one may still be on disk.
     if (snapshots.mayBeLost) logs.push(withLowerFloor(expected, recovered.floor));
     if (logs.some((log) => sameLog(log, found))) return null;
     if (reportsMissing && sameLog(persisted, found)) return null;
@@ -212,8 +219,9 @@ function withLowerFloor(log: LogTerms, floor: LogPosition): LogTerms {
 }
 
 /**
- * Checks the damage report of a recovered log. The report must be accurate for at least one of the logs that
- * the crash could have left.
+ * Checks a recovered log for which the storage reports missing entries. Pending writes may or may not have
+ * survived the crash, so the storage's claims must be accurate for at least one of the logs that the crash
+ * could have left.
  */
 function checkDamaged(
   replica: NodeId,
@@ -231,8 +239,8 @@ function checkDamaged(
     if (claims.includes(null)) return null;
     if (reportsMissing && findFalseClaim(recovered, persisted, past) === null) return null;
     claimed ??= claims[0] ?? null;
-    // The leader's entries are replacing those that a lost snapshot covered, but do not reach the snapshot's
-    // index yet.
+    // After losing its snapshot, the replica may have begun to refill its log from the leader without
+    // reaching the snapshot's index yet. Its damage report then refers to the log from before the loss.
     const lost = snapshots.mayBeLost && reportsMissing ? shadow.lostUpTo(recovered.damage.end) : null;
     const isOfLeader = new LogTerms(recovered).firstDifference(persisted, recovered.lastIndex) === null;
     if (lost !== null && isOfLeader && findFalseClaim(recovered, lost, past) === null) return null;

@@ -17,8 +17,8 @@ export interface ExactlyOnceOptions {
   readonly decodeCommand: (payload: Uint8Array) => unknown;
   readonly decodeResult: (result: Uint8Array) => unknown;
   /**
-   * Returns the applied index of the replica's current state machine, or null if the replica is not running
-   * one.
+   * Returns the applied index of the replica's current state machine (the only part of its state digest that
+   * is needed here), or null if the replica is not running one.
    */
   readonly digestOf: (replica: NodeId) => Pick<StateDigest, 'appliedIndex'> | null;
 }
@@ -40,9 +40,15 @@ export class ExactlyOnce implements Checker {
     'A command in a session takes effect at most once, exactly once if acknowledged, and every response repeats its first result (dissertation 6.3).';
   readonly watches = ['applied'] as const;
   readonly #options: ExactlyOnceOptions;
-  /** The first execution of each command, keyed by the command's value. */
+  /**
+   * The first execution of each command, keyed by the value that the command writes, which is unique in the
+   * workload.
+   */
   readonly #effects = new Map<number, Effect>();
-  /** The outcome of each session entry on the first replica that applied it, by index. */
+  /**
+   * For each log entry that belongs to a client session, by index: its outcome (such as executed, repeated or
+   * refused) on the first replica that applied it.
+   */
   readonly #outcomes = new Map<Index, { readonly outcome: string; readonly firstBy: NodeId }>();
 
   /**

@@ -5,7 +5,8 @@ import { searchRegister } from './register-search.ts';
 import { localUnorderable, smallestUnorderable, type Unorderable } from './unorderable.ts';
 
 /**
- * The maximum number of states that one search may visit. A correct history needs about one per operation.
+ * The maximum number of states that the search for a linearization may visit. A linearizable history needs
+ * about one per operation.
  */
 const STEPS_MAX = 300_000;
 

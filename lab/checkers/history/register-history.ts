@@ -27,19 +27,23 @@ export interface CertainOperation {
   readonly sets: Value;
   readonly called: number;
   readonly returned: number;
-  /** True for a write that no operation can observe if it is ordered immediately before another write. */
+  /**
+   * True for a write whose value no operation reads or expects, and that the linearizability search may
+   * therefore order immediately before another write, which hides it.
+   */
   hideable: boolean;
 }
 
 /**
- * A class of interchangeable writes or compare-and-sets with unknown outcomes. Each one may take effect at
- * any time after its call, or never.
+ * A group (class) of writes or compare-and-sets whose outcomes are unknown and that are interchangeable,
+ * because they expect the same value and set the same value. Each one may take effect at any time after its
+ * call, or never.
  */
 export interface PossibleOperations {
   /** The value that the compare-and-sets expect, or `NONE` for writes. */
   readonly needs: Value;
   readonly sets: Value;
-  /** The sequence numbers of the calls, in ascending order. */
+  /** When each operation of this group was called, as sequence numbers in the history, in ascending order. */
   readonly calls: number[];
 }
 
@@ -49,8 +53,8 @@ export interface RegisterHistory {
   readonly certain: readonly CertainOperation[];
   readonly possible: readonly PossibleOperations[];
   /**
-   * For each operation X in `certain`, the positions of the operations that were in flight when X returned,
-   * including X.
+   * For each acknowledged operation X in `certain`, the positions in `certain` of the operations that were in
+   * flight when X returned, including X.
    */
   readonly open: readonly (readonly number[])[];
   /**
@@ -59,13 +63,13 @@ export interface RegisterHistory {
    */
   readonly setOnce: ReadonlySet<Value>;
   /**
-   * For each value, the positions of the acknowledged reads and swaps that need it, in the order in which
-   * they returned.
+   * For each register value, the positions in `certain` of the acknowledged reads that returned it and
+   * successful compare-and-sets that expected it, in the order in which they returned.
    */
   readonly users: ReadonlyMap<Value, readonly number[]>;
   /**
-   * For each value, the last position in `certain` at which it matters whether the register holds that value.
-   * A value that never matters has no entry.
+   * For each register value, the position in `certain` of the last acknowledged operation whose result can
+   * depend on whether the register holds that value. A value on which no result depends has no entry.
    */
   readonly lastUse: ReadonlyMap<Value, number>;
 }
@@ -78,8 +82,8 @@ export interface Selection {
    */
   readonly untilSequence: number;
   /**
-   * The operations whose results are ignored. A relaxed read imposes no constraint. A relaxed write or
-   * compare-and-set may have set its value unconditionally at any time after its call, or never.
+   * The operations whose results the linearizability search ignores. Such a read imposes no constraint. Such
+   * a write or compare-and-set may have set its value unconditionally at any time after its call, or never.
    */
   readonly relaxed: ReadonlySet<Operation>;
 }
@@ -87,8 +91,8 @@ export interface Selection {
 export const fullHistory: Selection = { untilSequence: Number.POSITIVE_INFINITY, relaxed: new Set() };
 
 /**
- * Prepares the operations on a single key for the search. Failed operations are dropped because they had no
- * effect, and reads with unknown outcomes because they impose no constraint.
+ * Prepares the operations on a single key for the linearizability search. Failed operations are dropped
+ * because they had no effect, and reads with unknown outcomes because they impose no constraint.
  */
 export function registerHistory(
   operations: readonly Operation[],
@@ -185,12 +189,14 @@ function possibleOperations(
 }
 
 /**
- * Marks the writes that the search may order immediately before another write. This loses no valid order for
- * a write whose value no operation reads or expects: removing the write from its position leaves the previous
- * value in place until the next change, and that change cannot be a swap, because no swap needs the written
- * value. There is one exception: the previous value could make a refused compare-and-set succeed. A write is
- * therefore not hideable if it is in flight at any time between the first write of a value and the return of
- * a refused compare-and-set that expects that value.
+ * Marks as `hideable` the writes that the linearizability search may simply order immediately before another
+ * write, instead of trying every position. This loses no valid order for a write whose value no operation
+ * reads or expects. Moving the write leaves the previous value in place until the next change, and that
+ * change cannot be a successful compare-and-set, because none expects the written value.
+ *
+ * There is one exception: with the previous value in place, a compare-and-set that did not swap might have
+ * had to swap. A write is therefore not hideable if it is in flight at any time between the first write of a
+ * value and the return of an unsuccessful compare-and-set that expects that value.
  */
 function markHideable(certain: readonly CertainOperation[], possible: readonly PossibleOperations[]): void {
   const firstSet = new Map<Value, number>([[ABSENT, Number.NEGATIVE_INFINITY]]);
@@ -223,7 +229,8 @@ function markHideable(certain: readonly CertainOperation[], possible: readonly P
 function openOperations(certain: readonly CertainOperation[]): number[][] {
   const open: number[][] = certain.map(() => []);
   certain.forEach(({ called }, position) => {
-    // Walk backwards from the operation's own return to the first return after its call.
+    // Operations are sorted by return time. Walk backwards from this one and mark it as in flight at every
+    // return that came after its call.
     for (let at = position; at >= 0 && (certain[at]?.returned ?? 0) > called; at -= 1) {
       open[at]?.push(position);
     }
@@ -258,8 +265,9 @@ function usersOf(certain: readonly CertainOperation[]): Map<Value, number[]> {
 }
 
 /**
- * Computes the last position at which each value matters. For a swap with an unknown outcome, the expected
- * value matters for as long as the value that the swap sets does.
+ * Computes, for each register value, the position of the last acknowledged operation whose result can depend
+ * on that value. A compare-and-set with an unknown outcome can turn its expected value into its new value, so
+ * the expected value stays relevant for as long as the new value does.
  */
 function lastUses(
   certain: readonly CertainOperation[],

@@ -10,20 +10,21 @@ import {
 export type SearchResult = 'linearizable' | 'not-linearizable' | 'undecided';
 
 /**
- * One node of the search. All acknowledged (certain) operations before `position`, in order of return, have
- * taken effect, and so have the later ones listed in `done`. `used` lists the operations with unknown
- * outcomes (possible operations) that are assumed to have taken effect.
+ * One state of the search for a linearization. The acknowledged (`certain`) operations are sorted by return
+ * time. All of them before `position` have taken effect, and so have the later ones listed in `done`. `used`
+ * lists the operations with unknown outcomes (`possible` operations) that are assumed to have taken effect.
  */
 interface SearchNode {
   readonly position: number;
   readonly state: Value;
   /**
-   * The positions of the acknowledged operations at or after `position` that have taken effect, in ascending
-   * order.
+   * The acknowledged operations that the search has linearized ahead of their turn: their positions in return
+   * order, all at or after `position`, sorted in ascending order.
    */
   readonly done: readonly number[];
   /**
-   * The classes of unknown-outcome operations that have been used, in ascending order, repeated once per use.
+   * The operations with unknown outcomes that the search assumes to have taken effect. Each is listed as the
+   * index of its group of interchangeable operations, so an index can repeat. Sorted in ascending order.
    */
   readonly used: readonly number[];
 }
@@ -85,13 +86,14 @@ function run(search: Search, stepsMax: number): SearchResult {
 }
 
 /**
- * The operation to apply next: an acknowledged one, by position, or one with an unknown outcome, by class.
+ * The operation that the search linearizes next: either an acknowledged one, given by its position in return
+ * order, or one with an unknown outcome, given by the index of its group of interchangeable operations.
  */
 type Move = { readonly certain: number } | { readonly possible: number };
 
 class Search {
   readonly #history: RegisterHistory;
-  /** The classes of unknown-outcome operations, keyed by the value that they set. */
+  /** For each register value, the indexes of the groups of unknown-outcome operations that set that value. */
   readonly #settersOf = new Map<Value, number[]>();
   readonly #visited = new Map<string, (readonly number[])[]>();
 
@@ -116,8 +118,8 @@ class Search {
   }
 
   /**
-   * Marks a node as visited. Returns false if this node, or an equal one with fewer operations used, was
-   * visited before.
+   * Marks a search node as visited. Returns false if the node need not be explored, because it was visited
+   * before, or because an otherwise equal node that had used up fewer unknown-outcome operations was.
    */
   visit({ position, state, done, used }: SearchNode): boolean {
     const key = `${position} ${state} ${done.join(' ')}`;
@@ -132,7 +134,8 @@ class Search {
   }
 
   /**
-   * Returns the operations that may take effect next at a node that `#settle` produced, most promising first.
+   * Returns the operations that the search may linearize next, most promising first. The node must come from
+   * `#settle`, which has already linearized the operations that leave the value unchanged.
    */
   moves(node: SearchNode): Move[] {
     const { certain, open } = this.#history;
@@ -185,8 +188,9 @@ class Search {
   }
 
   /**
-   * Applies every in-flight operation that is valid now and leaves the value unchanged, and advances
-   * `position` past the operations that have taken effect.
+   * Linearizes every in-flight operation that is valid at the register's current value and leaves it
+   * unchanged, such as a read of that value. Then advances `position` past the operations that have taken
+   * effect.
    */
   #settle(node: SearchNode): SearchNode {
     const { certain, open } = this.#history;
@@ -254,8 +258,9 @@ class Search {
   }
 
   /**
-   * Returns whether the current value may have to be overwritten now so that a compare-and-set can be
-   * refused. This is the last case in the proof on `#usefulPossible`.
+   * Returns whether the register's current value may have to be overwritten now, to explain why an in-flight
+   * compare-and-set that expects this value did not swap. This is the last case in the proof on
+   * `#usefulPossible`.
    */
   #mayNeedOverwrite({ position, state, done }: SearchNode, next: CertainOperation): boolean {
     if (next.kind === 'refused') return true;
@@ -272,9 +277,10 @@ class Search {
   }
 
   /**
-   * Returns the classes of unknown-outcome operations that can overwrite the current value with any other.
-   * Classes whose value can no longer matter are interchangeable, so only one of them is returned. A swap is
-   * preferred to a write, because the swap can only be used now.
+   * Returns the groups of unknown-outcome operations that can replace the register's current value, whatever
+   * they set it to. Groups that set a value on which no remaining operation depends are interchangeable, so
+   * only one of them is returned. Among those, a compare-and-set is preferred, because it works only at the
+   * current value, whereas a write can be saved for later.
    */
   #overwriters(node: SearchNode, next: CertainOperation): number[] {
     const overwriters: number[] = [];
@@ -301,8 +307,8 @@ class Search {
   }
 
   /**
-   * Returns whether overwriting the current value would make a remaining read or swap impossible, because
-   * that operation needs the value and nothing sets it again.
+   * Returns whether overwriting the register's current value would make a remaining read or successful
+   * compare-and-set impossible, because that operation needs the value and nothing sets it again.
    */
   #strands({ position, state, done }: SearchNode, sets: Value, mover: number): boolean {
     const { setOnce, users } = this.#history;

@@ -14,13 +14,14 @@ export interface Unorderable {
 }
 
 /**
- * The step limit for each search while shrinking. It can be low, because a search with few results to satisfy
- * either ends quickly or is not worth finishing.
+ * The step limit for each linearizability search while a failing history is being minimized. It can be low:
+ * these searches ignore the results of most operations, so each either ends quickly or is not worth
+ * finishing.
  */
 const SEARCH_STEPS_MAX = 20_000;
 /**
- * Limits the number of searches, and so the time spent shrinking. A contradiction that is not minimal is
- * still valid.
+ * Limits the number of linearizability searches, and so the time, spent on minimizing a failing history. If
+ * the limit is reached, the reported operations still contradict each other, but may not be a minimal set.
  */
 const SEARCHES_MAX = 200;
 
@@ -43,8 +44,8 @@ export function smallestUnorderable(operations: readonly Operation[]): Unorderab
     else low = middle + 1;
   }
   const prefix = acknowledged.slice(0, high + 1);
-  // The contradiction is almost always among the last few operations and those that involve the value that
-  // the last one needs.
+  // Try small subsets first. The contradiction is almost always among the last few operations, plus the
+  // earlier ones that involve the value that the last operation read or expected.
   for (let size = 4; size < prefix.length; size *= 4) {
     const near = nearTheEnd(prefix, { size, aboutLast: 1 });
     const found = smallestWithin(operations, prefix, near);
@@ -58,9 +59,10 @@ export function smallestUnorderable(operations: readonly Operation[]): Unorderab
 }
 
 /**
- * Searches for a contradiction only among nearby operations and those that involve the same values. This
- * takes time proportional to the length of the history, so it suits histories that are too hard to decide in
- * full. A null result does not prove that the history is linearizable.
+ * Looks for a linearizability violation in sliding windows: among operations that returned close together,
+ * plus earlier ones that involve the same values. This takes time proportional to the length of the history,
+ * so it suits histories that are too hard to decide in full. A null result does not prove that the history is
+ * linearizable.
  */
 export function localUnorderable(operations: readonly Operation[]): Unorderable | null {
   const acknowledged = inOrderOfReturns(operations);
@@ -76,8 +78,8 @@ export function localUnorderable(operations: readonly Operation[]): Unorderable 
 const WINDOW = 32;
 
 /**
- * Returns the last `size` operations, plus the earlier ones that involve a value needed by the last
- * `aboutLast` operations.
+ * Returns the last `size` operations, plus the earlier ones that wrote, read or expected a value that one of
+ * the last `aboutLast` operations read or expected.
  */
 function nearTheEnd(
   prefix: readonly Operation[],
@@ -90,8 +92,8 @@ function nearTheEnd(
 }
 
 /**
- * Returns a minimal contradiction among the operations in `within`, a subset of `prefix`, or null if none is
- * found.
+ * Returns a minimal set of operations from `within` that cannot be linearized, or null if none is found.
+ * `within` is a subset of `prefix`; the results of the other operations in `prefix` are ignored.
  */
 function smallestWithin(
   operations: readonly Operation[],
@@ -162,7 +164,8 @@ function describeContradiction(key: string, core: readonly Operation[], all: rea
 }
 
 /**
- * Describes which operations wrote the values that the operations in `core` need but do not write themselves.
+ * For a failure message, describes where values came from: for each value that the contradictory operations
+ * (`core`) read or expected but did not write themselves, names the operations that wrote it.
  */
 function originsOf(core: readonly Operation[], all: readonly Operation[]): string[] {
   const origins: string[] = [];

@@ -38,7 +38,10 @@ export class LeadershipBounds {
     this.#onViolation = onViolation;
   }
 
-  /** Schedules the checks for a fault. Call it just before the fault is injected. */
+  /**
+   * If the fault will disable the leader, schedules checks that a new leader is elected in time and, for a
+   * partition, that the old one steps down in time. Call it just before the fault is injected.
+   */
   onInject({ step, on, atMs }: FiredStep): void {
     const leader = this.#leaders.leader();
     if (leader === null || !on.includes(leader)) return;

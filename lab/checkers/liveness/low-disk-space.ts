@@ -4,15 +4,17 @@ import type { Checker, WorldObservation } from '../checker.ts';
 
 interface DiskFill {
   readonly on: readonly NodeId[];
-  /** True once one of these replicas has reported that its disk is nearly full. */
+  /**
+   * True once one of the replicas whose disks this fault filled has reported that its disk is nearly full.
+   */
   noticed: boolean;
 }
 
 /**
  * Checks that replicas detect a nearly full disk before a write fails. Such a replica must report the
- * condition, accept almost no further entries, and resume once space is free. One affected replica per fault
- * is enough: if too many replicas are short of space, nothing more is proposed, and a replica that does not
- * write does not check its free space.
+ * condition, accept almost no further entries, and resume once space is free. If a fault fills several disks,
+ * only one of those replicas has to report it. A replica checks its free space only when it writes, and once
+ * too many replicas are short of space nothing more is proposed, so the others may never notice.
  *
  * Does not check: that a leader transfers leadership (`unavailable-at-most` covers that).
  */

@@ -55,8 +55,8 @@ function queueUsage(state: RaftState): QueueUsage[] {
   const slack = options.messageBytesMax;
   const uncommittedMax = options.uncommittedBytesMax + slack;
   const backlogMax = options.diskBacklogBytesMax + slack;
-  // The cache may hold all entries that cannot be evicted yet, plus one third more, because eviction is
-  // deferred.
+  // The entry cache may exceed its configured size: it may hold all entries that cannot be evicted yet
+  // (uncommitted, unwritten or being applied), plus one third more, because eviction is deferred.
   const applyMax = options.applyBytesMax + options.applyEntriesMax * MEMORY_OVERHEAD_BYTES;
   const pinnedMax = uncommittedMax + backlogMax + applyMax;
   const cacheMax = Math.max(options.cacheBytesMax, Math.ceil((pinnedMax * 4) / 3)) + slack;
@@ -78,8 +78,8 @@ function queueUsage(state: RaftState): QueueUsage[] {
       {
         what: `bytes in flight to ${member.id}`,
         holds: inflightBytes,
-        // The limit also allows for a disk write backlog left over from an earlier leader, which can exceed
-        // the window.
+        // The bytes in flight to a follower also cover entries from an earlier leader that are still waiting
+        // for its disk. That backlog can exceed `inflightBytesMax`, so allow the larger of the two limits.
         atMost: Math.max(options.inflightBytesMax, backlogMax) + slack,
       },
     ]),

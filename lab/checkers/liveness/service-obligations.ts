@@ -22,10 +22,11 @@ export interface Interval {
 export const serviceChecker = 'serves-while-it-can';
 
 /**
- * Returns the longest acceptable wait. In random runs without violations, clients almost never waited longer
- * than one client timeout (after which they leave an unresponsive replica) plus one maximum election timeout,
- * or twice that when the quorum needed every remaining replica. The limit is three times that sum, plus the
- * time to detect power loss.
+ * Returns the longest time that clients may wait for a response while a healthy quorum exists. In random runs
+ * without violations, clients almost never waited longer than one client timeout (after which they leave an
+ * unresponsive replica) plus one maximum election timeout, or twice that when the quorum needed every
+ * remaining replica. The limit is three times that sum, plus the time that clients need to detect that a
+ * machine has lost power.
  */
 function longestWaitMs({ clientTimeoutMs, electionTimeoutMs, noticesWithinMs = 0 }: ServiceBounds): number {
   return 3 * (clientTimeoutMs + electionTimeoutMs) + noticesWithinMs;
@@ -58,10 +59,10 @@ export class ServiceObligations {
   #sinceMs = 0;
 
   /**
-   * Records which quorum is able to serve from `atMs` on.
+   * Records which quorum is healthy and connected from `atMs` on, and is therefore required to serve clients.
    *
-   * @param quorum - A description of that quorum, which changes when the active faults do. Null if no quorum
-   *   is able to serve.
+   * @param quorum - A description of that quorum, which changes when the active faults do. Null if there is
+   *   no such quorum.
    */
   recordQuorum(atMs: number, quorum: string | null): void {
     if (quorum === this.#quorum) return;
@@ -71,8 +72,8 @@ export class ServiceObligations {
   }
 
   /**
-   * Returns the longest time that clients waited within a period in which service was required and no fault
-   * started or ended. Returns null if they never waited in such a period.
+   * Returns the longest interval in which clients waited with nothing acknowledged, although a healthy quorum
+   * existed and no fault started or ended. Returns null if there is no such interval.
    */
   longestWait(
     operations: readonly Operation[],
@@ -91,9 +92,9 @@ export class ServiceObligations {
   }
 
   /**
-   * Finds two successive elections that both happened more than `afterMs` after the last change in the
-   * faults. Returns null if leadership always settled. A single late election is allowed, because the
-   * previous leader may have been unable to continue.
+   * Finds two successive elections that both happened while a healthy quorum existed, more than `afterMs`
+   * after a fault last started or ended. Returns null if there are none. A single late election is allowed,
+   * because the previous leader may have been unable to continue.
    */
   findRepeatedElections<Leadership extends { readonly atMs: number }>(
     leaderships: readonly Leadership[],

@@ -4,7 +4,10 @@ import type { Operation } from '../../workload/history.ts';
 import type { Violation } from '../checker.ts';
 import type { Interval } from './service-obligations.ts';
 
-/** The data from a finished run that is needed to check whether leadership settled. */
+/**
+ * The data from a finished run that is needed to check that, soon after each fault started or ended, the
+ * cluster settled on one stable leader.
+ */
 export interface SettlingEvidence {
   /** The times at which a fault was injected or healed, in any order. */
   readonly changedAtMs: readonly number[];
@@ -18,8 +21,9 @@ export interface SettlingEvidence {
 export interface SettlingBounds {
   readonly withinMs: number;
   /**
-   * The longest acceptable outage. It is set to the maximum election timeout, because a leader that serves no
-   * client for longer is being replaced.
+   * The longest time for which clients may go without any acknowledgement once a stable leader should exist.
+   * It is set to the maximum election timeout, because a leader that serves no client for longer is being
+   * replaced.
    */
   readonly unservedAtMostMs: number;
 }

@@ -2,15 +2,16 @@ import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Checker, WorldObservation } from '../checker.ts';
 
 /**
- * Checks that each replica with an injected disk error sees a write fail, reopens its storage with a higher
- * boot number, and applies entries again. Other checkers verify the content of the reopened storage.
+ * Checks that each replica with an injected disk error sees a write fail, reopens its storage (which
+ * increases its boot number), and applies entries again. Other checkers verify the content of the reopened
+ * storage.
  */
 export class StorageReopened implements Checker {
   readonly name = 'storage-reopened';
   readonly property = 'A replica whose write or sync failed reopens its storage and rejoins the cluster.';
   readonly #stages = new Map<NodeId, 'injected' | 'failed' | 'reopened' | 'rejoined'>();
 
-  /** Records that a disk error has been armed on these replicas. */
+  /** Records that a fault has set up the disks of these replicas to fail an upcoming write or sync. */
   onInject(on: readonly NodeId[]): void {
     for (const id of on) this.#stages.set(id, 'injected');
   }

@@ -10,10 +10,16 @@ export interface RunEvidence {
   readonly missed: readonly MissedFault[];
 }
 
-/** A scheduled fault that was never injected or had no effect, because it found no target. */
+/**
+ * A scheduled fault that was never injected or had no effect because its target did not exist, such as a
+ * fault aimed at the leader while there was none.
+ */
 export interface MissedFault {
   readonly message: string;
-  /** The time at which the fault was given up. `withinMs` is how long it had waited for a target. */
+  /**
+   * The time at which the run gave up trying to inject the fault. `withinMs` is how long it had waited for a
+   * replica that the fault could target.
+   */
   readonly atMs: number;
   readonly withinMs: number;
 }

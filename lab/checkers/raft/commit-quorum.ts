@@ -56,7 +56,8 @@ export class CommitQuorum extends ShadowStateChecker implements Checker {
     const ledTerm = state.role === 'leader' ? state.hardState.term : null;
     let message: string | null = null;
     if (state.commitIndex > previous.commitIndex) {
-      // A leader that commits and steps down within one step is observed as a follower.
+      // A leader that commits and then steps down within one step is observed as a follower, so fall back to
+      // the term that it led before the step.
       message = this.#checkAdvance(shadow, state, ledTerm ?? previous.ledTerm, previous);
     }
     previous.configurationIndex = state.configurations.at(-1)?.index ?? 0;
@@ -66,8 +67,9 @@ export class CommitQuorum extends ShadowStateChecker implements Checker {
   }
 
   /**
-   * Records entries as committed without checking them. A leader that stops in the middle of a step never
-   * reports its state for that step, but other replicas may already have received its new commit index.
+   * Records the entries up to `commitIndex` as committed without checking their quorum. This is for a leader
+   * that stopped while processing an input (a step): the checker never sees its resulting state, but other
+   * replicas may already have received its new commit index.
    */
   #acceptAsCommitted(shadow: ShadowState | null, commitIndex: Index): void {
     for (let index = this.#committed.lastIndex + 1; index <= commitIndex; index += 1) {
@@ -127,8 +129,8 @@ export class CommitQuorum extends ShadowStateChecker implements Checker {
   }
 
   /**
-   * Returns null if the entry has a quorum in some configuration that was in force since the last step.
-   * Otherwise describes the majority that is missing in the latest configuration.
+   * Returns null if a quorum durably holds the entry, in any configuration that the leader has used since its
+   * previously observed state. Otherwise describes the majority that is missing in the latest configuration.
    */
   #checkQuorum(state: RaftState, since: Index, index: Index, term: Term): string | null {
     let shortfall: string | null = 'no configuration is in force';
@@ -155,15 +157,18 @@ export class CommitQuorum extends ShadowStateChecker implements Checker {
   }
 }
 
-/** The state of a replica as observed at its previous step. */
+/**
+ * The state of a replica as observed after its previous step, that is, after its Raft core last processed an
+ * input.
+ */
 interface PreviousStep {
   ledTerm: Term | null;
   commitIndex: Index;
   /**
-   * The commit index from the replica's latest `commit-advanced` event. Events are observed before the step
-   * that they belong to.
+   * The commit index from the replica's latest `commit-advanced` event. It can be ahead of `commitIndex`,
+   * because the checker sees an event before it sees the state change that caused it.
    */
   emittedCommitIndex: Index;
-  /** The log index of the configuration that was in force at that step. */
+  /** The log index of the configuration that the replica was using when its state was last observed. */
   configurationIndex: Index;
 }

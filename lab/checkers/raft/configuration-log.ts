@@ -18,13 +18,18 @@ export class ConfigurationLog {
   /** The configurations that lie beyond the first missing entry of a damaged log. */
   #missing: LoggedConfiguration[] = [];
 
-  /** @param earlier - The record for the same disk before its storage was reopened. */
+  /**
+   * Builds the record of a log's configurations from the log that a storage recovered.
+   *
+   * @param earlier - The record from before the storage was reopened. If the log is damaged, it supplies the
+   *   configurations that lie beyond the first missing entry.
+   */
   constructor({ floor, configurations, lastIndex, damage }: RecoveredLog, earlier?: ConfigurationLog) {
     this.#floor = floor.configuration;
     this.#entries = configurations.map(({ index, configuration }) => ({ index, configuration }));
     if (damage === null || earlier === undefined) return;
-    // A log that loses its snapshot also loses the entry of the configuration that was in force at its
-    // compaction point.
+    // If the snapshot is lost, the compacted entries count as missing again. They include the entry of the
+    // configuration that was in force at the old compaction point.
     const ofFloor = earlier.#floor === null ? [] : [logged(earlier.#floor)];
     const known = [...ofFloor, ...earlier.#entries, ...earlier.#missing];
     this.#missing = known.filter(({ index }) => index > lastIndex);
@@ -50,8 +55,10 @@ export class ConfigurationLog {
   }
 
   /**
-   * @param floorReplaces - True if the log does not hold the entry at the write's floor (compaction point),
-   *   so that the write discards the entire log.
+   * Updates the recorded configurations for one write to the log.
+   *
+   * @param floorReplaces - True if the write moves the floor (compaction point) to an entry that the log does
+   *   not hold, which discards the entire log.
    */
   write({ floor, cutFrom, entries }: WriteEffect, floorReplaces: boolean): void {
     if (floor?.configuration) {

@@ -42,7 +42,10 @@ export class ConfigurationOverlap extends ShadowStateChecker implements Checker 
   #committedIndex: Index = 0;
   /** The highest term in which a replica advanced the cluster's commit index. */
   #committedTerm: Term = 0;
-  /** The member identities that a committed configuration has retired. */
+  /**
+   * The member identities (id and incarnation) that a committed configuration lists as permanently replaced.
+   * No later configuration may include them as members.
+   */
   readonly #retired = new Set<string>();
   /** The member identities that granted their vote, keyed by term and candidate. */
   readonly #votes = new Map<string, Set<string>>();
@@ -132,8 +135,9 @@ export class ConfigurationOverlap extends ShadowStateChecker implements Checker 
     if (!log || !seen) return null;
     const inForce = state.configurations.at(-1)?.configuration ?? emptyConfiguration;
     const logged = log.last ?? emptyConfiguration;
-    // The checker only knows about entries issued to the storage, so skip the comparison while some are
-    // unissued.
+    // The checker sees only the entries that have been submitted to the storage. While the replica has
+    // entries that are not submitted yet, it may use a configuration that the checker has not seen, so skip
+    // the comparison.
     if (!state.unissued && inForce.id !== logged.id) {
       return `${replica} uses configuration ${inForce.id}, but the latest in its log is ${logged.id}: ${describe(logged)}`;
     }
@@ -203,12 +207,15 @@ export class ConfigurationOverlap extends ShadowStateChecker implements Checker 
   }
 }
 
-/** The state of a replica as observed at its last step. */
+/**
+ * The state of a replica as observed after its last step, that is, after its Raft core last processed an
+ * input.
+ */
 interface LastStep {
   commitIndex: Index;
   /**
-   * The term and configurations for which the replica's leadership was last checked. Null if the replica is
-   * not a leader.
+   * The term, the configuration in use and the latest committed configuration when this leader's quorums were
+   * last checked. The check is repeated only if one of them changes. Null if the replica is not a leader.
    */
   leads: {
     readonly term: Term;

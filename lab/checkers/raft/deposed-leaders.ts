@@ -2,7 +2,10 @@ import type { NodeId } from '../../../src/raft/identity.ts';
 import type { Term } from '../../../src/raft/log/entry.ts';
 import type { Checker, WorldObservation } from '../checker.ts';
 
-/** The time within which a deposed leader must step down, in maximum election timeouts on its own clock. */
+/**
+ * The time within which a leader must step down after a newer leader is elected, as a multiple of the maximum
+ * election timeout, measured on the old leader's clock.
+ */
 const STEPS_DOWN_WITHIN = 2;
 
 /**
@@ -18,7 +21,10 @@ export class DeposedLeaders implements Checker {
   readonly property = 'A leader that gets no responses from a quorum steps down (dissertation 6.2).';
   readonly watches = ['step'] as const;
   #latestTerm: Term = 0;
-  /** For each deposed leader, its state at the first step that it took after a newer leader was observed. */
+  /**
+   * For each leader that a newer leader has replaced: its term, clock reading and count of clock anomalies
+   * when it was first seen still leading. Its deadline for stepping down is measured from that reading.
+   */
   readonly #deposedSince = new Map<
     NodeId,
     { readonly term: Term; readonly now: number; readonly anomalies: number }

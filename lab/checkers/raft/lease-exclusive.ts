@@ -35,9 +35,10 @@ export class LeaseExclusive implements Checker {
   }
 
   /**
-   * Returns whether the replica's clock reading for this step is current. A process can be paused between
-   * receiving an input and finishing the step, which leaves the reading stale. That is safe: any read granted
-   * in the step was requested earlier, while the lease was valid, and the next step uses a fresh reading.
+   * Returns whether the clock reading that the replica used for this step (the processing of one input) is
+   * current. A process can be paused between receiving an input and finishing the step, which leaves the
+   * reading stale, so that an expired lease still looks valid. That is safe: any read granted in the step was
+   * requested earlier, while the lease was valid, and the next step uses a fresh reading.
    */
   #hasCurrentTime(replica: NodeId, { atMs, now }: Omit<Step, 'isCurrent'>): boolean {
     const before = this.#steps.get(replica) ?? { atMs, now, isCurrent: true };
@@ -50,7 +51,10 @@ export class LeaseExclusive implements Checker {
 
 interface Step {
   readonly atMs: number;
-  /** The time of the step on the replica's own clock. */
+  /**
+   * The reading of the replica's own clock when it processed this input. It can differ from the observer's
+   * time, `atMs`.
+   */
   readonly now: number;
   readonly isCurrent: boolean;
 }

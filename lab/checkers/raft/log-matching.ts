@@ -12,8 +12,8 @@ interface KnownEntry {
   readonly digest: number;
   readonly firstWriter: NodeId;
   /**
-   * True if another log holds the entry or a snapshot covers it. The entry then stays on record even if its
-   * first writer loses it.
+   * True if a second replica has written this entry or a snapshot covers it. The checker then keeps its
+   * record of the entry even if the replica that first wrote it loses it in a crash.
    */
   isKept: boolean;
 }
@@ -38,7 +38,8 @@ export class LogMatching extends ShadowStateChecker implements Checker {
   /** The entries written so far, by index, with one element for each term seen at that index. */
   readonly #known: KnownEntry[][] = [];
   /**
-   * The previous log of each disk that was wiped or rolled back, kept until a storage is opened on that disk.
+   * The log that each wiped or rolled-back disk held before that fault. It is kept until a storage is opened
+   * on the disk, to work out which entries were lost.
    */
   readonly #replaced = new Map<NodeId, LogTerms>();
 
@@ -51,7 +52,8 @@ export class LogMatching extends ShadowStateChecker implements Checker {
     const { observation, replica } = world;
     if (observation.kind === 'opened') {
       const recovered = new LogTerms(observation.recovered);
-      // The missing entries of a damaged log stay on record, because peers may hold them and repair the log.
+      // The checker forgets entries that their only writer lost in a crash, but not those missing from a
+      // damaged log, because peers may hold them and repair the log.
       if (observation.recovered.damage === null) this.#removeLostEntries(replica, recovered);
       this.#replaced.delete(replica);
       return this.#checkRecovered(replica, recovered);
@@ -126,8 +128,8 @@ export class LogMatching extends ShadowStateChecker implements Checker {
   }
 
   /**
-   * Removes from the record the entries that this replica wrote but did not recover, unless another replica
-   * or a snapshot holds them.
+   * Removes from the checker's record of written entries those that this replica wrote but no longer has
+   * after a restart, unless another replica or a snapshot holds them.
    */
   #removeLostEntries(replica: NodeId, recovered: LogTerms): void {
     const issued = this.#replaced.get(replica) ?? this.shadows.of(replica)?.issued;

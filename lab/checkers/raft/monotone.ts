@@ -6,7 +6,7 @@ import type { RaftState } from '../../../src/raft/state.ts';
 import type { StorageIdentity } from '../../../src/storage/contract.ts';
 import { type Checker, endsProcess, type WorldObservation } from '../checker.ts';
 
-/** The state that a replica had at its last observed step in the current boot. */
+/** The state that a replica had when it was last observed, since it last opened its storage. */
 interface Reached {
   term: Term;
   vote: MemberId | null;
@@ -15,8 +15,8 @@ interface Reached {
 }
 
 /**
- * The boot number, term and votes that a replica has exposed to other replicas. Its disk must preserve them
- * across every restart.
+ * The boot number (count of storage openings), term and votes that a replica has exposed to other replicas.
+ * Its disk must preserve them across every restart.
  */
 interface SentState {
   boot: number;
@@ -45,9 +45,15 @@ export class Monotone implements Checker {
     'The term, the vote within a term, the commit index and the applied index never regress (paper 5.1, 5.2, 5.3).';
   readonly watches = ['opened', 'sent', 'step'] as const;
   readonly #reached = new Map<NodeId, Reached>();
-  /** The state that each replica has exposed in messages, by machine and then by incarnation. */
+  /**
+   * The state that each replica has exposed in messages, by machine and then by incarnation (storage id),
+   * because a wiped disk starts over as a new incarnation.
+   */
   readonly #sentStates = new Map<NodeId, Map<Incarnation, SentState>>();
-  /** The vote of each member identity in each term, regardless of the machine from which it was sent. */
+  /**
+   * The vote of each member in each term. It is keyed by member id and incarnation rather than by machine, so
+   * that a second vote from a copy of the member's disk is detected.
+   */
   readonly #votes = new Map<string, Map<Term, MemberId>>();
 
   observe(world: WorldObservation): string | null {
@@ -70,7 +76,7 @@ export class Monotone implements Checker {
     const { boot: earlierBoot } = sent;
     sent.boot = identity.boot;
     if (identity.boot <= earlierBoot) {
-      return `${replica} opened with boot ${identity.boot}, after boot ${earlierBoot}`;
+      return `${replica} opened its storage with boot number ${identity.boot}, which is not above its earlier boot number ${earlierBoot}`;
     }
     if (hardState.term < sent.term) {
       return `${replica} voted, led or acknowledged entries in term ${sent.term}, but restarted in term ${hardState.term}`;

@@ -4,7 +4,10 @@ import { type Checker, endsProcess, type Violation, type WorldObservation } from
 interface Cluster {
   readonly clusterId: string;
   readonly bootstrapNode: NodeId;
-  /** True once an entry is committed or a second replica holds the first entry durably. */
+  /**
+   * True once the newly bootstrapped cluster has committed an entry, or a second replica holds its first
+   * entry durably. From then on, bootstrapping another cluster is always a violation.
+   */
   isEstablished: boolean;
   /** True once the process of the replica that bootstrapped the cluster has died. */
   isLost: boolean;
@@ -23,7 +26,8 @@ export class OneCluster implements Checker {
   readonly watches = ['write', 'persisted', 'raft-event'] as const;
   #first: Cluster | null = null;
   /**
-   * For each replica, the id of its latest write that contained a configuration entry of the first cluster.
+   * For each replica, the id of its latest write that contained a configuration entry of the cluster that was
+   * bootstrapped first. Once that write is durable, the replica is known to hold an entry of that cluster.
    */
   readonly #writes = new Map<NodeId, RequestId>();
 

@@ -14,8 +14,8 @@ export function isQuorum(configuration: Configuration, agreed: ReadonlySet<strin
 }
 
 /**
- * Returns the non-empty voter sets, each of which needs a majority, as identity keys. The empty configuration
- * has none.
+ * Returns the sets of voters that each need a majority: one set normally, two in a joint configuration, and
+ * none in the empty configuration. Each voter is given as its `identityKey`.
  */
 function voterSetsOf({ voters, outgoing }: Configuration): string[][] {
   return [voters, outgoing].filter((set) => set.length > 0).map((set) => set.map(identityKey));

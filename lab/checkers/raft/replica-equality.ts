@@ -9,7 +9,7 @@ export interface StateDigest {
   readonly appliedIndex: Index;
   /** A hash chained over every command that was ever applied. */
   readonly digest: number;
-  /** A hash computed from the current content alone. */
+  /** A hash of the state machine's current data alone, regardless of the commands that produced it. */
   readonly content: number;
 }
 
@@ -50,8 +50,9 @@ export class ReplicaEquality implements Checker {
   }
 
   /**
-   * Checks that a restored state corresponds to the snapshot's index. Comparing digests is not enough,
-   * because a state from a different index can match what other replicas had at that index.
+   * Checks that a state machine restored from a snapshot has the state for that snapshot's index. Comparing
+   * digests is not enough: they are compared at the index that the state machine itself reports, so a correct
+   * state from the wrong index would pass.
    */
   #checkRestoredIndex(replica: NodeId, { appliedIndex }: StateDigest, restoredIndex: Index): string | null {
     const restored = `${replica} was restored from a snapshot at entry ${restoredIndex}`;

@@ -14,11 +14,11 @@ export interface ClientsOptions {
   readonly clock: Clock;
   readonly random: SimulatedRandom;
   readonly machines: readonly NodeId[];
-  /** The steps to perform, in order. Each is taken once, by the next idle client. */
+  /** The commands and queries to send, in order. Each is sent by one client: the next one that is idle. */
   readonly steps: readonly Step[];
-  /** The period over which the clients spread the steps. */
+  /** The period over which the clients spread their commands and queries. */
   readonly durationMs: number;
-  /** Sends a step to the replica on a machine. Returns null if no replica is running there. */
+  /** Sends a command or query to the replica on a machine. Returns null if no replica is running there. */
   readonly send: (machine: NodeId, step: Step & { readonly operation: number }) => Promise<unknown> | null;
 }
 
@@ -77,9 +77,9 @@ export class Clients {
   }
 
   /**
-   * Performs one call, with retries.
+   * Sends one command or query, retrying it on successive replicas.
    *
-   * @returns The position of the replica to try first for the next call.
+   * @returns The position in `machines` of the replica to try first for the client's next call.
    */
   async #performCall(call: Call, first: number): Promise<number> {
     const { clock, machines, send } = this.#options;

@@ -32,26 +32,29 @@ export interface ClusterTrial {
   readonly endsAfterMs: number | null;
 }
 
-/** The real-time budget of a cluster trial. */
+/** The limits on the real (wall-clock) time that one simulated cluster run may take. */
 export interface TimeBudget {
   /**
-   * Returns whether clients and faults may continue. If not, they stop early and the shortened run is checked
-   * as usual.
+   * Returns whether there is enough real time left to keep running clients and injecting faults. If not, both
+   * stop early and the shortened run is checked as usual.
    */
   readonly mayContinue: () => boolean;
-  /** Returns whether any time is left. If not, the trial is abandoned without a result. */
+  /** Returns whether any real time is left. If not, the cluster run is abandoned without a result. */
   readonly hasTimeLeft: () => boolean;
 }
 
 const UNLIMITED_TIME: TimeBudget = { mayContinue: () => true, hasTimeLeft: () => true };
 
-/** The result of one cluster trial. */
+/** The result of running the user's state machine in one simulated cluster. */
 export interface ClusterOutcome {
   readonly fault: Fault | null;
   /** The applied commands, in log order. */
   readonly commands: readonly unknown[];
   readonly injections: readonly Injection[];
-  /** The trial that was run, with `endsAfterMs` set if the real-time budget ended it early. */
+  /**
+   * The inputs of the cluster run, for replaying it. `endsAfterMs` is set if the run was cut short for lack
+   * of real time.
+   */
   readonly trial: ClusterTrial;
   /** True if the trial was abandoned for lack of time, so that it proves nothing. */
   readonly isAborted: boolean;
@@ -62,7 +65,10 @@ class OutOfTime extends Error {}
 const SLICE_MS = 50;
 const FIRST_LEADER_WITHIN_MS = 30_000;
 const CONVERGES_WITHIN_MS = 30_000;
-/** The minimum simulated time for which clients and faults run, however slow the host is. */
+/**
+ * The minimum simulated time for which clients run and faults are injected, even if the machine is so slow
+ * that the real-time budget is already used up.
+ */
 const RUN_MIN_MS = 500;
 
 /**
@@ -270,8 +276,9 @@ class ClusterRun {
   }
 
   /**
-   * Tracks a returned promise until it settles. The simulation finishes each event before it starts the next,
-   * so a promise that is still pending by then must be waiting for real I/O or timers.
+   * Tracks a promise returned by the user's `apply` or `query` until it settles. The simulation runs all
+   * promise callbacks of one event before it starts the next event, so a promise that is still pending by
+   * then must be waiting for real I/O or timers, which is a bug.
    */
   #trackPending(name: () => string, outcome: unknown): unknown {
     if (!isPromiseLike(outcome)) return outcome;

@@ -142,7 +142,7 @@ export class LogWitness {
       if ((positions.get(call.operation) ?? 0) < positionKnownBefore(call, positions, calls)) {
         fail(
           'lost-or-late',
-          `${printBriefly(call.value)} precedes in the log a command that had been acknowledged before it was called`,
+          `${printBriefly(call.value)} was sent after another command had been acknowledged, but comes before that command in the log`,
         );
       }
     }
@@ -171,11 +171,14 @@ interface Committed {
 
 interface QueryCheck {
   readonly call: Call;
-  /** The number of commands known to be in the log when the query was called. */
+  /**
+   * The highest log position (counting commands only) of any command that was acknowledged before the query
+   * was called. The query must see at least that many commands.
+   */
   readonly from: number;
   /**
-   * The number of commands after which the state matches the query's result, or null if no match has been
-   * found yet.
+   * The number of log commands after which the replayed state machine gives the same result that the client
+   * received for this query. Null if no match has been found yet.
    */
   position: number | null;
 }
@@ -202,7 +205,8 @@ function earliestPosition({ call, from }: QueryCheck, queries: readonly QueryChe
   let position = from;
   for (const { call: other, position: answeredAt } of queries) {
     if ((other.response?.atMs ?? 0) >= call.calledAtMs) continue;
-    // An earlier query that has no position yet must be matched first, so this query has to wait.
+    // A query that returned before this one started must be matched to a log position first. Until it is, use
+    // infinity so that this query cannot be matched.
     position = Math.max(position, answeredAt ?? Number.POSITIVE_INFINITY);
   }
   return position;

@@ -16,17 +16,22 @@ export interface ClusterSearch extends StandaloneSearch {
   readonly scenario: Scenario | null;
 }
 
-/** The number of steps to generate, which is more than the clients can complete in one run. */
+/**
+ * The number of commands and queries to generate for one cluster run, which is more than the clients can send
+ * in that time.
+ */
 const STEPS = 400;
 /**
- * The maximum total size of a trial's commands. A cluster needs about a second to write and replicate this
- * much.
+ * The maximum total size of the commands for one cluster run. A cluster needs about a second to write and
+ * replicate this much.
  */
 const STEPS_BYTES = 8 * 1024 * 1024;
 const STEPS_MIN = 4;
 const QUERIES_PER_MILLE = 250;
 
-/** Generates a cluster trial deterministically from the seed. */
+/**
+ * Generates the commands, queries and faults for one simulated cluster run, deterministically from the seed.
+ */
 export function generateTrial(search: ClusterSearch, seed: number): ClusterTrial {
   const random = SimulatedRandom.fromSeed(seed).stream('trial');
   const { commands, queries } = search;

@@ -60,8 +60,8 @@ let restoreGlobals = (): void => {};
 function replaceGlobals(): () => void {
   const before = { Date: globalThis.Date, random: Math.random };
   const [clock, ids] = [performance.now.bind(performance), crypto.randomUUID.bind(crypto)];
-  // Both functions normally live on a prototype. Save any own property that overrides them, so that it can be
-  // restored.
+  // `performance.now` and `crypto.randomUUID` normally live on a prototype. Save any own property that
+  // overrides them, so that it can be restored afterwards.
   const descriptors = [
     [performance, 'now', Object.getOwnPropertyDescriptor(performance, 'now')],
     [crypto, 'randomUUID', Object.getOwnPropertyDescriptor(crypto, 'randomUUID')],
@@ -90,8 +90,9 @@ function replaceGlobals(): () => void {
 }
 
 /**
- * Returns the result of `answer` for the current environment, or undefined if the caller is not running in
- * one.
+ * Handles a call to the clock or to a source of randomness. If the caller is a state machine under test,
+ * records the call and returns the simulated value that `answer` computes. Otherwise returns undefined, so
+ * that the real function is used.
  */
 function intercept<T>(what: string, answer: (environment: Environment) => T): T | undefined {
   const environment = current.getStore();
@@ -123,7 +124,10 @@ const SETTERS = ['setTimeout', 'setInterval', 'setImmediate'] as const;
 const CLEARERS = ['clearTimeout', 'clearInterval', 'clearImmediate'] as const;
 
 interface Handles {
-  /** Returns the handle of a real timer that does nothing. */
+  /**
+   * Starts a real timer that does nothing and returns its handle. A state machine whose timer callback is
+   * captured gets this handle as a substitute.
+   */
   readonly noopTimer: () => object;
   readonly cleared: WeakSet<object>;
 }

@@ -132,8 +132,8 @@ function exportsOf(named: NamedObject): NamedObject[] {
 }
 
 /**
- * Returns whether a value is worth tracking. Plain data containers and mock functions are; modules, classes
- * and service objects are not.
+ * Returns whether a variable that the state machine's methods capture should be watched for side effects.
+ * Plain data containers and mock functions are watched; modules, classes and service objects are not.
  */
 function isPlain(value: object): boolean {
   if (typeof value === 'function') return 'mock' in value;

@@ -49,13 +49,16 @@ export class Instance {
   hasNondeterministicQueries = false;
 
   /**
+   * Creates an instance of the state machine under test (`subject`).
+   *
    * @param number - Selects the clock and random seed. Instances with different numbers see different times
    *   and random values.
    */
   constructor(subject: Subject, number: number) {
     const random = SimulatedRandom.fromSeed(number).stream('life');
-    // Put instances years apart, on both sides of the present, so that any date that the code compares with
-    // the clock lies between two instances.
+    // Set the instances' clocks years apart, some in the past and some in the future. Code that compares the
+    // clock with a fixed date, such as an expiry, then gives different results on two instances and is
+    // detected.
     let nowMs = NEW_YEAR_2026 + (number % 2 === 0 ? number : -number) * YEARS_MS;
     this.#environment = {
       now: () => (nowMs += 1 + number),
@@ -102,9 +105,10 @@ export class Instance {
   }
 
   /**
-   * Like `apply`, but returns an error thrown by the state machine as a refusal.
+   * Like `apply`, but an unexpected error thrown by the state machine is returned as a `refusal` outcome
+   * instead of being rethrown.
    *
-   * @throws FaultFound
+   * @throws FaultFound if the state machine waits for real I/O or timers.
    */
   async attempt(bytes: Uint8Array): Promise<Outcome> {
     try {
@@ -140,7 +144,8 @@ export class Instance {
     const chunks = this.#takeSnapshot();
     if (chunks === undefined) fail('snapshot-forgets', 'snapshot() returned nothing: is a `return` missing?');
     if (!isPromiseLike(chunks)) return () => this.#read(chunks);
-    // The promise is reported as a bug below, so ignore a later rejection.
+    // Returning a promise from `snapshot()` is reported as a bug below. Ignore a later rejection of that
+    // promise, so that it does not become an unhandled rejection.
     chunks.then(undefined, () => {});
     return fail(
       'snapshot-forgets',
@@ -185,8 +190,9 @@ export class Instance {
     this.#index = index;
     try {
       const restored = withEnvironment(this.#environment, () => this.machine.restore?.(pieces()));
-      // Record this as soon as `restore` resolves, because a read that it did not await continues while this
-      // method waits.
+      // Record whether the whole snapshot was read at the moment when the user's `restore` resolves. If
+      // `restore` forgot to await its reading, that reading could finish before this method resumes and hide
+      // the bug.
       const done = Promise.resolve(restored).then(() => {
         this.hasReadAll = isRead;
       });
@@ -228,8 +234,8 @@ const NEW_YEAR_2026 = 1_767_225_600_000;
 const YEARS_MS = 100_000_000_000;
 
 /**
- * The chunk size for restores. It is odd, so that chunk boundaries can split any multi-byte number or
- * character.
+ * The size of the chunks in which a snapshot is passed to the user's `restore`. It is odd, so that chunk
+ * boundaries fall inside multi-byte numbers and characters and expose code that does not handle this.
  */
 const PIECE_BYTES = 61;
 /**

@@ -23,8 +23,9 @@ export function printInOrder(value: unknown): string {
 }
 
 /**
- * Removes details that codecs do not preserve and programs do not rely on: error stack traces, null
- * prototypes, the difference between Buffer and Uint8Array, fields set to undefined, and the sign of zero.
+ * Removes from a value's `inspect` output the details that codecs do not preserve and programs do not rely
+ * on: error stack traces, null prototypes, the difference between Buffer and Uint8Array, fields set to
+ * undefined, and the sign of zero.
  */
 function normalize(text: string): string {
   if (!/undefined|null prototype|Buffer\(|-0|\n/.test(text)) return text;

@@ -5,7 +5,10 @@ import { Instance, type Outcome } from './instance.ts';
 import { describeQuery, printBriefly } from './print.ts';
 import type { Subject } from './subject.ts';
 
-/** The reference run of a command sequence, which other instances are compared with. */
+/**
+ * The results and final state from the first run of a command sequence on a state machine. Other instances
+ * that apply the same commands are compared with this reference run.
+ */
 export interface Reference {
   readonly commands: readonly Uint8Array[];
   readonly outcomes: readonly Outcome[];
@@ -27,7 +30,8 @@ export async function findQueryDifference(
 ): Promise<string | null> {
   for (const query of queries) {
     const [{ text }, again] = [await one.query(query), await other.query(query)];
-    // A query is allowed to use the clock or randomness.
+    // A query is allowed to use the clock or randomness, so different results from such a query are not a
+    // bug.
     if (text === again.text || one.hasNondeterministicQueries) continue;
     if (!(await isReplicaSpecific(subject, query))) return `the result of ${describeQuery(query)}`;
   }

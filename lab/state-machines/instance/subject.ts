@@ -52,7 +52,10 @@ export class Subject {
     return (this.#options.model?.() as { apply(command: unknown): unknown } | undefined) ?? null;
   }
 
-  /** The state that all instances of the state machine share. */
+  /**
+   * The objects outside the state machine that all of its instances can reach, such as module variables. They
+   * are watched to detect side effects of `apply`.
+   */
   get externalState(): ExternalState {
     if (this.#externalState === null)
       throw new Error('the external state is unknown until two new instances have been compared');
@@ -60,8 +63,9 @@ export class Subject {
   }
 
   /**
-   * Compares two new instances. Objects that they share are tracked as external state, and fields in which
-   * they differ are ignored in later comparisons.
+   * Compares two newly created instances of the state machine. Objects that both refer to are watched from
+   * then on for side effects of `apply`. Fields in which they already differ are specific to a replica, and
+   * are ignored in later comparisons.
    */
   compareNewInstances(one: UntypedStateMachine, other: UntypedStateMachine): void {
     if (one === other) {
@@ -76,9 +80,10 @@ export class Subject {
   }
 
   /**
-   * Excludes a replica-specific field from later comparisons.
+   * Excludes a replica-specific field of the state machine from later comparisons between instances.
    *
-   * @returns False if the `state` option is set, in which case nothing is excluded.
+   * @returns False if the user selected the state to compare with the `state` option, in which case nothing
+   *   is excluded.
    */
   ignoreField(field: string): boolean {
     if (this.#options.state !== undefined) return false;

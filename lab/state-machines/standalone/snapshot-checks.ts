@@ -61,7 +61,8 @@ export class SnapshotTrial {
   async #checkRestore(original: Instance, content: Uint8Array): Promise<void> {
     const fresh = new Instance(this.#subject, 6);
     await fresh.restore(content, this.#snapshotAfter);
-    // Read the flag now, because any further await would let a restore that was not awaited continue reading.
+    // Read now whether `restore` consumed the whole snapshot. A `restore` that forgot to await its reading
+    // could finish that reading during any further await, which would hide the bug.
     const { hasReadAll } = fresh;
     if (hasReadAll && this.#differingField(original, fresh) !== null) {
       const another = new Instance(this.#subject, 7);
@@ -115,7 +116,8 @@ export class SnapshotTrial {
 
   async #checkRestoreReplacesState(original: Instance, content: Uint8Array): Promise<void> {
     const used = await this.#runInstance(8);
-    // Run the queries first, because `restore` must also discard cached query results.
+    // Run the queries before restoring, to fill any cache of query results, because `restore` must discard
+    // such a cache too.
     for (const query of this.#queries) await used.query(query);
     await used.restore(content, this.#snapshotAfter);
     const kept = await this.#findDifference(original, used);
@@ -133,8 +135,8 @@ export class SnapshotTrial {
   }
 
   /**
-   * Applies the commands after the snapshot and describes the first difference from the reference run.
-   * Returns null if there is none.
+   * Makes the instance apply the commands that follow the snapshot, and describes the first way in which it
+   * differs from an instance that never took or restored a snapshot. Returns null if there is no difference.
    */
   async #checkRemainingCommands(instance: Instance): Promise<string | null> {
     const differs = await firstDifference(this.#subject, instance, this.#reference, this.#snapshotAfter);

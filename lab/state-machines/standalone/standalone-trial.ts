@@ -140,7 +140,10 @@ function failPartialChange(subject: Subject, bytes: Uint8Array | undefined, what
   );
 }
 
-/** Checks that the results that `call` returned were not mutated by later commands. */
+/**
+ * Checks that the objects that `apply()` or `query()` returned were not mutated by later commands, which
+ * happens if they are part of the state machine's state.
+ */
 function checkResultsAreStable(call: 'apply()' | 'query()', outcomes: readonly Outcome[]): void {
   for (const { kind, text, value } of outcomes) {
     if (kind === 'result' && printResult(value) !== text) {
@@ -164,8 +167,9 @@ async function checkDeterminism(subject: Subject, reference: Reference): Promise
 }
 
 /**
- * Checks that two instances with different clocks and random seeds give the same query results, which covers
- * private state. Earlier checks have established that queries do not change the state.
+ * Checks that two instances with different clocks and random seeds give the same query results after the same
+ * commands. This detects divergence in private state, which comparing fields cannot see. Earlier checks have
+ * established that queries do not change the state.
  */
 async function checkQueryDeterminism(
   subject: Subject,
@@ -201,9 +205,11 @@ function failNondeterministic(one: Instance, other: Instance, what: string): nev
 async function checkNoSideEffects(subject: Subject, { commands }: Reference): Promise<void> {
   const { externalState } = subject;
   const instance = new Instance(subject, 3);
-  // The reference run has already filled any cache, so a change during this run is a repeated side effect.
+  // These commands have already been applied once, on another instance, which filled any shared cache. If an
+  // object outside the state machine changes again now, that is a real side effect.
   const before = externalState.capture();
-  // Ignore the outcomes here; later checks compare them.
+  // Ignore the commands' results here, because this check looks only for side effects. Later checks compare
+  // the results.
   for (const bytes of commands) await instance.attempt(bytes);
   const changedValue = firstChangedKey(before, externalState.capture());
   if (changedValue === null) return;
@@ -287,7 +293,8 @@ async function checkResultsAreNotShared(
       else for (const query of queries) scramble((await instance.query(query)).value, undo);
     }
     isSame &&= firstChangedKey(reference.state, subject.stateOf(instance.machine)) === null;
-    // Undo the mutations, because a result may be an object that the rest of the program shares.
+    // Undo the deliberate mutations of the results, because a result may be an object that the rest of the
+    // program shares.
     for (const restore of undo.reverse()) restore();
     if (isSame) continue;
     fail(

@@ -16,7 +16,7 @@ const storages = [
 
 describe('certification of the file storage', () => {
   it.each(storages)(
-    'recovers cleanly from every power loss and reports every loss from damage: $backend, $codec, $shards shards',
+    'recovers cleanly from every power loss and reports all data lost to corruption: $backend, $codec, $shards storage shards',
     async ({ seed, ...options }) => {
       // Use the smallest segments, so that compaction deletes some of them.
       const factory: StorageFactory = (platform) =>

@@ -118,7 +118,7 @@ describe('the recovery check after power loss', () => {
     expect(() => checkCrashRecovery(one, expectation)).toThrow(CheckFailed);
   });
 
-  it('passes for the acknowledged state, and with a prefix of a pending write', () => {
+  it('passes if the storage recovers exactly its acknowledged writes, or those plus the first parts of a pending write', () => {
     checkCrashRecovery(opened(acknowledged), expectation);
     const hardState = { term: 3, votedFor: null };
     for (const log of [
@@ -135,13 +135,13 @@ describe('the recovery check after power loss', () => {
   });
 });
 
-describe('the recovery check after damage passes', () => {
+describe('the check of a storage reopened after disk corruption passes', () => {
   it('if the storage recovers everything, or refuses to open with the reason `damaged`', () => {
     expect(checkDamageRecovery(opened(acknowledged), expectation)).toBe('clean');
     expect(checkDamageRecovery(refused, expectation)).toBe('refused');
   });
 
-  it('if the storage is quarantined and replaced by an empty one with a new incarnation', () => {
+  it('if the damaged data is moved aside (quarantined) and an empty storage with a new incarnation id replaces it', () => {
     for (const clusterId of [cluster, null]) {
       const fresh = opened(emptyLog, {}, { ...other, ...quarantined, clusterId });
       expect(checkDamageRecovery(replacedBy(fresh), expectation)).toBe('put aside');
@@ -159,7 +159,7 @@ describe('the recovery check after damage passes', () => {
     expect(checkDamageRecovery(opened(until(3), { damage: damage({}) }), expectation)).toBe('lost tail');
   });
 
-  it('if the storage reports a lost tail and holds an earlier version of its log', () => {
+  it('if the storage reports that the end of its log is lost and holds an earlier version of the log', () => {
     const before = { ...until(2), entries: [entry(1, 1), entry(2, 1), entry(3, 1)] };
     const replaced = withGroup(expectation, orders, { past: [emptyLog, before, acknowledged] });
     const recovered = { ...before, hardState: acknowledged.hardState };
@@ -214,7 +214,7 @@ describe('the recovery check after damage passes', () => {
     expect(() => checkDamageRecovery(opened(begins, damaged(2)), expected)).toThrow(CheckFailed);
   });
 
-  it('if a storage with no votes, entries or snapshots reopens with a new incarnation', () => {
+  it('if a storage with no votes, entries or snapshots reopens under a new incarnation id', () => {
     const unused = { ...emptyExpectation, incarnation, boot: 1 };
     const fresh = opened(emptyLog, {}, { incarnation: '00000000000000f2', boot: 1, clusterId: null });
     expect(checkDamageRecovery(fresh, unused)).toBe('made anew');
@@ -222,7 +222,7 @@ describe('the recovery check after damage passes', () => {
   });
 });
 
-describe('the recovery check after damage fails', () => {
+describe('the check of a storage reopened after disk corruption fails', () => {
   const end = { index: 4, term: 2 };
   const anchor = { index: 3, term: 2 };
   const cases: [string, OpenResult][] = [
@@ -288,7 +288,7 @@ describe('an acknowledged snapshot', () => {
   const digest = createHash('sha256').update(written.content).digest('hex');
   const kept = withGroup(expectation, orders, { snapshot: written, snapshots: [written] });
 
-  it('must survive power loss, and after damage may be missing but not altered', () => {
+  it('must survive power loss, and after disk corruption may be missing but not altered', () => {
     expect(() => checkCrashRecovery(opened(acknowledged), kept)).toThrow(
       /expected the snapshot of orders at 2/,
     );

@@ -33,7 +33,7 @@ async function durableFile(disk: Disk, path: string, content: string): Promise<v
   await disk.syncDirectory('/');
 }
 
-describe('crash states after power loss', () => {
+describe('the disk states that a power loss can leave', () => {
   it('a fully synced disk has exactly one state', async () => {
     expect(await statesAfter((disk) => durableFile(disk, '/a', 'one'))).toEqual(['a=one']);
   });
@@ -110,7 +110,7 @@ describe('crash states after power loss', () => {
     expect(states).toEqual(['', 'folder/ folder/a=1']);
   });
 
-  it('too many states are sampled, including the states with no change and with all changes kept', async () => {
+  it('if there are too many states, a sample is returned that includes losing all unsynced changes and keeping them all', async () => {
     const states = await statesAfter(async (disk) => {
       for (let number = 0; number < 12; number += 1) {
         await disk.makeDirectory(`/${number}`);
@@ -123,7 +123,7 @@ describe('crash states after power loss', () => {
     expect(states.filter((one) => one.split('=').length === 13)).toHaveLength(1);
   });
 
-  it('a database keeps its synced batches and a prefix of the later ones', async () => {
+  it('a database keeps its synced write batches and a prefix of the unsynced ones', async () => {
     const model = new DiskModel(emptyImage);
     const process = new Process();
     await modelDisk(model, process).makeDirectory('/db');

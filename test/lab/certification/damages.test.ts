@@ -24,7 +24,7 @@ function read({ image }: Damage): string {
   return entries.map(({ key, value }) => `${Buffer.from(key)}=${Buffer.from(value)}`).join(' ');
 }
 
-describe('generated damages', () => {
+describe('the disk corruptions generated for testing a storage', () => {
   it('flip each bit of each small file in turn, and leave the rest of the disk unchanged', () => {
     const image = imageOf({ '/a': 'ab', '/b': 'c' });
     const damages = bitFlips(image, random()).map((make) => make());

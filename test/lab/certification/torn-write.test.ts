@@ -24,14 +24,14 @@ describe('a write interrupted by power loss', () => {
     ]);
   });
 
-  it('may leave any subset of three sectors', () => {
+  it('may leave any subset of its sectors on disk if it spans three sectors', () => {
     const old = Buffer.alloc(1536, 'o');
     const found = outcomes(old, write(0, 'n'.repeat(1536)));
     const sectors = found.map((one) => [one.at(0), one.at(512), one.at(1024)].join(''));
     expect(sectors.sort()).toEqual(['nnn', 'nno', 'non', 'noo', 'onn', 'ono', 'oon', 'ooo']);
   });
 
-  it('may leave a prefix of many sectors, a single sector, or all but one', () => {
+  it('may, if it spans many sectors, leave a prefix of them, a single one, or all but one', () => {
     const found = outcomes(Buffer.alloc(5 * 512, 'o'), write(0, 'n'.repeat(5 * 512)));
     const sectors = found.map((one) => [0, 1, 2, 3, 4].map((sector) => one.at(sector * 512)).join(''));
     expect(sectors).toContain('nnnoo');

@@ -44,7 +44,7 @@ const failureOf = async (stateMachine: () => Votes, more: More = {}): Promise<St
   return failure;
 };
 
-describe('when only queries reveal the state, underFaults reports', () => {
+describe('for a state machine with private state that only queries reveal, underFaults reports', () => {
   it.each<[string, () => Votes, string, RegExp]>([
     [
       'a snapshot that omits the state',
@@ -200,7 +200,7 @@ describe('when only queries reveal the state, underFaults reports', () => {
     expect((await failureOf(() => new Queue())).kind).toBe('query-changes');
   });
 
-  it('a result that is the state machine itself', async () => {
+  it('an apply() that returns the state machine itself, which lets the caller mutate its state', async () => {
     class Fluent extends Votes {
       values: number[] | undefined = [];
       override apply(votes: number) {
@@ -228,7 +228,7 @@ describe('when only queries reveal the state, underFaults reports', () => {
 /** The number of commands after which the bugs below appear. Most standalone sequences are shorter. */
 const LONG = 40;
 
-it('a field that is restored in a different representation is reported with both values', async () => {
+it('underFaults reports both values of a field that a snapshot restores in a different representation', async () => {
   class Listing extends Votes {
     seen: unknown = new Set();
     override async restore(chunks: AsyncIterable<Uint8Array>) {
@@ -299,14 +299,14 @@ describe('for bugs that need a long command sequence, underFaults', () => {
   });
 });
 
-it('a command that is too large for the log is reported', async () => {
+it('underFaults reports a command that is too large for the log', async () => {
   const commands = fc.constant('x'.repeat(17 * 1024 * 1024) as never);
   const { kind, message } = await failureOf(() => new Votes(), { commands });
   expect(kind).toBe('command-refused');
   expect(message).toMatch(/it is \d+ bytes long, but a replica accepts at most 16777216/);
 });
 
-it('a cluster is given fewer commands when they are large, so that the run takes no longer', async () => {
+it('underFaults sends a cluster fewer commands when they are large, so that the run takes no longer', async () => {
   const commands = fc.constant('x'.repeat(1024 * 1024));
   class Lengths extends Votes {
     override apply(text: never) {
@@ -324,7 +324,7 @@ it('a cluster is given fewer commands when they are large, so that the run takes
   expect(tried.commands).toBeLessThanOrEqual(8);
 });
 
-it('a large state gets at least one standalone trial with a snapshot, however small the time budget is', async () => {
+it('underFaults tests a state machine with a large state at least once with a snapshot, however small the time budget is', async () => {
   class Shop {
     readonly stock = new Map(Array.from({ length: 50_000 }, (_, at) => [`article ${at}`, 10]));
     orders = 0;

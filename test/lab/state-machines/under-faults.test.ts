@@ -169,7 +169,7 @@ describe('underFaults', () => {
     expect(report.sequences).toBeGreaterThan(0);
   });
 
-  it('checks a shortened run of the first cluster when the time budget is too small for more', async () => {
+  it('still runs and checks one shortened cluster run when the time budget is too small for a full one', async () => {
     const options = { stateMachine: () => new Inventory(), commands: orders, seed: 8 };
     const full = await underFaults({ ...options, runs: 1, timeMs: 60_000 });
     const part = await underFaults({ ...options, timeMs: 1 });
@@ -244,7 +244,7 @@ describe('underFaults', () => {
     },
   );
 
-  it('compares results with a model', async () => {
+  it('compares the results of the state machine with those of a reference model', async () => {
     class Doubling {
       #reserved = 0;
       apply({ kind, n }: Order) {

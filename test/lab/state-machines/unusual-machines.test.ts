@@ -189,7 +189,7 @@ describe('underFaults accepts a state machine', () => {
 const STATUS = { open: { rank: 1 }, closed: { rank: 2 } };
 
 describe('with a buggy state machine, underFaults', () => {
-  it('leaves a shared constant unchanged after the state machine returned it', async () => {
+  it('undoes its deliberate mutation of a shared constant that the state machine returned as a result', async () => {
     class Labelled extends Sum {
       override apply(command: number) {
         super.apply(command);
@@ -214,7 +214,7 @@ describe('with a buggy state machine, underFaults', () => {
     expect(await kindOf(() => new Sending())).toBe('effect-outside');
   });
 
-  it('reports a comparison of the clock with a deadline in the near future', async () => {
+  it('reports an apply() that compares the clock with a deadline in the near future', async () => {
     const expiresAt = Date.now() + 3_600_000;
     class Coupon extends Sum {
       override apply(command: number) {
@@ -360,7 +360,7 @@ describe('the setup of underFaults', () => {
     await expect(underFaults(undefined as never)).rejects.toThrow(/an object with at least `stateMachine`/);
   });
 
-  it('rejects stateMachine and invariant functions that have the right type but cannot work', async () => {
+  it('rejects unusable stateMachine and invariant functions, such as async ones or one that reuses an instance', async () => {
     const one = new Sum();
     expect(await kindOf(() => one)).toMatch(
       /^TypeError: stateMachine: the function returned the same object twice/,

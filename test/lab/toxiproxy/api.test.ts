@@ -161,7 +161,7 @@ describe('the Toxiproxy HTTP API', () => {
     ).toMatchObject({ listen });
   });
 
-  it('populate keeps identical proxies and replaces those that differ', async () => {
+  it('POST /populate keeps existing proxies that match the request and replaces those that differ', async () => {
     const { ask: request } = await startToxiproxy();
     const { address } = await upstream(() => {});
     await request('POST', '/proxies', disabledProxy);
@@ -202,7 +202,7 @@ describe('the Toxiproxy HTTP API', () => {
     expect((await request('GET', '/proxies/z')).text).toBe(before);
   });
 
-  it('identifies toxics by name, lists upstream ones first, and updates only attributes and toxicity', async () => {
+  it('identifies injected faults (toxics) by name, lists upstream ones first, and updates only their attributes and probability', async () => {
     const { ask: request } = await startToxiproxy();
     await request('POST', '/proxies', disabledProxy);
     const add = async (toxic: object): Promise<HttpResult> => request('POST', '/proxies/p/toxics', toxic);
@@ -245,12 +245,15 @@ describe('the Toxiproxy HTTP API', () => {
     ['slicer', {}],
     ['slicer', { average_size: 5, size_variation: 6 }],
     ['bandwidth', { rate: -1 }],
-  ])('refuses attributes that break the real Toxiproxy: %s %o', async (type, attributes) => {
-    const { ask: request } = await startToxiproxy();
-    await request('POST', '/proxies', disabledProxy);
-    expect((await request('POST', '/proxies/p/toxics', { type, attributes })).status).toBe(400);
-    expect((await request('GET', '/proxies/p/toxics')).text).toBe('[]');
-  });
+  ])(
+    'refuses fault (toxic) attributes on which the real Toxiproxy crashes: %s %o',
+    async (type, attributes) => {
+      const { ask: request } = await startToxiproxy();
+      await request('POST', '/proxies', disabledProxy);
+      expect((await request('POST', '/proxies/p/toxics', { type, attributes })).status).toBe(400);
+      expect((await request('GET', '/proxies/p/toxics')).text).toBe('[]');
+    },
+  );
 
   it('does not block other requests while a client stalls in the middle of one', async () => {
     const { ask: request, toxiproxy } = await startToxiproxy();
@@ -264,7 +267,7 @@ describe('the Toxiproxy HTTP API', () => {
     stalled.destroy();
   });
 
-  it('does not block changes to other proxies during a slow change', async () => {
+  it('does not block changes to other proxies while a change to one proxy is slow', async () => {
     const { ask: request } = await startToxiproxy();
     const caller = new TestClient(await createProxy(request));
     await caller.exchange('x');
@@ -277,7 +280,7 @@ describe('the Toxiproxy HTTP API', () => {
     expect((await request('PATCH', '/proxies/q', {})).status).toBe(200);
   });
 
-  it('reset enables all proxies and removes their toxics', async () => {
+  it('POST /reset enables all proxies and removes their injected faults (toxics)', async () => {
     const { ask: request } = await startToxiproxy();
     await request('POST', '/proxies', disabledProxy);
     await request('POST', '/proxies/p/toxics', { type: 'noop' });

@@ -2,7 +2,7 @@ import { Toxiproxy as Client } from 'toxiproxy-node-client';
 import { expect, it } from 'vitest';
 import { echo, startToxiproxy, TestClient, upstream } from './fixtures.ts';
 
-it('the toxiproxy-node-client package can manage proxies and toxics through the API', async () => {
+it('the toxiproxy-node-client package can manage proxies and injected faults (toxics) through the API', async () => {
   const { toxiproxy } = await startToxiproxy();
   const { address } = await upstream(echo);
   const client = new Client(toxiproxy.url);

@@ -24,7 +24,7 @@ it('`kontiki toxiproxy` serves the API with the proxies from --config until Ctrl
   await expect(fetch(`${url}/version`)).rejects.toThrow();
 });
 
-it('a closed Toxiproxy server does not keep the process alive, even with long toxic timers pending', () => {
+it('a closed Toxiproxy server does not keep the process alive, even while injected faults have long timers pending', () => {
   const server = new URL('../../../dist/lab/toxiproxy/server.js', import.meta.url).href;
   const program = `
     import { connect, createServer } from 'node:net';

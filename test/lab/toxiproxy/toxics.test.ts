@@ -10,7 +10,7 @@ async function withToxic(type: string, attributes: object, more: object = {}, ra
   return { ask: request, listen, toxiproxy };
 }
 
-describe('toxics', () => {
+describe('injected network faults (toxics)', () => {
   it('latency delays each chunk, and two latency toxics add up', async () => {
     const { ask: request, listen } = await withToxic('latency', { latency: 60 });
     const client = new TestClient(listen);
@@ -62,7 +62,7 @@ describe('toxics', () => {
     expect(atMs - (client.chunks[0]?.atMs ?? 0)).toBeGreaterThanOrEqual(90);
   });
 
-  it('slow_close delays the close of the server even for a client that keeps sending', async () => {
+  it('slow_close delays passing on that the upstream server closed, even if the client keeps sending', async () => {
     const { ask: request } = await startToxiproxy();
     const listen = await createProxy(request, (socket) => socket.once('data', () => socket.destroy()));
     await request('POST', '/proxies/p/toxics', { type: 'slow_close', attributes: { delay: 300 } });
@@ -88,7 +88,7 @@ describe('toxics', () => {
   });
 
   it.each(['/proxies/p/toxics/t', '/reset'])(
-    'timeout 0 keeps a connection open until the toxic is removed through %s',
+    'the timeout toxic with a timeout of 0 keeps a connection open until the toxic is removed through %s',
     async (path) => {
       const { ask: request } = await startToxiproxy();
       let onUpstreamConnection = (): void => {};
@@ -171,7 +171,7 @@ describe('toxics', () => {
     expect(sizes.length).toBeGreaterThan(4);
   });
 
-  it('limit_data passes exactly its limit, counting bytes from before an update, and then closes', async () => {
+  it('limit_data passes exactly its byte limit, counting bytes from before the limit was updated, and then closes the connection', async () => {
     const { ask: request, listen } = await withToxic('limit_data', { bytes: 10 }, { stream: 'downstream' });
     const client = new TestClient(listen);
     await client.exchange('12345');
@@ -181,7 +181,7 @@ describe('toxics', () => {
     expect(client.text).toBe('12345678');
   });
 
-  it('toxicity is sampled for each connection, and again on each update', async () => {
+  it('whether a toxic affects a connection is decided at random for each connection, and again when the toxic is updated', async () => {
     const randomValues = [0.4, 0.4, 0.9, 0.9, 0.9];
     let next = 0;
     // The permanent pass-through stage also consumes a random number. A value of 0 is below any toxicity.
@@ -253,7 +253,7 @@ describe('proxied connections', () => {
     await expect.poll(() => isClosed).toBe(true);
   });
 
-  it('allow toxics to be added and removed while the client is not reading', async () => {
+  it('allow injected faults (toxics) to be added and removed while the client is not reading', async () => {
     const { ask: request } = await startToxiproxy();
     const listen = await createProxy(request, (socket) => socket.end(Buffer.alloc(30_000_000)));
     const client = new TestClient(listen);
@@ -267,7 +267,7 @@ describe('proxied connections', () => {
     await client.received(30_000_000);
   });
 
-  it('carry megabytes through a chain of toxics, intact and in order', async () => {
+  it('carry megabytes through a chain of injected faults (toxics), intact and in order', async () => {
     const { ask: request, listen } = await withToxic('noop', {});
     await request('POST', '/proxies/p/toxics', { type: 'latency', attributes: { latency: 1 } });
     const text = Array.from({ length: 300_000 }, (_, at) => `${at},`).join('');

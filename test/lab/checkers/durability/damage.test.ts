@@ -34,7 +34,7 @@ const written = (stream: Stream): Stream =>
   stream.opened('n2').wroteDurably('n2', { ...voted, entries: log });
 const withBitRot = (stream: Stream): Stream => written(stream).rotted('n2').crashed('n2');
 
-describe('persisted-survives after bit rot', () => {
+describe('the persisted-survives checker, after bit rot on the disk,', () => {
   const check = (feed: (stream: Stream) => Stream): string | null =>
     violationMessage(new PersistedSurvives(), feed);
   const recovering = (recovered: Recovered): string | null =>
@@ -84,13 +84,17 @@ describe('persisted-survives after bit rot', () => {
     [
       'a hole that starts after the first missing entry',
       { ...holes, damage: { holes: [{ from: 4, to: 4, anchor: { index: 5, term: 2 } }], end: missing } },
-      /claims a hole starting at 4 in a log that is intact only up to 2$/,
+      /claims missing entries starting at entry 4 in a log that is intact only up to 2$/,
     ],
-    ['a known end but no hole', withHoles(), /claims no hole in a log that is intact only up to 2/],
+    [
+      'a known end but no hole',
+      withHoles(),
+      /claims no missing entries in a log that is intact only up to 2/,
+    ],
     [
       'a hole beyond the end',
       withHoles({ from: 3, to: 7, anchor: { index: 7, term: 3 } }),
-      /claims a hole from 3 to 7 after entry 2 of 6$/,
+      /claims missing entries 3 to 7, which is not a range between entry 2 and the last entry 6$/,
     ],
     [
       'holes that overlap',
@@ -98,17 +102,17 @@ describe('persisted-survives after bit rot', () => {
         { from: 3, to: 4, anchor: { index: 5, term: 2 } },
         { from: 4, to: 5, anchor: { index: 6, term: 3 } },
       ),
-      /claims a hole from 4 to 5 after entry 4 of 6$/,
+      /claims missing entries 4 to 5, which is not a range between entry 4 and the last entry 6$/,
     ],
     [
       'an anchor with the wrong term',
       withHoles({ from: 3, to: 4, anchor: { index: 5, term: 3 } }),
-      /claims a hole from 3 to 4 with entry 5 of term 3 as its anchor, but that entry had term 2$/,
+      /claims missing entries 3 to 4, to be verified against entry 5 of term 3, but that entry had term 2$/,
     ],
     [
       'an anchor that is not adjacent to its hole',
       withHoles({ from: 3, to: 4, anchor: { index: 6, term: 3 } }),
-      /with entry 6 of term 3 as its anchor$/,
+      /to be verified against entry 6 of term 3$/,
     ],
     [
       'a last index that is too low',
@@ -144,12 +148,12 @@ describe('persisted-survives after bit rot', () => {
     [
       'holes together with a lost tail',
       { ...lostTail, damage: { holes: [{ from: 4, to: 4, anchor: { index: 5, term: 2 } }], end: null } },
-      /claims holes in a log whose tail is lost$/,
+      /claims ranges of missing entries in a log whose end is unknown$/,
     ],
     [
       'a different compaction point',
       { ...lostTail, log: [2], floor: floorAt(2, 1) },
-      /claims a log that begins after 2, but it began after 0$/,
+      /claims a log that begins after entry 2, but it began after entry 0$/,
     ],
     [
       'a different incarnation',
@@ -181,12 +185,14 @@ describe('persisted-survives after bit rot', () => {
 
     test('rejects that hole if no snapshot was damaged, or if its start, its anchor or the end of the log is wrong', () => {
       const all = { from: 1, to: 4, anchor };
-      expect(opening(lost(all), 'blocks')).toMatch(/claims a log that begins after 0, but it began after 4$/);
+      expect(opening(lost(all), 'blocks')).toMatch(
+        /claims a log that begins after entry 0, but it began after entry 4$/,
+      );
       const early = { ...lost(all), damage: { holes: [all], end: { index: 5, term: 2 } } };
       expect(opening(early)).toMatch(
         /claims an end at entry 5 of term 2, but the last entry was 6 of term 3$/,
       );
-      expect(opening(lost({ ...all, from: 2 }))).toMatch(/claims a hole starting at 2/);
+      expect(opening(lost({ ...all, from: 2 }))).toMatch(/claims missing entries starting at entry 2/);
       expect(opening(lost({ ...all, anchor: { index: 4, term: 1 } }))).toMatch(/that entry had term 2$/);
       expect(opening({ ...voted, log: [] })).toMatch(/^n2 persisted entry 5 of term 2, never truncated it/);
     });
@@ -259,7 +265,9 @@ describe('persisted-survives after bit rot', () => {
     const hole = { from: 6, to: 6, anchor: { index: 6, term: 3 } };
     const damaged = { ...covered, log: [2], damage: { holes: [hole], end: missing } };
     expect(opening(damaged)).toBe(null);
-    expect(opening(damaged, 3)).toMatch(/claims a log that begins after 4, but it began after 0$/);
+    expect(opening(damaged, 3)).toMatch(
+      /claims a log that begins after entry 4, but it began after entry 0$/,
+    );
     expect(opening({ ...covered, log: [2] })).toMatch(/^n2 persisted entry 6 of term 3, never truncated it/);
   });
 
@@ -392,7 +400,7 @@ describe('persisted-survives after bit rot', () => {
   });
 });
 
-describe('damage-remembered', () => {
+describe('the damage-remembered checker', () => {
   const voteRequest = (index: number, term: number, inTerm = 4): Message => ({
     ...requestVote(inTerm),
     kind: 'RequestVote',
@@ -480,7 +488,7 @@ describe('damage-remembered', () => {
   });
 });
 
-describe('damage-repaired', () => {
+describe('the damage-repaired checker', () => {
   const check = (feed: (stream: Stream) => Stream): string | null =>
     violationMessage(new DamageRepaired(), (stream) => feed(withBitRot(stream)).finish());
   const step = (stream: Stream, lacks?: typeof missing): Stream =>
@@ -523,11 +531,11 @@ describe('checkers on a log with missing entries', () => {
         feed(withBitRot(stream).opened('n2', holes)).sent('n2', 'n1', accepted(3, matchIndex)),
       );
     expect(acknowledging(2)).toBe(null);
-    expect(acknowledging(6)).toMatch(/holds up to entry 6, but only entry 2 was durable$/);
-    expect(acknowledging(3)).toMatch(/holds up to entry 3, but only entry 2 was durable$/);
+    expect(acknowledging(6)).toMatch(/holds up to entry 6, but its log was durable only up to entry 2$/);
+    expect(acknowledging(3)).toMatch(/holds up to entry 3, but its log was durable only up to entry 2$/);
     expect(acknowledging(6, (stream) => stream.repaired('n2', 3, 6))).toBe(null);
     expect(acknowledging(7, (stream) => stream.repaired('n2', 3, 6))).toMatch(
-      /but only entry 6 was durable$/,
+      /but its log was durable only up to entry 6$/,
     );
   });
 

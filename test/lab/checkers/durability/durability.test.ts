@@ -71,7 +71,7 @@ describe('durable-before-send', () => {
           .wrote('n2', { entries: [command(2, 2)] })
           .sent('n2', 'n1', message),
       ),
-    ).toBe(`${prefix}, but only entry 1 was durable`);
+    ).toBe(`${prefix}, but its log was durable only up to entry 1`);
   });
 
   test('does not count persisted entries as durable if a pending write truncates them', () => {
@@ -83,7 +83,7 @@ describe('durable-before-send', () => {
           .wrote('n2', { term: 3, cutFrom: 2, entries: [noop(2, 3), noop(3, 3)] })
           .sent('n2', 'n1', accepted(2, 3)),
       ),
-    ).toMatch(/but only entry 1 was durable/);
+    ).toMatch(/but its log was durable only up to entry 1/);
   });
 
   test('reports a match index at which the leader holds a different entry or none', () => {

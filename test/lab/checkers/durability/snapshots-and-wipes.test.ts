@@ -27,14 +27,14 @@ describe('checkers on a log that begins after a snapshot', () => {
         .wroteDurably('n2', { term: 2, entries: log })
         .wrote('n2', { floor: floorAt(9, 2) });
     expect(check((stream) => installed(stream).sent('n2', 'n1', accepted(2, 9)))).toMatch(
-      /holds up to entry 9, but only entry 3 was durable/,
+      /holds up to entry 9, but its log was durable only up to entry 3/,
     );
     expect(check((stream) => installed(stream).persisted('n2').sent('n2', 'n1', accepted(2, 9)))).toBe(null);
     const stored = (stream: Stream): Stream =>
       installed(stream).snapshotStored('n2', snapshotAt(9, 2), 'received');
     expect(check((stream) => stored(stream).sent('n2', 'n1', accepted(2, 9)))).toBe(null);
     expect(check((stream) => stored(stream).sent('n2', 'n1', accepted(2, 10)))).toMatch(
-      /but only entry 9 was durable/,
+      /but its log was durable only up to entry 9/,
     );
     const found = (stream: Stream): Stream => installed(stream).restored('n2', snapshotAt(9, 2));
     expect(check((stream) => found(stream).sent('n2', 'n1', accepted(2, 9)))).toBe(null);
@@ -44,7 +44,7 @@ describe('checkers on a log that begins after a snapshot', () => {
         .wroteDurably('n2', { term: 2, entries: log })
         .wrote('n2', { floor: floorAt(2, 3) });
     expect(check((stream) => replaced(stream).sent('n2', 'n1', accepted(2, 3)))).toMatch(
-      /but only entry 2 was durable/,
+      /but its log was durable only up to entry 2/,
     );
     const compacted = (stream: Stream): Stream =>
       stream
@@ -293,7 +293,7 @@ describe('a disk that was rolled back or copied', () => {
     const crashed = (stream: Stream): Stream => stream;
     const setBack = (stream: Stream): Stream => stream.rolledBack('n2');
     expect(restarted(crashed, accepted(4, 9))).toBe(null);
-    expect(restarted(setBack, accepted(4, 9))).toMatch(/but only entry 3 was durable/);
+    expect(restarted(setBack, accepted(4, 9))).toMatch(/but its log was durable only up to entry 3/);
   });
 
   test('must keep its recovered entries across the next restart, like any other disk', () => {

@@ -108,7 +108,7 @@ const refused = (reason: 'session-gone' | 'acknowledged'): SessionOutcome => ({
   why: 'so',
 });
 
-describe('exactly-once accepts', () => {
+describe('the exactly-once checker accepts', () => {
   it('a retry that is answered with the first result on every replica', () => {
     const fixture = new SessionFixture();
     for (const replica of ['n1', 'n2'])
@@ -118,13 +118,13 @@ describe('exactly-once accepts', () => {
     expect(fixture.violations[1]).toBeUndefined();
   });
 
-  it('an unknown outcome with or without an effect, and a failure without an effect', () => {
+  it('commands with an unknown outcome whether or not they were applied, and a failed command that was not applied', () => {
     const fixture = new SessionFixture().applied('n1', 5, 7, executed(5));
     fixture.client(7, 'unknown').client(8, 'unknown').client(9, 'failed');
     expect(fixture.message).toBeNull();
   });
 
-  it('a refused retry', () => {
+  it('a retried command that the session refuses instead of executing it again', () => {
     const fixture = new SessionFixture()
       .applied('n1', 5, 7, executed(5))
       .applied('n1', 6, 7, refused('session-gone'));
@@ -132,7 +132,7 @@ describe('exactly-once accepts', () => {
   });
 });
 
-describe('exactly-once reports', () => {
+describe('the exactly-once checker reports', () => {
   it.each<[string, (fixture: SessionFixture) => SessionFixture, RegExp]>([
     [
       'a command that takes effect twice on the same replica',
@@ -195,12 +195,12 @@ describe('exactly-once reports', () => {
   });
 });
 
-it('acknowledged-writes reports a session command that is executed at two indexes', () => {
+it('the acknowledged-writes checker reports a session command that is executed at two log indexes', () => {
   const twice = new SessionFixture().applied('n1', 5, 7, executed(5)).applied('n2', 6, 7, executed(6));
   expect(twice.violations[1]).toMatch(/was applied twice: as entry 5 and, on n2, as entry 6$/);
 });
 
-it('exactly-once ignores writes that were made without a session', () => {
+it('the exactly-once checker ignores writes that were made without a client session', () => {
   const result = { kind: 'write', index: 3 } as const;
   expect(new SessionFixture().client(7, result).message).toMatch(
     /was acknowledged, but no replica applied it$/,

@@ -271,7 +271,7 @@ describe('the checker rejects non-linearizable histories', () => {
   });
 });
 
-describe('long histories of one key', () => {
+describe('the linearizability check on long histories of one key', () => {
   const mixes = {
     mixed: { read: 5, write: 3, cas: 2 },
     'mostly writes': { read: 1, write: 8, cas: 1 },
@@ -418,7 +418,7 @@ describe('the search agrees with the brute-force definition of linearizability',
     [3, 19],
     [4, 207],
     [5, 3451],
-  ])('%i operations can overlap in %i ways', (count, ways) => {
+  ])('the history generator for this comparison interleaves %i operations in %i ways', (count, ways) => {
     const parts = Array.from({ length: count }, (_, at) => part(`write ${at}`));
     expect([...everyHistory(parts)]).toHaveLength(ways);
   });

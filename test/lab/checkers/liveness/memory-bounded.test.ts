@@ -47,8 +47,8 @@ const check = (state: RaftState, pending = 0): string | null => {
   return checker.observe(stepOf(state));
 };
 
-describe('memory-bounded', () => {
-  it('accepts a leader that stays within its limits under excess proposals', () => {
+describe('the memory-bounded checker', () => {
+  it('accepts a leader that stays within its memory limits when it receives more proposals than it can take', () => {
     expect(check(full().state)).toBeNull();
     expect(check(full().state, 7)).toBeNull();
   });
@@ -91,7 +91,7 @@ describe('memory-bounded', () => {
   });
 });
 
-describe('overload-refused', () => {
+describe('the overload-refused checker', () => {
   const checkOutcomes = (...outcomes: ('ok' | 'Overloaded' | 'timed out')[]): string | null => {
     const history = new History();
     for (const [value, outcome] of outcomes.entries()) {
@@ -116,7 +116,10 @@ describe('overload-refused', () => {
       'of 1 operations during the overload, 1 were refused as overloaded and 0 were acknowledged',
     ],
     [[], 'of 0 operations during the overload, 0 were refused'],
-  ] as const)('reports an overload whose outcomes are %j', (outcomes, message) => {
-    expect(checkOutcomes(...outcomes)).toContain(message);
-  });
+  ] as const)(
+    'reports an overload unless some operations are refused and some acknowledged: outcomes %j',
+    (outcomes, message) => {
+      expect(checkOutcomes(...outcomes)).toContain(message);
+    },
+  );
 });

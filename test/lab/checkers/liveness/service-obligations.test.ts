@@ -89,7 +89,7 @@ describe('the quorum that is able to serve clients', () => {
   });
 });
 
-describe('serves-while-it-can', () => {
+describe('the checker that a healthy quorum serves clients (serves-while-it-can)', () => {
   const bounds = { electionTimeoutMs: 1_000, clientTimeoutMs: 2_000 };
   /** A history with one read that is called at 0 and returns at 50 s. */
   const history = new History();
@@ -97,7 +97,7 @@ describe('serves-while-it-can', () => {
   history.ok(read, { kind: 'read', value: null }, 50_000);
   const { operations } = history;
 
-  it('counts waiting time only within periods in which a quorum could serve and no fault changed', () => {
+  it('counts the time that clients wait only while a healthy quorum exists and no fault starts or ends', () => {
     const obligations = new ServiceObligations();
     obligations.recordQuorum(0, null);
     obligations.recordQuorum(10_000, 'n1 n2');
@@ -107,7 +107,7 @@ describe('serves-while-it-can', () => {
     expect(wait).toEqual({ fromMs: 13_000, toMs: 20_000 });
   });
 
-  it('reports a wait only if it exceeds the limit derived from the timeouts', () => {
+  it('reports waiting clients only if they wait longer than the limit derived from the client and election timeouts', () => {
     const violation = findUnserved({ fromMs: 0, toMs: 9_001 }, bounds);
     expect(violation?.message).toMatch(
       /^clients waited from 0 ms to 9001 ms with nothing acknowledged, although a quorum/,
@@ -121,7 +121,7 @@ describe('serves-while-it-can', () => {
     ]);
   });
 
-  it('reports two late elections within one period without fault changes', () => {
+  it('reports two elections that both happen long after a fault last started or ended', () => {
     const obligations = new ServiceObligations();
     obligations.recordQuorum(0, 'n1 n2');
     const leading = (...atMs: number[]) =>

@@ -28,12 +28,12 @@ const stable: SettlingEvidence = {
 const electionsAt = (...times: number[]) =>
   times.map((atMs, position) => ({ atMs, replica: 'n2', term: position + 2 }));
 
-describe('settles-within', () => {
+describe('the checker that leadership settles within a time limit (settles-within)', () => {
   it('accepts one leader that stays and serves clients during the faults', () => {
     expect(findUnsettled(stable, bounds)).toBeNull();
   });
 
-  it('accepts elections and an outage within the time limit after a fault change', () => {
+  it('accepts elections and an outage within the time limit after a fault starts or ends', () => {
     const operations = served({ fromMs: 2000, toMs: 2900 });
     expect(
       findUnsettled({ ...stable, leaderships: electionsAt(2999, 6000, 7000), operations }, bounds),
@@ -41,7 +41,7 @@ describe('settles-within', () => {
   });
 
   it.each([3001, 5999, 7001, 9999])(
-    'reports an election at %i ms, beyond the time limit after the last fault change',
+    'reports an election at %i ms, beyond the time limit after a fault last started or ended',
     (atMs) => {
       expect(findUnsettled({ ...stable, leaderships: electionsAt(atMs) }, bounds)).toEqual({
         checker: 'settles-within',
@@ -67,7 +67,7 @@ describe('settles-within', () => {
     expect(findUnsettled({ ...stable, operations }, bounds)).not.toBeNull();
   });
 
-  it('skips a period between fault changes that is shorter than the time limit', () => {
+  it('skips the period after a fault starts or ends if the next fault starts or ends within the time limit', () => {
     const evidence = {
       ...stable,
       changedAtMs: [2000, 2900, 3800],

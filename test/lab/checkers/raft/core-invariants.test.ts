@@ -6,7 +6,7 @@ import type { RaftState } from '../../../../src/raft/state.ts';
 
 const scenario = parseScenario({ text: 'duration: 1m', file: 'invariants.yaml' });
 
-it('core-invariants reports an inconsistent core state at the next step of that replica', async () => {
+it('the core-invariants checker reports an inconsistent Raft state when that replica next processes an input', async () => {
   const states = new Map<string, RaftState>();
   const checked = new CheckedCluster({
     scenario,

@@ -13,7 +13,7 @@ const leading = (term: number, now: number, clockAnomalies = 0): RaftState =>
     options,
   }) as unknown as RaftState;
 
-it('deposed-leaders reports a leader that keeps leading long after another leader was elected', () => {
+it('the deposed-leaders checker reports a leader that keeps leading long after another leader was elected', () => {
   const checkers = new CheckerSet([new DeposedLeaders()]);
   const step = (replica: string, state: RaftState) =>
     checkers.observe({ kind: 'replica', replica, atMs: 7, observation: { kind: 'step', state } });
@@ -33,7 +33,7 @@ it('deposed-leaders reports a leader that keeps leading long after another leade
   });
 });
 
-it('deposed-leaders accepts a briefly stale leader that is elected again in a later term', () => {
+it('the deposed-leaders checker accepts a leader that briefly outlasts the election of another and then wins a later term', () => {
   const checkers = new CheckerSet([new DeposedLeaders()]);
   const step = (replica: string, state: RaftState) =>
     checkers.observe({ kind: 'replica', replica, atMs: 7, observation: { kind: 'step', state } });

@@ -23,7 +23,7 @@ const standard = (): Checker[] =>
   });
 
 describe('a correct cluster', () => {
-  test.each(standard().map(({ name }, at) => [name, at] as const))('passes %s', (_name, at) => {
+  test.each(standard().map(({ name }, at) => [name, at] as const))('passes the %s checker', (_name, at) => {
     for (const story of [knownGood, knownGoodChanges]) {
       const checker = standard()[at];
       if (!checker) throw new Error('no such checker');
@@ -32,7 +32,7 @@ describe('a correct cluster', () => {
   });
 
   test.each(standard().map(({ name }, at) => [name, at] as const))(
-    'passes %s while its disks have bit rot in data that is never read',
+    'passes the %s checker while its disks have bit rot in data that is never read',
     (_name, at) => {
       for (const story of [knownGood, knownGoodChanges]) {
         const checker = standard()[at];
@@ -407,7 +407,7 @@ describe('monotone', () => {
 
   test('reports a reused boot number, unless the incarnation is new', () => {
     expect(check((stream) => stream.opened('n1', { boot: 2 }).opened('n1', { boot: 2 }))).toBe(
-      'n1 opened with boot 2, after boot 2',
+      'n1 opened its storage with boot number 2, which is not above its earlier boot number 2',
     );
     expect(
       check((stream) => stream.opened('n1', { boot: 2 }).opened('n1', { boot: 1, incarnation: 'other' })),

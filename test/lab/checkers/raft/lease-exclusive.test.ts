@@ -23,7 +23,7 @@ const leaderOf = (term: number, promisedUntil: number): RaftState => {
   } as unknown as RaftState;
 };
 
-it('lease-exclusive reports a leader whose lease is still valid after another leader was elected, even without a read', () => {
+it('the lease-exclusive checker reports a leader whose lease is still valid after another leader was elected, even without a read', () => {
   const checkers = new CheckerSet([new LeaseExclusive()]);
   const step = (replica: string, state: RaftState, atMs = 7) =>
     checkers.observe({ kind: 'replica', replica, atMs, observation: { kind: 'step', state } });
@@ -41,7 +41,7 @@ it('lease-exclusive reports a leader whose lease is still valid after another le
   });
 });
 
-it('lease-exclusive is enabled only if the clocks of the scenario stay within the configured drift bound', () => {
+it('the lease-exclusive checker is enabled only if the clocks of the scenario stay within the configured drift bound', () => {
   const scenario = (declared: string, ...rates: number[]) =>
     parseScenario({
       text: [

@@ -3,11 +3,11 @@ import { OneCluster } from '../../../../lab/checkers/raft/one-cluster.ts';
 import { configured, Stream } from '../stream.ts';
 import { knownGood } from './known-good.ts';
 
-it('one-cluster accepts a run in which all replicas write entries of the same cluster', () => {
+it('the one-cluster checker accepts a run in which all replicas write entries with the same cluster id', () => {
   expect(knownGood(new Stream(new OneCluster())).violation).toBeNull();
 });
 
-it('one-cluster reports a second cluster as soon as a replica writes one of its entries', () => {
+it('the one-cluster checker reports a violation as soon as a replica writes an entry with a second cluster id', () => {
   const stream = new Stream(new OneCluster()).opened('n1').opened('n2');
   stream.wrote('n1', { term: 1, entries: [configured(1, 1, 'c1')] });
   stream.wrote('n2', { term: 1, entries: [configured(1, 1, 'c2')] });
@@ -16,7 +16,7 @@ it('one-cluster reports a second cluster as soon as a replica writes one of its 
   );
 });
 
-it('one-cluster is undecided if the first cluster was lost before it committed or replicated an entry', () => {
+it('the one-cluster checker finds a second bootstrap inconclusive if the first bootstrap node died before it committed or replicated an entry', () => {
   const bootstrapped = () => {
     const stream = new Stream(new OneCluster()).opened('n1').opened('n2');
     return stream.wrote('n1', { term: 1, entries: [configured(1, 1, 'c1')] });
