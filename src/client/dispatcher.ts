@@ -1,6 +1,5 @@
 import type { ClientRequest } from '../common/client-protocol/client-request.ts';
-import type { KontikiError } from '../common/errors.ts';
-import { Closed, ProposalDropped, ReadFailed } from '../common/errors.ts';
+import { Closed, type KontikiError, ProposalDropped, ReadFailed } from '../common/errors.ts';
 import { AwaitedRequest } from '../common/requests/awaited-request.ts';
 import type { GiveUp, Request, RequestLimits } from '../common/requests/request.ts';
 import { SharedTimer } from '../common/requests/shared-timer.ts';

@@ -1,13 +1,11 @@
 import type { ClientRequest } from '../common/client-protocol/client-request.ts';
 import type { CommandCodec } from '../common/codec/command-codec.ts';
 import { RenewedSet } from '../common/collections/renewed-set.ts';
-import { Closed, type KontikiError, OutcomeUnknown, SessionExpired } from '../common/errors.ts';
-import type { RequestLimits } from '../common/requests/request.ts';
-import { giveUpProposal } from '../common/requests/request.ts';
+import { Closed, type KontikiError, messageOf, OutcomeUnknown, SessionExpired } from '../common/errors.ts';
+import { giveUpProposal, type RequestLimits } from '../common/requests/request.ts';
 import { decodeRefusal } from '../common/sessions/kept-refusal.ts';
 import { refusalError } from '../common/sessions/session-outcome.ts';
-import type { DeliveredOutcome } from './client-call.ts';
-import { ClientCall } from './client-call.ts';
+import { ClientCall, type DeliveredOutcome } from './client-call.ts';
 import type { Dispatcher } from './dispatcher.ts';
 import { ReadCall } from './read-call.ts';
 import { SessionWindow } from './session-window.ts';
@@ -199,8 +197,11 @@ class Proposal<Result> extends ClientCall<Result> {
     try {
       return this.#manager.results.decode(result);
     } catch (error) {
-      const why = error instanceof Error ? error.message : String(error);
-      throw new SessionExpired('result-dropped', `its stored result cannot be decoded: ${why}`, false);
+      throw new SessionExpired(
+        'result-dropped',
+        `its stored result cannot be decoded: ${messageOf(error)}`,
+        false,
+      );
     }
   }
 }

@@ -1,5 +1,4 @@
-import type { CommandCodec } from '../common/codec/command-codec.ts';
-import { remoteCodec } from '../common/codec/command-codec.ts';
+import { type CommandCodec, remoteCodec } from '../common/codec/command-codec.ts';
 import { InvalidOptions } from '../common/errors.ts';
 import { isId, validateCodecs, validateMembers, validatePositiveInteger } from '../common/option-checks.ts';
 import { type ReadConsistency, validateConsistencyName } from '../common/requests/read-options.ts';
@@ -151,9 +150,7 @@ export const dialTiming = {
   keepAliveMs: 2000,
 };
 
-function validateClientOptions<Command, Result, Query, Answer>(
-  options: ClientOptions<Command, Result, Query, Answer>,
-): string[] {
+function validateClientOptions(options: ClientOptions<unknown, unknown, unknown, unknown>): string[] {
   if (!isOptions(options)) return [`expected an object of options, found ${formatValue(options)}`];
   const { members, group, readConsistency, reconnect } = options;
   const key = platformKey(options);

@@ -248,7 +248,7 @@ export class Closed extends KontikiError {
   readonly outcomeKnown = true;
   constructor(cause: unknown = null, what: 'node' | 'client' = 'node') {
     if (cause === null) super(`the ${what} is closed`);
-    else super(`the node was stopped: ${cause instanceof Error ? cause.message : String(cause)}`, { cause });
+    else super(`the node was stopped: ${messageOf(cause)}`, { cause });
   }
 }
 
@@ -349,4 +349,9 @@ export class Retired extends KontikiError {
 export class StateMachineFailed extends KontikiError {
   readonly code = 'KONTIKI_STATE_MACHINE_FAILED';
   readonly outcomeKnown = false;
+}
+
+/** Returns the message of a thrown value, which need not be an `Error`. */
+export function messageOf(error: unknown): string {
+  return error instanceof Error ? error.message : String(error);
 }

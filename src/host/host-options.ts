@@ -23,12 +23,10 @@ export interface RaftHostOptions {
   readonly doors?: { readonly clock: Clock; readonly random: Random } | undefined;
 }
 
-type HostOptionName = 'id' | 'storage' | 'transport' | 'group' | 'logger' | 'platform' | 'doors';
-
 /** Options for `host.open`: those of a `RaftNode`, except for the ones that the host supplies. */
 export type GroupOptions<Command, Result, Query, Answer> = Omit<
   RaftNodeOptions<Command, Result, Query, Answer>,
-  HostOptionName
+  keyof RaftHostOptions | 'group'
 >;
 
 /** The names of all host options. Omitting one here is a compile error. */
@@ -36,16 +34,6 @@ const KNOWN: Readonly<Record<keyof RaftHostOptions, true>> = {
   id: true,
   storage: true,
   transport: true,
-  logger: true,
-  platform: true,
-  doors: true,
-};
-
-const HOST_OPTIONS: Readonly<Record<HostOptionName, true>> = {
-  id: true,
-  storage: true,
-  transport: true,
-  group: true,
   logger: true,
   platform: true,
   doors: true,
@@ -78,7 +66,7 @@ export function assertValidHostOptions(options: RaftHostOptions): void {
  */
 export function assertValidGroup(group: GroupId, options: object = {}): void {
   const problems = Object.keys(options)
-    .filter((name) => Object.hasOwn(HOST_OPTIONS, name))
+    .filter((name) => name === 'group' || Object.hasOwn(KNOWN, name))
     .map((name) => `${name}: this option is shared by all groups of a host; pass it to RaftHost.open`);
   if (group === REGISTRY) problems.push(`group: ${REGISTRY} is reserved for the host's registry of groups`);
   if (problems.length > 0) throw new InvalidOptions(problems);

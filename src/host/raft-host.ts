@@ -69,7 +69,7 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
     const host = new RaftHost(options);
     const { identity } = await host.#storage.open();
     try {
-      await host.#endpoint.open(identity, (event) => host.#emitTransportEvent(event));
+      await host.#endpoint.open(identity, (event) => void host.emit('transport', event));
     } catch (error) {
       await host.#storage.close();
       throw error;
@@ -176,15 +176,12 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
     await Promise.all([...this.#nodes.values()].map(closeNode));
     // A storage or transport that did not respond to the nodes is unlikely to respond now, so wait only
     // briefly.
-    await unsettledAfter(
-      this.#platform.clock,
-      isResponsive ? CLOSE_WITHIN_MS : CLOSE_UNRESPONSIVE_WITHIN_MS,
-      {
-        transport: this.#endpoint.close(),
-        storage: this.#storage.close(),
-        opening: Promise.allSettled(this.#busy.values()),
-      },
-    );
+    const withinMs = isResponsive ? CLOSE_WITHIN_MS : CLOSE_UNRESPONSIVE_WITHIN_MS;
+    await unsettledAfter(this.#platform.clock, withinMs, {
+      transport: this.#endpoint.close(),
+      storage: this.#storage.close(),
+      opening: Promise.allSettled(this.#busy.values()),
+    });
   }
 
   async #exclusively<T>(group: GroupId, task: () => Promise<T>): Promise<T> {
@@ -199,10 +196,6 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
     } finally {
       this.#busy.delete(group);
     }
-  }
-
-  #emitTransportEvent(event: TransportEvent): void {
-    this.emit('transport', event);
   }
 }
 

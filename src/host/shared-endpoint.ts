@@ -2,6 +2,7 @@ import type { Clock } from '../platform/clock.ts';
 import type { GroupId, NodeId } from '../raft/identity.ts';
 import type { Envelope, HostWord } from '../raft/message.ts';
 import { REGISTRY } from '../storage/log-records.ts';
+import type { AcceptClient, ClientChannel } from '../transport/client-channel.ts';
 import type {
   LocalEndpoint,
   RestingReplica,
@@ -10,7 +11,6 @@ import type {
   TransportIdentity,
 } from '../transport/contract.ts';
 import { TransportFailed } from '../transport/errors.ts';
-import { GroupClients } from './group-clients.ts';
 import { QuiescenceCoordinator } from './quiescence-coordinator.ts';
 import { SharedPeers } from './shared-peers.ts';
 
@@ -131,5 +131,39 @@ export class SharedEndpoint {
 
   #updatePeers(): void {
     this.#transport.setPeers(this.#peers.all());
+  }
+}
+
+const CLOSE_REASON = 'this replica of the group is closed';
+
+/**
+ * Tracks one group's client connections, so that they can be closed with the group while the shared endpoint
+ * stays open.
+ */
+class GroupClients {
+  readonly #channels = new Set<ClientChannel>();
+  #isClosed = false;
+
+  guard(accept: AcceptClient): AcceptClient {
+    return (channel) => {
+      if (this.#isClosed) {
+        channel.close(CLOSE_REASON);
+        return { receive: () => {}, closed: () => {} };
+      }
+      this.#channels.add(channel);
+      const owner = accept(channel);
+      return {
+        receive: (message) => owner.receive(message),
+        closed: (reason) => {
+          this.#channels.delete(channel);
+          owner.closed(reason);
+        },
+      };
+    };
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const channel of [...this.#channels]) channel.close(CLOSE_REASON);
   }
 }

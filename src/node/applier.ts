@@ -1,6 +1,6 @@
 import { type ApplyOutcome, refusalOf, resultOf } from '../common/apply-outcome.ts';
 import type { CommandCodec } from '../common/codec/command-codec.ts';
-import { StateMachineFailed } from '../common/errors.ts';
+import { messageOf, StateMachineFailed } from '../common/errors.ts';
 import type { SessionOutcome } from '../common/sessions/session-outcome.ts';
 import type { Clock } from '../platform/clock.ts';
 import { isPromiseLike } from '../platform/promise-like.ts';
@@ -17,6 +17,9 @@ import type { StateMachine } from './state-machine.ts';
  * The outcome of applying an entry. Undefined for an entry that is neither a command nor a session record.
  */
 type Outcome = ApplyOutcome | SessionOutcome | undefined;
+
+/** The entry being applied, its position in its batch, and the start of the current time slice. */
+type ApplyCursor = { entries: readonly Entry[]; position: number; entry: Entry; beganAt: number };
 
 /** The methods of a state machine that the applier calls. The query types are irrelevant here. */
 type ApplyingStateMachine<Command, Result> = Pick<
@@ -165,9 +168,8 @@ export class Applier<Command, Result> {
     } catch (cause) {
       if (content.failure !== null) throw content.failure.error;
       if (cause instanceof StorageRefused) throw cause;
-      const detail = cause instanceof Error ? cause.message : String(cause);
       throw new StateMachineFailed(
-        `the state machine failed to restore the snapshot of entry ${index} (term ${term}): ${detail}. ` +
+        `the state machine failed to restore the snapshot of entry ${index} (term ${term}): ${messageOf(cause)}. ` +
           'This replica has stopped; restart it with a state machine that can restore this snapshot.',
         { cause },
       );
@@ -229,12 +231,7 @@ export class Applier<Command, Result> {
 
   #afterCommand(
     outcome: Promise<Outcome>,
-    {
-      entries,
-      position,
-      entry,
-      beganAt,
-    }: { entries: readonly Entry[]; position: number; entry: Entry; beganAt: number },
+    { entries, position, entry, beganAt }: ApplyCursor,
   ): Promise<void> {
     this.#midCommand = true;
     return outcome.then(
@@ -304,9 +301,8 @@ export class Applier<Command, Result> {
 const APPLY_SLICE_MS = 10;
 
 function applyFailed(entry: Entry, cause: unknown): StateMachineFailed {
-  const detail = cause instanceof Error ? cause.message : String(cause);
   return new StateMachineFailed(
-    `the state machine failed on entry ${entry.index} (term ${entry.term}): ${detail}. ` +
+    `the state machine failed on entry ${entry.index} (term ${entry.term}): ${messageOf(cause)}. ` +
       'This replica has stopped, as will every replica that reaches this entry. Fix apply() or the codec and restart ' +
       'the replicas; the entry is then applied again. To refuse a command, throw a CommandRefused from apply().',
     { cause },

@@ -1,8 +1,7 @@
 import { Retired, StateMachineFailed } from '../common/errors.ts';
 import type { Clock } from '../platform/clock.ts';
 import type { Random } from '../platform/random.ts';
-import type { GroupId, Incarnation, ReplicaId } from '../raft/identity.ts';
-import { sameMember } from '../raft/identity.ts';
+import { type GroupId, type Incarnation, type ReplicaId, sameMember } from '../raft/identity.ts';
 import type { SnapshotMeta } from '../raft/log/snapshot.ts';
 import { emptyConfiguration } from '../raft/membership/configuration.ts';
 import type { Envelope } from '../raft/message.ts';
@@ -19,11 +18,11 @@ import type {
   StorageSpace,
 } from '../storage/contract.ts';
 import { StorageRefused } from '../storage/errors.ts';
+import { openRegistry, REGISTRY } from '../storage/log-records.ts';
 import type { Applier } from './applier.ts';
 import type { Emit } from './observing/events.ts';
 import type { Observation } from './observing/observation.ts';
 import { SnapshotContent } from './snapshots/snapshot-content.ts';
-import { refuseHostedLog } from './storage/hosted-log.ts';
 import { openStorage, type RejoinSettings } from './storage/lost-storage.ts';
 
 /**
@@ -214,4 +213,25 @@ function unrecoverableRestoreError(): StateMachineFailed {
 
 function replicaOf({ id, incarnation, boot }: StorageIdentity): ReplicaId {
   return { id, incarnation, boot };
+}
+
+/**
+ * Stops a standalone node from opening a group whose log a `RaftHost` has changed. A standalone node uses the
+ * log named after its group and the storage's own identity, but a host may have given the group another log,
+ * incarnation or cluster id. The node would then continue with an abandoned log or under the wrong identity.
+ *
+ * @throws StorageRefused if the host's registry shows such a change.
+ */
+async function refuseHostedLog(instance: StorageInstance, group: GroupId): Promise<void> {
+  if (group === REGISTRY || instance.groups?.includes(REGISTRY) !== true) return;
+  const { records } = await openRegistry(instance);
+  const record = records.find(group) ?? records.of(group);
+  if (record === null) return;
+  const { id, clusterId } = instance.identity;
+  const usesDefaultLog = record.use === 'live' && record.log === record.group;
+  if (usesDefaultLog && record.incarnation === null && record.clusterId === clusterId) return;
+  throw new StorageRefused(
+    'wrong-options',
+    `replica ${id}: the storage belongs to a host, and only the host knows the current state of group ${group} in it. Open it with \`RaftHost\`.`,
+  );
 }

@@ -152,13 +152,10 @@ export type { BootstrapMember } from '../raft/message.ts';
 /** The default maximum size of an encoded command, in bytes. */
 export const COMMAND_BYTES_MAX = 16 * 1024 * 1024;
 
-type MessageSizeOptions = Pick<
-  RaftNodeOptions<never, unknown, never, unknown>,
-  'transport' | 'commandBytesMax'
->;
+type AnyOptions = RaftNodeOptions<unknown, unknown, unknown, unknown>;
 
 /** All option names. The type makes an omission a compile error. */
-const KNOWN_OPTIONS: Readonly<Record<keyof RaftNodeOptions<unknown, unknown, unknown, unknown>, true>> = {
+const KNOWN_OPTIONS: Readonly<Record<keyof AnyOptions, true>> = {
   id: true,
   storage: true,
   transport: true,
@@ -198,9 +195,7 @@ const KNOWN_OPTIONS: Readonly<Record<keyof RaftNodeOptions<unknown, unknown, unk
  *
  * @throws InvalidOptions listing every validation problem.
  */
-export function resolveRaftOptions<Command, Result, Query, Answer>(
-  options: RaftNodeOptions<Command, Result, Query, Answer>,
-): RaftOptions {
+export function resolveRaftOptions(options: AnyOptions): RaftOptions {
   if (!isOptions(options)) {
     throw new InvalidOptions([`expected an object of options, found ${formatValue(options)}`]);
   }
@@ -232,8 +227,8 @@ export function resolveRaftOptions<Command, Result, Query, Answer>(
     ...(options.snapshots === undefined ? [] : validateMethods('snapshots', options.snapshots, ['due'])),
     ...(options.logger === undefined ? [] : validateMethods('logger', options.logger, ['child'])),
     ...validatePlatform(platformKey(options), options[platformKey(options)]),
-    ...validateBootstrap(options.id, options.bootstrap),
-    ...validateJoin(options.id, options.join),
+    ...validateBootstrap(options),
+    ...validateJoin(options),
     ...validateMetadata(options.metadata),
     ...validateSessionSettings(options),
   );
@@ -298,7 +293,7 @@ const MESSAGE_OVERHEAD_BYTES = 64 * 1024;
  * large to send would never be replicated, and would block every later entry in the leader's log.
  */
 function validateMessageSizes(
-  { transport, commandBytesMax = COMMAND_BYTES_MAX }: MessageSizeOptions,
+  { transport, commandBytesMax = COMMAND_BYTES_MAX }: AnyOptions,
   { messageBytesMax, snapshotChunkBytes }: RaftOptions,
 ): string[] {
   const transportBytesMax = transport.messageBytesMax;
@@ -317,13 +312,7 @@ function validateMessageSizes(
     );
 }
 
-function validateServeClients({
-  serveClients,
-  transport,
-}: {
-  readonly serveClients?: unknown;
-  readonly transport: Transport;
-}): string[] {
+function validateServeClients({ serveClients, transport }: AnyOptions): string[] {
   if (serveClients === undefined || serveClients === false) return [];
   if (serveClients !== true)
     return [`serveClients: expected true or false, found ${formatValue(serveClients)}`];
@@ -347,10 +336,7 @@ function validatePlatform(key: string, platform: unknown): string[] {
   ];
 }
 
-function validateBootstrap(
-  id: unknown,
-  bootstrap: { readonly members: readonly BootstrapMember[] } | undefined,
-): string[] {
+function validateBootstrap({ id, bootstrap }: AnyOptions): string[] {
   if (bootstrap === undefined) return [];
   if (!isOptions(bootstrap)) return [`bootstrap: expected { members }, found ${formatValue(bootstrap)}`];
   if (!Array.isArray(bootstrap.members) || bootstrap.members.length === 0) {
@@ -361,10 +347,7 @@ function validateBootstrap(
   return problems;
 }
 
-function validateJoin(
-  id: unknown,
-  join: { readonly seeds: readonly BootstrapMember[] } | undefined,
-): string[] {
+function validateJoin({ id, join }: AnyOptions): string[] {
   if (join === undefined) return [];
   if (!isOptions(join)) return [`join: expected { seeds }, found ${formatValue(join)}`];
   if (!Array.isArray(join.seeds)) return ['join.seeds: expected a list of { id, address }'];

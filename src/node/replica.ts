@@ -1,5 +1,4 @@
-import type { LeaderAddress } from '../common/errors.ts';
-import { Closed, NotLeader, Removed } from '../common/errors.ts';
+import { Closed, type LeaderAddress, NotLeader, Removed } from '../common/errors.ts';
 import type { Effect, ReadGrantedEffect } from '../raft/effect.ts';
 import type { RaftEvent } from '../raft/event.ts';
 import type { RequestId } from '../raft/identity.ts';
@@ -14,8 +13,7 @@ import { ClockWatch } from './clock-watch.ts';
 import { AddressBook } from './cluster/address-book.ts';
 import type { ClusterStartupSettings } from './cluster/cluster-startup.ts';
 import { leaderOf } from './leader.ts';
-import type { Emit } from './observing/events.ts';
-import { emitRaftEvent } from './observing/events.ts';
+import { type Emit, emitRaftEvent } from './observing/events.ts';
 import type { RequestKind } from './observing/instruments.ts';
 import type { Observer } from './observing/observation.ts';
 import type { ReplicaHandle } from './replica-handle.ts';

@@ -5,6 +5,7 @@ import {
   Closed,
   InvalidOptions,
   KontikiError,
+  messageOf,
   NotLeader,
   OutcomeUnknown,
   Overloaded,
@@ -51,7 +52,7 @@ export function failureOf(error: unknown): Failure {
   const isKnown = isSerializableError(error);
   return {
     code: isKnown ? error.code : new OutcomeUnknown('').code,
-    message: error instanceof Error ? error.message : String(error),
+    message: messageOf(error),
     reason: error instanceof Overloaded ? error.reason : '',
     provenMs: error instanceof TooStale ? error.provenMs : null,
   };

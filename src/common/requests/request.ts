@@ -1,4 +1,5 @@
 import type { TimerHandle } from '../../platform/clock.ts';
+import type { RequestId } from '../../raft/identity.ts';
 import type { ListNode } from '../collections/linked-list.ts';
 import { type KontikiError, OutcomeUnknown, ProposalDropped } from '../errors.ts';
 import { type SignalWatcher, SignalWatchers, validateSignal } from './abort-signal.ts';
@@ -138,3 +139,7 @@ export const giveUpProposal: GiveUp = (inLog, why, cause) =>
   inLog
     ? new OutcomeUnknown(`the command may or may not be applied: ${why}`, { cause })
     : new ProposalDropped(`the command was not proposed: ${why}`, { cause });
+
+export function sameRequest(a: RequestId, b: RequestId): boolean {
+  return a.boot === b.boot && a.sequence === b.sequence;
+}

@@ -1,10 +1,16 @@
 import { encodeOutcome, failed, type RequestOutcome } from '../../common/client-protocol/client-answer.ts';
 import { isSerializableError } from '../../common/client-protocol/client-failure.ts';
 import { type ClientRequest, decodeClientRequest } from '../../common/client-protocol/client-request.ts';
-import { NotLeader, OutcomeUnknown, Overloaded, ProposalDropped, ReadFailed } from '../../common/errors.ts';
+import {
+  messageOf,
+  NotLeader,
+  OutcomeUnknown,
+  Overloaded,
+  ProposalDropped,
+  ReadFailed,
+} from '../../common/errors.ts';
 import { SignalWatchers } from '../../common/requests/abort-signal.ts';
-import type { Caller } from '../../common/requests/caller.ts';
-import { AwaitingCaller } from '../../common/requests/caller.ts';
+import { AwaitingCaller, type Caller } from '../../common/requests/caller.ts';
 import type { ProposeOptions, RequestOptions } from '../../common/requests/request.ts';
 import type { SessionOutcome } from '../../common/sessions/session-outcome.ts';
 import type { SessionId, Unstamped } from '../../common/sessions/session-record.ts';
@@ -174,8 +180,6 @@ export class ServedClient implements ChannelOwner {
 
 const readFailure = (error: unknown): RequestOutcome =>
   failed(isSerializableError(error) ? error : new ReadFailed(`the query failed: ${messageOf(error)}`));
-
-const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 /** A client request that the replica has accepted and not yet answered. */
 interface AcceptedRequest {

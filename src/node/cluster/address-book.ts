@@ -1,6 +1,5 @@
 import { sameMember } from '../../raft/identity.ts';
-import type { Configuration, Member } from '../../raft/membership/configuration.ts';
-import { members } from '../../raft/membership/configuration.ts';
+import { type Configuration, type Member, members } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type { Newcomer } from '../../raft/membership/state.ts';
 import type { BootstrapMember } from '../../raft/message.ts';

@@ -1,7 +1,6 @@
 import type { Clock, TimerHandle } from '../../platform/clock.ts';
 import type { ClusterId } from '../../raft/identity.ts';
-import type { Metadata } from '../../raft/membership/configuration.ts';
-import { isMember, members } from '../../raft/membership/configuration.ts';
+import { isMember, type Metadata, members } from '../../raft/membership/configuration.ts';
 import { currentConfiguration, selfIsSoleVoter } from '../../raft/membership/membership.ts';
 import type { BootstrapMember, Envelope, JoinAnswer, JoinRequest } from '../../raft/message.ts';
 import type { RaftState } from '../../raft/state.ts';

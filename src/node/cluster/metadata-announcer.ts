@@ -1,7 +1,11 @@
 import type { Clock, TimerHandle } from '../../platform/clock.ts';
 import { type MemberId, sameMember } from '../../raft/identity.ts';
-import type { Configuration, Member, Metadata } from '../../raft/membership/configuration.ts';
-import { members } from '../../raft/membership/configuration.ts';
+import {
+  type Configuration,
+  type Member,
+  type Metadata,
+  members,
+} from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type { JoinRequest } from '../../raft/message.ts';
 import type { RaftState } from '../../raft/state.ts';

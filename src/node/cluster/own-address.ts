@@ -1,7 +1,5 @@
-import type { MemberId, NodeId } from '../../raft/identity.ts';
-import { sameMember } from '../../raft/identity.ts';
-import type { Configuration } from '../../raft/membership/configuration.ts';
-import { members } from '../../raft/membership/configuration.ts';
+import { type MemberId, type NodeId, sameMember } from '../../raft/identity.ts';
+import { type Configuration, members } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type { BootstrapMember } from '../../raft/message.ts';
 import type { RaftState } from '../../raft/state.ts';

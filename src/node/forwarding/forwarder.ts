@@ -1,4 +1,5 @@
 import { NotLeader, OutcomeUnknown } from '../../common/errors.ts';
+import { sameRequest } from '../../common/requests/request.ts';
 import type { Clock, TimerHandle } from '../../platform/clock.ts';
 import { type ReplicaId, type RequestId, sameMember } from '../../raft/identity.ts';
 import type { Term } from '../../raft/log/entry.ts';
@@ -101,7 +102,7 @@ export class Forwarder {
     const inFlight = this.#inFlight;
     if (
       inFlight === null ||
-      !isSameRequestId(inFlight.requestId, answer.requestId) ||
+      !sameRequest(inFlight.requestId, answer.requestId) ||
       !sameMember(inFlight.to, from)
     )
       return;
@@ -224,6 +225,3 @@ export class Forwarder {
 }
 
 const unprobedLeader = (term: Term) => ({ term, takes: null, isDeposed: false });
-
-const isSameRequestId = (a: RequestId, b: RequestId): boolean =>
-  a.boot === b.boot && a.sequence === b.sequence;

@@ -1,3 +1,4 @@
+import { KontikiError, Overloaded } from '../../common/errors.ts';
 import { Histogram } from '../../metrics/histogram.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { DropReason } from '../../raft/event.ts';
@@ -6,7 +7,6 @@ import { termAt } from '../../raft/log/log.ts';
 import type { RaftState } from '../../raft/state.ts';
 import { channels, type NodeMessage, type ProposeMessage, type RangeMessage } from './channels.ts';
 import { EntryTimes } from './entry-times.ts';
-import { failureReason } from './failure-reason.ts';
 
 /** Counters for one kind of request. Each request in `total` is pending, has succeeded or has failed. */
 export interface RequestTally {
@@ -201,4 +201,17 @@ function addDrops(to: Drops, more: Readonly<Drops>): void {
   for (const [reason, count] of Object.entries(more) as [DropReason, number][]) {
     to[reason] = (to[reason] ?? 0) + count;
   }
+}
+
+/**
+ * Returns the reason why a request failed as a metric label from a bounded set. For an overload, the label
+ * names the limit that was reached. `other` stands for an error thrown by the state machine.
+ */
+function failureReason(error: unknown): string {
+  if (error instanceof Overloaded) return `overloaded-${error.reason}`;
+  if (!(error instanceof KontikiError)) return 'other';
+  return error.code
+    .replace(/^KONTIKI_/, '')
+    .toLowerCase()
+    .replaceAll('_', '-');
 }

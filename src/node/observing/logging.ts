@@ -5,7 +5,7 @@ import { describeImpairment } from '../../raft/election/stall.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { JoinOutcome } from '../../raft/message.ts';
 import type { TransportEvent } from '../../transport/contract.ts';
-import { describeWaiting } from '../cluster/describe-waiting.ts';
+import { describeWaiting } from '../cluster/bootstrap-coordinator.ts';
 import type { RaftNodeEvents } from './events.ts';
 
 /**

@@ -1,5 +1,4 @@
-import type { NodeId } from '../../raft/identity.ts';
-import { sameMember } from '../../raft/identity.ts';
+import { type NodeId, sameMember } from '../../raft/identity.ts';
 import { isVoter, members } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
 import { isQuorum } from '../../raft/membership/quorum.ts';

@@ -1,6 +1,7 @@
 import type { LeaderAddress } from '../../common/errors.ts';
 import type { MembershipProgress, Role } from '../../raft/event.ts';
 import type { ClusterId, Incarnation, NodeId, RequestId } from '../../raft/identity.ts';
+import { sameMember } from '../../raft/identity.ts';
 import type { Index, Term } from '../../raft/log/entry.ts';
 import { progressOfChange } from '../../raft/membership/active-change.ts';
 import {
@@ -8,16 +9,20 @@ import {
   emptyConfiguration,
   isMember,
   type Metadata,
+  members,
 } from '../../raft/membership/configuration.ts';
+import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type { JoinOutcome } from '../../raft/message.ts';
+import { isFreshnessSuspended } from '../../raft/quiescence.ts';
 import type { RaftState } from '../../raft/state.ts';
 import type { StorageSpace } from '../../storage/contract.ts';
 import type { AnyNodeParts } from '../assembly.ts';
 import type { BootstrapWaiting } from '../cluster/bootstrap-coordinator.ts';
 import { latestConfiguration, leaderOf } from '../leader.ts';
+import type { Replica } from '../replica.ts';
+import { whyNoLeader } from '../requests/why-no-leader.ts';
 import type { DamageStatus } from '../storage/log-repair.ts';
 import { noQuorum, type QuorumStatus, quorumOf } from './quorum-status.ts';
-import { whyNotReady } from './readiness.ts';
 
 /** A replica's view of its own state at one moment, as plain data. */
 export interface NodeStatus {
@@ -164,4 +169,34 @@ function changeOf(state: RaftState): NodeStatus['change'] {
 
 function snapshotOf({ snapshot }: RaftState): NodeStatus['snapshot'] {
   return snapshot === null ? null : { index: snapshot.index, term: snapshot.term, size: snapshot.size };
+}
+
+/**
+ * Returns the reason why this replica is not ready, or null if it is ready and another replica may be
+ * stopped. A ready replica is a member, has an intact log, and has recently applied every committed entry, as
+ * confirmed by the leader (raft/reads/freshness.ts). A ready majority therefore keeps working when any other
+ * replica is closed, and has every command that was acknowledged to a caller.
+ */
+function whyNotReady({ running, stopped }: Replica, stalenessMs: number | null): string | null {
+  if (stopped !== undefined) return 'the replica has stopped';
+  if (running === null) return 'the storage is being reopened';
+  const { state } = running;
+  if (state.leader === null) return `no leader is known: ${whyNoLeader(running)}`;
+  const configuration = currentConfiguration(state);
+  const { self } = state;
+  if (!isMember(configuration, self)) return 'the replica has not been admitted to the cluster yet';
+  // A replica that lost its disk first catches up, and only then replaces its previous incarnation.
+  const isReplacing = members(configuration).some((one) => one.id === self.id && !sameMember(one, self));
+  if (isReplacing) return 'the replica has not yet replaced its previous incarnation, whose disk was wiped';
+  if (running.repair.damage !== null) return 'the log is being repaired';
+  // Freshness is not proven while a group is quiescent or has just woken, but the other replicas confirmed
+  // moments ago that there are no new entries.
+  if (isFreshnessSuspended(state)) return null;
+  const stalenessMaxMs = 2 * state.options.electionTimeoutMaxMs;
+  if (stalenessMs !== null && stalenessMs <= stalenessMaxMs) return null;
+  if (state.stall.diskNearlyFull)
+    return 'the disk is nearly full, so the replica accepts no entries and may be missing some';
+  if (stalenessMs === null)
+    return 'the replica has not yet confirmed that it has applied all committed entries';
+  return `the replica last confirmed ${Math.round(stalenessMs)} ms ago that it had applied all committed entries`;
 }

@@ -6,7 +6,7 @@ import {
   TransferFailed,
 } from '../../common/errors.ts';
 import { AwaitedRequest } from '../../common/requests/awaited-request.ts';
-import { type GiveUp, type RequestLimits, refusalOf } from '../../common/requests/request.ts';
+import { type GiveUp, type RequestLimits, refusalOf, sameRequest } from '../../common/requests/request.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { RaftEvent } from '../../raft/event.ts';
 import type { NodeId, RequestId } from '../../raft/identity.ts';
@@ -114,16 +114,9 @@ export class LeadershipRequests {
     return transfer.request.promise;
   }
 
-  #onEnded({
-    leadershipTransferId,
-    outcome,
-    to,
-  }: Extract<RaftEvent, { readonly kind: 'leadership-transfer-ended' }>): void {
-    const matching = this.#transfers.filter(
-      (one) =>
-        one.leadershipTransferId.boot === leadershipTransferId.boot &&
-        one.leadershipTransferId.sequence === leadershipTransferId.sequence,
-    );
+  #onEnded(event: Extract<RaftEvent, { readonly kind: 'leadership-transfer-ended' }>): void {
+    const { leadershipTransferId: id, outcome, to } = event;
+    const matching = this.#transfers.filter((one) => sameRequest(one.leadershipTransferId, id));
     for (const transfer of matching) {
       transfer.onEnded();
       if (outcome === 'stepped-down') transfer.steppedDown = true;

@@ -1,7 +1,6 @@
 import { RenewedMap } from '../../common/collections/renewed-map.ts';
 import { OutcomeUnknown, ProposalDropped } from '../../common/errors.ts';
 import type { Entry, Index, Term } from '../../raft/log/entry.ts';
-import { RecentOutcomes } from './recent-outcomes.ts';
 
 /** A local caller that waits for an entry to be applied on this replica. */
 export interface Waiter {
@@ -10,11 +9,24 @@ export interface Waiter {
   fail(error: Error): void;
 }
 
-interface Registered {
-  readonly index: Index;
-  readonly term: Term;
+type Position = Pick<Entry, 'index' | 'term'>;
+
+interface Registered extends Position {
   readonly waiter: Waiter;
 }
+
+interface AppliedOutcome {
+  readonly term: Term;
+  readonly result: unknown;
+  /** The error with which the state machine refused the command, or null. If set, there is no result. */
+  readonly refusal: Error | null;
+}
+
+/**
+ * The maximum number of cached outcomes. The oldest are evicted, because results are user values and may be
+ * large.
+ */
+const CACHED_OUTCOMES_MAX = 10_000;
 
 /**
  * Maps log entries to the callers that wait for them. An entry is identified by (index, term), because this
@@ -30,7 +42,7 @@ export class PendingRequests {
   /**
    * The outcomes of recently applied entries, for `registerLate`. Null while no forwarded batch is in flight.
    */
-  #recent: RecentOutcomes | null = null;
+  #recent: RenewedMap<Index, AppliedOutcome> | null = null;
 
   /**
    * The number of registered waiters. Includes those that timed out or were aborted, because their entries
@@ -48,7 +60,7 @@ export class PendingRequests {
 
   /** Starts caching the outcomes of applied entries, for waiters that register late. */
   startCachingOutcomes(): void {
-    this.#recent ??= new RecentOutcomes();
+    this.#recent ??= new RenewedMap();
   }
 
   /** Drops the cached outcomes. Called once no waiter can register late any more. */
@@ -93,7 +105,8 @@ export class PendingRequests {
    */
   onApplied(entry: Entry, result: unknown, refusal: Error | null = null): void {
     this.#lastAppliedIndex = entry.index;
-    this.#recent?.add(entry.index, { term: entry.term, result, refusal });
+    this.#recent?.set(entry.index, { term: entry.term, result, refusal });
+    this.#recent?.delete(entry.index - CACHED_OUTCOMES_MAX);
     if (entry.term > this.#lastAppliedTerm) {
       this.#lastAppliedTerm = entry.term;
       this.#dropExcludedBy(entry);
@@ -114,7 +127,7 @@ export class PendingRequests {
    * the snapshot covers was either applied elsewhere or overwritten, and its result is not known on this
    * replica.
    */
-  onRestored(last: { readonly index: Index; readonly term: Term }): void {
+  onRestored(last: Position): void {
     this.#lastAppliedIndex = last.index;
     if (last.term > this.#lastAppliedTerm) {
       this.#lastAppliedTerm = last.term;
@@ -142,14 +155,11 @@ export class PendingRequests {
     return removed;
   }
 
-  #dropExcludedBy(entry: { readonly index: Index; readonly term: Term }): void {
+  #dropExcludedBy(entry: Position): void {
     this.#drop(entry, ({ index, term }) => index >= entry.index && term < entry.term);
   }
 
-  #drop(
-    entry: { readonly index: Index; readonly term: Term },
-    excluded: (registered: Registered) => boolean,
-  ): void {
+  #drop(entry: Position, excluded: (registered: Registered) => boolean): void {
     for (const { waiter } of this.#remove(excluded)) waiter.fail(droppedError(entry));
   }
 }
@@ -158,7 +168,7 @@ function outcomeUnknownError(why: string, cause?: unknown): OutcomeUnknown {
   return new OutcomeUnknown(`the command may or may not be applied: ${why}`, { cause });
 }
 
-function droppedError({ index, term }: { readonly index: Index; readonly term: Term }): ProposalDropped {
+function droppedError({ index, term }: Position): ProposalDropped {
   return new ProposalDropped(
     `the command will never be applied: entry ${index} of term ${term} was committed instead`,
   );

@@ -1,8 +1,7 @@
 import type { KontikiError } from '../../common/errors.ts';
 import type { Caller } from '../../common/requests/caller.ts';
 import { type GiveUp, giveUpProposal, type RequestOwner } from '../../common/requests/request.ts';
-import type { SessionOutcome } from '../../common/sessions/session-outcome.ts';
-import { refusalError } from '../../common/sessions/session-outcome.ts';
+import { refusalError, type SessionOutcome } from '../../common/sessions/session-outcome.ts';
 import type { Instruments } from '../observing/instruments.ts';
 import type { QueuedProposal } from './queued-proposal.ts';
 

@@ -1,6 +1,11 @@
 import type { Incarnation, NodeId } from '../../raft/identity.ts';
-import type { Member, Metadata } from '../../raft/membership/configuration.ts';
-import { isMember, isVoter, membersWithId } from '../../raft/membership/configuration.ts';
+import {
+  isMember,
+  isVoter,
+  type Member,
+  type Metadata,
+  membersWithId,
+} from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type {
   AddedMember,

@@ -1,8 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
+import { isId } from '../../common/option-checks.ts';
 import { formatValue, isOptions, unknownOptions } from '../../raft/option-validation.ts';
 import type { RequestedChange } from './requested-change.ts';
 
-const ID = /^[A-Za-z0-9._-]{1,64}$/;
 const INCARNATION = /^[0-9a-f]{16}$/;
 
 /** All fields of a membership change. The type makes an omission a compile error. */
@@ -33,13 +33,7 @@ export function validateChange(change: unknown, validateAddress: AddressValidato
     ...unknownOptions(change, Object.keys(KNOWN_FIELDS)),
     ...validateEach(change, 'add', (member, at) => [
       ...validateMember(member, at),
-      ...validateOptionalField(
-        member,
-        at,
-        'role',
-        (role) => role === 'voter' || role === 'learner',
-        'voter or learner',
-      ),
+      ...validateOptionalField(member, at, 'role'),
     ]),
     ...validateEach(change, 'replace', (replaced, at) => [
       ...validateId(replaced, at),
@@ -72,28 +66,22 @@ function validateMemberFields(member: unknown, at: string): string[] {
   return [
     ...validateId(member, at),
     ...findMisspelledFields(member, at, MEMBER_FIELDS),
-    ...validateOptionalField(
-      member,
-      at,
-      'incarnation',
-      (value) => matches(value, INCARNATION),
-      '16 hex digits',
-    ),
-    ...validateOptionalField(
-      member,
-      at,
-      'address',
-      (value) => matches(value, /./),
-      "the address of the member's transport",
-    ),
-    ...validateOptionalField(
-      member,
-      at,
-      'metadata',
-      (value) => isOptions(value) && Object.values(value).every((text) => typeof text === 'string'),
-      'an object of strings',
-    ),
+    ...validateOptionalField(member, at, 'incarnation'),
+    ...validateOptionalField(member, at, 'address'),
+    ...validateOptionalField(member, at, 'metadata'),
   ];
+}
+
+/** For each optional field of a member, its check and a description of the valid values. */
+const OPTIONAL_FIELDS = {
+  incarnation: [(value: unknown) => matches(value, INCARNATION), '16 hex digits'],
+  address: [(value: unknown) => matches(value, /./), "the address of the member's transport"],
+  metadata: [isMetadata, 'an object of strings'],
+  role: [(value: unknown) => value === 'voter' || value === 'learner', 'voter or learner'],
+} as const;
+
+function isMetadata(value: unknown): boolean {
+  return isOptions(value) && Object.values(value).every((text) => typeof text === 'string');
 }
 
 const MEMBER_FIELDS = ['id', 'incarnation', 'address', 'metadata', 'role'];
@@ -161,17 +149,12 @@ function validateMemberAddress(member: unknown, at: string, validateAddress: Add
 
 function validateId(named: unknown, at: string): string[] {
   if (!isOptions(named)) return [`${at}: expected an object with an id, found ${formatValue(named)}`];
-  return matches(named.id, ID) ? [] : [`${at}.id: ${formatValue(named.id)} is not a valid id`];
+  return isId(named.id) ? [] : [`${at}.id: ${formatValue(named.id)} is not a valid id`];
 }
 
 /** Validates a field of a member, unless the field is omitted. */
-function validateOptionalField(
-  member: unknown,
-  at: string,
-  name: string,
-  isValid: (value: unknown) => boolean,
-  expected: string,
-): string[] {
+function validateOptionalField(member: unknown, at: string, name: keyof typeof OPTIONAL_FIELDS): string[] {
+  const [isValid, expected] = OPTIONAL_FIELDS[name];
   const value = isOptions(member) ? member[name] : undefined;
   return value === undefined || isValid(value)
     ? []

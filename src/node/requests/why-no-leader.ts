@@ -4,8 +4,8 @@ import { isMember, members } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type { JoinOutcome } from '../../raft/message.ts';
 import type { RaftState } from '../../raft/state.ts';
+import { describeWaiting } from '../cluster/bootstrap-coordinator.ts';
 import type { ClusterStartup } from '../cluster/cluster-startup.ts';
-import { describeWaiting } from '../cluster/describe-waiting.ts';
 import { quorumOf } from '../observing/quorum-status.ts';
 
 /**

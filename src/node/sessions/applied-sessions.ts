@@ -7,8 +7,12 @@ import { isPromiseLike } from '../../platform/promise-like.ts';
 import type { Index, SessionEntry } from '../../raft/log/entry.ts';
 import type { SnapshotContent } from '../snapshots/snapshot-content.ts';
 import type { ChunkReader } from './chunk-reader.ts';
-import type { KeptAnswer, SessionCounts, SessionTableContent } from './session-table.ts';
-import { SessionTable } from './session-table.ts';
+import {
+  type KeptAnswer,
+  type SessionCounts,
+  SessionTable,
+  type SessionTableContent,
+} from './session-table.ts';
 import { readSnapshotHead } from './snapshot-head.ts';
 
 /**

@@ -1,8 +1,7 @@
 import { RenewedMap } from '../../common/collections/renewed-map.ts';
-import { KontikiError, Overloaded, SessionExpired } from '../../common/errors.ts';
+import { KontikiError, messageOf, Overloaded, SessionExpired } from '../../common/errors.ts';
 import type { ProposeOptions } from '../../common/requests/request.ts';
-import type { SessionOutcome } from '../../common/sessions/session-outcome.ts';
-import { refusalError } from '../../common/sessions/session-outcome.ts';
+import { refusalError, type SessionOutcome } from '../../common/sessions/session-outcome.ts';
 import type { SessionId, Unstamped } from '../../common/sessions/session-record.ts';
 import { formatSessionId, parseSessionToken, type SessionToken } from './session-token.ts';
 
@@ -121,25 +120,21 @@ export class ClientSession<Command, Result> {
     // This method and those it calls avoid `async`, because the extra promises would cost more than the rest
     // of the work per command.
     try {
-      return this.#propose(command, options);
+      const encoded = this.#port.encode(command);
+      const sequence = this.#nextSequence;
+      if (this.room <= 0) {
+        throw new Overloaded(
+          'session-window',
+          `the session's window of ${this.window} commands is full, and sequence ${this.#lowestUnanswered} is still unanswered: ` +
+            'wait for it, retry it, or give it up',
+        );
+      }
+      this.#nextSequence += 1;
+      this.#unanswered.set(sequence, this.#earlierAttempts);
+      return this.#attempt(sequence, encoded, options);
     } catch (error) {
       return Promise.reject(error);
     }
-  }
-
-  #propose(command: Command, options: ProposeOptions): Promise<Result> {
-    const encoded = this.#port.encode(command);
-    const sequence = this.#nextSequence;
-    if (this.room <= 0) {
-      throw new Overloaded(
-        'session-window',
-        `the session's window of ${this.window} commands is full, and sequence ${this.#lowestUnanswered} is still unanswered: ` +
-          'wait for it, retry it, or give it up',
-      );
-    }
-    this.#nextSequence += 1;
-    this.#unanswered.set(sequence, this.#earlierAttempts);
-    return this.#attempt(sequence, encoded, options);
   }
 
   /**
@@ -230,7 +225,7 @@ export class ClientSession<Command, Result> {
     try {
       if (!isLossy && outcome.result !== null) return this.#port.decode(outcome.result);
     } catch (error) {
-      why = error instanceof Error ? error.message : String(error);
+      why = messageOf(error);
     }
     if (outcome.kind === 'executed' && outcome.answer.kind === 'result')
       return outcome.answer.value as Result;

@@ -1,5 +1,4 @@
-import type { CommandCodec } from '../../common/codec/command-codec.ts';
-import { msgpackCodec, packLossy, userCodec } from '../../common/codec/command-codec.ts';
+import { type CommandCodec, msgpackCodec, packLossy, userCodec } from '../../common/codec/command-codec.ts';
 import { logMemory } from '../../common/codec/log-memory.ts';
 import { AwaitingCaller, type Caller } from '../../common/requests/caller.ts';
 import { type ProposeOptions, withTimeout } from '../../common/requests/request.ts';

@@ -1,4 +1,4 @@
-import { BackupFailed } from '../../common/errors.ts';
+import { BackupFailed, messageOf } from '../../common/errors.ts';
 import { sha256 } from '../../platform/digest.ts';
 import type { ClusterId } from '../../raft/identity.ts';
 import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
@@ -121,9 +121,8 @@ async function read(
  */
 function readFailure(replica: Replica, cause: unknown): BackupFailed {
   replica.refuseWhenStopped();
-  const reason = cause instanceof Error ? cause.message : String(cause);
   return new BackupFailed(
-    `the snapshot cannot be read: ${reason}. The output so far is not a valid backup; start again.`,
+    `the snapshot cannot be read: ${messageOf(cause)}. The output so far is not a valid backup; start again.`,
     { cause },
   );
 }

@@ -1,3 +1,4 @@
+import { sameRequest } from '../../common/requests/request.ts';
 import type { ReceiveSnapshotEffect } from '../../raft/effect.ts';
 import type { RequestId } from '../../raft/identity.ts';
 import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
@@ -72,8 +73,4 @@ export class SnapshotReceiver {
     this.#current = null;
     return true;
   }
-}
-
-function sameRequest(a: RequestId, b: RequestId): boolean {
-  return a.boot === b.boot && a.sequence === b.sequence;
 }

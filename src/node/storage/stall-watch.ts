@@ -24,19 +24,8 @@ export class StallWatch {
 
   /** @param appliedIndex - Returns the index of the last entry that the state machine finished. */
   constructor(clock: Clock, limits: StallLimits, appliedIndex: () => Index, actions: StallActions) {
-    this.#storage = new Watch(clock, limits.storageStallMs, {
-      stalled: (forMs) => actions.stalled('storage', forMs),
-      resumed: () => actions.resumed('storage'),
-    });
-    this.#stateMachine = new Watch(
-      clock,
-      limits.applyStallMs,
-      {
-        stalled: (forMs) => actions.stalled('state-machine', forMs),
-        resumed: () => actions.resumed('state-machine'),
-      },
-      appliedIndex,
-    );
+    this.#storage = new Watch('storage', clock, limits.storageStallMs, actions);
+    this.#stateMachine = new Watch('state-machine', clock, limits.applyStallMs, actions, appliedIndex);
   }
 
   writeBegun(): void {
@@ -69,9 +58,10 @@ export class StallWatch {
 
 /** A watchdog for one activity that is expected to make progress. */
 class Watch {
+  readonly #component: Stalled;
   readonly #clock: Clock;
   readonly #limitMs: number;
-  readonly #actions: { stalled(forMs: number): void; resumed(): void };
+  readonly #actions: StallActions;
   /** Returns a number that changes whenever the activity makes progress without ending. */
   readonly #progress: () => number;
   /**
@@ -83,12 +73,8 @@ class Watch {
   #lastProgress = 0;
   #isStalled = false;
 
-  constructor(
-    clock: Clock,
-    limitMs: number,
-    actions: { stalled(forMs: number): void; resumed(): void },
-    progress: () => number = () => 0,
-  ) {
+  constructor(component: Stalled, clock: Clock, limitMs: number, actions: StallActions, progress = () => 0) {
+    this.#component = component;
     this.#clock = clock;
     this.#limitMs = limitMs;
     this.#actions = actions;
@@ -134,7 +120,7 @@ class Watch {
     const forMs = now - this.#since;
     if (forMs >= this.#limitMs && !this.#isStalled) {
       this.#isStalled = true;
-      this.#actions.stalled(forMs);
+      this.#actions.stalled(this.#component, forMs);
     }
     if (this.#timer === null)
       this.#arm(forMs < this.#limitMs && forMs >= 0 ? this.#limitMs - forMs : this.#limitMs);
@@ -143,6 +129,6 @@ class Watch {
   #clearStall(): void {
     if (!this.#isStalled) return;
     this.#isStalled = false;
-    this.#actions.resumed();
+    this.#actions.resumed(this.#component);
   }
 }
