@@ -37,11 +37,11 @@ function setUp() {
     const message = encodeClientAnswer({ kind: 'news', term: 1, leader: member('b'), ...update });
     owners.get(id)?.receive(message);
   };
-  return { view, say: sendUpdate, dialled: () => dialled };
+  return { view, sendUpdate, dialled: () => dialled };
 }
 
 it('a client drops a member that is the first to report its own removal, although other replicas still list it', () => {
-  const { view, say: sendUpdate, dialled } = setUp();
+  const { view, sendUpdate, dialled } = setUp();
   sendUpdate('b', { members: [member('a'), member('b')], membersSince: 1 });
   sendUpdate('a', { members: [member('b')], membersSince: 2 });
   expect(dialled()).toBe(2);
@@ -51,7 +51,7 @@ it('a client drops a member that is the first to report its own removal, althoug
 });
 
 it('a client routes through a follower until the leader itself reports its leadership of the term', () => {
-  const { view, say: sendUpdate } = setUp();
+  const { view, sendUpdate } = setUp();
   const update = { members: [member('a'), member('b')], membersSince: 1 };
   sendUpdate('a', update);
   sendUpdate('b', update);

@@ -27,12 +27,12 @@ async function world(groups: readonly string[]) {
     return sent() - before;
   };
   const nodesOf = (group: string): Node[] => nodes.get(group) ?? [];
-  return { world: made, hosts, of: nodesOf, sentInASecond };
+  return { world: made, hosts, nodesOf, sentInASecond };
 }
 
 describe('idle groups on three hosts', () => {
   it('together send no more messages than one active group would, and keep their leaders', async () => {
-    const { world: made, hosts, of: nodesOf, sentInASecond } = await world(['a', 'b', 'c', 'd', 'e', 'f']);
+    const { world: made, hosts, nodesOf, sentInASecond } = await world(['a', 'b', 'c', 'd', 'e', 'f']);
     await made.settle(leaderOf(nodesOf('a')).propose(1));
     const terms = nodesOf('a').map((node) => node.status().term);
     await made.advance(5000);
@@ -46,7 +46,7 @@ describe('idle groups on three hosts', () => {
   });
 
   it('serve proposals and reads without delay, and then become quiescent again', async () => {
-    const { world: made, of: nodesOf, sentInASecond } = await world(['a', 'b']);
+    const { world: made, nodesOf, sentInASecond } = await world(['a', 'b']);
     await made.advance(5000);
     const nodes = nodesOf('a');
     const leader = leaderOf(nodes);
@@ -67,7 +67,7 @@ describe('idle groups on three hosts', () => {
   });
 
   it('elect a new leader within the usual time when the host of the leader dies', async () => {
-    const { world: made, of: nodesOf } = await world(['a', 'b', 'c']);
+    const { world: made, nodesOf } = await world(['a', 'b', 'c']);
     await made.advance(5000);
     const at = made.nowMs;
     made.machine('n1').kill();
@@ -81,7 +81,7 @@ describe('idle groups on three hosts', () => {
   });
 
   it('elect a new leader when the replica of the leader is removed from its running host', async () => {
-    const { world: made, hosts, of: nodesOf } = await world(['a', 'b']);
+    const { world: made, hosts, nodesOf } = await world(['a', 'b']);
     await made.advance(5000);
     await made.settle((hosts[0] as RaftHost).remove('a'));
     await made.until(() =>
@@ -93,7 +93,7 @@ describe('idle groups on three hosts', () => {
   });
 
   it('elect a new leader when the old one is partitioned, and the old one steps down', async () => {
-    const { world: made, of: nodesOf } = await world(['a']);
+    const { world: made, nodesOf } = await world(['a']);
     await made.advance(5000);
     const links = ['n2', 'n3'].flatMap((other) => [
       { from: 'n1', to: other },
@@ -109,7 +109,7 @@ describe('idle groups on three hosts', () => {
   });
 
   it('keep their leader while a follower is paused, and the follower catches up afterwards', async () => {
-    const { world: made, of: nodesOf, sentInASecond } = await world(['a', 'b']);
+    const { world: made, nodesOf, sentInASecond } = await world(['a', 'b']);
     await made.advance(5000);
     const resume = made.machine('n3').pause();
     await made.advance(10_000);
@@ -124,7 +124,7 @@ describe('idle groups on three hosts', () => {
   });
 
   it('do not let a newcomer replace a quiescent member that is still alive', async () => {
-    const { world: made, of: nodesOf } = await world(['a']);
+    const { world: made, nodesOf } = await world(['a']);
     await made.advance(5000);
     // Start an empty duplicate of a live member, with the same id on another disk.
     const duplicate = await made.host('n4', { id: 'n3' });
@@ -145,7 +145,7 @@ describe('idle groups on three hosts', () => {
   });
 
   it('wake up to transfer leadership and to change their membership', async () => {
-    const { world: made, of: nodesOf } = await world(['a']);
+    const { world: made, nodesOf } = await world(['a']);
     await made.advance(5000);
     await made.settle(leaderOf(nodesOf('a')).transferLeadership('n2'));
     expect(leaderOf(nodesOf('a')).id).toBe('n2');
@@ -159,7 +159,7 @@ describe('idle groups on three hosts', () => {
   });
 
   it('answer a read whose ReadIndex request was lost', async () => {
-    const { world: made, of: nodesOf } = await world(['a']);
+    const { world: made, nodesOf } = await world(['a']);
     await made.advance(5000);
     const heal = made.network.cut([{ from: 'n3', to: 'n1' }]);
     const beganAt = made.nowMs;
@@ -171,7 +171,7 @@ describe('idle groups on three hosts', () => {
   });
 
   it('stay ready and serve fresh local reads throughout waking up', async () => {
-    const { world: made, of: nodesOf } = await world(['a']);
+    const { world: made, nodesOf } = await world(['a']);
     await made.advance(60_000);
     await made.settle(leaderOf(nodesOf('a')).propose(5));
     for (let times = 0; times < 40; times += 1) {
@@ -184,7 +184,7 @@ describe('idle groups on three hosts', () => {
   });
 
   it('become quiescent again after a host has lost its disk', async () => {
-    const { world: made, of: nodesOf, sentInASecond } = await world(['a']);
+    const { world: made, nodesOf, sentInASecond } = await world(['a']);
     await made.advance(30_000);
     const machine = made.machine('n3');
     machine.kill();

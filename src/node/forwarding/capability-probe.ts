@@ -10,7 +10,7 @@ import type { RepairAnswer, RepairRequest } from '../../raft/message.ts';
  *
  * The answer is valid for the leader of one term, which is a single run of a single replica, because a
  * restart ends its leadership. If the leader is restarted as an older release, the transport detects this per
- * connection (`TcpOutbound.takesProposals`) until the other replicas notice the restart.
+ * connection (`TcpOutbound.supportsForwarding`) until the other replicas notice the restart.
  */
 const PROBE_INDEX = Number.MAX_SAFE_INTEGER;
 /** A boot number that no replica ever has, so a probe cannot be confused with a real repair request. */

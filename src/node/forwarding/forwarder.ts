@@ -84,7 +84,7 @@ export class Forwarder {
     const { term } = this.#state.hardState;
     const leader = leaderOf(this.#state);
     if (this.#inFlight !== null && this.#inFlight.term !== term && leader !== null) {
-      this.#failAsUnknown(`${this.#inFlight.to.id} leads no more, and has not said whether it took it`);
+      this.#failAsUnknown(`${this.#inFlight.to.id} is no longer the leader, and never confirmed the command`);
     }
     if (this.#outgoing.isEmpty) return;
     if (leader === null || this.#state.role === 'leader') {

@@ -7,12 +7,12 @@ function setUp() {
   const timers = new SharedTimer(clock, 100);
   const fired: string[] = [];
   const set = (name: string, delayMs = 100) => timers.setTimer(delayMs, { onDue: () => fired.push(name) });
-  return { clock, timers, rang: fired, set };
+  return { clock, timers, fired, set };
 }
 
 describe('timers with the shared delay', () => {
   it('fire on time and in order, using one clock timer', () => {
-    const { clock, rang: fired, set } = setUp();
+    const { clock, fired, set } = setUp();
     set('a');
     clock.advance(30);
     set('b');
@@ -30,7 +30,7 @@ describe('timers with the shared delay', () => {
   });
 
   it('do not fire once cleared, and can be cleared twice', () => {
-    const { clock, timers, rang: fired, set } = setUp();
+    const { clock, timers, fired, set } = setUp();
     const first = set('a');
     set('b');
     timers.clearTimer(first);
@@ -40,7 +40,7 @@ describe('timers with the shared delay', () => {
   });
 
   it('are unaffected when a timer in the middle or at the end of the queue is cleared', () => {
-    const { clock, timers, rang: fired, set } = setUp();
+    const { clock, timers, fired, set } = setUp();
     const [, middle, end] = [set('a'), set('b'), set('c')];
     timers.clearTimer(middle);
     timers.clearTimer(end);
@@ -50,7 +50,7 @@ describe('timers with the shared delay', () => {
   });
 
   it('can be set and cleared from a timer callback', () => {
-    const { clock, timers, rang: fired, set } = setUp();
+    const { clock, timers, fired, set } = setUp();
     timers.setTimer(100, {
       onDue() {
         timers.clearTimer(second);
@@ -69,7 +69,7 @@ describe('timers with the shared delay', () => {
 
 describe('a timer with a different delay', () => {
   it('gets its own clock timer', () => {
-    const { clock, timers, rang: fired, set } = setUp();
+    const { clock, timers, fired, set } = setUp();
     set('common');
     set('short', 10);
     timers.clearTimer(set('cleared', 20));

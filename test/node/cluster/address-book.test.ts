@@ -28,7 +28,7 @@ function createAddressBook(...configurations: Configuration[]) {
     progress: [] as { departing: object | null }[],
   };
   const follow = (hints: readonly Peer[] = noHints) => book.follow(state as unknown as RaftState, hints);
-  return { state, told: peerLists, follow };
+  return { state, peerLists, follow };
 }
 
 const noHints: readonly Peer[] = [];
@@ -38,7 +38,7 @@ const newcomer = (id: string, incarnation: string, address = id) =>
 describe('the peer list that AddressBook gives the transport', () => {
   it('has every member except this replica, and is set only once while nothing changes', () => {
     const listed = configuration('1.1', [member('n1'), member('n2'), member('n3')]);
-    const { told: peerLists, follow } = createAddressBook(listed);
+    const { peerLists, follow } = createAddressBook(listed);
     expect(follow()).toBe(listed);
     expect(peerLists).toEqual([['n2/i@n2', 'n3/i@n3']]);
     expect(follow()).toBeNull();
@@ -46,7 +46,7 @@ describe('the peer list that AddressBook gives the transport', () => {
   });
 
   it('includes both incarnations of one id, except one at the address of this replica', () => {
-    const { told: peerLists, follow } = createAddressBook(
+    const { peerLists, follow } = createAddressBook(
       configuration('1.1', [
         member('n1', 'old'),
         member('n1'),
@@ -59,11 +59,9 @@ describe('the peer list that AddressBook gives the transport', () => {
   });
 
   it('includes a node while it asks to join, but keeps a member at its configured address', () => {
-    const {
-      state,
-      told: peerLists,
-      follow,
-    } = createAddressBook(configuration('1.1', [member('n1'), member('n2')]));
+    const { state, peerLists, follow } = createAddressBook(
+      configuration('1.1', [member('n1'), member('n2')]),
+    );
     follow();
     state.newcomers = [newcomer('n2', 'i', 'a-copy'), newcomer('n4', 'x'), newcomer('n1', 'double', 'there')];
     expect(follow()).toBeNull();
@@ -77,18 +75,17 @@ describe('the peer list that AddressBook gives the transport', () => {
   });
 
   it('lists the target of a join request before a member with the same id', () => {
-    const { told: peerLists, follow } = createAddressBook(configuration('1.1', [member('n1'), member('n2')]));
+    const { peerLists, follow } = createAddressBook(configuration('1.1', [member('n1'), member('n2')]));
     follow([{ id: 'n2', incarnation: null, address: 'moved' }]);
     expect(peerLists).toEqual([['n2/?@moved', 'n2/i@n2']]);
   });
 
   it('includes removed members until their removal is committed and they have been notified', () => {
     const joint = configuration('1.1', [member('n2')], [member('n1'), member('n2'), member('n3')]);
-    const {
-      state,
-      told: peerLists,
-      follow,
-    } = createAddressBook(joint, configuration('2.1', [member('n1'), member('n2')]));
+    const { state, peerLists, follow } = createAddressBook(
+      joint,
+      configuration('2.1', [member('n1'), member('n2')]),
+    );
     state.commitIndex = 1;
     follow();
     expect(peerLists.at(-1)).toEqual(['n2/i@n2', 'n3/i@n3']);

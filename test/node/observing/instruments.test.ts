@@ -41,12 +41,12 @@ function setUp() {
     return [count, Math.round(sum * 1000)];
   };
   instruments.observe(state);
-  return { clock, instruments, log, state, propose, to: advanceTo, told: measured };
+  return { clock, instruments, log, state, propose, advanceTo, measured };
 }
 
 describe('entry latencies', () => {
   it('are measured separately for local durability and for commit, in either order', () => {
-    const { clock, propose, to: advanceTo, told: measured } = setUp();
+    const { clock, propose, advanceTo, measured } = setUp();
     propose(2, 1);
     clock.advance(10);
     advanceTo({ durable: 2 });
@@ -72,7 +72,7 @@ describe('entry latencies', () => {
   });
 
   it('are not measured for overwritten entries or for their replacements', () => {
-    const { clock, log, propose, to: advanceTo, told: measured } = setUp();
+    const { clock, log, propose, advanceTo, measured } = setUp();
     propose(3, 1);
     truncate(log, 2);
     for (const index of [2, 3]) append(log, { kind: 'noop', index, term: 2 });
@@ -86,7 +86,7 @@ describe('entry latencies', () => {
   });
 
   it('for apply start when an entry is known to be committed, even if it was proposed elsewhere', () => {
-    const { clock, instruments, log, to: advanceTo, told: measured } = setUp();
+    const { clock, instruments, log, advanceTo, measured } = setUp();
     for (const index of [1, 2, 3]) append(log, { kind: 'noop', index, term: 1 });
     advanceTo({ commit: 2 });
     clock.advance(7);
@@ -100,7 +100,7 @@ describe('entry latencies', () => {
   });
 
   it('for apply exclude entries that a snapshot replaced', () => {
-    const { clock, instruments, log, to: advanceTo, told: measured } = setUp();
+    const { clock, instruments, log, advanceTo, measured } = setUp();
     for (const index of [1, 2]) append(log, { kind: 'noop', index, term: 1 });
     advanceTo({ commit: 2 });
     reset(log, 10, 1);
@@ -113,7 +113,7 @@ describe('entry latencies', () => {
   });
 
   it('for apply include entries that are compacted after being applied', () => {
-    const { clock, instruments, log, to: advanceTo, told: measured } = setUp();
+    const { clock, instruments, log, advanceTo, measured } = setUp();
     for (const index of [1, 2, 3]) append(log, { kind: 'noop', index, term: 1 });
     advanceTo({ commit: 3 });
     clock.advance(2);
@@ -124,7 +124,7 @@ describe('entry latencies', () => {
   });
 
   it('continue with a new core, counting from the commit index that it starts with', () => {
-    const { clock, instruments, propose, state, to: advanceTo, told: measured } = setUp();
+    const { clock, instruments, propose, state, advanceTo, measured } = setUp();
     propose(2, 1);
     advanceTo({ durable: 2 });
     clock.advance(50);

@@ -40,14 +40,14 @@ function setUp(pendingMax = 10) {
     { timeoutMs: 100, pendingMax },
     state,
   );
-  return { clock, state, queue, asked: requests, cancelled, core };
+  return { clock, state, queue, requests, cancelled, core };
 }
 
 const linearizable = 'linearizable';
 
 describe('linearizable reads', () => {
   it('share one read index request per event-loop turn, and are answered once that index is applied', async () => {
-    const { queue, asked: requests, state } = setUp();
+    const { queue, requests, state } = setUp();
     const reads = [queue.read('x', linearizable, {}), queue.read('y', linearizable, {})];
     queue.flush();
     expect(requests).toEqual([{ sequence: 1, lease: false }]);
@@ -89,7 +89,7 @@ describe('linearizable reads', () => {
   });
 
   it('are requested again after the storage is reopened, while earlier grants remain valid', async () => {
-    const { queue, asked: requests, core, state } = setUp();
+    const { queue, requests, core, state } = setUp();
     const granted = queue.read('granted', linearizable, {});
     queue.flush();
     queue.granted({ boot: 1, sequence: 1 }, 9);
@@ -259,7 +259,7 @@ describe('linearizable reads', () => {
 
 describe('lease reads', () => {
   it('use a separate read index request that is marked as a lease read', () => {
-    const { queue, asked: requests } = setUp();
+    const { queue, requests } = setUp();
     for (const consistency of [linearizable, 'lease', 'lease'] as const) {
       queue.read('x', consistency, {}).catch(() => {});
     }
@@ -270,7 +270,7 @@ describe('lease reads', () => {
 
 describe('local reads', () => {
   it('need no read index request', async () => {
-    const { queue, asked: requests, core } = setUp();
+    const { queue, requests, core } = setUp();
     core.boot = null;
     core.staleness = null;
     const read = queue.read('x', 'local', {});
@@ -293,7 +293,7 @@ describe('local reads', () => {
   });
 
   it('with maxStalenessMs fall back to a lease read when the group is quiescent', async () => {
-    const { queue, core, asked: requests } = setUp();
+    const { queue, core, requests } = setUp();
     core.isQuiescent = true;
     const read = queue.read('x', 'local', { maxStalenessMs: 39 });
     queue.flush();

@@ -242,13 +242,13 @@ describe('invalid or unsupported session entries', () => {
       new ManualClock(),
       (_entry, outcome) => outcomes.push(outcome),
     );
-    return { made: instance, outcomes };
+    return { instance, outcomes };
   }
   const session = (index: number, payload: Uint8Array) =>
     ({ kind: 'session', index, term: 1, payload }) as const;
 
   it('are refused if malformed, and later entries are still applied', () => {
-    const { made: instance, outcomes } = applier();
+    const { instance, outcomes } = applier();
     instance.apply([
       session(1, new Uint8Array(0)),
       session(2, Buffer.from([1, 99])),
@@ -263,13 +263,13 @@ describe('invalid or unsupported session entries', () => {
   });
 
   it('stop the replica before it can diverge if they have a later version', () => {
-    const { made: instance } = applier();
+    const { instance } = applier();
     expect(() => instance.apply([session(1, Buffer.from([2, 0]))])).toThrow(/entry has version 2.*upgrade/);
     expect(instance.appliedIndex).toBe(0);
   });
 
   it('fail the state machine if their command cannot be decoded, as outside a session', () => {
-    const { made: instance } = applier();
+    const { instance } = applier();
     const limits = { timeoutMs: 9, window: 1, sessionsMax: 1, resultBytesMax: 9, timeStepMaxMs: 1 };
     const salt = '0'.repeat(16);
     instance.apply([session(1, encodeSessionRecord({ kind: 'open', salt, ...limits }, 0))]);

@@ -132,11 +132,11 @@ describe('a snapshot received from the leader', () => {
         offset,
         data: Buffer.from(text),
       });
-    return { meta, snapshots, told: calls, receiver, send };
+    return { meta, snapshots, calls, receiver, send };
   }
 
   it('is written chunk by chunk with progress reports, and becomes visible only when complete', async () => {
-    const { meta, snapshots, told: calls, send } = await receiving();
+    const { meta, snapshots, calls, send } = await receiving();
     send(0, 'abc');
     await turn();
     expect(calls).toEqual(['written 3']);
@@ -150,7 +150,7 @@ describe('a snapshot received from the leader', () => {
   });
 
   it('may be empty', async () => {
-    const { meta, snapshots, told: calls, send } = await receiving();
+    const { meta, snapshots, calls, send } = await receiving();
     const empty = {
       ...meta,
       size: 0,
@@ -163,7 +163,7 @@ describe('a snapshot received from the leader', () => {
   });
 
   it('is refused if its content does not match the announced digest', async () => {
-    const { snapshots, told: calls, send } = await receiving();
+    const { snapshots, calls, send } = await receiving();
     send(0, 'abcdefgX');
     await turn();
     expect(calls.at(-1)).toBe('failed: SnapshotMismatch');
@@ -171,7 +171,7 @@ describe('a snapshot received from the leader', () => {
   });
 
   it('is discarded when its transfer is abandoned, and a new transfer can start', async () => {
-    const { meta, snapshots, told: calls, receiver, send } = await receiving();
+    const { meta, snapshots, calls, receiver, send } = await receiving();
     send(0, 'abc');
     await turn();
     receiver.abandon({ boot: 1, sequence: 3 });

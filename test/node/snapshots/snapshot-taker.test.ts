@@ -51,7 +51,7 @@ async function takerOf(
       taker.onApplied(entry(index));
     }
   };
-  return { taker, at, told: calls, state, apply, snapshots, boot: boot as unknown as SnapshotTakerBoot };
+  return { taker, at, calls, state, apply, snapshots, boot: boot as unknown as SnapshotTakerBoot };
 }
 
 /** Returns snapshot chunks that stop halfway until the test calls `open`. */
@@ -67,7 +67,7 @@ function gated() {
 
 describe('a snapshot of the local state machine', () => {
   it('is taken exactly at the entry at which it is due, and reports which entries to keep', async () => {
-    const { taker, told: calls, apply, snapshots, boot } = await takerOf({ entries: 10, keepEntries: 3 });
+    const { taker, calls, apply, snapshots, boot } = await takerOf({ entries: 10, keepEntries: 3 });
     taker.begin(boot);
     apply(1, 9);
     await turn();
@@ -85,7 +85,7 @@ describe('a snapshot of the local state machine', () => {
   });
 
   it('keeps the entire log if keepEntries covers all of it', async () => {
-    const { taker, told: calls, apply, boot } = await takerOf({ entries: 10, keepEntries: 10 });
+    const { taker, calls, apply, boot } = await takerOf({ entries: 10, keepEntries: 10 });
     taker.begin(boot);
     apply(1, 10);
     await turn();
@@ -94,7 +94,7 @@ describe('a snapshot of the local state machine', () => {
 
   it('is taken when the byte limit is reached, and the byte count then restarts', async () => {
     const bytes = 5 * entryBytes(entry(1));
-    const { taker, told: calls, apply, boot } = await takerOf({ entries: 1_000, bytes, keepEntries: 0 });
+    const { taker, calls, apply, boot } = await takerOf({ entries: 1_000, bytes, keepEntries: 0 });
     taker.begin(boot);
     for (const index of [1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11]) {
       apply(index, index);
@@ -105,12 +105,7 @@ describe('a snapshot of the local state machine', () => {
 
   it('is taken once afterwards if any become due while another is being written', async () => {
     const gate = gated();
-    const {
-      taker,
-      told: calls,
-      apply,
-      boot,
-    } = await takerOf({
+    const { taker, calls, apply, boot } = await takerOf({
       entries: 10,
       keepEntries: 0,
       chunks: gate.chunks,
@@ -132,7 +127,7 @@ describe('a snapshot of the local state machine', () => {
 
   it('waits for the command in progress to finish', async () => {
     const gate = gated();
-    const { taker, at, told: calls, apply, boot } = await takerOf({ entries: 10, chunks: gate.chunks });
+    const { taker, at, calls, apply, boot } = await takerOf({ entries: 10, chunks: gate.chunks });
     taker.begin(boot);
     apply(1, 25);
     await turn();
@@ -150,7 +145,7 @@ describe('a snapshot of the local state machine', () => {
 
   it('is taken again after the storage reopens if it closed during the write', async () => {
     const gate = gated();
-    const { taker, told: calls, apply, boot } = await takerOf({ entries: 10, chunks: gate.chunks });
+    const { taker, calls, apply, boot } = await takerOf({ entries: 10, chunks: gate.chunks });
     taker.begin(boot);
     apply(1, 12);
     await turn();
@@ -166,7 +161,7 @@ describe('a snapshot of the local state machine', () => {
   });
 
   it('waits until the log reaches the applied index after the storage reopened with fewer entries', async () => {
-    const { taker, told: calls, apply, state, boot } = await takerOf({ entries: 10 });
+    const { taker, calls, apply, state, boot } = await takerOf({ entries: 10 });
     taker.begin(boot);
     state.settledIndex = 9;
     apply(1, 10);
@@ -189,7 +184,7 @@ describe('a snapshot of the local state machine', () => {
         if (fault !== undefined) throw new Error(fault);
       })();
     };
-    const { taker, told: calls, apply, boot } = await takerOf({ entries: 10, chunks });
+    const { taker, calls, apply, boot } = await takerOf({ entries: 10, chunks });
     taker.begin(boot);
     apply(1, 10);
     await turn();
@@ -206,12 +201,7 @@ describe('a snapshot of the local state machine', () => {
   });
 
   it('is retried after a state machine failure at doubling intervals, or when the next one is due', async () => {
-    const {
-      taker,
-      told: calls,
-      apply,
-      boot,
-    } = await takerOf({
+    const { taker, calls, apply, boot } = await takerOf({
       entries: 20,
       chunks: () => {
         throw new Error('no');
@@ -230,13 +220,7 @@ describe('a snapshot of the local state machine', () => {
 
   it('restarts its retry backoff after a snapshot succeeds or one is received from the leader', async () => {
     const faults = [true, true, false, true, true, true, false];
-    const {
-      taker,
-      told: calls,
-      apply,
-      state,
-      boot,
-    } = await takerOf({
+    const { taker, calls, apply, state, boot } = await takerOf({
       entries: 100,
       chunks: () => {
         if (faults.shift() === true) throw new Error('no');
@@ -261,12 +245,7 @@ describe('a snapshot of the local state machine', () => {
   });
 
   it('is not retried if it was requested on demand, and its failure does not cancel the retry of a due one', async () => {
-    const {
-      taker,
-      told: calls,
-      apply,
-      boot,
-    } = await takerOf({
+    const { taker, calls, apply, boot } = await takerOf({
       entries: 10,
       chunks: () => {
         throw new Error('no');
@@ -282,7 +261,7 @@ describe('a snapshot of the local state machine', () => {
   });
 
   it('is taken again for its callers if it was superseded, and fails if that happens twice, without failing the storage', async () => {
-    const { taker, told: calls, apply, snapshots, boot } = await takerOf({ entries: 1_000 });
+    const { taker, calls, apply, snapshots, boot } = await takerOf({ entries: 1_000 });
     let mismatches = 1;
     const write: typeof snapshots.write = (at, chunks) => {
       mismatches -= 1;
@@ -301,7 +280,7 @@ describe('a snapshot of the local state machine', () => {
   });
 
   it('is skipped if a snapshot of a later entry superseded it, and callers get that one', async () => {
-    const { taker, told: calls, apply, state, snapshots, boot } = await takerOf({ entries: 10 });
+    const { taker, calls, apply, state, snapshots, boot } = await takerOf({ entries: 10 });
     const later = { index: 12, term: 1, configuration: emptyConfiguration, size: 1, digest: 'd' };
     const write: typeof snapshots.write = () => {
       state.snapshot = later;
@@ -317,7 +296,7 @@ describe('a snapshot of the local state machine', () => {
 
   it('fails as a state machine error if a chunk is not a Uint8Array', async () => {
     const chunks = () => ['text'] as unknown as Uint8Array[];
-    const { taker, told: calls, apply, boot } = await takerOf({ entries: 10, chunks });
+    const { taker, calls, apply, boot } = await takerOf({ entries: 10, chunks });
     taker.begin(boot);
     apply(1, 10);
     await turn();
@@ -325,7 +304,7 @@ describe('a snapshot of the local state machine', () => {
   });
 
   it('is reported as failed, without throwing, if the policy throws', async () => {
-    const { at, told: calls } = await takerOf();
+    const { at, calls } = await takerOf();
     const due = (): boolean => {
       throw new Error('no opinion');
     };
@@ -364,14 +343,7 @@ describe('a snapshot of the local state machine', () => {
 
 describe('a damaged snapshot', () => {
   it('is replaced exactly once by a new snapshot of the same entry', async () => {
-    const {
-      taker,
-      told: calls,
-      apply,
-      state,
-      boot,
-      snapshots,
-    } = await takerOf({ entries: 10, keepEntries: 3 });
+    const { taker, calls, apply, state, boot, snapshots } = await takerOf({ entries: 10, keepEntries: 3 });
     taker.begin(boot);
     apply(1, 10);
     await turn();
@@ -388,14 +360,7 @@ describe('a damaged snapshot', () => {
   });
 
   it('is not returned to a caller that requests a snapshot', async () => {
-    const {
-      taker,
-      told: calls,
-      apply,
-      state,
-      boot,
-      snapshots,
-    } = await takerOf({ entries: 10, keepEntries: 3 });
+    const { taker, calls, apply, state, boot, snapshots } = await takerOf({ entries: 10, keepEntries: 3 });
     taker.begin(boot);
     apply(1, 10);
     await turn();

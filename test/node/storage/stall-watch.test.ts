@@ -14,12 +14,12 @@ function setUp() {
     clock.advance(ms);
     clock.endTurn();
   };
-  return { clock, seen: events, applied, watch, pass };
+  return { clock, events, applied, watch, pass };
 }
 
 describe('a write watched by StallWatch', () => {
   it('is reported as stalled at the time limit, and as resumed when it ends', () => {
-    const { watch, seen: events, pass } = setUp();
+    const { watch, events, pass } = setUp();
     watch.writeBegun();
     pass(99);
     expect(events).toEqual([]);
@@ -32,7 +32,7 @@ describe('a write watched by StallWatch', () => {
   });
 
   it('that is queued behind another is timed from the last completed write', () => {
-    const { watch, seen: events, pass } = setUp();
+    const { watch, events, pass } = setUp();
     watch.writeBegun();
     pass(60);
     watch.writeBegun();
@@ -46,7 +46,7 @@ describe('a write watched by StallWatch', () => {
   });
 
   it('is not reported if it completes in the same event-loop turn in which the timer fires', () => {
-    const { clock, watch, seen: events } = setUp();
+    const { clock, watch, events } = setUp();
     watch.writeBegun();
     // The process was paused, so the timer and the completion are both due.
     clock.advance(5000);
@@ -56,7 +56,7 @@ describe('a write watched by StallWatch', () => {
   });
 
   it('is no longer watched after stop()', () => {
-    const { clock, watch, seen: events, pass } = setUp();
+    const { clock, watch, events, pass } = setUp();
     watch.writeBegun();
     pass(100);
     watch.stop();
@@ -79,7 +79,7 @@ describe('a write watched by StallWatch', () => {
 
 describe('commands watched by StallWatch', () => {
   it('are reported as stalled only if none finishes within the time limit', () => {
-    const { watch, seen: events, applied, pass } = setUp();
+    const { watch, events, applied, pass } = setUp();
     watch.applyBegun();
     for (let i = 1; i <= 5; i += 1) {
       pass(900);
