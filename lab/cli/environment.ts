@@ -5,7 +5,10 @@ import { type ExitCode, exitCode } from './exit-code.ts';
  * implementation.
  */
 export interface CliEnvironment {
-  /** Writes to stdout. Use it for output that the user may want to keep, such as verdicts and schemas. */
+  /**
+   * Writes to stdout. Use it for output that the user may want to keep, such as the results of runs and
+   * schemas.
+   */
   print(text: string): void;
   /** Writes to stderr. Use it for progress and error messages. */
   printError(text: string): void;
@@ -22,8 +25,8 @@ export interface CliEnvironment {
   /** @throws FileRefused */
   readText(path: string): string;
   /**
-   * Checks that a file can be written, before starting the work that produces its contents. An existing file
-   * is unchanged until `commit`.
+   * Checks that a file can be written, so that a command can fail early, before the work that produces the
+   * file's contents. An existing file is unchanged until `commit` is called on the returned object.
    *
    * @throws FileRefused
    */
@@ -74,9 +77,9 @@ export async function interruptible<T>(
 }
 
 /**
- * Prints why a command's input is invalid, one problem per line, and returns the exit code for that.
+ * Prints why a command's input is invalid, one problem per line, and returns the exit code for invalid input.
  *
- * @param verb - Completes the sentence "Nothing was ...".
+ * @param verb - The last word of the printed sentence "Nothing was ...", such as `run` or `created`.
  */
 export function refuse(
   env: CliEnvironment,
@@ -94,7 +97,10 @@ export function messageOf(error: unknown): string {
   return error instanceof Error ? error.message : String(error);
 }
 
-/** Like `interruptible`, but exits with `exitCode.interrupted` if `work` fails after Ctrl-C. */
+/**
+ * Runs `work` with a signal that Ctrl-C aborts. If `work` throws after Ctrl-C, returns `exitCode.interrupted`
+ * instead of rethrowing.
+ */
 export function untilInterrupted(
   env: CliEnvironment,
   work: (signal: AbortSignal) => Promise<ExitCode>,

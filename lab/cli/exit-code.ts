@@ -11,13 +11,16 @@ export const exitCode = {
   damaged: 1,
   /** The options or input files are invalid. Nothing was done. */
   badInput: 2,
-  /** The lab itself failed, so there is no verdict. */
+  /** The test harness itself failed, so it is unknown whether the cluster would have passed. */
   labFailed: 3,
   /**
    * A command that works on data directories hit a system error, such as a disk failure. Nothing was created.
    */
   machineFailed: 3,
-  /** `recover` printed its report but was not confirmed, so it changed nothing. */
+  /**
+   * `kontiki recover` printed which data may be lost, but changed nothing because `--confirm` was missing or
+   * wrong.
+   */
   notConfirmed: 4,
   /**
    * A run on real processes was starved of CPU time, so its time bounds could not be checked. All other
@@ -31,8 +34,8 @@ export const exitCode = {
 export type ExitCode = (typeof exitCode)[keyof typeof exitCode];
 
 /**
- * Returns the exit code for a set of runs. It is `undecided` only if every run that did not pass was on a
- * machine too busy to check time bounds.
+ * Returns the exit code for a set of runs: `ok` if all passed, `undecided` if every run that did not pass was
+ * on a machine too overloaded to check time bounds, and `violation` otherwise.
  */
 export function exitCodeOf(results: readonly RunResult[]): ExitCode {
   const notPassed = results.filter(({ verdict }) => verdict !== 'passed');

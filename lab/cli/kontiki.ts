@@ -4,7 +4,7 @@ import { exitCode } from './exit-code.ts';
 import { nodeEnvironment } from './node-environment.ts';
 import { runProgram } from './program.ts';
 
-// Exit when the reader of the output has gone, as in `kontiki ... | head`.
+// Exit with this code when the process that reads our output closes the pipe, as in `kontiki ... | head`.
 const BROKEN_PIPE_EXIT_CODE = 141;
 for (const output of [process.stdout, process.stderr]) {
   output.on('error', (error: NodeJS.ErrnoException) => {
@@ -19,9 +19,10 @@ try {
     return runScenario;
   });
 } catch (error) {
-  // Node would exit with code 1 on an uncaught error, but 1 means that a scenario was violated.
+  // Catch the error, because Node would exit with code 1, which `kontiki` reserves for a failed check.
   console.error(error);
   process.exitCode = exitCode.labFailed;
 }
-// An interrupted run may still have work on the event loop, which would keep the process alive.
+// After Ctrl-C, exit explicitly: the interrupted run may still have work on the event loop, which would keep
+// the process alive.
 if (process.exitCode === exitCode.interrupted) process.exit();

@@ -44,7 +44,10 @@ export function nodeEnvironment(): CliEnvironment {
   };
 }
 
-/** Follows https://no-color.org and https://force-color.org. An empty variable counts as unset. */
+/**
+ * Whether output should be coloured, following https://no-color.org and https://force-color.org. An empty
+ * environment variable counts as unset.
+ */
 export function supportsColour(
   isTerminal: boolean,
   env: Readonly<Record<string, string | undefined>>,
@@ -91,7 +94,8 @@ function prepareFile(path: string): PreparedFile {
     const existing = statSync(path, { throwIfNoEntry: false });
     if (existing?.isDirectory())
       throw new FileRefused(`${path}: found a directory, expected a file to write`);
-    // A pipe or a device cannot be replaced by renaming; there is nothing to prepare.
+    // Regular files are written to a temporary file and then renamed. A pipe or a device cannot be replaced
+    // that way, so write to it directly.
     if (existing && !existing.isFile()) return inPlace(path);
     handle = openSync(temporaryPath, 'wx');
   } catch (error) {
@@ -109,7 +113,8 @@ function prepareFile(path: string): PreparedFile {
     settled = true;
     process.off('exit', abandon);
   };
-  // The process may exit before `commit`, for example on a broken pipe. Remove the temporary file then too.
+  // The process may exit before the output is committed, for example on a broken pipe. Remove the temporary
+  // file in that case too.
   process.on('exit', abandon);
   return {
     commit(text) {

@@ -6,7 +6,7 @@ import type { Violation } from '../checkers/checker.ts';
  */
 export function bucketOf({ checker, message }: Violation): string {
   const normalized = message
-    // Only the first line describes the violation. The rest is detail.
+    // Use only the first line of the violation's message. The other lines hold details.
     .replace(/\n[\s\S]*/, '')
     .replace(/\b[0-9a-f]{16}\b/g, '…')
     .replace(/\bn\d+\b/g, 'a replica')

@@ -11,11 +11,14 @@ import type { WorkerPool } from './worker-pool.ts';
 export interface CampaignOptions {
   readonly pool: Pick<WorkerPool, 'runAll'>;
   readonly seed: number;
-  /** Whether to mutate scenarios that reached new coverage, as well as generating new ones. Default: true. */
+  /**
+   * Whether to also mutate earlier scenarios that reached new cluster states, instead of only generating
+   * scenarios from scratch. Default: true.
+   */
   readonly guided?: boolean;
   /** The maximum number of runs. Default: no limit. */
   readonly runsMax?: number;
-  /** Called before each round. The campaign ends when it returns true. */
+  /** Called before each batch of runs. Fuzzing ends when it returns true. */
   readonly shouldStop: (progress: Progress) => boolean;
   readonly onRound?: (progress: Progress) => void;
 }
@@ -27,7 +30,10 @@ export interface Progress {
   readonly signatures: number;
   /** The number of injected faults, by kind. */
   readonly injected: ReadonlyMap<string, number>;
-  /** The violations found, keyed by `bucketOf`. */
+  /**
+   * The violations found, one per distinct kind. The key comes from `bucketOf`: the checker's name and the
+   * message with names and numbers masked.
+   */
   readonly findings: ReadonlyMap<string, Finding>;
 }
 
@@ -35,24 +41,25 @@ export interface Progress {
 export interface Finding {
   readonly candidate: Candidate;
   readonly violation: Violation;
-  /** The number of runs up to its first occurrence. */
+  /** The number of runs that the fuzzer had made when it first found this kind of violation. */
   readonly afterRuns: number;
   readonly times: number;
 }
 
 /**
- * The number of runs in a round. All runs of a round are generated before any of their results is used, so
- * that a seed gives the same campaign on any number of cores.
+ * The number of runs in one batch (round). All scenarios of a batch are generated before any of their results
+ * guides further mutation, so that a seed gives the same scenarios on any number of cores.
  */
 const RUNS_PER_ROUND = 16;
 /**
- * The share of runs that mutate a corpus entry. Most runs are generated from scratch, because the mutations
- * of a few scenarios may all miss a bug that one fresh run in a hundred finds.
+ * The share of runs, in thousandths, that mutate an earlier scenario. Most scenarios are generated from
+ * scratch, because the mutations of a few scenarios may all miss a bug that one fresh scenario in a hundred
+ * finds.
  */
 const MUTATED_PER_MILLE = 300;
 /**
- * The size of the corpus. It keeps the latest scenarios that added coverage, since older ones have already
- * been mutated.
+ * The maximum size of the corpus: the scenarios that reached new cluster states and are kept for mutation.
+ * The oldest are dropped first, since they have already been mutated.
  */
 const CORPUS_MAX = 200;
 

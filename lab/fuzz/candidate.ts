@@ -20,7 +20,10 @@ export interface ScenarioDocument {
 
 export type Settings = Readonly<Record<string, unknown>>;
 
-/** One timeline step. `at` and `for` are in milliseconds, and `fault` has the fault's kind as its key. */
+/**
+ * One fault on a scenario's timeline. `at` is its start and `for` its duration, in milliseconds. `fault`
+ * holds its other settings as in a scenario file, such as `{ crash: 'leader' }`.
+ */
 export interface StepDocument {
   readonly at: number;
   readonly for?: number;

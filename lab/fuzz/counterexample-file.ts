@@ -1,7 +1,7 @@
 import { toYaml } from './candidate.ts';
 import type { Shrunk } from './shrink.ts';
 
-/** How many of the seeds 1 to `seeds` make the scenario fail. */
+/** How often a scenario fails: it was run with the seeds 1 to `seeds`, and `failed` of those runs failed. */
 export interface FailureRate {
   readonly failed: number;
   readonly seeds: number;
@@ -11,7 +11,7 @@ const LINE_WIDTH = 110;
 
 export interface CounterexampleFileOptions {
   readonly name: string;
-  /** The path of the scenario JSON schema, relative to the file. */
+  /** The path of the JSON Schema for scenarios, relative to the scenario file being written. */
   readonly schema: string;
   /** Null if the failure rate was not measured. */
   readonly failureRate: FailureRate | null;

@@ -2,8 +2,8 @@ import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import type { Settings } from './candidate.ts';
 
 /**
- * A generator for one variant of a fault. `longestMs` is its maximum duration, or null if the fault is
- * instantaneous.
+ * A generator of random settings for one variant of a fault, such as a one-way partition. `longestMs` is the
+ * fault's maximum duration, or null if the fault is instantaneous.
  */
 export interface Family {
   /** The fault's key in a scenario file. */
@@ -38,7 +38,7 @@ export const families: readonly Family[] = [
     on: one(random),
     direction: pick(random, ['outgoing', 'incoming']),
   })),
-  // A follower that receives no messages keeps campaigning for as long as the fault lasts.
+  // Drop all messages to one follower, so that it keeps campaigning for as long as the fault lasts.
   family('partition', 5_000, 3, () => ({ on: 'one follower', direction: 'incoming' })),
   // Cut a single link. Both ends can still reach all other replicas.
   family('partition', 4_000, 3, (random) => ({
@@ -68,7 +68,7 @@ export const families: readonly Family[] = [
     fail: pick(random, ['read', 'write', 'sync']),
     times: pick(random, [1, 1, 2, 4]),
   })),
-  // A single failed sync, after which a retry reports success.
+  // Fail a single disk sync. Retrying the sync then reports success.
   family('disk', null, 1, (random, replicas) => ({ on: sampleTarget(random, replicas), fail: 'sync' })),
   family('disk', 4_000, 1, (random, replicas) => ({
     on: sampleTarget(random, replicas),
@@ -85,8 +85,8 @@ export const families: readonly Family[] = [
     rot: pick(random, ['blocks', 'hard-state', 'identity', 'mark', 'floor', 'snapshots']),
     places: pick<unknown>(random, [1, 3, 'all']),
   })),
-  // Throw only once, because a process takes a second to restart and a scenario may have a dozen of these
-  // faults.
+  // Make the state machine throw only once per fault. Each throw ends the process, which takes a second to
+  // restart, and a scenario may have a dozen of these faults.
   family('state-machine', null, 1, (random, replicas) => ({ on: sampleTarget(random, replicas), throw: 1 })),
   family('state-machine', 3_000, 1, (random, replicas) => ({
     on: sampleTarget(random, replicas),
@@ -118,9 +118,10 @@ export const timingFaults: readonly string[] = [
 ];
 
 /**
- * Groups of related faults to enable together. Chosen independently, they would rarely coincide in one short
- * run. Timing and membership faults appear more than once, because their bugs need several conditions at
- * once: leases, clocks and latency, or a fault between the steps of a membership change.
+ * Sets of related faults. The fuzzer picks one set per scenario, because faults chosen independently would
+ * rarely coincide in one short run. Timing and membership faults are listed twice to make them more likely,
+ * since their bugs need several conditions at once: leases, clock faults and latency, or a fault between the
+ * steps of a membership change.
  */
 export const themes: readonly (readonly string[])[] = [
   timingFaults,

@@ -8,18 +8,19 @@ export const driftPercent = 20;
 const SLOW = 0.9;
 const FAST = 1.1;
 /**
- * The smallest clock jump, and the lowest operation rate, at which a replica is sure to read its clock before
- * the jump is undone.
+ * With lease reads, generated scenarios use at least this clock jump and this client operation rate. These
+ * ensure that a replica reads its clock, and so detects the jump, before the fault ends and the clock jumps
+ * back.
  */
 const JUMP_MIN_MS = 1_000;
 const OPERATIONS_PER_SECOND_MIN = 20;
 /** The seconds allowed for recovery after the last fault. */
 const RECOVERY_S = 30;
-/** The seconds allowed for a membership change, counted from the operator's request. */
+/** The seconds allowed for a membership change to complete, counted from when the scenario requests it. */
 const MEMBERSHIP_CHANGE_S = 60;
 /**
- * The most seconds that a replica needs to restart after a disk or state machine failure. It may then hit the
- * next failure.
+ * The seconds allowed for a replica to restart after one injected disk or state machine failure. Deadlines
+ * grow by this much per failure, because a restarted replica may hit the next one at once.
  */
 const RESTART_WITHIN_S = 4;
 
@@ -45,7 +46,8 @@ export function restrictToFaultModel(document: ScenarioDocument): ScenarioDocume
   const hasLeases = 'clock-drift' in cluster;
   const timeline = hasLeases ? withValidLeases(tolerated) : tolerated;
   const { 'membership-within': _, ...expect } = given;
-  // Faults can delay a membership change until the end of the run, so its deadline also allows for restarts.
+  // Each injected disk or state machine failure can force a restart, which delays recovery and membership
+  // changes. Extend both deadlines by the total restart time.
   const restartsS = RESTART_WITHIN_S * countFailures(timeline);
   const changes = timeline.some(({ fault }) => 'membership' in fault);
   const membershipDeadline = changes ? { 'membership-within': `${MEMBERSHIP_CHANGE_S + restartsS}s` } : {};
@@ -67,8 +69,9 @@ export function restrictToFaultModel(document: ScenarioDocument): ScenarioDocume
 }
 
 /**
- * Limits the spare servers so that any two memberships share a server. Random membership changes leave at
- * least three voters, or the initial number if that is smaller.
+ * Limits the number of spare servers so that any two memberships of the run share a server, and an external
+ * client therefore always knows a current member. This relies on random membership changes leaving at least
+ * three voters, or the initial number if that is smaller.
  */
 function withOverlappingMemberships(cluster: ScenarioDocument['cluster']): ScenarioDocument['cluster'] {
   const { replicas, spares } = cluster;
@@ -78,8 +81,9 @@ function withOverlappingMemberships(cluster: ScenarioDocument['cluster']): Scena
 }
 
 /**
- * Counts the injected disk and state machine failures. One replica may hit all of them in turn, long after
- * the last fault was injected.
+ * Counts the disk operations and state machine commands that the timeline makes fail. In the worst case one
+ * replica hits all these failures one after another, restarting each time, long after the last fault was
+ * injected.
  */
 function countFailures(timeline: Timeline): number {
   const counts = timeline.map(({ fault: { disk, 'state-machine': stateMachine, times = 1 } }) => {
@@ -94,7 +98,8 @@ type Timeline = readonly StepDocument[];
 
 function withOneLoss(timeline: Timeline, replicas: number): Timeline {
   const changes = timeline.filter(({ fault }) => 'membership' in fault);
-  // An explicit removal or demotion may leave two voters, and then no disk can be lost.
+  // An explicit removal or demotion may leave only two voters, and a cluster of two cannot tolerate losing a
+  // server's disk.
   const shrinks = changes.some(({ fault: { membership } }) => !has(membership, 'any'));
   let mayLose = replicas >= 3 && !shrinks;
   const hasLateMessages = timeline.some(
@@ -112,14 +117,17 @@ function withOneLoss(timeline: Timeline, replicas: number): Timeline {
 }
 
 /**
- * Whether a fault loses a server: its disk is wiped or corrupted, or it restarts at an address that its peers
- * do not know.
+ * Whether a fault makes the cluster lose a server, rather than just interrupting it: its disk is wiped or
+ * corrupted, or it restarts at an address that its peers do not know.
  */
 export function losesServer(fault: Settings): boolean {
   return 'wipe' in fault || has(fault.disk, 'rot') || has(fault.crash, 'moves');
 }
 
-/** A message delay longer than a wiped server needs to rejoin. */
+/**
+ * With a network latency above this, a message sent before a server's disk was wiped could arrive after that
+ * server has rejoined the cluster.
+ */
 const LATE_MS = 1_000;
 
 function isLate(network: unknown): boolean {
@@ -138,8 +146,8 @@ function withValidLeases(timeline: Timeline): Timeline {
 }
 
 /**
- * Returns a filter that keeps either clock jumps or process pauses, whichever kind comes first in the
- * timeline.
+ * Returns a filter that drops either all clock jumps or all process pauses, keeping the kind that comes first
+ * in the timeline. A paused process cannot detect a clock jump, so lease reads do not tolerate both together.
  */
 function jumpsOrPauses(timeline: Timeline): (step: StepDocument) => boolean {
   const first = timeline.find((step) => jumps(step) || pausesProcess(step));

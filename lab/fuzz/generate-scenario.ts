@@ -5,10 +5,10 @@ import { driftPercent, restrictToFaultModel } from './fault-model.ts';
 import { generateStep, generateSteps, type StepLimits } from './generate-steps.ts';
 
 /**
- * Generates a random scenario. The set of enabled fault families is itself random (swarm testing), so a run
- * can focus on one kind of fault. Limits are deliberately small, so that buffers fill up, logs are compacted
- * and snapshots are restored within seconds. Most clusters get short election timeouts, so that a run has
- * several leaders.
+ * Generates a random scenario. Each scenario uses only a random subset of the kinds of fault (swarm testing),
+ * so a run can focus on one kind. Memory limits and snapshot intervals are deliberately small, so that
+ * buffers fill up, logs are compacted and snapshots are restored within seconds. Most clusters get short
+ * election timeouts, so that a run has several leaders.
  */
 export function generateScenario(random: SimulatedRandom): ScenarioDocument {
   const replicas = pick(random, [1, 2, 3, 3, 3, 3, 4, 5, 5]);
@@ -21,8 +21,9 @@ export function generateScenario(random: SimulatedRandom): ScenarioDocument {
     isFast,
     hasFewFaults: isFast && random.chance(250),
     hasSessions: random.chance(250),
-    // Only timing faults can make a lease last too long, and the bug shows only if responses are in flight
-    // for a while.
+    // Always use lease reads with timing faults (pauses, clock faults and the like), since only those can
+    // make a leader trust its lease for too long. Add high latency too, since such a bug shows only if
+    // responses are in flight for a while.
     readsByLease: isTimingTheme || random.chance(250),
     hasHighLatency: random.chance(isTimingTheme ? 900 : 250),
   };
@@ -69,8 +70,9 @@ function generateTimeline(
 }
 
 /**
- * Returns the partition families, if the cluster is large enough for them. Partitions are the most realistic
- * long-lasting fault: machines restart, but a wrong firewall rule stays.
+ * Returns the generators of partition faults, or the scenario's other generators if the cluster is too small
+ * for a partition. Partitions are the most realistic long-lasting fault: machines restart, but a wrong
+ * firewall rule stays.
  */
 function partitionFamilies({ replicas, families: enabled }: StepLimits): readonly Family[] {
   const links = families.filter(({ name, replicasMin }) => name === 'partition' && replicas >= replicasMin);
@@ -83,7 +85,10 @@ function untilTheEnd(step: StepDocument, duration: number): StepDocument {
   return { ...step, at, for: duration * 1_000 - at };
 }
 
-/** The random choices that the cluster, network and workload settings must agree on. */
+/**
+ * The random choices that are made once per scenario, because its cluster, network and workload settings all
+ * depend on them.
+ */
 interface Profile {
   /** Election timeouts are short, so a fault spans many elections. */
   readonly isFast: boolean;
@@ -144,12 +149,14 @@ function generateWorkload(
     'operations-per-second': pick(random, [5, 10, 20, 40]),
     // Use few keys, because a stale read is visible only if its key was written in the meantime.
     keys: pick(random, [1, 1, 1, 2, 5]),
-    // Liveness deadlines are multiples of the client timeout, which favours a short one. But only a client
-    // with a long timeout is still waiting when a paused leader resumes.
+    // The deadlines of the liveness checks are multiples of the client timeout, so a short timeout makes them
+    // stricter. Sometimes use a long timeout anyway, so that a client is still waiting when a paused leader
+    // resumes.
     ...(isFast ? { timeout: hasFewFaults ? '300ms' : pick(random, ['300ms', '1s']) } : {}),
     ...(readsByLease ? { reads: 'lease' } : {}),
-    // `all` reads from every replica whenever the acknowledging replica changes. With `writes-at: each` that
-    // happens on every write, so use `each` instead.
+    // `reads-at: all` reads from every replica whenever a write is acknowledged by a different replica than
+    // the previous write. If clients write to each replica in turn, that would happen on every write, so they
+    // read from one replica at a time (`each`) instead.
     ...(random.chance(800) ? { 'reads-at': writesAtEach ? 'each' : 'all' } : {}),
     ...(writesAtEach ? { 'writes-at': 'each' } : {}),
     ...(random.chance(150) ? { outside: pick(random, ['half', 'all']) } : {}),

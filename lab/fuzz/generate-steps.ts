@@ -3,16 +3,16 @@ import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import type { Settings, StepDocument } from './candidate.ts';
 import { type Family, families, pick } from './families.ts';
 
-/** The properties of a scenario that constrain its generated steps. */
+/** The properties of a scenario that constrain the random faults generated for it. */
 export interface StepLimits {
   readonly replicas: number;
   /** The scenario's duration in seconds, an integer. */
   readonly duration: number;
-  /** The fault families to choose from. Default: all that the cluster is large enough for. */
+  /** The fault generators to choose from. Default: all those for which the cluster has enough replicas. */
   readonly families?: readonly Family[];
   /**
-   * If set, most faults last from about one to a few times this election timeout. By default, a fault lasts
-   * any time up to its family's maximum.
+   * The cluster's election timeout. If set, most faults last 0.6 to 2.5 times this long. Otherwise a fault
+   * lasts any time up to the maximum for its kind.
    */
   readonly electionMs?: number;
 }
@@ -30,9 +30,10 @@ export function generateSteps(random: SimulatedRandom, limits: StepLimits): Step
 }
 
 /**
- * Generates a fault within 500 ms after an instantaneous step. After an operator's request, a random fault
- * hits the operation while it is in progress. After a disk fault, a power loss exposes the data that the disk
- * has lost.
+ * Generates a second fault that starts within 500 ms after an instantaneous one. After a disk fault, the
+ * second is a power loss, which reveals any data that the disk failed to store. After any other step, such as
+ * a membership change or leadership transfer, it is a random fault that hits while the operation is in
+ * progress.
  */
 function soonAfter(
   random: SimulatedRandom,
@@ -48,9 +49,9 @@ function soonAfter(
 }
 
 /**
- * Aims `step` at the leader, and also partitions the leader from the others. The leader then misses what
- * happens in the meantime, apart from messages already in flight. The two faults end independently, so the
- * leader may be reachable again while it is still faulty.
+ * Returns two faults: `step` applied to the leader, and a partition that cuts the leader off from the others.
+ * The leader then learns nothing of what the others do, apart from messages already in flight. The two faults
+ * end independently, so the leader may be reachable again while `step` still affects it.
  */
 function withLeaderIsolated(
   random: SimulatedRandom,
@@ -58,8 +59,8 @@ function withLeaderIsolated(
   step: StepWithDuration,
 ): StepDocument[] {
   const { burst: _, when: __, every: ___, times: ____, ...baseFault } = step.fault;
-  // The `leader` selector cannot find a replica that has stopped responding, so the partition starts first,
-  // or soon after the fault.
+  // Start the partition together with the other fault, or at most 500 ms later. Both target `leader`, which
+  // can no longer be resolved once the leader has stopped responding.
   const at = step.at + (random.chance(500) ? 0 : random.integer(0, Math.min(step.for, 500)));
   const isolatedForMs = Math.min(random.integer(500, 3_500), duration * 1_000 - at);
   return [
@@ -82,8 +83,8 @@ function retarget(selector: string, faultSettings: Settings): Settings {
 export function generateStep(random: SimulatedRandom, limits: StepLimits): StepDocument {
   const { replicas, duration, families: given } = limits;
   const applicable = given ?? families.filter(({ replicasMin }) => replicas >= replicasMin);
-  // Half of the time, choose by fault name first. Otherwise the names with many variants would crowd out the
-  // rest.
+  // Half of the time, pick the kind of fault (such as `crash`) first, and then one of its variants. Always
+  // picking among all variants would favour the kinds that have many.
   const anyFamily = pick(random, applicable);
   const name = random.chance(500)
     ? anyFamily.name
@@ -117,8 +118,8 @@ export function generateStep(random: SimulatedRandom, limits: StepLimits): StepD
 
 function sampleDuration(random: SimulatedRandom, longestMs: number, { electionMs }: StepLimits): number {
   if (electionMs !== undefined && random.chance(700)) {
-    // Cover both cases: too short to elect a new leader, and long enough for a new leader to serve for a
-    // while.
+    // Make the fault last 0.6 to 2.5 election timeouts. Some faults are then too short for a new leader to be
+    // elected, and others long enough for a new leader to serve for a while.
     return Math.round((electionMs * random.integer(60, 250)) / 100);
   }
   return random.integer(50, longestMs);

@@ -36,8 +36,9 @@ export function mutate(
 }
 
 /**
- * Combines the faults of `document` with the settings of `other`. Without this mutation, all mutated runs
- * would keep the settings of the first few corpus entries.
+ * Combines the faults of `document` with the cluster, network, disk and workload settings of `other`. Other
+ * mutations change only faults, so without this one all mutated scenarios would keep the settings of their
+ * first few ancestors.
  */
 function withSettingsOf(document: ScenarioDocument, other: ScenarioDocument): ScenarioDocument {
   const { network, disk, workload } = other;
@@ -76,8 +77,8 @@ const mutations: readonly Mutation[] = [
         ? step
         : { ...step, for: Math.max(1, Math.round((step.for * random.integer(3, 30)) / 10)) },
     ),
-  // Crossover. Skip it if the other cluster is larger, because its faults may need more replicas than this
-  // one has.
+  // Crossover: append the first half of the other scenario's faults. Skip this if the other scenario has more
+  // replicas, because its faults may need more than this one has.
   (_, { timeline, cluster }, other) =>
     other.cluster.replicas > cluster.replicas
       ? timeline

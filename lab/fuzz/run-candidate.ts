@@ -11,7 +11,7 @@ export interface CandidateRequest {
 
 export interface CandidateOutcome {
   readonly signatures: readonly string[];
-  /** Null if the run passed. An inconclusive run counts as passed. */
+  /** The violation that the run found, or null if it passed. An inconclusive run counts as passed. */
   readonly violation: Violation | null;
   readonly virtualMs: number;
   /** The kind of each injected fault. */
@@ -21,7 +21,8 @@ export interface CandidateOutcome {
 export async function runCandidate({ scenario, seed }: CandidateRequest): Promise<CandidateOutcome> {
   const signatures = new CoverageSignatures();
   const { stackTraceLimit } = Error;
-  // Skip stack traces for speed. A run refuses thousands of requests, and their traces are never read.
+  // Disable stack traces for speed. Replicas reject thousands of client requests in a run, and the traces of
+  // those errors are never read.
   Error.stackTraceLimit = 0;
   const result = await runScenario(scenario, {
     seed,

@@ -15,8 +15,9 @@ export interface Shrunk {
 }
 
 /**
- * The number of extra seeds to try in the second shrinking pass. Removing a fault changes the later random
- * choices, so a smaller scenario may fail only with a different seed.
+ * The number of extra seeds with which a smaller scenario is tried, once shrinking with the original seed
+ * makes no more progress. Removing a fault changes the later random choices, so a smaller scenario may fail
+ * only with a different seed.
  */
 const OTHER_SEEDS = 8;
 
@@ -71,7 +72,8 @@ class Attempts {
     if (scenario === null) return false;
     const { seed } = this.smallest.candidate;
     const others = Array.from({ length: this.otherSeeds }, (_, at) => at + 1);
-    // Try the current seed first, because it usually still fails.
+    // Try the seed of the smallest failing scenario first, because the smaller scenario usually fails with it
+    // too.
     return (
       (await this.#failsWith(document, scenario, [seed])) ||
       (await this.#failsWith(document, scenario, others))
@@ -89,7 +91,8 @@ class Attempts {
     const isSameFailure = ({ violation }: CandidateOutcome): boolean =>
       violation !== null && bucketOf(violation) === this.#bucket;
     const requests = untried.map((seed) => ({ scenario, seed }));
-    // Ignore the outcomes after the first failure, because their number depends on the number of workers.
+    // Stop at the first seed that reproduces the failure. How many later seeds were also run depends on the
+    // number of worker threads, which must not affect the result.
     for (const [at, outcome] of (await this.#pool.runAll(requests, isSameFailure)).entries()) {
       const { violation } = outcome;
       const seed = untried[at];
@@ -130,8 +133,8 @@ async function dropFaults(attempts: Attempts): Promise<void> {
 }
 
 /**
- * Applies simplifications until none keeps the failure. Starts over after each success, because an earlier,
- * bigger simplification may work now.
+ * Tries simpler variants of the failing scenario until none of them still fails. Starts over from the first
+ * variant after each success, because a bigger simplification that did not work earlier may work now.
  */
 async function simplify(attempts: Attempts): Promise<void> {
   let didShrink = true;

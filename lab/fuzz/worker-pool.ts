@@ -4,6 +4,8 @@ import { type CandidateOutcome, type CandidateRequest, runCandidate } from './ru
 /** Runs fuzzer inputs. Outcomes are returned in request order, regardless of the number of workers. */
 export interface WorkerPool {
   /**
+   * Runs the requested scenarios and returns their outcomes in order.
+   *
    * @param shouldStop - Once it returns true for an outcome, no more requests are started, and the remaining
    *   ones have no outcome.
    */

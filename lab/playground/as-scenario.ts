@@ -19,10 +19,10 @@ interface Fault {
 const TRAILING_MS = 10_000;
 
 /**
- * Exports the actions so far as a scenario file for `kontiki run`. In a scenario, simulated clients make the
- * proposals, a different seed elects different leaders, and time starts at the first election. The export
- * therefore calls the current leader `leader`. It omits actions from before the first election, and actions
- * on individual messages.
+ * Exports the user's playground actions so far as a scenario file for `kontiki run`. A scenario run may elect
+ * different leaders, so the file targets replicas by role (`leader`, `one follower`) where it can. Proposals
+ * are left to the scenario's simulated clients. Actions on individual messages are omitted, as are actions
+ * before the first election, at which a scenario's time starts.
  */
 export function asScenario(run: Run): string {
   const replay = new Run(run.setup, run.actions);

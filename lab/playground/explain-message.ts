@@ -3,7 +3,10 @@ import type { Envelope, Message, RequestPreVote, RequestVote } from '../../src/r
 import { detail, type Explanation, routine } from './explanation.ts';
 import type { StateBefore, Step } from './step.ts';
 
-/** Explains a received message that did not change a role or commit an entry. */
+/**
+ * Explains to the playground user how a replica handled a received message. Used when the message did not
+ * change the replica's role or commit an entry.
+ */
 export function explainMessage({ from, message }: Envelope, step: Step): Explanation {
   const receiver = step.replica ?? '';
   const response = responseTo(from.id, step);
@@ -91,7 +94,10 @@ function logIsUpToDate(candidate: NodeId): string {
   return `the log of ${candidate} is at least as up to date as its own (paper 5.4.1)`;
 }
 
-/** Explains why a vote was refused. The conditions are checked in the same order as in the core. */
+/**
+ * Explains why a replica refused its vote. The conditions are checked in the same order as in the Raft core,
+ * so that the reason shown is the one that applied.
+ */
 function voteRefusalReason(
   receiver: NodeId,
   candidate: NodeId,

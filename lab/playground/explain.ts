@@ -25,7 +25,10 @@ export function explain(step: Step): Explanation {
     : detail(`A timer expires on ${replica}: ${cause.timers.join(', ')}`);
 }
 
-/** Returns the core's trace of a step: its input, and one line for each effect. */
+/**
+ * Describes a step from the Raft core's point of view: the input that it received, and one line for each
+ * effect that it produced.
+ */
 export function traceOf({ cause, effects }: Step): { readonly input: string; readonly did: string[] } {
   const did = effects.map(describeEffect);
   switch (cause.kind) {
@@ -72,7 +75,7 @@ function explainChange(id: NodeId, events: readonly RaftEvent[], wasLeader: bool
       );
 }
 
-/** Explains a change of role. `reason` is the text from the core's event. */
+/** Explains a replica's change of role. `reason` is the cause that the Raft core reported for it. */
 function explainRole(
   id: NodeId,
   { role, term, reason }: Extract<RaftEvent, { kind: 'role-changed' }>,
@@ -115,7 +118,7 @@ function explainProgress(
     case 'aborting':
       return major(
         `${id} reverts to the old configuration`,
-        'The change stopped making progress (dissertation 4.3)',
+        'The membership change stopped making progress (dissertation 4.3)',
       );
   }
 }

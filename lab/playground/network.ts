@@ -16,7 +16,9 @@ export interface InFlightMessage {
   arrivesAt: number;
   /** The time at which the user paused the message, or null while it is moving. */
   heldAt: number | null;
-  /** True if the link was cut before the message passed its midpoint. The message will not arrive. */
+  /**
+   * True if the message's link was cut before the message had travelled halfway. The message will not arrive.
+   */
   lost: boolean;
 }
 
@@ -99,7 +101,10 @@ export class Network {
     message.heldAt = null;
   }
 
-  /** Removes lost messages that have reached the midpoint of their link, where the cut is shown. */
+  /**
+   * Removes lost messages once they have travelled halfway along their link, which is where the diagram shows
+   * that the link is cut.
+   */
   removeLost(now: number): void {
     this.inFlight = this.inFlight.filter(
       (message) => !message.lost || message.heldAt !== null || progressOf(message, now) < MIDDLE,

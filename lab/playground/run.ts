@@ -10,7 +10,10 @@ export interface RecordedAction {
   readonly action: Action;
 }
 
-/** A point in a run. It needs both fields, because time also passes between steps. */
+/**
+ * A point in a run: the number of steps taken, and the simulated time. Both are needed, because time also
+ * passes between steps.
+ */
 export interface Moment {
   readonly steps: number;
   readonly atMs: number;
@@ -22,12 +25,15 @@ export interface Moment {
  */
 export const STEPS_MAX = 30_000;
 
-/** One history of a cluster, which can be rewound and replayed. */
+/**
+ * One run of a playground cluster: its setup and the user's actions, from which it can be rewound and
+ * replayed.
+ */
 export class Run {
   readonly setup: Setup;
   #actions: RecordedAction[];
   #world: World;
-  /** The number of recorded actions that have been applied to the world. */
+  /** The number of recorded user actions that have been applied to the simulated cluster so far. */
   #appliedActions = 0;
   #furthest = 0;
 
@@ -38,7 +44,10 @@ export class Run {
     this.#world = new World(setup);
   }
 
-  /** The live state of the cluster, for reading only. Going back replaces it with a new object. */
+  /**
+   * The current state of the simulated cluster, for reading only. Rewinding the run replaces it with a new
+   * object.
+   */
   get world(): World {
     return this.#world;
   }
@@ -47,7 +56,7 @@ export class Run {
     return { steps: this.#world.steps.length, atMs: this.#world.now };
   }
 
-  /** The highest step count that this history has reached. */
+  /** The highest step count that this run has reached. It exceeds the current step count after a rewind. */
   get furthest(): number {
     return this.#furthest;
   }
@@ -57,7 +66,7 @@ export class Run {
     return this.#actions;
   }
 
-  /** Whether the history continues beyond the current step, because the run was rewound. */
+  /** Whether the run was rewound, so that it has steps after the current one. */
   get hasFuture(): boolean {
     return this.#appliedActions < this.#actions.length || this.#world.steps.length < this.#furthest;
   }
@@ -72,7 +81,9 @@ export class Run {
     return this.#dueAction?.atMs ?? this.#world.nextAt;
   }
 
-  /** The recorded action that must be applied before any other event, if there is one. */
+  /**
+   * The recorded user action to replay as the next step, or null if the next step is not a recorded action.
+   */
   get #dueAction(): RecordedAction | null {
     const next = this.#actions[this.#appliedActions];
     return next !== undefined && next.after <= this.#world.steps.length ? next : null;

@@ -215,7 +215,7 @@ export class World {
 
   /**
    * Asks the leader to add a member. A new replica starts with an empty disk, and learns the configuration
-   * from the leader's log.
+   * from the leader's log. Returns the reason if the request was refused, and otherwise null.
    */
   #add(id: NodeId, effects: Effect[]): string | null {
     const refused = this.#callLeader(effects, (core) =>

@@ -4,7 +4,7 @@ import { rerunCommand } from './replay.ts';
 import type { Style } from './style.ts';
 import { formatVerdict, operationsLine, row, titleOf } from './terminal.ts';
 
-/** The maximum number of seeds that are listed individually. */
+/** The maximum number of seeds that a summary lists individually. Any further seeds are only counted. */
 const SEEDS_LISTED_MAX = 10;
 
 /**

@@ -2,7 +2,10 @@ import type { NodeId } from '../../src/raft/identity.ts';
 import type { ResourceSample } from '../world/results/run-result.ts';
 
 const ROWS = 12;
-/** The minimum time covered by a table row. Each replica reports at least one sample in this time. */
+/**
+ * The minimum time covered by a row of the resource-use table. Each replica reports its memory, open files
+ * and disk use at least once in this time.
+ */
 const ROW_MS_MIN = 4_000;
 
 /**
@@ -53,9 +56,12 @@ export function findGrowth(samples: readonly ResourceSample[]): string | null {
   return null;
 }
 
-/** The tolerance for differences in memory use that the timing of garbage collection causes. */
+/** The growth in memory use that does not count as a leak, to allow for the timing of garbage collection. */
 const MEMORY_SLACK_BYTES = 20_000_000;
-/** The tolerance for extra descriptors of connections that are being replaced. */
+/**
+ * The number of additional open file descriptors that does not count as a leak, to allow for connections that
+ * are being replaced.
+ */
 const DESCRIPTOR_SLACK = 20;
 
 /** Returns the maximum of each resource over the samples. */

@@ -25,8 +25,8 @@ export function applyChanges(before: StateParts, changes: string): StateParts {
 }
 
 /**
- * Describes the parts that were added, changed or removed between two states. The countdown of an ongoing
- * `silent for` part is ignored.
+ * Describes the parts (such as `commit=7`) that were added, changed or removed between two descriptions of a
+ * replica's state. Changes in `silent for N ms`, the countdown until the replica may vote again, are ignored.
  */
 export function describeChanges(before: StateParts, now: StateParts): string {
   const changes: string[] = [];

@@ -5,12 +5,14 @@ import { rerunCommand } from './replay.ts';
 import type { Style } from './style.ts';
 
 /**
- * The maximum length of a list in a verdict. The middle of a longer list is replaced by a count of the
- * omitted lines.
+ * The maximum number of lines in a list, such as the faults or leaders, in the printed result of a run. The
+ * middle of a longer list is replaced by a count of the omitted lines.
  */
 const LINES_MAX = 24;
 
-/** Formats the verdict for one run for the terminal. Ends with a newline. */
+/**
+ * Formats the result of one run for the terminal: whether it passed, and its details. Ends with a newline.
+ */
 export function formatVerdict(result: RunResult, style: Style): string {
   return [
     `${titleOf([result], style)}  ${style.strong(result.scenario)}  seed ${result.seed}`,

@@ -81,7 +81,8 @@ function partitionOf({ flap, ...shape }: PartitionSettings): Fault {
 function shapeOf({ on, from, direction, shape }: PartitionSettings): PartitionShape {
   if (shape === 'ring') return { shape, on: { kind: 'all' } };
   if (shape === 'bridge') return { shape, on: on ?? { kind: 'random', count: 1 } };
-  // The schema has already checked that `on` is present here.
+  // A partition without a shape must have `on`, which the schema has already checked. The fallback below only
+  // satisfies the type checker.
   return {
     shape: 'cut-off',
     on: on ?? { kind: 'all' },
@@ -314,7 +315,7 @@ export const step = section({
   .transform((item) => {
     const key = acceptedFaultKeys.find((one) => item[one] !== undefined);
     const fault = key && item[key];
-    // The refinement above has already reported a step without a fault.
+    // A timeline step without a fault is invalid, and the `refine` above has already reported it.
     if (fault === undefined) return z.NEVER;
     const { at: atMs, for: forMs = null, every: everyMs = 0, times = 1, burst, when } = item;
     return {
@@ -330,7 +331,8 @@ export const step = section({
   .meta({ oneOf: acceptedFaultKeys.map((key) => ({ required: [key] })) });
 
 /**
- * Lets a fault whose other settings all have defaults be written as just its selector, as in `crash: leader`.
+ * Extends a fault's schema with a shorthand that gives only the target replicas and leaves the other settings
+ * at their defaults: `crash: leader` means `crash: {on: leader}`.
  */
 function withSelectorShorthand<Full extends z.ZodType<{ on: Selector }>, Defaults extends object>(
   full: Full,
@@ -340,7 +342,7 @@ function withSelectorShorthand<Full extends z.ZodType<{ on: Selector }>, Default
   return z.union([short, full], { error: 'a selector such as leader, or a mapping with `on`' });
 }
 
-/** The schema of a fault whose only setting is its selector. */
+/** The schema of a fault whose only setting is `on`, the replicas to inject it into. */
 function faultWithoutSettings(kind: 'close' | 'pause' | 'suspend' | 'hand-over') {
   return withSelectorShorthand(section({ on: selector }), {}).transform(
     (fault): Fault => ({ kind, ...fault }),

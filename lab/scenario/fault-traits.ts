@@ -22,8 +22,9 @@ export function fillsDisk(fault: Fault): boolean {
 }
 
 /**
- * Whether these files hold the durable state behind a replica's votes and acknowledgements. A replica that
- * loses them must rejoin as a new server.
+ * Whether this kind of file holds state that a replica's votes and acknowledgements depend on: its term and
+ * vote (`hard-state`), its identity, or its log's compaction point (`floor`). A replica that loses such a
+ * file must rejoin as a new server.
  */
 export function holdsDurableState(files: RotTarget): boolean {
   return files === 'hard-state' || files === 'identity' || files === 'floor';

@@ -82,7 +82,7 @@ export interface LimitSpec {
 }
 
 export interface SnapshotSpec {
-  /** Replicas take a snapshot at every multiple of this index. */
+  /** A replica takes a snapshot whenever it applies an entry whose index is a multiple of this number. */
   readonly entries: number;
   /** The number of entries before a snapshot that stay in the log, for lagging followers. */
   readonly keepEntries: number;
@@ -157,7 +157,10 @@ export interface QuietSpec {
   readonly everyMs: number | null;
 }
 
-/** A period of extra load. The extra operations arrive at a fixed rate, however many are still waiting. */
+/**
+ * A period of extra client load. The extra operations arrive at a fixed rate, regardless of how many earlier
+ * ones are still pending.
+ */
 export interface OverloadSpec {
   /** When the overload starts, measured from the election of the first leader. */
   readonly atMs: number;
@@ -190,7 +193,7 @@ export interface FiredStep {
   readonly atMs: number;
 }
 
-/** The events that can trigger a fault. */
+/** The events on a replica that a timeline step can wait for, with `when`, before it injects its fault. */
 export type TriggerName =
   | 'leader-elected'
   | 'election-begun'
@@ -261,7 +264,8 @@ export type Fault =
       readonly kind: 'wipe';
       readonly on: Selector;
       /**
-       * Whether the replica restarts with `join` set to the current members, instead of its original options.
+       * Whether the wiped replica restarts with the `join` option, asking the current members to add it,
+       * instead of with its original options.
        */
       readonly joins?: boolean;
     }
@@ -272,7 +276,7 @@ export type Fault =
   /** Requests a membership change. Changes run one at a time. */
   | ({ readonly kind: 'membership' } & MembershipWish);
 
-/** The links that a partition cuts. `on` selects the replicas that the shape applies to. */
+/** The pattern of links that a partition cuts. `on` selects the replicas that the pattern is built around. */
 export type PartitionShape =
   /** The selected replicas are cut off from `from` (from all others if null), in one or both directions. */
   | {
@@ -289,7 +293,7 @@ export type PartitionShape =
   | { readonly shape: 'ring'; readonly on: Selector };
 
 export type StateMachineFaultSpec =
-  /** No command finishes applying until the fault ends. */
+  /** The state machine finishes applying no command until the fault ends. */
   | { readonly how: 'hangs' }
   /** Each command takes `latency` to apply. */
   | { readonly how: 'slows'; readonly latency: DurationRange }
@@ -300,11 +304,14 @@ export type StateMachineFaultSpec =
   | { readonly how: 'throws'; readonly times: number };
 
 export type DiskFaultSpec =
-  /** The next `times` operations of this kind fail. The fault then ends by itself. */
+  /** The next `times` disk operations of the kind `operation` fail. The fault then ends by itself. */
   | { readonly how: 'fails'; readonly operation: DiskOperation; readonly times: number }
   /** The disk has only `bytesLeft` of free space until the fault ends. */
   | { readonly how: 'fills'; readonly bytesLeft: number }
-  /** Permanently corrupts the stored files at `places` positions, or entirely with `all`. */
+  /**
+   * Permanently corrupts the stored files of the kind `what`, at `places` random positions, or entirely if
+   * `places` is `all`.
+   */
   | { readonly how: 'rots'; readonly what: RotTarget; readonly places: number | 'all' }
   /** The disk completes no operation until the fault ends, and then completes all of them. */
   | { readonly how: 'hangs' }
@@ -313,7 +320,11 @@ export type DiskFaultSpec =
 
 export type DiskOperation = 'read' | 'write' | 'sync';
 
-/** The kind of stored file that a `rot` fault corrupts. */
+/**
+ * The kind of stored file that a `rot` (data corruption) fault damages. `blocks` holds log entries,
+ * `hard-state` the term and vote, `mark` the record of the highest acknowledged log block, and `floor` the
+ * log's compaction point.
+ */
 export type RotTarget = 'blocks' | 'hard-state' | 'identity' | 'mark' | 'floor' | 'snapshots';
 
 /** A membership change requested by a scenario. All its parts are applied as one change. */
@@ -321,12 +332,16 @@ export interface MembershipWish {
   readonly add: readonly NodeId[];
   readonly addLearners: readonly NodeId[];
   readonly promote: readonly NodeId[];
-  /** The voters to demote. The selector is resolved when the change is requested. */
+  /**
+   * The voters to demote to learners. A selector such as `2 followers` is resolved to replicas when the
+   * membership change is requested.
+   */
   readonly demote: Selector | null;
   readonly remove: Selector | null;
   readonly replace: readonly { readonly id: NodeId; readonly by: NodeId }[];
   /**
-   * Instead of the fields above, make this many random steps, chosen from those valid when the change is
+   * If set, the membership change consists of this many random operations (such as adding, removing or
+   * demoting a member) instead of explicit ones. They are chosen from those valid when the change is
    * requested.
    */
   readonly any?: number;
@@ -348,7 +363,7 @@ export type Selector =
   /** A random majority of the smallest possible size. */
   | { readonly kind: 'majority' }
   | { readonly kind: 'random'; readonly count: number }
-  /** The replica on which the step's `when` event occurred. */
+  /** The replica on which the event that triggered the fault (the timeline step's `when`) occurred. */
   | { readonly kind: 'it' }
   | { readonly kind: 'all' };
 
@@ -369,8 +384,8 @@ export interface Expectations {
   /** The maximum time for which clients may wait with no operation being acknowledged. */
   readonly unavailableAtMostMs: number | null;
   /**
-   * The maximum time from the start or end of each fault until one leader serves clients and remains leader
-   * up to the next such event.
+   * The maximum time that the cluster may take, after each fault starts or ends, to have one leader that
+   * serves clients. That replica must then remain leader until the next fault starts or ends.
    */
   readonly settlesWithinMs: number | null;
   /** Requires every replica affected by a disk fault to have reopened its storage. */
@@ -390,14 +405,19 @@ export interface Expectations {
   readonly snapshotResumed: boolean;
   /** Requires that no replica ever holds more in memory than its limits allow. */
   readonly memoryBounded: boolean;
-  /** Requires that some operations of the overload are refused as overloaded, and some are acknowledged. */
+  /**
+   * Requires that, during the period of extra client load, some of the extra operations are refused as
+   * overloaded and some are acknowledged.
+   */
   readonly overloadRefused: boolean;
   /**
    * The maximum time from requesting a membership change until it completes. If null, a default bound
    * applies.
    */
   readonly membershipWithinMs: number | null;
-  /** The maximum number of entries in each replica's log, checked after each of its steps. */
+  /**
+   * The maximum number of entries in each replica's log, checked after every event that the replica handles.
+   */
   readonly logAtMost: number | null;
   /** The maximum number of bytes on each replica's disk. */
   readonly diskAtMostBytes: number | null;

@@ -51,7 +51,9 @@ export const clusterSettings = {
   snapshots: section({
     entries: integer(1, 1_000_000_000)
       .default(10_000)
-      .describe('Replicas take a snapshot at every multiple of this index.'),
+      .describe(
+        'A replica takes a snapshot whenever it applies an entry whose index is a multiple of this number.',
+      ),
     'keep-entries': integer(0, 1_000_000_000)
       .default(1_000)
       .describe('The number of entries before a snapshot that stay in the log, for lagging followers.'),
@@ -148,7 +150,7 @@ export const workloadSettings = {
     }))
     .optional()
     .describe(
-      'A period of extra load. Extra clients arrive at a fixed rate, however many are still waiting. Each tries one operation, and gives up if it is refused as overloaded.',
+      'A period of extra load. Extra clients arrive at a fixed rate, regardless of how many are still waiting. Each tries one operation, and gives up if it is refused as overloaded.',
     ),
   quiet: section({
     at: duration({ positive: false }).describe(
@@ -327,7 +329,7 @@ export const sections = {
     'settles-within': duration({ positive: true })
       .optional()
       .describe(
-        'The maximum time from the start or end of each fault until one leader serves clients and remains leader, up to the next such event or the end of the run.',
+        'The maximum time that the cluster may take, after each fault starts or ends, to have one leader that serves clients. That replica must then remain leader until the next fault starts or ends, or the run ends.',
       ),
     'storage-reopened': flag()
       .default(false)
@@ -354,7 +356,7 @@ export const sections = {
     'overload-refused': flag()
       .default(false)
       .describe(
-        'Some operations of the overload must be refused as overloaded, and some must be acknowledged.',
+        'During `workload.overload`, some of the extra operations must be refused as overloaded, and some must be acknowledged.',
       ),
     'membership-within': duration({ positive: true })
       .optional()

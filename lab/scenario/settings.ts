@@ -38,7 +38,10 @@ export function keyword<const Words extends readonly string[]>(words: Words) {
   return z.enum(words, { error: `one of ${words.join(', ')}` });
 }
 
-/** The schema of a mapping that allows only these keys. Error messages do not list the deprecated ones. */
+/**
+ * The schema of a YAML mapping that allows only the keys in `shape`. The error for an unknown key lists the
+ * allowed keys, except deprecated ones.
+ */
 export function section<Shape extends z.core.$ZodLooseShape>(shape: Shape) {
   const listed = Object.keys(shape).filter((key) => !z.globalRegistry.get(shape[key])?.deprecated);
   return z.strictObject(shape, { error: `one of ${listed.join(', ')}` });
@@ -140,7 +143,10 @@ export const selector = z
       'Selects the replicas to inject a fault into. They are chosen when the fault starts, and listed in the results.',
   });
 
-/** The schema of the partition shorthand: a selector, or the name of a shape. */
+/**
+ * The schema of the short form of a partition fault: the replicas to cut off (`partition: leader`), or the
+ * name of a shape (`partition: ring`).
+ */
 export const partitionTarget = z.union(
   [
     text(partitionExpected, parsePartition).meta({
@@ -165,8 +171,8 @@ function unwrap<T>(result: Parsed<T>, context: z.core.$RefinementCtx<unknown>): 
 }
 
 /**
- * Returns the "expected ..." message for a value that is not a string. A bare number usually lacks its unit,
- * and the text parser has the best message for that.
+ * Returns the "expected ..." part of the error for a setting that must be a string but is not. A bare number
+ * usually just lacks its unit, so it gets the message that parsing it as text would give.
  */
 function expectedInsteadOf(
   input: unknown,

@@ -33,8 +33,9 @@ export interface Position {
 const CHARACTERS_MAX = 256 * 1024;
 
 /**
- * Parses a text as YAML. `document` is null if the problems prevent further validation. Otherwise the caller
- * can validate the document and report all problems together.
+ * Parses a text as YAML, and returns the document and any problems found. `document` is null if those
+ * problems prevent further validation. Otherwise the caller can validate the document and report all problems
+ * together.
  */
 export function readYaml(
   text: string,
@@ -47,7 +48,8 @@ export function readYaml(
     ]);
   }
   const lines = new LineCounter();
-  // With log level `silent`, a second document in the file would not be reported.
+  // Use the log level `error`, because with `silent` the YAML parser would not report a second document in
+  // the file.
   const document = parseDocument(text, { lineCounter: lines, prettyErrors: false, logLevel: 'error' });
   const at = (offset: number): Position => {
     const position = lines.linePos(offset);

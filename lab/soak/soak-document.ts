@@ -9,14 +9,14 @@ const REPLICAS = 3;
  */
 const FAULT_INTERVAL_MS = 4_500;
 /**
- * The minimum interval between faults that lose a server, so that one has fully recovered before the next is
- * lost.
+ * The minimum interval between faults that wipe or corrupt a server's disk or change its address, so that one
+ * server has fully recovered before the next is affected.
  */
 const SERVER_LOSS_INTERVAL_MS = 40_000;
 
 /**
- * The limit on client operations. The checkers keep about 3 kB for each, and all must fit in the memory of
- * one process.
+ * The limit on client operations in a soak test. The history checkers keep about 3 kB for each operation, and
+ * all must fit in the memory of one process.
  */
 const OPERATIONS_MAX = 500_000;
 
@@ -36,7 +36,8 @@ export function soakDocument(random: SimulatedRandom, seconds: number): Scenario
     timeline.push(step);
     if (!losesServer(step.fault)) continue;
     lastLossAt = at;
-    // Recovering a lost server takes two intervals.
+    // This fault wiped, corrupted or moved a server, which takes longer to recover from. Wait an extra
+    // interval before the next fault.
     at += FAULT_INTERVAL_MS;
   }
   const powerLoss = (on: string, beforeEndMs: number): StepDocument => ({

@@ -41,7 +41,8 @@ export const zoo = {
   description:
     'Mutation testing: plant known bugs in copies of this build, and check that `fuzz` finds them.',
   parameters: {
-    '[mutants...]': 'names of the mutants (known bugs) to test (default: all but the test-only ones)',
+    '[mutants...]':
+      'names of the mutants (builds with one known bug) to test (default: all except those that only the test suite is expected to catch)',
     '--campaigns <n>': {
       help: 'number of fuzzing campaigns per mutant, each with its own seed',
       default: '5',

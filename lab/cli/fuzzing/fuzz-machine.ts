@@ -12,7 +12,10 @@ import { type FuzzArguments, readFuzzRequest } from './fuzz-request.ts';
 
 const PROGRESS_INTERVAL_MS = 100;
 
-/** `kontiki fuzz --machine`: runs `underFaults` on the user's state machine for the requested time. */
+/**
+ * `kontiki fuzz --machine`: tests the user's state machine with random commands and faults (`underFaults`)
+ * for the requested time.
+ */
 export async function fuzzMachineCommand(args: FuzzArguments, env: CliEnvironment): Promise<ExitCode> {
   const problems: string[] = [];
   const request = readFuzzRequest(args, env, problems);
@@ -31,8 +34,9 @@ export async function fuzzMachineCommand(args: FuzzArguments, env: CliEnvironmen
   const progressLine = new ProgressLine(env);
   const beganAt = env.now();
   let started = 0;
-  // Progress is printed periodically instead of on Ctrl-C. With a signal handler installed, Ctrl-C could not
-  // kill a state machine that is stuck in an endless loop.
+  // Print progress on a timer, because this command cannot print a summary on Ctrl-C. That would need a
+  // signal handler, and with one installed, Ctrl-C could not kill a state machine that is stuck in an endless
+  // loop.
   const progressTimer = setInterval(() => {
     progressLine.update(
       () =>

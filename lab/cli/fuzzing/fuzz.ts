@@ -14,7 +14,8 @@ import { ProgressLine } from '../progress-line.ts';
 import { type FuzzArguments, type FuzzRequest, readFuzzRequest } from './fuzz-request.ts';
 
 /**
- * The extra time for shrinking, as a fraction of `--time`. It is divided among the kinds of violation found.
+ * The extra time for shrinking failing scenarios after fuzzing, as a fraction of `--time`. It is divided
+ * among the kinds of violation found.
  */
 const SHRINK_SHARE = 0.5;
 const SHRINK_MIN_MS = 10_000;
@@ -51,7 +52,7 @@ async function fuzz(
   const beganAt = env.now();
   const progress = await runCampaign({
     pool: { runAll: (requests) => pool.runAll(requests, () => signal.aborted) },
-    // Each shard of a campaign gets a different seed.
+    // When `--shard` splits the fuzzing across several machines, give each machine a different seed.
     seed: seed * shard.of + shard.part - 1,
     guided,
     ...(runs === null ? {} : { runsMax: runs }),

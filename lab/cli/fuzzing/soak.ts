@@ -20,8 +20,8 @@ const SECONDS_MAX = 24 * 3600;
 const UNITS: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3600 };
 
 /**
- * `kontiki soak`: injects random faults into real processes for the requested time or until Ctrl-C, then
- * prints the verdict.
+ * `kontiki soak`: injects random faults into a cluster of real processes for the requested time or until
+ * Ctrl-C, then prints whether all checks passed.
  */
 export async function soakCommand(
   { time, seed }: ArgumentsOf<typeof soak>,

@@ -1,11 +1,17 @@
 import { formatCount, formatCounted } from '../../report/quantities.ts';
 import type { Detection } from '../../zoo/detection.ts';
 
-/** The heading of the table that `kontiki zoo` prints, with one row per mutant. */
+/**
+ * The heading of the table that `kontiki zoo` prints, with one row per mutant (a build with one deliberate
+ * bug).
+ */
 export const zooHeading =
   'mutant                            caught  runs  seconds  slowest  faults  caught by\n';
 
-/** Formats the table row of one mutant from the results of its fuzzing campaigns. */
+/**
+ * Formats the table row of one mutant (a build with one deliberate bug): how many fuzzing campaigns found the
+ * bug, and how quickly.
+ */
 export function zooRow(name: string, results: readonly Detection[]): string {
   const hits = results.filter(isCaught);
   const seconds = results.map(secondsOf);
@@ -24,7 +30,10 @@ export function zooRow(name: string, results: readonly Detection[]): string {
   ].join(' ')}\n`;
 }
 
-/** Formats the summary below the table. `all` holds the campaign results of each mutant. */
+/**
+ * Formats the summary below the table of `kontiki zoo`. `all` holds, for each deliberate bug (mutant), the
+ * results of the fuzzing campaigns that searched for it.
+ */
 export function zooSummary(all: readonly (readonly Detection[])[]): string {
   const campaigns = all.flat();
   const seconds = campaigns.map(secondsOf);
@@ -40,8 +49,8 @@ export function zooSummary(all: readonly (readonly Detection[])[]): string {
 const isCaught = ({ checker }: Detection): boolean => checker !== null;
 const secondsOf = ({ wallMs }: Detection): number => wallMs / 1000;
 /**
- * Returns the number of faults in a mutant's shrunk scenario, or null. Only one campaign per mutant shrinks
- * its scenario.
+ * Returns the number of faults in the minimized scenario that exposed a deliberate bug (mutant), or null if
+ * no scenario was minimized. Of the fuzzing campaigns in `results`, at most one minimizes its scenario.
  */
 const faultsAfterShrinking = (results: readonly Detection[]): number | null =>
   results.find((one) => one.faults !== null)?.faults ?? null;

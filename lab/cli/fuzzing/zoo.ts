@@ -21,14 +21,14 @@ import { zooHeading, zooRow, zooSummary } from './zoo-table.ts';
 
 const SHRINK_MS = 20_000;
 /**
- * The folder of this build. Mutated copies are created next to it, so that they resolve the same
- * dependencies.
+ * The folder of this build. Copies of it with deliberate bugs are created next to it, so that they resolve
+ * the same dependencies.
  */
 const build = fileURLToPath(new URL('../../..', import.meta.url));
 
 /**
- * `kontiki zoo`: plants each known bug in a copy of the build, and checks whether the general-purpose fuzzer
- * finds it.
+ * `kontiki zoo` (mutation testing): inserts each known bug into its own copy of the build, and checks whether
+ * the general-purpose fuzzer finds it.
  */
 export async function zooCommand(args: ArgumentsOf<typeof zoo>, env: CliEnvironment): Promise<ExitCode> {
   const problems: string[] = [];
@@ -64,7 +64,9 @@ export async function zooCommand(args: ArgumentsOf<typeof zoo>, env: CliEnvironm
     });
     if (signal.aborted) return exitCode.interrupted;
     if (survivors.length === 0) return exitCode.ok;
-    env.print(`\n${survivors.length} not caught in every campaign: ${survivors.join(', ')}\n`);
+    env.print(
+      `\nmutants that at least one fuzzing campaign missed (${survivors.length}): ${survivors.join(', ')}\n`,
+    );
     return exitCode.violation;
   }).finally(() => rmSync(folder, { recursive: true, force: true }));
 }
@@ -89,7 +91,7 @@ async function fuzzMutants(
   const work = async (): Promise<void> => {
     for (let mutant = waiting.shift(); mutant !== undefined; mutant = waiting.shift()) {
       if (plan.signal.aborted) return;
-      progressLine.update(() => `fuzzing mutants; ${waiting.length} waiting`);
+      progressLine.update(() => `fuzzing mutants; ${waiting.length} not yet started`);
       const into = join(plan.folder, mutant.name);
       plant(mutant, build, into);
       const caught: Detection[] = [];

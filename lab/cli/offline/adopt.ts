@@ -5,14 +5,17 @@ import { type ExitCode, exitCode } from '../exit-code.ts';
 import type { adopt } from './commands.ts';
 import { offlineCommand } from './offline-command.ts';
 
-/** `kontiki adopt`: moves a restored or recovered group into a directory that holds other groups. */
+/**
+ * `kontiki adopt`: moves a Raft group's data, as created by `kontiki restore` or `kontiki recover`, into a
+ * data directory that holds other groups.
+ */
 export function adoptCommand(args: ArgumentsOf<typeof adopt>, env: CliEnvironment): Promise<ExitCode> {
   const { 'source-dir': made, into, replace = false } = args;
   return offlineCommand('adopt', env, async (signal) => {
     const { group, id, clusterId, hasReplaced } = await adoptGroup({ made, into, replace, signal });
-    const replaced = hasReplaced ? ' Its previous data for that group was removed.' : '';
+    const replaced = hasReplaced ? " The group's previous data in that directory was removed." : '';
     env.print(
-      `${into} now holds group ${group} of cluster ${clusterId}, as member ${id}.${replaced} ${made} was removed.\n` +
+      `${into} now holds group ${group} of cluster ${clusterId}, as member ${id}.${replaced} The source directory ${made} was removed.\n` +
         `Repeat this for the other members, then start the hosts and open the group: host.open('${group}', ...).\n`,
     );
     return exitCode.ok;

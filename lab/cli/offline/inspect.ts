@@ -68,7 +68,8 @@ function onlyGroup(directory: string, groups: readonly string[]): string {
 }
 
 /**
- * Narrows an inspection to the current and former logs of one group.
+ * Narrows the result of inspecting a data directory to the logs of one Raft group: the log that it uses now,
+ * and any earlier ones that are still on disk.
  *
  * @throws InspectionRefused if the directory has no log of that group.
  */

@@ -6,7 +6,10 @@ import type { GroupInspection, Inspection } from '../../../src/storage/offline/i
 import type { SnapshotSummary } from '../../../src/storage/offline/snapshot-summary.ts';
 import { formatCount, formatCounted } from '../../report/quantities.ts';
 
-/** The number of most recent terms listed for a log. Earlier terms are only counted. */
+/**
+ * The number of most recent terms that `kontiki inspect` lists for a log. For earlier terms it prints only
+ * how many there are.
+ */
 const TERM_RUNS_SHOWN = 8;
 
 /** Formats the contents of a data directory and any damage in it, for `kontiki inspect`. */
@@ -52,12 +55,13 @@ function isUsedByGroup({ group, record }: GroupInspection): boolean {
 }
 
 /**
- * Formats one log of a directory. In the directory of a `RaftHost`, a log may be the group registry, a
- * group's live log, a quarantined log, or the leftover of a removed group.
+ * Formats one of the logs in a data directory. A `RaftHost` (a process that runs many Raft groups) has four
+ * kinds: its list of groups, the log that a group currently uses, a damaged log that is no longer used
+ * (quarantined), and the leftover log of a removed group.
  */
 function formatLogOf(inspected: GroupInspection): string[] {
   const { group: log, shard, record, verdict } = inspected;
-  const at = `log ${log} (shard ${shard})`;
+  const at = `log ${log} (storage shard ${shard})`;
   if (log === REGISTRY) return [`${at}, the host's registry of groups: ${verdict}`];
   if (record === null) return formatGroup(inspected, `group ${log}`);
   const { group, use, incarnation, clusterId } = record;
@@ -87,7 +91,7 @@ function formatGroup(inspected: GroupInspection, name: string, about: readonly s
     formatBlocks(blocks),
     ...snapshots.map(formatSnapshot),
   ];
-  return [`${name} (shard ${shard}): ${verdict}`, ...lines.map((line) => `  ${line}`)];
+  return [`${name} (storage shard ${shard}): ${verdict}`, ...lines.map((line) => `  ${line}`)];
 }
 
 function formatMissing(missing: HardState['missing']): string[] {

@@ -10,7 +10,7 @@ import { type ExitCode, exitCode } from '../exit-code.ts';
 import { ProgressLine } from '../progress-line.ts';
 import { scratchFolder } from '../scratch-folder.ts';
 
-/** The result of reading one directory: a value, or the reason why the directory was refused. */
+/** The result of reading one data directory: a value, or the reason why the directory could not be read. */
 export type ReadResult<T> =
   | { readonly directory: string; readonly refused: null; readonly value: T }
   | { readonly directory: string; readonly refused: InspectionRefused };

@@ -3,7 +3,10 @@ import { formatCount, formatCounted } from '../../report/quantities.ts';
 
 type Survivor = RecoveryAccount['survivors'][number];
 
-/** Formats the consequences of a recovery, for the operator who has to confirm it. */
+/**
+ * Formats the report that `kontiki recover` asks the operator to confirm: which surviving replica the new
+ * cluster is built from, which entries may be lost, and which may become committed.
+ */
 export function formatRecoveryReport(report: RecoveryAccount): string {
   return [
     `Recovery of cluster ${report.clusterId}, group ${report.group}.`,

@@ -21,7 +21,8 @@ export const run = {
       repeats: true,
     },
   },
-  // Unknown options are reported together with all other validation problems.
+  // Pass unknown options on to the command, so that it can report them together with all other invalid
+  // arguments.
   allowsUnknownOptions: true,
   help: `
 Exit codes:

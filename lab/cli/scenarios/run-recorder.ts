@@ -19,7 +19,7 @@ export function runsToReport(results: readonly RunResult[], mode: ReportMode): r
   return [...kinds.values()];
 }
 
-/** Records the few runs, out of many, that get an HTML report. */
+/** Records the detailed events that an HTML report needs, for only those few runs that get a report. */
 export class RunRecorder {
   readonly #world: ChosenWorld;
   readonly #mode: ReportMode;
@@ -32,8 +32,9 @@ export class RunRecorder {
   }
 
   /**
-   * Runs a scenario. A run on real processes cannot be repeated, so each is recorded as it happens, and its
-   * recording is kept only while the run is selected for a report.
+   * Runs a scenario. A simulated run can be repeated later to record it, but a run on real processes cannot.
+   * Every such run is therefore recorded as it happens, and its recording is discarded unless the run is
+   * among those that currently qualify for an HTML report.
    */
   readonly runner: Runner = async (scenario, options) => {
     if (this.#world.time === 'virtual') return this.#world.runner(scenario, options);
@@ -46,8 +47,8 @@ export class RunRecorder {
   };
 
   /**
-   * Returns the recording of a run. A simulated run is repeated to record it. Returns null if that is
-   * aborted.
+   * Returns the recorded events of a run, for its HTML report. A simulated run is recorded by running it
+   * again with the same seed; returns null if `signal` aborts that.
    */
   async recordingOf(
     result: RunResult,

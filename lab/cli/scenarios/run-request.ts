@@ -11,8 +11,8 @@ import { prepareResultFile, type ResultFile } from './result-file.ts';
 export type RunArguments = ArgumentsOf<typeof run>;
 
 /**
- * Which runs get an HTML report: `one` selects the worst run, and `violations` the first violation found by
- * each checker.
+ * Which runs get an HTML report. `one`: only the run with the worst result. `violations`: for each checker,
+ * the first run that failed it.
  */
 export type ReportMode = 'one' | 'violations';
 
@@ -70,8 +70,8 @@ export function readRunRequest(
     const loadProblems: string[] = [];
     const scenario = loadScenario(argument, env, loadProblems);
     if (scenario !== null) scenarios.push(scenario);
-    // In `--sed 7`, the 7 is the value of an unknown option that was already reported. Do not report it as a
-    // missing file.
+    // Skip the value of an unknown option. In the mistyped `--sed 7`, `--sed` has already been reported, and
+    // `7` must not also be reported as a missing scenario file.
     const before = positionals[position - 1];
     const isValue =
       before !== undefined && isOption(before) && !before.includes('=') && /^\d+$/.test(argument);

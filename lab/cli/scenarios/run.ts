@@ -21,8 +21,8 @@ import { type ChosenWorld, chooseWorld, type Runner } from './world.ts';
 const THREAD_SCRIPT = new URL('./run-thread.js', import.meta.url);
 
 /**
- * `kontiki run`: runs every scenario with every seed, prints a verdict per scenario, and returns the exit
- * code.
+ * `kontiki run`: runs every scenario with every seed, prints whether each scenario passed, and returns the
+ * exit code.
  */
 export async function runCommand(args: RunArguments, env: CliEnvironment, runner: Runner): Promise<ExitCode> {
   const problems: string[] = [];

@@ -7,8 +7,8 @@ import type { RunRequest } from './run-request.ts';
 import type { ChosenWorld } from './world.ts';
 
 /**
- * The number of runs started ahead for each job. The queued runs keep all threads busy while an earlier, long
- * run is still in progress.
+ * The number of runs queued per worker thread. Results are consumed in order, so without a queue the other
+ * threads would sit idle while one long run finishes.
  */
 const RUNS_AHEAD_PER_JOB = 4;
 
@@ -19,9 +19,9 @@ export interface FinishedRun {
 }
 
 /**
- * Returns a function that yields the result of each requested run in order: by scenario, then by seed. It
- * starts runs as needed, possibly in parallel, returns null after an interrupt, and rejects if the lab itself
- * failed.
+ * Returns a function whose successive calls give the results of the requested runs in order: by scenario,
+ * then by seed. That function starts runs as needed, possibly in parallel. It returns null after Ctrl-C, and
+ * rejects if the test harness itself failed.
  */
 export function runsInOrder(
   { scenarios, seeds, jobs }: RunRequest,
@@ -52,15 +52,16 @@ export function runsInOrder(
         ),
     });
     const run = running.then((result) => ({ result, endedAtMs: env.now() }));
-    // A failure is reported when this run's result is requested. Until then, prevent an unhandled rejection.
+    // If this run rejects, the error is reported later, when its result is awaited. Until then, prevent an
+    // unhandled rejection.
     run.catch(() => {});
     inProgress.push(run);
   };
   return async () => {
     while (inProgress.length < ahead && started < scenarios.length * seeds.length) startNext();
     try {
-      // A runner in the middle of a step does not notice the abort signal at once, and Ctrl-C should not wait
-      // for it.
+      // Race the run against the abort signal: a run in progress may not notice the signal at once, and
+      // Ctrl-C should not wait for it.
       const result = await Promise.race([inProgress.shift() ?? null, aborted]);
       return signal.aborted ? null : result;
     } catch (error) {

@@ -83,7 +83,7 @@ function faultSection(name: (typeof faultKeys)[number], fault: Schema): string[]
   const settings = fault.properties === undefined ? fault.anyOf?.find(({ properties }) => properties) : fault;
   const example = `  - {at: 5s, ${name}: ${faultExamples[name]}}`;
   const head = [`### ${name}`, '', fault.description ?? '', '', '```yaml', 'timeline:', example, '```', ''];
-  // Faults whose only setting is `on` need no table.
+  // Omit the table of settings for a fault whose only setting is `on` (the replicas to inject it into).
   return Object.keys(settings?.properties ?? {}).length < 2 || settings === undefined
     ? head
     : [...head, ...table(rows(settings), settings)];
@@ -116,8 +116,8 @@ function code(value: unknown): string {
 }
 
 /**
- * Returns an example value that shows the syntax of a setting. String settings are distinguished by their
- * patterns.
+ * Returns an example value that shows the syntax of a setting. For a string setting, the example is chosen by
+ * the regular expression in its schema.
  */
 function exampleOf(schema: Schema): string {
   if (schema.const !== undefined) return code(schema.const);
@@ -139,7 +139,10 @@ function exampleOf(schema: Schema): string {
   return 'text';
 }
 
-/** Upper bounds above this are too large to matter, and are not shown. */
+/**
+ * The scenario reference does not show a setting's upper bound if it is above this value, since users are
+ * unlikely to reach it.
+ */
 const BOUND_MAX = 1_000;
 
 function numbersOf({ minimum = 0, maximum = Number.POSITIVE_INFINITY }: Schema): string {

@@ -8,7 +8,10 @@ import type { RunResult } from '../../world/results/run-result.ts';
 import type { PlayOptions } from '../../world/scenario-run.ts';
 import type { RunArguments } from './run-request.ts';
 
-/** Runs one scenario with one seed. Rejects only if the lab itself fails or the run is aborted. */
+/**
+ * Runs one scenario with one seed. A failed check is part of the result; the promise rejects only if the test
+ * harness itself fails or the run is aborted.
+ */
 export type Runner = (
   scenario: Scenario,
   options: { readonly seed: number; readonly tellsSteps?: boolean } & Pick<
@@ -21,15 +24,24 @@ export type Runner = (
 export interface ChosenWorld {
   readonly runner: Runner;
   readonly time: 'virtual' | 'real';
-  /** The command-line options that select this world again. */
+  /**
+   * The command-line options that repeat this choice of the simulator or real processes, for printing a rerun
+   * command.
+   */
   readonly options: readonly string[];
-  /** Returns a message for each command-line option that does not fit the scenario. */
+  /**
+   * Returns an error message for each command-line option that does not fit the scenario, such as a
+   * `--replica` id that the scenario lacks.
+   */
   readonly mismatches: (scenario: Scenario) => readonly string[];
 }
 
 const TOXIPROXY_TIMEOUT_MS = 5_000;
 
-/** Returns the world that the options select. If any is invalid, appends to `problems` and returns null. */
+/**
+ * Returns where scenarios will run (the simulator or real processes), as the command-line options select. If
+ * an option is invalid, appends an error message to `problems` and returns null.
+ */
 export async function chooseWorld(
   { world = 'simulated', toxiproxy, replica = [] }: Pick<RunArguments, 'world' | 'toxiproxy' | 'replica'>,
   simulated: Runner,

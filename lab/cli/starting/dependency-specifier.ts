@@ -7,8 +7,8 @@ export interface DependencySpecifier {
   /** The value for `dependencies.kontiki` in the project's `package.json`. */
   readonly specifier: string;
   /**
-   * The tarball that `specifier` refers to, if any. It must be copied into the project so that the project
-   * can be moved.
+   * The path of the tarball that `specifier` refers to, if any. The tarball must be copied into the new
+   * project, so that the project still installs after being moved.
    */
   readonly tarball: string | null;
 }

@@ -7,7 +7,7 @@ export const toxiproxy = {
     '--host <name>': { help: 'host on which the API listens', default: 'localhost' },
     '--port <n>': { help: 'port on which the API listens; 0 picks a free port', default: '8474' },
     '--config <file>': 'file with the initial proxies: a JSON list, as for `POST /populate`',
-    '--seed <n>': 'seed for the random behaviour of toxics',
+    '--seed <n>': 'seed for the random behaviour of injected network faults (toxics)',
   },
   help: `
 Exit codes:

@@ -4,12 +4,13 @@ import type { Step } from '../step.ts';
 
 const ITEMS = 40;
 /**
- * The number of recent steps to scan. An idle cluster produces many heartbeats and few events worth showing.
+ * The number of recent steps that are searched for events to list. It is large because an idle cluster
+ * produces many heartbeats and few events worth showing.
  */
 const SCANNED_STEPS_MAX = 2_000;
 
 interface Item {
-  /** The number of the step, or of the latest one if the item combines several. */
+  /** The number of the step that this list item shows, or of the latest step if the item combines several. */
   readonly number: number;
   readonly step: Step;
   readonly explanation: Explanation;

@@ -15,7 +15,10 @@ import { SelectionPanel } from './selection-panel.tsx';
 import { Sharing } from './sharing.tsx';
 import css from './style.css';
 
-/** A seed for which the first two elections are simple: a single candidate campaigns and wins. */
+/**
+ * The seed of the cluster that the page opens with. With this seed the first two elections are simple: a
+ * single candidate campaigns and wins.
+ */
 const FIRST_SEED = 46;
 /**
  * The most time that one animation frame may advance, so that events are not skipped after the browser

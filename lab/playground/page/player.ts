@@ -6,24 +6,32 @@ import { type RecordedAction, Run } from '../run.ts';
 /** The playback speeds, in simulated milliseconds per real millisecond. */
 export const speeds = [1 / 300, 1 / 100, 1 / 30, 1 / 10, 1 / 3, 1, 3] as const;
 /**
- * The speed-up while no message is moving, when there is little to see. It never raises the speed above real
- * time.
+ * The factor by which playback speeds up while no message is moving, since there is little to see then. This
+ * speed-up never raises the speed above real time.
  */
 const IDLE_SPEEDUP = 8;
 
-/** A history that the user branched away from, and can return to. */
+/**
+ * A sequence of steps that the user left by rewinding and then acting differently. It is saved so that the
+ * user can return to it.
+ */
 export interface SavedHistory {
-  /** The history's number, starting at 1, in order of creation. */
+  /** The number that identifies this branch of the run to the user, starting at 1, in order of creation. */
   readonly name: number;
   readonly actions: readonly RecordedAction[];
   readonly steps: number;
 }
 
-/** The state of the page: the run that is shown, the selection, and playback. */
+/**
+ * The state of the playground page: the run that is shown, the selected replica, and the playback settings.
+ */
 export class Player {
   run: Run;
   savedHistories: SavedHistory[] = [];
-  /** The number of the history that is shown. */
+  /**
+   * The number of the history (branch of the run) that is shown. Rewinding and then acting starts a new
+   * history.
+   */
   name = 1;
   isPlaying = true;
   speed: number = 2;
@@ -74,7 +82,8 @@ export class Player {
   }
 
   /**
-   * Shows the saved history with index `at`, at its last step, and saves the current history in its place.
+   * Switches to the saved branch of the run at `savedHistories[at]`, and shows its last step. The branch
+   * shown until now is saved in its place.
    */
   switchHistory(at: number): void {
     const history = this.savedHistories[at];
@@ -86,7 +95,7 @@ export class Player {
     this.goTo(history.steps);
   }
 
-  /** Shows the run that a link describes. Returns false if the link is invalid. */
+  /** Shows the run that a shared URL encodes. Returns false if `link` is invalid. */
   loadLink(link: string): boolean {
     const run = decodeLink(link);
     if (run === null) return false;

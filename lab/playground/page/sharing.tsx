@@ -9,7 +9,10 @@ interface Export {
   readonly file?: string;
 }
 
-/** Buttons that share the current moment as a link, or export the history as a scenario for `kontiki run`. */
+/**
+ * Buttons that share the current point in the run as a URL, or export the user's actions as a scenario for
+ * `kontiki run`.
+ */
 export function Sharing({ player }: { readonly player: Player }) {
   const [shown, show] = useState<Export | null>(null);
   return (

@@ -73,8 +73,8 @@ function renderLogs(logs: readonly LogExcerpt[]): string {
 }
 
 /**
- * Whether two logs conflict at an index. A missing entry, or content that was not recorded, does not count as
- * a conflict.
+ * Whether two replicas' entries at the same log index conflict. A missing entry, or content that was not
+ * recorded, does not count as a conflict.
  */
 function disagree(one: ExcerptEntry, other: ExcerptEntry | undefined): boolean {
   if (other === undefined || one.term === null || other.term === null) return false;

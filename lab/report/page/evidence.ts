@@ -68,7 +68,8 @@ function describeEntry(entry: Entry): string {
     const command = msgpackCodec<KvCommand>().decode(entry.payload);
     if (command.kind === 'write' || command.kind === 'cas') return `${command.key} = ${command.value}`;
   } catch {
-    // The payload is corrupted or uses another codec. The digest below still distinguishes such entries.
+    // The payload is corrupted or uses another codec. Fall back to showing a hash of the entry, which still
+    // tells different entries apart.
   }
   return `bytes ${entryDigest(entry).toString(36).slice(0, 6)}`;
 }

@@ -1,22 +1,27 @@
 /**
  * A compact encoding of many lines that differ mostly in their numbers: shared text patterns plus
- * delta-encoded numbers. A trace of a million steps takes a sixth of the size of its compressed text.
+ * delta-encoded numbers. For a trace of a million steps, this takes a sixth of the space that compressing the
+ * plain text does.
  */
 export interface PackedLines {
   /**
-   * The distinct patterns, each as the pieces of text around its numbers. A pattern has one more piece than
-   * it has numbers.
+   * The distinct line patterns. A pattern is a line with its numbers cut out, stored as the pieces of text
+   * around them, so it has one more piece than the line has numbers.
    */
   readonly patterns: readonly (readonly string[])[];
-  /** The index of each line's pattern. */
+  /** For each line in order, the index of its text pattern in `patterns`. */
   readonly order: readonly number[];
-  /** For each pattern and each number in it, the differences between consecutive lines with that pattern. */
+  /**
+   * The numbers in the lines, delta-encoded. `deltas[p][n]` lists, for each line with pattern `p`, how much
+   * its `n`th number differs from that of the previous line with that pattern.
+   */
   readonly deltas: readonly (readonly (readonly number[])[])[];
 }
 
 /**
- * Matches the numbers to extract. The 1 in `n1` is part of a name, whereas the 1 in `2x1` is a count. Numbers
- * of more than 15 digits stay in the text.
+ * Matches the numbers in a trace line that are stored separately from its text. Digits after a letter are
+ * part of a name (`n1`) and do not match, except after `x`, where they are a count (`2x1`). Numbers of more
+ * than 15 digits do not match either.
  */
 const NUMBER = /(?<![\da-wyz])\d{1,15}(?!\d)/gi;
 

@@ -10,10 +10,14 @@ import type { RunRecording } from './run-recording.ts';
 import type { Impairment, Lane, OperationColumns, TimelineData, TimelineFault } from './timeline.ts';
 
 /**
- * The maximum total size of the step blocks in a page, which keeps the page small enough to send by email.
+ * The maximum total size of the compressed event trace in an HTML report, which keeps the report small enough
+ * to send by email.
  */
 const STEPS_BYTES_MAX = 12_000_000;
-/** The maximum number of points per line in the index chart. More would not be visible. */
+/**
+ * The maximum number of points per line in the chart of commit and applied indexes. More would not be
+ * visible.
+ */
 const INDEXES_MAX = 5_000;
 /**
  * Matches the descriptions of faults that end by themselves. Any other fault that was not healed lasted until
@@ -30,7 +34,10 @@ export interface PageData {
   readonly timeline: TimelineData;
   /** A description of each client operation, in call order. */
   readonly operationLines: PackedLines;
-  /** The recorded steps, in blocks. A block is null if it was omitted to limit the size of the page. */
+  /**
+   * The run's recorded events, in compressed blocks that each cover a time range. A block is null if it was
+   * omitted to limit the size of the page.
+   */
   readonly blocks: readonly (StepBlock | null)[];
 }
 
@@ -87,8 +94,9 @@ export function buildPageData(
 }
 
 /**
- * Selects the step blocks that fit in `bytesMax`. Blocks that contain one of the given moments come first,
- * because readers are most likely to open them.
+ * Selects which blocks of recorded events to embed in the HTML report, up to `bytesMax` in total. Blocks that
+ * contain one of `moments` (such as the times of faults and elections) have priority, because readers are
+ * most likely to open them.
  */
 function selectBlocks(
   blocks: readonly StepBlock[],

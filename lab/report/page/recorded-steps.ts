@@ -8,8 +8,8 @@ import { packLines } from './packed-lines.ts';
 import type { PackedSteps } from './timeline.ts';
 
 /**
- * The compressed steps of one time range of a run. The report page decodes a block only when the reader views
- * that range.
+ * The compressed events (steps) of one time range of a run. The HTML report decodes a block only when the
+ * reader views that range.
  */
 export interface StepBlock {
   readonly fromMs: number;
@@ -32,8 +32,8 @@ interface OpenBlock {
 
 const STEPS_IN_BLOCK = 20_000;
 /**
- * The number of blocks kept uncompressed. A message's arrival can only be recorded while the block in which
- * it was sent is still open.
+ * The number of most recent blocks of events that are kept uncompressed (open). A message's arrival time is
+ * stored on its send event, so it can be recorded only while that event's block is still open.
  */
 const OPEN_BLOCKS = 6;
 const NEVER = -1;
@@ -75,7 +75,8 @@ export class RecordedSteps {
       case 'received': {
         const { from, message } = observation.envelope;
         const description = describeMessage(message);
-        // A duplicated message has no matching send left, so record its arrival as a step of its own.
+        // An arrival is normally stored on the matching send event. For the second copy of a duplicated
+        // message that event is already used, so record the arrival as an event of its own.
         if (!this.#end(atMs, `${from.id} -> ${replica} ${description}`))
           this.#add(atMs, `${replica} <- ${from.id} ${description}`);
         return;
@@ -95,7 +96,7 @@ export class RecordedSteps {
     }
   }
 
-  /** Closes the open blocks at `endMs`, and returns all blocks. */
+  /** Ends the recording at `endMs`: compresses the remaining events, and returns all blocks of events. */
   finish(endMs: number): readonly StepBlock[] {
     while (this.#open.length > 0) this.#close(endMs);
     return this.#closed;
@@ -131,11 +132,12 @@ export class RecordedSteps {
 
   #end(atMs: number, key: string): boolean {
     const begun = this.#inFlight.get(key);
-    // Match the latest of several identical messages, assuming that the earlier ones were lost.
+    // If several identical messages were sent, attribute the arrival to the latest one, assuming that the
+    // earlier ones were lost.
     const step = begun?.pop();
     if (begun?.length === 0) this.#inFlight.delete(key);
     if (step === undefined) return false;
-    // Use at least 1 µs, because a step with duration 0 is not rendered as an arrow.
+    // Use a duration of at least 1 µs, because the timeline draws no arrow for a message whose duration is 0.
     step.tookUs = Math.max(1, Math.round(atMs * 1000) - step.atUs);
     return true;
   }

@@ -40,7 +40,10 @@ export class RunRecording {
     this.steps = new RecordedSteps(hasFullState ? describeState : describeRole);
   }
 
-  /** Returns the timeline lane of each replica, sorted by id, with open intervals ending at `endMs`. */
+  /**
+   * Returns each replica's row (lane) of the report's timeline, sorted by replica id. Periods that have not
+   * ended, such as the current role, end at `endMs`.
+   */
   lanesUntil(endMs: number): readonly Lane[] {
     for (const lane of this.#lanes.values()) {
       const last = lane.roles.at(-1);
@@ -113,8 +116,8 @@ function isOutOfSpace(error: unknown): boolean {
 }
 
 /**
- * Describes only the role and term, which real processes report on every change. Their log state would be out
- * of date, since it is only reported along with such a change.
+ * Describes only a replica's role and term, for runs on real processes. A process reports its state only when
+ * one of those changes, so the log state in its last report would be out of date.
  */
 function describeRole({ self, role, hardState }: RaftState): string {
   return `${self.id} ${role} term=${hardState.term}`;

@@ -13,10 +13,14 @@ export interface TimelineData {
   readonly outage: { readonly fromMs: number; readonly toMs: number } | null;
   readonly violation: ViolationEvidence | null;
   /**
-   * The consecutive time ranges of the step blocks. `isKept` is false if a block was omitted from the page.
+   * The time range of each compressed block of recorded events, in order. `isKept` is false if the block was
+   * omitted to limit the size of the page.
    */
   readonly blocks: readonly { readonly fromMs: number; readonly toMs: number; readonly isKept: boolean }[];
-  /** The command that prints the steps omitted from the page, or null if the run cannot be replayed. */
+  /**
+   * The `kontiki replay` command with which a reader can print events that were omitted from the page. Null
+   * for a run on real processes, which cannot be replayed.
+   */
   readonly replay: string | null;
 }
 
@@ -54,9 +58,15 @@ export interface TimelineFault {
 
 /** The client operations in call order, stored as columns because there are many. */
 export interface OperationColumns {
-  /** Microseconds since the previous call, or since the start of the run for the first call. */
+  /**
+   * For each client operation, the microseconds since the previous operation was called, or since the start
+   * of the run for the first one.
+   */
   readonly after: readonly number[];
-  /** Microseconds from the call until its outcome, or until the end of the run. */
+  /**
+   * For each client operation, the microseconds from its call until its outcome, or until the end of the run
+   * if it had none.
+   */
   readonly took: readonly number[];
   /** One letter per operation: `o` for ok, `f` for failed, `u` for unknown. */
   readonly outcomes: string;
@@ -100,13 +110,16 @@ export interface ExcerptEntry {
 }
 
 export interface PackedSteps {
-  /** The state of each replica at the start of the block, if one is known. */
+  /** A description of each replica's state, if known, just before the first event in this block of events. */
   readonly states: Readonly<Record<NodeId, string>>;
-  /** Microseconds since the previous step, or since the start of the run for the first step. */
+  /**
+   * For each recorded event, the microseconds since the previous one, or since the start of the run for the
+   * first event in this block.
+   */
   readonly after: readonly number[];
   /**
-   * Microseconds until a message arrived or a write became durable. -1 means that it never did, and 0 marks a
-   * step with no duration.
+   * For each recorded event that sends a message or starts a disk write, the microseconds until the message
+   * arrived or the write became durable, or -1 if it never did. 0 for all other events.
    */
   readonly took: readonly number[];
   readonly lines: PackedLines;

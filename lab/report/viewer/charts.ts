@@ -5,8 +5,9 @@ import type { Painter } from './painter.ts';
 import { type Span, ticksOf } from './span.ts';
 
 /**
- * The charts are rendered without a library because they share one time axis with the replica lanes and
- * message arrows. Chart libraries give each chart its own axis, canvas and cursor.
+ * The charts are rendered without a library because they must share one time axis with the rest of the
+ * timeline, which shows each replica's roles and messages. Chart libraries give each chart its own axis,
+ * canvas and cursor.
  */
 
 const LATENCIES_MS = { least: 0.1, most: 10_000 };
@@ -98,7 +99,10 @@ export function drawThroughput(
   drawTitle(painter, band, `acknowledged operations, up to ${Math.round(most)} per second`);
 }
 
-/** The line styles that distinguish the replicas, in lane order. */
+/**
+ * The line styles that distinguish the replicas in the chart of commit and applied indexes, in the order in
+ * which the timeline lists the replicas.
+ */
 const LINES = [
   { name: 'solid', dash: [] },
   { name: 'dashed', dash: [7, 3] },

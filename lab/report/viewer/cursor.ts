@@ -7,10 +7,13 @@ const OPERATIONS_MAX = 12;
 
 export interface Moment {
   readonly atMs: number;
-  /** The steps around this moment, in order. Null if they were omitted from the page. */
+  /**
+   * The recorded events around the time at the cursor, in order. Null if they were omitted to limit the size
+   * of the page.
+   */
   readonly steps: readonly Step[] | null;
   readonly states: ReadonlyMap<string, StateParts> | null;
-  /** The client operations pending at this moment. */
+  /** The client operations that were pending at the time of the cursor. */
   readonly operations: readonly ClientOperation[];
 }
 

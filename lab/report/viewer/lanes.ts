@@ -2,7 +2,10 @@ import type { Lane, RoleInterval, TimelineData } from '../page/timeline.ts';
 import { type Band, barOf, FAULT_ROW, type Layout } from './layout.ts';
 import type { Painter } from './painter.ts';
 
-/** The labels for each role, longest first. The first one that fits is used. */
+/**
+ * The alternative labels for each role on the timeline, longest first. The first one that fits in the role's
+ * bar is used.
+ */
 const roleLabels: Readonly<Record<RoleInterval['role'], (term: number) => readonly string[]>> = {
   follower: () => ['follower'],
   'pre-candidate': () => ['pre-candidate', 'pre-vote'],
@@ -36,7 +39,8 @@ function drawRole(painter: Painter, { fromMs, toMs, role, term }: RoleInterval, 
   painter.box(x, top, width, height, role === 'leader' ? 'leader' : isDown ? 'field' : 'follower');
   if (isDown) painter.hatch(x, top, width, height, 'faint');
   else if (role !== 'leader' && role !== 'follower') painter.hatch(x, top, width, height, 'fault', 9);
-  // Keep the label to the right of the replica's name, even if the interval starts further left.
+  // Keep the role's label to the right of the replica's name at the left edge, even if the role's bar starts
+  // further left.
   const textAt = Math.max(x + 6, 44);
   const middle = top + height / 2;
   const availableWidth = x + width - textAt - 4;

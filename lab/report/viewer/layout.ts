@@ -22,7 +22,8 @@ export interface Layout {
 
 export const FAULT_ROW = 18;
 /**
- * The height of a replica's lane, including space for message labels. Lanes are smaller when there are many.
+ * The height in pixels of one replica's row (lane) on the timeline, including space for message labels. Rows
+ * are smaller when there are many replicas.
  */
 const laneHeight = (lanes: number): number => (lanes > 5 ? 56 : 76);
 const GAP = 10;
@@ -47,8 +48,8 @@ export function layoutOf({ faults, lanes }: TimelineData): Layout {
 }
 
 /**
- * Returns the position of a replica's role bar within its lane. When zoomed in, the bar is thinner to leave
- * space for messages.
+ * Returns the vertical position of the bar that shows a replica's role, within that replica's row of the
+ * timeline. When zoomed in, the bar is thinner to leave space for messages.
  */
 export function barOf({ top, height }: Band, isZoomedIn: boolean): Band {
   return isZoomedIn ? { top: top + 16, height: 18 } : { top: top + 2, height: height - 12 };

@@ -4,14 +4,14 @@ import type { Colour, Painter } from './painter.ts';
 import type { Step, Transit } from './steps.ts';
 
 const LINE = 13;
-/** The height available for labels between two lanes. */
+/** The height in pixels that is available for message labels between the timeline rows of two replicas. */
 const GAP = 4 * LINE;
 
 interface Label {
   readonly text: string;
   readonly x: number;
   readonly y: number;
-  /** The space between two lanes in which the label must stay. */
+  /** The vertical space between the timeline rows of two replicas, in which this label must stay. */
   readonly gap: Band;
   readonly isBold: boolean;
 }
@@ -23,7 +23,8 @@ interface PlacedTransit {
 }
 
 /**
- * Renders messages as arrows between lanes, and disk writes as bars that extend until the write is durable.
+ * Renders messages as arrows between the timeline rows of their sender and recipient, and disk writes as bars
+ * that extend until the write is durable.
  */
 export function drawTransits(
   painter: Painter,
@@ -62,7 +63,8 @@ function drawArrow(
   else drawHead(painter, { x1, y1, x2, y2 }, stroke);
   const text = isLost ? `lost: ${transit.description}` : transit.description;
   const down = y2 > y1;
-  // Place the label next to the sender's lane, even if the arrow crosses several lanes.
+  // Place the label next to the sender's row of the timeline, even if the arrow crosses the rows of other
+  // replicas.
   const gap = { top: down ? y1 : y1 - GAP, height: GAP };
   return { text, x: x1 + 8, y: y1 + (down ? GAP : -GAP) * 0.3, gap, isBold };
 }

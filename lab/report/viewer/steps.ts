@@ -28,14 +28,17 @@ interface Block {
   readonly steps: readonly Step[];
 }
 
-/** The number of decoded step blocks to cache. Blocks are decoded on demand. */
+/**
+ * The number of decoded blocks of events to cache. The page stores the run's events in compressed blocks,
+ * which are decoded on demand.
+ */
 const BLOCKS_CACHED = 6;
 
 /** The widening distances at which to search for steps around a time. A small distance is usually enough. */
 const SEARCH_RADII_MS = [2, 20, 200, 2_000, 20_000];
 const STEPS_AROUND = 40;
 
-/** Provides access by time to the steps embedded in the page. */
+/** Looks up, by time, the recorded events (steps) of the run that are embedded in the HTML report. */
 export class Steps {
   readonly #blocks: TimelineData['blocks'];
   readonly #cache = new Map<number, Promise<Block>>();
@@ -45,8 +48,8 @@ export class Steps {
   }
 
   /**
-   * Returns how many blocks' worth of steps a time span covers, as a fractional number. It decreases when
-   * zooming in.
+   * Returns how many blocks of recorded events a time span covers, as a fractional number. Blocks hold a
+   * fixed number of events, so this estimates how many events are in view.
    */
   blocksCovered(span: Span): number {
     return this.#blocks
@@ -133,8 +136,8 @@ export class Steps {
 }
 
 /**
- * Sorts steps by time. An arrival is recorded together with its send, so the stable sort keeps it before its
- * effects.
+ * Sorts events by time. The sort is stable, and a message's arrival is stored right after its send, so the
+ * arrival stays ahead of the events that it causes at the same instant.
  */
 function inOrder(steps: Step[]): Step[] {
   return steps.sort((a, b) => a.atMs - b.atMs);

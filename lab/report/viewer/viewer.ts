@@ -11,7 +11,10 @@ import { around, moved, type Span, zoomed } from './span.ts';
 import { type Step, Steps } from './steps.ts';
 import { summarize } from './summary.ts';
 
-/** Individual messages are rendered once the view covers at most this fraction of a step block. */
+/**
+ * Individual messages are drawn only when few enough events are in view: at most this fraction of one block
+ * of recorded events (a block holds a fixed number).
+ */
 const ZOOMED_IN_BLOCKS = 0.12;
 const SUMMARY_DELAY_MS = 300;
 const NEAR_PX = 8;
@@ -88,8 +91,8 @@ export class Viewer {
   }
 
   /**
-   * Moves the cursor to the operation or step nearest to a click. When zoomed in, only steps in the clicked
-   * replica's lane count.
+   * Moves the cursor to the client operation or event nearest to a click. When zoomed in, only events of the
+   * replica whose row was clicked count.
    */
   async #pick(atMs: number, y: number | null): Promise<void> {
     const called = y === null ? null : this.#calledNear(atMs, y);

@@ -30,7 +30,8 @@ export function crossChecks(scenario: PartialScenario): Contradiction[] {
 function checkElectionTimeout({ electionTimeout, heartbeatMs, latency }: PartialScenario): Contradiction[] {
   if (electionTimeout === null) return [];
   const { fromMs, toMs } = electionTimeout;
-  // With equal timeouts, candidates split the vote repeatedly (Raft paper, section 5.2).
+  // The election timeout must be a range. If all replicas use the same timeout, candidates split the vote
+  // repeatedly (Raft paper, section 5.2).
   if (fromMs === 0 || fromMs === toMs) {
     const example = Math.max(fromMs, 150);
     const expected = `a range for randomized timeouts that starts above 0ms, such as ${formatDuration(example)}..${formatDuration(example * 2)}`;
@@ -137,7 +138,7 @@ function checkItSelector(faultPath: Path, { fault, when }: RepeatedStep): Contra
   return keysUsingIt.map((key) => ({ path: [...faultPath, key], expected }));
 }
 
-/** The size of a cluster, against which selectors are validated. */
+/** The size of a cluster, used to check that a selector such as `2 followers` or `n4` can be satisfied. */
 interface ClusterSize {
   /** The largest possible number of voters, including spares that the timeline may add. */
   readonly replicas: number;
@@ -153,8 +154,8 @@ function sizeOf({ replicas, spares, timeline, timelineComplete }: PartialScenari
 function checkSelector(faultPath: Path, { fault }: TimelineStep, size: ClusterSize): Contradiction[] {
   if (fault.kind === 'membership') return [];
   const { on } = fault;
-  // The file may use the shorthand (`pause: leader`) instead of `on`. The error is reported at the longest
-  // prefix of this path that exists in the file.
+  // Report problems at the fault's `on` key. If the file uses the shorthand without `on` (`pause: leader`),
+  // the parser falls back to the nearest enclosing key.
   const at = [...faultPath, 'on'];
   const problem = validateSelectorSize(on, size);
   if (problem !== null) return [{ path: at, expected: problem }];
@@ -173,7 +174,8 @@ function checkShape(path: Path, shape: PartitionShape, size: ClusterSize): Contr
   };
   switch (shape.shape) {
     case 'ring':
-      // In a ring of three, every replica is still connected to every other.
+      // A ring partition needs four replicas. In a ring of three, every replica is still connected to every
+      // other.
       return requireReplicas(4);
     case 'bridge':
       return maxSelected(shape.on, replicas) === 1
@@ -251,7 +253,8 @@ function maxSelected(on: Selector, replicas: number): number {
 }
 
 /**
- * Rejects expectations that no fault in the timeline can test. They would always hold, and so prove nothing.
+ * Rejects settings under `expect` that no fault in the timeline puts to the test, such as `storage-reopened`
+ * without a disk fault.
  */
 function checkExpectations(expect: Expectations, scenario: PartialScenario): Contradiction[] {
   const lacks = (...kinds: readonly string[]): boolean =>

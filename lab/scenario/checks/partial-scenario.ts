@@ -18,8 +18,9 @@ import type { Path } from '../yaml-document.ts';
 export type RepeatedStep = TimelineStep & { readonly everyMs: number; readonly times: number };
 
 /**
- * The settings of a scenario that are individually valid; an invalid setting is null. Cross-checks use this
- * so that one invalid setting does not hide conflicts between the others.
+ * The settings of a scenario that are individually valid; an invalid setting is null. The checks for
+ * conflicts between settings use this type, so that one invalid setting does not hide conflicts between the
+ * others.
  */
 export interface PartialScenario {
   readonly replicas: number | null;
@@ -28,16 +29,22 @@ export interface PartialScenario {
   readonly electionTimeout: DurationRange | null;
   readonly heartbeatMs: number | null;
   readonly latency: DurationRange | null;
-  /** The declared bound on clock drift, or undefined if the scenario declares none. */
+  /**
+   * The declared bound on clock drift, in thousandths. Undefined if the scenario declares none, and null if
+   * the setting is invalid.
+   */
   readonly clockDriftPerMille: number | null | undefined;
   readonly reads: WorkloadSpec['reads'] | null;
   readonly limits: LimitSpec | null;
-  /** The overload period, or undefined if the scenario has none. */
+  /**
+   * The period of extra client load. Undefined if the scenario has none, and null if the setting is invalid.
+   */
   readonly overload: OverloadSpec | null | undefined;
   readonly durationMs: number | null;
   /**
-   * The valid timeline steps, each with the paths of the step and of its fault in the file. The fault's key may
-   * differ from its `kind`. Invalid steps are omitted.
+   * The valid timeline steps; invalid ones are omitted. Each comes with the paths of the step and of its
+   * fault in the YAML file, for error messages. The fault's path is stored because its key in the file may
+   * differ from its `kind`.
    */
   readonly timeline: readonly {
     readonly path: Path;

@@ -28,8 +28,8 @@ export const replicaIdPattern = '^n[1-9]\\d*$';
 const replicaId = new RegExp(replicaIdPattern);
 
 /**
- * Parses a selector such as `2 followers`. The cross-checks verify later that the cluster has enough
- * replicas.
+ * Parses a replica selector such as `2 followers`. Whether the cluster has enough replicas for it is checked
+ * later, once the whole scenario is parsed.
  */
 export function parseSelector(text: string): Parsed<Selector> {
   const words = text.trim().split(/\s+/).join(' ');

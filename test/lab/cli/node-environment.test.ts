@@ -5,7 +5,7 @@ import { FileRefused } from '../../../lab/cli/environment.ts';
 import { nodeEnvironment, supportsColour } from '../../../lab/cli/node-environment.ts';
 import { temporaryFolder } from './test-machine.ts';
 
-describe('colour support is detected for', () => {
+describe('whether output is coloured, given', () => {
   it.each([
     ['a terminal', true, {}, true],
     ['a pipe', false, {}, false],
@@ -54,7 +54,7 @@ describe('prepareFile', () => {
     expect(readdirSync(path)).toEqual([]);
   });
 
-  it('writes to a device in place', () => {
+  it('writes directly to a device, instead of replacing it with a temporary file', () => {
     const prepared = prepareFile('/dev/null');
     prepared.commit('text');
     prepared.abandon();
@@ -106,7 +106,7 @@ describe('writing a new file', () => {
     expect(readFileSync(join(folder, 'run.html'), 'utf8')).toBe('a');
   });
 
-  it('is refused if the folder is a file', () => {
+  it('is refused if the path of its parent folder is a regular file', () => {
     const folder = join(temporaryFolder(), 'reports');
     writeFileSync(folder, '');
     expect(() => writeNewFile(folder, 'run.html', '')).toThrow(FileRefused);

@@ -5,7 +5,7 @@ import { scratchFolder } from '../../../lab/cli/scratch-folder.ts';
 import { SandboxUnavailable } from '../../../lab/world/processes/sandbox-unavailable.ts';
 import { temporaryFolder } from './test-machine.ts';
 
-it('scratchFolder creates missing parents, and names the parent and the purpose when it fails', () => {
+it('scratchFolder creates missing parent directories, and its error names the parent directory and what the folder was for', () => {
   const folder = temporaryFolder();
   const parent = join(folder, 'some', 'where');
   const made = scratchFolder(parent, 'copy-', 'temporary copies');

@@ -89,7 +89,7 @@ describe('randomly generated scenarios', () => {
     expect(compared).toBeGreaterThan(40);
   });
 
-  it('lose at most one server, and keep clock drift within the bound when leases are used', () => {
+  it('wipe, corrupt or move at most one server, and keep clock drift within the configured bound when leases are used', () => {
     const step = (fault: Settings): StepDocument => ({ at: 5, for: 1_000, fault });
     const timeline = [
       step({ wipe: 'leader' }),
@@ -138,7 +138,7 @@ describe('randomly generated scenarios', () => {
     expect(keptFaults({}, wipe, late('50ms..500ms'))).toEqual([wipe, late('50ms..500ms')]);
   });
 
-  it('get a higher operation rate when clocks jump and leases are used', () => {
+  it('get a higher client operation rate when they combine clock jumps with lease reads', () => {
     const generated = generateScenario(SimulatedRandom.fromSeed(1));
     const asked = (cluster: Settings, offset: string) =>
       restrictToFaultModel({
@@ -151,7 +151,7 @@ describe('randomly generated scenarios', () => {
     expect(asked({ 'clock-drift': '20%' }, '2ms')).toBe(5);
   });
 
-  it('with external clients have so few spares that an original member always remains', () => {
+  it('have so few spare servers, if clients run outside the cluster, that an original member always remains', () => {
     const generated = generateScenario(SimulatedRandom.fromSeed(1));
     const sparesOf = (replicas: number, workload: Settings) =>
       restrictToFaultModel({ ...generated, workload, cluster: { replicas, spares: 4 } }).cluster.spares;
@@ -159,7 +159,7 @@ describe('randomly generated scenarios', () => {
     expect(sparesOf(3, {})).toBe(4);
   });
 
-  it('extend their deadlines for each injected disk or state machine failure', () => {
+  it('allow more time for recovery and membership changes for each injected disk or state machine failure', () => {
     const timeline = [
       { at: 5, fault: { every: '900ms', times: 4, disk: { on: 'minority', fail: 'write', times: 4 } } },
       { at: 5, fault: { disk: { on: 'n1', fail: 'read' } } },
@@ -207,7 +207,7 @@ describe('randomly generated scenarios', () => {
 });
 
 describe('a violation found by the fuzzer', () => {
-  it('falls into the same bucket regardless of the names and numbers in its message', () => {
+  it('is classified as the same kind regardless of the names and numbers in its message', () => {
     const other = { ...violation, message: 'n2 and n4 differ at entry 7,001' };
     expect(bucketOf(other)).toBe(bucketOf(violation));
     const bootstrapped = (id: string) => bucketOf({ ...other, message: `n2 bootstrapped cluster ${id}` });
@@ -262,7 +262,7 @@ describe('a violation found by the fuzzer', () => {
     expect(read).toMatchObject({ name: 'log-matching-3', timeline: [{ fault: { kind: 'crash' } }] });
   });
 
-  it('is reported once per bucket, with the smallest scenario that showed it', async () => {
+  it('is reported once per kind of violation, with the smallest scenario that showed it', async () => {
     const pool = fakePool((text) => text.includes('crash'));
     const { findings } = await runCampaign({ pool, seed: 1, shouldStop: ({ runs }) => runs >= 320 });
     const [only, ...others] = findings.values();

@@ -51,7 +51,7 @@ it('rewinding a run reproduces the state that it had at that step', () => {
   }
 });
 
-it('an action after rewinding starts a new history and returns the old one', () => {
+it('an action after rewinding starts a new branch of the run, and returns the actions of the old branch', () => {
   const run = runWithFaults();
   const { steps } = run.moment;
   const actions = run.actions;
@@ -67,7 +67,7 @@ it('an action after rewinding starts a new history and returns the old one', () 
   expect(old.world.replicas).toHaveLength(6);
 });
 
-it('an action after rewinding starts a new history even if the rewound steps had no actions', () => {
+it('an action after rewinding starts a new branch of the run, even if the rewound steps had no user actions', () => {
   const run = new Run({ seed: 1, replicas: 3 });
   run.advanceTo(1_000);
   expect(run.act({ kind: 'propose', to: 'n1' })).toBeNull();
@@ -112,7 +112,7 @@ it('a playground run exports as a valid scenario for `kontiki run`', () => {
   expect(parseScenario({ text, file: 'playground' }).timeline).toHaveLength(3);
 });
 
-it('an exported scenario gives instant faults a 1 ms duration, and warns that followers are chosen independently', () => {
+it('a scenario exported from the playground gives zero-length faults 1 ms, and warns that each "one follower" may be a different replica', () => {
   const run = new Run({ seed: 1, replicas: 5 });
   run.advanceTo(2_000);
   const followers = run.world.replicas.filter(({ id }) => id !== run.world.leader?.id);

@@ -67,7 +67,7 @@ it('replicas can be added and removed, including the leader', () => {
   expect(world.replica(leaving)?.core?.state.removed).toBe(true);
 });
 
-it('a message can be dropped, or held until its term is out of date', () => {
+it('a playground user can drop a message, or hold it back until its term is out of date', () => {
   const world = new World({ seed: 4, replicas: 3 });
   until(world, () => world.network.inFlight.length > 0);
   const [first, second] = world.network.inFlight;

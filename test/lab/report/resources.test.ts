@@ -12,7 +12,7 @@ const day = (memoryAt: (part: number) => number) =>
     }),
   );
 
-it('every row of the resource table has a sample for every replica, even in a short run', () => {
+it('every row of the resource-use table has values for every replica, even in a short run', () => {
   const samples = ['n1', 'n2', 'n3'].flatMap((replica, at) =>
     [0, 2, 4, 6, 8, 10, 12].map((second) => ({
       replica,
@@ -27,7 +27,7 @@ it('every row of the resource table has a sample for every replica, even in a sh
   for (const line of lines) expect(line.match(/MB 40 fds/g)).toHaveLength(3);
 });
 
-it('a day of samples can be formatted, and growing memory is distinguished from flat memory', () => {
+it('a day of resource-use samples can be formatted, and growing memory use is distinguished from constant use', () => {
   const flat = day(() => 1e8);
   expect(formatResources(flat).split('\n').at(-2)).toMatch(/^ {2}79200 s +100 MB 40 fds 1\.0 MB/);
   expect(findGrowth(flat)).toBeNull();

@@ -6,14 +6,14 @@ const follower =
 const leader =
   'n1 leader term=3 votedFor=n1 leader=n1 log=6(1x1 2x4 3x1) commit=4 voters=n1,n2,n3 [n2 probe match=0 next=6 waiting]';
 
-it('the changes between two states list the changed and the removed parts', () => {
+it('the difference between two descriptions of a replica state lists the changed and the removed fields', () => {
   expect(describeChanges(parseStateParts(follower), parseStateParts(leader))).toBe(
     'leader term=3 votedFor=n1 leader=n1 log=6(1x1 2x4 3x1) [n2 probe match=0 next=6 waiting] ' +
       'no more silent for 12.5 ms no more reads=2',
   );
 });
 
-it('the countdown of an ongoing "silent for" part is not reported as a change', () => {
+it('the countdown until a replica may vote again ("silent for N ms") is not reported as a state change', () => {
   expect(describeChanges(parseStateParts(follower), parseStateParts(follower.replace('12.5', '11')))).toBe(
     '',
   );

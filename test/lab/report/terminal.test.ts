@@ -7,7 +7,7 @@ import { passedRun, undecidedRun, violatedRun } from './run-results.ts';
 
 const plain = style(false);
 
-describe('the verdict for one run', () => {
+describe('the printed result of one run', () => {
   it('summarizes a passed run', async () => {
     await expect(formatVerdict(passedRun(), plain)).toMatchFileSnapshot('golden/passed.txt');
   });
@@ -16,7 +16,7 @@ describe('the verdict for one run', () => {
     await expect(formatVerdict(violatedRun(), plain)).toMatchFileSnapshot('golden/violated.txt');
   });
 
-  it('states that there were no faults, leaders or trace', async () => {
+  it('says so if the run had no faults, no leaders and no trace of events', async () => {
     const bare = violatedRun({
       injections: [],
       leaders: [],
@@ -31,7 +31,7 @@ describe('the verdict for one run', () => {
     await expect(formatVerdict(bare, plain)).toMatchFileSnapshot('golden/bare.txt');
   });
 
-  it('shows the `at` of each fault as written in the scenario file', () => {
+  it('shows the start time that the scenario file gave a fault, next to the time at which it was injected', () => {
     const fault = { atMs: 11_250, healedAtMs: null, what: 'crash: n2', on: ['n2'], writtenAtMs: 10_000 };
     expect(formatVerdict(passedRun({ injections: [fault] }), plain)).toContain(
       '11.250 s  crash: n2  (at: 10s)\n',
@@ -62,12 +62,12 @@ describe('the verdict for one run', () => {
     ["it's.yaml", "kontiki run 'it'\\''s.yaml' --seed 7"],
     ['-a.yaml', 'kontiki run ./-a.yaml --seed 7'],
     ['$(x).yaml', "kontiki run '$(x).yaml' --seed 7"],
-  ])('quotes %s in the replay command %s', (file, command) => {
+  ])('shell-quotes the file name %s in the rerun command %s', (file, command) => {
     expect(formatVerdict(passedRun({ file }), plain)).toContain(`${command}\n`);
   });
 });
 
-describe('the verdict for many runs', () => {
+describe('the printed summary of many runs', () => {
   const runs = Array.from({ length: 200 }, (_, i) =>
     passedRun({ seed: i + 1, longestUnavailableMs: 900 + ((i * 37) % 200), wallMs: 300 }),
   );
@@ -83,7 +83,7 @@ describe('the verdict for many runs', () => {
     await expect(formatAggregate(mixed, plain)).toMatchFileSnapshot('golden/aggregate-violated.txt');
   });
 
-  it('lists undecided and violated seeds separately, and shows the first violation in full', () => {
+  it('lists the seeds of inconclusive runs and of violations separately, and shows the first violation in full', () => {
     const [one, two, three, four] = [1, 2, 3, 4].map((seed) => ({ seed }));
     const text = formatAggregate(
       [undecidedRun(one), violatedRun(two), passedRun(three), undecidedRun(four)],
@@ -95,20 +95,20 @@ describe('the verdict for many runs', () => {
     expect(text).toContain('\nThe first violation:\nVIOLATED  partition-leader  seed 2\n');
   });
 
-  it('does not mention a violation if all runs are undecided', () => {
+  it('does not mention a violation if all runs are inconclusive', () => {
     const text = formatAggregate([undecidedRun({ seed: 1 }), undecidedRun({ seed: 2 })], plain);
     expect(text).toMatch(/^UNDECIDED .*\n {2}passed +0 of 2 seeds\n {2}undecided with +seeds 1, 2\n/);
     expect(text).toContain('\nThe first undecided run:\nUNDECIDED  partition-leader  seed 1\n');
     expect(text).not.toMatch(/violat/i);
   });
 
-  it('omits the speed if the runs took no wall time', () => {
+  it('omits the speed-up over real time if the runs took no wall time', () => {
     const instant = runs.slice(0, 2).map((run) => ({ ...run, wallMs: 0 }));
     expect(formatAggregate(instant, plain)).toContain('131 s of virtual time in 0 ms\n');
     expect(formatAggregate(instant, plain, 120_000)).toContain('131 s of virtual time in 120.0 s\n');
   });
 
-  it('for real processes, shows the rerun command, the unsupported features and all kept folders', () => {
+  it('for real processes, shows the rerun command, the unsupported scenario settings, and the folders in which files were kept', () => {
     const again = 'kontiki run a.yaml --seed 1 --world processes';
     const real = runs.slice(0, 2).map((run) => ({
       ...run,

@@ -8,6 +8,9 @@ test.each([
   ['mark', false],
   ['blocks', false],
   ['snapshots', false],
-] as const)('losing its %s file forces a replica to rejoin as a new server: %s', (files, expected) => {
-  expect(holdsDurableState(files)).toBe(expected);
-});
+] as const)(
+  'whether losing its %s file forces a replica to rejoin as a new server: %s',
+  (files, expected) => {
+    expect(holdsDurableState(files)).toBe(expected);
+  },
+);

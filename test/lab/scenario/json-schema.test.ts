@@ -19,7 +19,7 @@ describe('the JSON Schema', () => {
     expect(readFileSync(file, 'utf8')).toBe(scenarioJsonSchema());
   });
 
-  it('has a description for every setting, except selectors and mix weights', () => {
+  it('has a description for every setting, except replica selectors and the weights in `workload.mix`', () => {
     const undescribed: string[] = [];
     const walk = (node: SchemaNode, path: string): void => {
       for (const [key, child] of Object.entries(node.properties ?? {})) {
@@ -37,7 +37,7 @@ describe('the JSON Schema', () => {
     expect(undescribed.filter((path) => !selectors.includes(path) && !weights.includes(path))).toEqual([]);
   });
 
-  it('marks hand-over, and no other key of a step, as deprecated', () => {
+  it('marks `hand-over`, and no other key of a timeline step, as deprecated', () => {
     const step: Record<string, { deprecated?: true }> = JSON.parse(scenarioJsonSchema()).properties.timeline
       .items.properties;
     expect(Object.keys(step).filter((key) => step[key]?.deprecated)).toEqual(['hand-over']);

@@ -139,7 +139,7 @@ describe('the disk scenarios', () => {
     },
   );
 
-  it('lost-hard-state destroys hard states, an identity and databases, each time on a minority, and restarts those replicas', () => {
+  it('lost-hard-state destroys the stored term and vote, the identity or the log database of a minority at a time, and restarts those replicas', () => {
     const { timeline, cluster, expect: bounds } = shipped('lost-hard-state');
     const lost = timeline.flatMap(({ atMs, fault }) =>
       fault.kind === 'disk' && fault.how === 'rots' && fault.places === 'all' && fault.on.kind === 'ids'
@@ -201,7 +201,7 @@ describe('the disk scenarios', () => {
 });
 
 describe('the overload scenario', () => {
-  it('offers several times the load that the limits admit, with a slow follower and a hanging disk', () => {
+  it('generates several times the load that the memory limits allow, with a slow follower and a hanging disk', () => {
     const { cluster, network, workload, timeline, expect: bounds } = shipped('overload');
     const { overload } = workload;
     // The capacity is one full set of uncommitted entries, of at least 32 bytes each, per round trip.
@@ -247,7 +247,7 @@ describe('the membership and snapshot scenarios', () => {
     ['wiped-follower', { kind: 'followers', count: 1 }],
     ['wiped-leader', { kind: 'leader' }],
     ['two-of-five-wiped', { kind: 'ids', ids: ['n2'] }],
-  ])('%s wipes the disk of the replica that its name suggests', (name, on) => {
+  ])('%s wipes the disk of the intended replica', (name, on) => {
     expect(changes(name)).toContainEqual({ kind: 'wipe', on });
   });
 
@@ -271,7 +271,7 @@ describe('the membership and snapshot scenarios', () => {
   });
 });
 
-it('any-replica writes to every replica over lossy links, and injects faults into leaders and followers', () => {
+it('any-replica sends writes to every replica over lossy links, and injects faults into leaders and followers', () => {
   const { cluster, network, workload, timeline } = shipped('any-replica');
   expect(workload.writesAt).toBe('each');
   expect(Math.min(network.lossPerMille, network.duplicatePerMille)).toBeGreaterThan(0);
@@ -283,8 +283,8 @@ it('any-replica writes to every replica over lossy links, and injects faults int
   }
 });
 
-describe('sessions', () => {
-  it('exactly-once loses responses and leaders, and isolates a follower until it needs a snapshot', () => {
+describe('the client session scenarios', () => {
+  it('exactly-once drops responses to clients, disrupts leaders, and isolates a follower until it needs a snapshot', () => {
     const { cluster, workload, timeline } = shipped('exactly-once');
     expect(workload.sessions).toBe(true);
     expect(workload.lostAnswersPerMille).toBeGreaterThan(0);
@@ -320,7 +320,7 @@ describe('the multi-group scenarios', () => {
   const injected = (name: string): string[] =>
     shipped(name).timeline.map(({ fault }) => (fault.kind === 'disk' ? fault.how : fault.kind));
 
-  it('several-groups runs more than two groups, targets each process, and uses crash, partition, pause and close faults', () => {
+  it('several-groups runs more than two Raft groups, injects a fault into each process, and uses crash, partition, pause and close faults', () => {
     const { cluster, timeline } = shipped('several-groups');
     expect(cluster.groups).toBeGreaterThan(2);
     const named = timeline.flatMap(({ fault }) =>

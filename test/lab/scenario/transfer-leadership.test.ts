@@ -21,7 +21,7 @@ describe.each(['transfer-leadership', 'hand-over'])('the scenario key %s', (key)
     expect(() => parseStep(`${key}: ${value}`)).toThrow(`timeline[0].${key}${below}: ${message}`);
   });
 
-  it('is a fault that can test `settles-within`', () => {
+  it('counts as a fault, so a scenario with no other fault may expect `settles-within`', () => {
     const text = `duration: 9s\ntimeline: [{at: 1s, ${key}: n2}]\nexpect: {settles-within: 3s}`;
     expect(parseScenario({ file: 'a.yaml', text }).expect.settlesWithinMs).toBe(3_000);
   });

@@ -53,7 +53,7 @@ describe('kontiki restore', () => {
     expect(machine.listening()).toBe(false);
   });
 
-  it('accepts the backend and shard count of the new members', async () => {
+  it('accepts the storage backend and the number of storage shards for the new members', async () => {
     const { folder, file } = backupFile();
     const out = join(folder, 'new');
     const settings = ['--backend', 'level', '--shards', '4'];
@@ -154,9 +154,9 @@ describe('kontiki adopt', () => {
     expect(out).toContain('now holds group orders of cluster');
     expect(readdirSync(made)).toEqual(['m2']);
     const { out: all } = await kontiki('inspect', data);
-    expect(all).toContain('group users (shard 0): clean');
-    expect(all).toContain('group orders, in log orders.2 (shard 0): clean');
-    expect(all).toContain('log orders (shard 0): leftover of the removed group orders');
+    expect(all).toContain('group users (storage shard 0): clean');
+    expect(all).toContain('group orders, in log orders.2 (storage shard 0): clean');
+    expect(all).toContain('log orders (storage shard 0): leftover of the removed group orders');
     const { out: one } = await kontiki('inspect', data, '--group', 'users');
     expect(one).toContain('group users');
     expect(one).not.toContain('orders');

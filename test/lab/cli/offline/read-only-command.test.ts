@@ -121,7 +121,7 @@ describe.each(backends)('a replica directory with backend %s', (backend) => {
     expect(out).toMatch(/replica n1, incarnation [0-9a-f]{16}, boot 2, cluster 00000000000000aa; format 2, /);
     expect(out).toContain(`backend ${backend}, 2 shards`);
     for (const line of [
-      'group orders (shard 0): clean\n',
+      'group orders (storage shard 0): clean\n',
       'term 3, voted for n2\n',
       'compacted up to entry 6 (term 1)\n',
       'log from 7 to 23; terms: 1 from 7, 2 from 8, 3 from 21\n',
@@ -176,7 +176,7 @@ describe.each(backends)('a replica directory with backend %s', (backend) => {
     expect(lines).toHaveLength(20);
   });
 
-  it('is refused, and left unchanged, while a node in this or another process uses it', async () => {
+  it('cannot be inspected, and is left unchanged, while a node in this or another process uses it', async () => {
     const directory = replica(backend);
     const instance = await fileStorage({ directory, backend, shards: 2 }).open({ id: 'n1' });
     try {
@@ -362,7 +362,7 @@ const databaseDamages: [string, (directory: string) => void, RegExp][] = [
 ];
 
 describe('a segment with one flipped bit', () => {
-  it('is reported as damaged, wherever the bit is', async () => {
+  it('is reported as damaged by `kontiki verify`, wherever the bit is', async () => {
     const directory = replica('files');
     const path = segment(directory);
     const { size } = statSync(path);
@@ -378,7 +378,7 @@ describe('a segment with one flipped bit', () => {
   });
 });
 
-describe('leftovers of a crash', () => {
+describe('files left behind by a crash', () => {
   it('a torn write and an unfinished snapshot are reported as notes, not as damage', async () => {
     const directory = replica('files');
     rmSync(join(directory, 'mark'));
@@ -399,7 +399,7 @@ describe('leftovers of a crash', () => {
     expect(out).toContain('snapshot.1.new is left over from an unfinished snapshot');
   });
 
-  it('a storage whose wipe was interrupted is reported as a note, not as damage', async () => {
+  it('a data directory whose erasure was interrupted is reported with a note, not as damaged', async () => {
     const directory = replica('files');
     const found = await readIdentity(nodeDisk(), directory);
     if (found.kind !== 'found') throw new Error('no identity');
@@ -435,7 +435,7 @@ describe('the entries of a damaged log', () => {
 });
 
 describe('several directories', () => {
-  it('are all verified even if one is damaged or missing, and the worst sets the exit code', async () => {
+  it('are all verified even if one is damaged or missing, and the worst result sets the exit code', async () => {
     const [intact, damaged] = [replica('files'), replica('level')];
     flip(join(damaged, 'mark'), 20);
     const both = await kontiki('verify', intact, damaged);
@@ -490,7 +490,7 @@ describe('input that cannot be read', () => {
     );
   });
 
-  it('a read-only directory can be verified if its lock file is writable, and is refused without permission', async () => {
+  it('a read-only directory can be verified if its lock file is writable, and is refused if permissions are lacking', async () => {
     const directory = replica('files');
     const folder = dirname(directory);
     for (const entry of readdirSync(folder, { recursive: true, withFileTypes: true })) {

@@ -67,7 +67,7 @@ describe('kontiki run', () => {
     expect(stdoutOf(env)).toMatch(/\nVIOLATED {2}2 of 2 scenarios: one, two\n$/);
   });
 
-  it('lists undecided and violated scenarios separately in the summary', async () => {
+  it('lists scenarios with inconclusive runs separately from those with violations in the summary', async () => {
     const { one, two } = files();
     const summaryWith = async (ofOne: typeof passedRun): Promise<string | undefined> => {
       const env = testMachine();
@@ -121,7 +121,7 @@ describe('kontiki run', () => {
     expect(xml).toMatch(/name="seed 2".*\n\s+<failure type="election-safety" message="Two leaders in term 2/);
   });
 
-  it('repeats the first violated run to record it for --report', async () => {
+  it('with --report, runs the first seed that had a violation again to record it for the HTML report', async () => {
     const { folder, one, two } = files();
     const report = join(folder, 'run.html');
     const { runner, ran } = runnerWith([2]);
@@ -356,7 +356,7 @@ describe('kontiki run, stopped early', () => {
     expect(listeners).toEqual(many.map(() => 1));
   });
 
-  it('treats a runner that throws on abort as interrupted, not as a lab failure', async () => {
+  it('treats a run that throws after Ctrl-C as interrupted, not as an internal error', async () => {
     const env = testMachine();
     const runner: Runner = async (_, { signal }) => {
       env.interrupt();
@@ -368,7 +368,7 @@ describe('kontiki run, stopped early', () => {
     expect(stdoutOf(env)).toBe('');
   });
 
-  it('on an error in the lab, prints it with the seed, gives no verdict for that scenario, and exits with 3', async () => {
+  it('on an internal error, prints it with the seed, reports that scenario as neither passed nor failed, and exits with 3', async () => {
     const { folder, one, two } = files();
     const json = join(folder, 'results.json');
     const env = testMachine();

@@ -42,7 +42,7 @@ it.each([
   expect(await kontiki(...commandLine.split(' '))).toMatchObject({ code: 2, first: problem });
 });
 
-it('--replica refuses an unusable build before anything runs', async () => {
+it('--replica refuses a folder without a runnable Kontiki build before any scenario runs', async () => {
   const folder = temporaryFolder();
   for (const part of ['', 'storage', 'transport']) {
     mkdirSync(join(folder, 'dist/src', part), { recursive: true });
@@ -75,7 +75,7 @@ it('soak exits with 3 and suggests setting TMPDIR if the temporary directory is 
   }
 });
 
-it('the exit code is 4 for a busy machine, but 1 for a violation or an otherwise undecided run', () => {
+it('the exit code is 4 if a run was inconclusive because the machine was overloaded, but 1 for a violation or any other inconclusive run', () => {
   const violation = {
     checker: 'recovery-within',
     message: 'late',

@@ -36,7 +36,7 @@ it.each([
   ['^9.0.0', '^9.0.0', []],
   ['git+https://example.org/kontiki.git', 'git+https://example.org/kontiki.git', []],
 ])(
-  'init derives the dependency of the new project from the enclosing dependency %s',
+  'init makes the new project depend on the same Kontiki as the package.json in its parent folder: %s',
   (specifier, expected, copied) => {
     const root = temporaryFolder();
     for (const folder of ['packed', 'first']) mkdirSync(join(root, folder));

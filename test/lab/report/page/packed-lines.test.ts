@@ -18,7 +18,7 @@ it('lines survive packing and unpacking, whatever numbers they contain', () => {
   );
 });
 
-it('lines that differ only in their numbers share one pattern', () => {
+it('lines that differ only in their numbers are packed with one shared text pattern', () => {
   const { patterns, deltas } = packLines(['n1 writes 1.99 of 2x7', 'n1 writes 1.100 of 2x9']);
   expect(patterns).toEqual([['n1 writes ', '.', ' of ', 'x', '']]);
   expect(deltas).toEqual([

@@ -64,7 +64,7 @@ timeline:
     expect(impairments).toEqual(['n2: disk full', 'n3: disk hangs']);
   });
 
-  it('omits steps that exceed the size limit, and gives the command that prints them', async () => {
+  it('omits events that would exceed the size limit of the page, and gives the command that prints them', async () => {
     const { result, recording } = await crashed;
     const complete = buildPageData(result, recording);
     expect(complete.blocks.length).toBeGreaterThan(0);
@@ -77,7 +77,7 @@ timeline:
     expect(timeline.replay).toBe('kontiki replay crash.yaml --seed 1');
   });
 
-  it('keeps the steps around a fault, and omits the others, if only one block of steps fits', () => {
+  it('keeps the events around a fault, and omits the others, if only one block of events fits in the page', () => {
     const recording = new RunRecording();
     // One step per millisecond fills three blocks.
     for (let atMs = 0; atMs < 60_000; atMs += 1) recording.observe({ atMs, replica: 'n1', kind: 'wiped' });

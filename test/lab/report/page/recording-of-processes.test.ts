@@ -4,7 +4,7 @@ import { parseScenario } from '../../../../lab/scenario/parse.ts';
 import { fromRecorded, toRecorded } from '../../../../lab/world/processes/recording/observation-record.ts';
 import { runScenario } from '../../../../lab/world/simulated/run-scenario.ts';
 
-it('a recording identifies the leaders from only the partial observations that real processes report', async () => {
+it('the recording of a run on real processes shows who was leader, although processes report only part of their state', async () => {
   const recording = new RunRecording({ hasFullState: false });
   const result = await runScenario(parseScenario({ file: 'short.yaml', text: 'duration: 500ms\n' }), {
     seed: 1,
