@@ -3,7 +3,9 @@ import type { Fault } from '../scenario/scenario.ts';
 
 /** A fault that has been injected. */
 export interface ActiveFault {
-  /** A short description for the report, for example `partition: n2 cut off from n1, n3`. */
+  /**
+   * A short description of the fault for the run's report, for example `partition: n2 cut off from n1, n3`.
+   */
   readonly what: string;
   /** Ends the fault. Does nothing for an instantaneous fault. */
   heal(): void;
@@ -17,8 +19,8 @@ export function healAll(heals: readonly (() => void)[]): () => void {
 }
 
 /**
- * Any fault that is injected into replicas. This excludes membership changes, which the operator requests
- * instead.
+ * Any fault that is injected directly into replicas. This excludes membership changes, which a simulated
+ * operator requests through the cluster's API instead.
  */
 export type InjectableFault = Exclude<Fault, { readonly kind: 'membership' }>;
 

@@ -7,7 +7,8 @@ import { resolveSelector } from './selectors.ts';
 import type { World } from './world.ts';
 
 /**
- * Resolves a fault's selectors to replica ids. Returns null if a selector needs the leader and there is none.
+ * Resolves a fault's selectors (such as `leader` or `minority`) to replica ids. Returns null if a selector
+ * refers to the leader and there is none.
  */
 export function resolveTargets(fault: InjectableFault, world: World, random: Random): Targets | null {
   const on = resolveSelector(fault.on, world, random);

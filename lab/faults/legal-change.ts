@@ -3,7 +3,10 @@ import type { NodeId } from '../../src/raft/identity.ts';
 import { namedIn, newMetadata } from './membership.ts';
 import type { ResolvedChange } from './world.ts';
 
-/** The replicas that a membership change can refer to at one moment. Each list is in machine order. */
+/**
+ * The voters, learners and machines that a membership change can refer to at one moment. Each list is in
+ * machine order (n1, n2, ...).
+ */
 export interface Membership {
   readonly machineIds: readonly NodeId[];
   /** The voters. */
@@ -20,12 +23,16 @@ const emptyChange: ResolvedChange = {
   replace: [],
 };
 
-/** Random changes leave at least this many voters. With fewer, losing one disk loses the majority. */
+/**
+ * Randomly generated membership changes leave at least this many voters. With fewer, losing one voter's disk
+ * loses the majority.
+ */
 export const MIN_VOTERS = 3;
 
 /**
- * Returns the part of a change that is valid for the current membership, which may differ from what the
- * scenario's author expected. Returns null if no part is valid, or if the change would leave no voters.
+ * Drops the steps of a membership change that are invalid for the current membership, which may differ from
+ * what the scenario's author expected. Returns null if no step is valid, or if the change would leave no
+ * voters.
  */
 export function legalPart(change: ResolvedChange, membership: Membership): ResolvedChange | null {
   const { replicas, learners } = membership;
@@ -41,7 +48,7 @@ export function legalPart(change: ResolvedChange, membership: Membership): Resol
   const legal: { -readonly [Part in keyof ResolvedChange]: ResolvedChange[Part] } = {
     add: change.add.filter((id) => !isMember(id) && isFirst(id)),
     addLearners: change.addLearners.filter((id) => !isMember(id) && isFirst(id)),
-    // Adding a learner as a voter is a promotion.
+    // A request to add a voter that is already a learner becomes a promotion.
     promote: [...change.promote, ...change.add].filter((id) => isLearner(id) && isFirst(id)),
     demote: change.demote.filter((id) => isVoter(id) && isFirst(id)),
     remove: change.remove.filter((id) => isMember(id) && isFirst(id)),
@@ -55,8 +62,8 @@ export function legalPart(change: ResolvedChange, membership: Membership): Resol
 }
 
 /**
- * Generates a change of `steps` steps, each with a random kind and target. The change has fewer steps if no
- * more are valid.
+ * Generates a membership change of `steps` steps, each with a random kind (add, promote, remove and so on)
+ * and target. The change has fewer steps if no more are valid.
  */
 export function randomChange(steps: number, membership: Membership, random: Random): ResolvedChange {
   let change = emptyChange;
@@ -68,7 +75,10 @@ export function randomChange(steps: number, membership: Membership, random: Rand
   return change;
 }
 
-/** Returns every valid way to extend the change by one step, grouped by the kind of step. */
+/**
+ * Returns every valid way to extend a membership change by one step, grouped by the kind of step (add,
+ * promote, remove and so on).
+ */
 function stepsAfter(change: ResolvedChange, membership: Membership, random: Random): ResolvedChange[][] {
   const named = namedIn(change);
   const free = (ids: readonly NodeId[]): NodeId[] => ids.filter((id) => !named.includes(id));

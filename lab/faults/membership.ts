@@ -11,7 +11,7 @@ export function newMetadata(
   return { id, metadata: { asked: `${random.integer(0, 1_000_000_000)}` } };
 }
 
-/** Returns every id that the change mentions. */
+/** Returns every replica id that a membership change mentions. */
 export function namedIn(change: ResolvedChange): NodeId[] {
   const { add, addLearners, promote, demote, remove, replace, update = [] } = change;
   return [
@@ -25,12 +25,12 @@ export function namedIn(change: ResolvedChange): NodeId[] {
   ];
 }
 
-/** Returns the ids that the change adds to the cluster. */
+/** Returns the ids of the replicas that a membership change adds to the cluster. */
 export function newcomersOf({ add, addLearners, replace }: ResolvedChange): NodeId[] {
   return [...add, ...addLearners, ...replace.map(({ by }) => by)];
 }
 
-/** Describes a change, for example `add n4, n5; remove n1`. */
+/** Describes a membership change, for example `add n4, n5; remove n1`. */
 export function describeChange(change: ResolvedChange): string {
   const { add, addLearners, promote, demote, remove, replace, update = [] } = change;
   const parts: [string, readonly string[]][] = [

@@ -45,8 +45,8 @@ function partitionByShape(
 }
 
 /**
- * Cuts the target replicas off from the others. The targets can still reach each other, unless `from`
- * includes them.
+ * Partitions the target replicas (`on`) from the replicas in `from`, or from all other machines if `from` is
+ * null. The targets can still reach each other, unless `from` includes them.
  */
 function cutOff(
   direction: Extract<PartitionShape, { shape: 'cut-off' }>['direction'],
@@ -54,7 +54,8 @@ function cutOff(
   world: Partitionable,
 ): ActiveFault {
   const others = from ?? world.replicas.filter((id) => !on.includes(id));
-  // Include spare machines, so that a member added during the partition is on the other side too.
+  // Also cut the links to spare machines that are not members yet, so that a member added during the
+  // partition cannot reach the targets either.
   const outside = from ?? world.machineIds.filter((id) => !on.includes(id));
   const links = on.flatMap((inside) =>
     outside.flatMap((other) => [
@@ -70,8 +71,8 @@ function cutOff(
 }
 
 /**
- * Splits the other voters into two random halves, as equal as possible, that cannot reach each other. The
- * bridge replica reaches both.
+ * Creates a bridge partition: the voters outside `on` are split into two random halves, as equal as possible,
+ * that cannot reach each other, while the replica in `on` still reaches both.
  */
 function bridge(on: readonly NodeId[], world: Partitionable, random: Random): ActiveFault {
   const left = world.replicas.filter((id) => !on.includes(id));
@@ -84,7 +85,9 @@ function bridge(on: readonly NodeId[], world: Partitionable, random: Random): Ac
   };
 }
 
-/** Arranges the replicas in a ring, in machine order, so that each reaches only its two neighbours. */
+/**
+ * Partitions the replicas into a ring, in the order of `on`, so that each reaches only its two neighbours.
+ */
 function ring(on: readonly NodeId[], world: Partitionable): ActiveFault {
   const isNeighbour = (one: number, other: number): boolean =>
     Math.abs(one - other) === 1 || Math.abs(one - other) === on.length - 1;

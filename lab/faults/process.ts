@@ -36,8 +36,9 @@ export function injectSuspend(on: readonly NodeId[], world: World): ActiveFault 
 }
 
 /**
- * Kills the replicas' processes and erases their disks. Healing restarts them with their previous startup
- * flags or, with `joins`, with only a list of members to join.
+ * Kills the replicas' processes and erases their disks. When the fault heals, they restart with the same
+ * bootstrap or join options as before. With `joins`, they instead restart with only a list of members to
+ * join.
  */
 export function injectWipe(
   { joins = false }: Extract<Fault, { kind: 'wipe' }>,

@@ -6,8 +6,9 @@ import { newMetadata } from './membership.ts';
 import type { ResolvedChange, World } from './world.ts';
 
 /**
- * Returns the ids that a selector currently matches, in machine order, or null if it needs the leader and
- * there is none. Explicit ids can name any machine; all other selectors choose among the current voters.
+ * Returns the ids that a scenario's selector (such as `leader` or `minority`) currently matches, in machine
+ * order, or null if it refers to the leader and there is none. Explicit ids can name any machine; all other
+ * selectors choose among the current voters.
  */
 export function resolveSelector(selector: Selector, world: World, random: Random): NodeId[] | null {
   const { replicas } = world;

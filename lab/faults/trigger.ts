@@ -3,8 +3,8 @@ import type { WorldObservation } from '../checkers/checker.ts';
 import type { Fault, Selector, TriggerName } from '../scenario/scenario.ts';
 
 /**
- * Returns the trigger event that an observation represents, or null if it is not one that a fault can wait
- * for.
+ * A fault in a scenario can wait for a trigger event, such as `leader-elected`. Returns the trigger that an
+ * observed event matches, or null if it matches none.
  */
 export function triggerOf(world: WorldObservation): TriggerName | null {
   if (world.kind !== 'replica') return null;
@@ -36,8 +36,8 @@ export function triggerOf(world: WorldObservation): TriggerName | null {
 }
 
 /**
- * Returns a copy of the fault in which every `it` selector is replaced by the replica where the trigger event
- * occurred.
+ * Returns a copy of an event-triggered fault in which the placeholder selector `it` is replaced everywhere by
+ * the replica where the trigger event occurred.
  */
 export function bindTriggerReplica<Any extends Fault>(fault: Any, it: NodeId): Any {
   const bind = (selector: Selector | null | undefined): Selector | null | undefined =>

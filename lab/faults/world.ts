@@ -18,12 +18,12 @@ export interface Link {
 
 /**
  * The operations that faults can perform on a cluster, whether it is simulated or runs on real processes.
- * Durations are measured on the world's own clock.
+ * Durations are in virtual time in the simulator, and in real time otherwise.
  */
 export interface World {
-  /** The voters of the current configuration, in machine order. */
+  /** The voters of the current configuration, in the order of `machineIds`. */
   readonly replicas: readonly NodeId[];
-  /** The learners of the current configuration, in machine order. */
+  /** The learners of the current configuration, in the order of `machineIds`. */
   readonly learners: readonly NodeId[];
   /** The id of every machine, whether or not its replica is a member. */
   readonly machineIds: readonly NodeId[];
@@ -40,13 +40,16 @@ export interface World {
   /** Degrades these links until the returned function is called. If such faults overlap, the latest wins. */
   degrade(links: readonly Link[], degradation: LinkDegradation): () => void;
   /**
-   * Corrupts `places` durable locations in the given files, or all of their contents, whether or not the
-   * replica is running.
+   * Simulates bit rot: corrupts the durable data of the files selected by `what`, at `places` locations or
+   * (with `'all'`) everywhere. The replica need not be running.
    */
   rotDisk(replica: NodeId, what: RotTarget, places: number | 'all'): void;
   /** Asks the leader, once, to transfer leadership to this replica. */
   transferLeadership(replica: NodeId): void;
-  /** Kills the process. With `power`, unsynced disk writes can also be lost. */
+  /**
+   * Kills the replica's process. With `power`, the machine loses power too, so unsynced disk writes can be
+   * lost.
+   */
   crash(replica: NodeId, options: { readonly power: boolean }): void;
   /** Closes the replica gracefully, as for an upgrade. Its process exits once the replica has closed. */
   close(replica: NodeId): void;
@@ -56,20 +59,23 @@ export interface World {
    */
   keepDown(replica: NodeId): () => void;
   /**
-   * Kills the process and erases its disk. With `joins`, the replica afterwards asks the members to admit it
-   * and does not bootstrap.
+   * Kills the replica's process and erases its disk. With `joins`, the replica asks the existing members to
+   * admit it at its next start, instead of bootstrapping a cluster.
    */
   wipe(replica: NodeId, options?: { readonly joins: boolean }): void;
   /** Makes the replica listen on a new, unused address from its next start on. */
   move(replica: NodeId): void;
   /**
-   * Has the operator request a membership change and retry until it completes or times out, and then calls
-   * `onDone`. Only one change may be in progress at a time.
+   * Makes the simulated operator request a membership change and retry until it completes or times out, and
+   * then calls `onDone`. Only one change may be in progress at a time.
    */
   changeMembership(change: ResolvedChange, onDone: () => void): void;
 }
 
-/** The faults that affect only one machine, and need no action from the rest of the cluster. */
+/**
+ * A machine, with methods that inject the faults that are local to it: faults of its disk, state machine,
+ * clocks and process.
+ */
 export interface FaultableMachine {
   /** Whether a process was alive on this machine at any time since `atMs`. A death at exactly `atMs` counts. */
   livedSince(atMs: number): boolean;
@@ -115,7 +121,7 @@ export interface FaultableMachine {
   suspend(): () => void;
 }
 
-/** A membership change in which all selectors have been resolved to ids. */
+/** A membership change from a scenario, with every selector (such as `leader`) resolved to replica ids. */
 export interface ResolvedChange {
   readonly add: readonly NodeId[];
   readonly addLearners: readonly NodeId[];

@@ -7,7 +7,10 @@ export interface Outage {
   readonly durationMs: number;
 }
 
-/** Returns the longest outage, or null if there were no operations. */
+/**
+ * Returns the longest interval in which clients waited and no operation was acknowledged, or null if there
+ * were no operations.
+ */
 export function longestOutage(operations: readonly Operation[], untilMs: number): Outage | null {
   let longest: Outage | null = null;
   for (const outage of outages(operations, untilMs)) {
@@ -17,11 +20,13 @@ export function longestOutage(operations: readonly Operation[], untilMs: number)
 }
 
 /**
- * Returns all outages, in order. Only an acknowledgement ends an outage, so clients that give up and pause
- * before retrying do not make a dead cluster look available. An outage starts at the last acknowledgement if
- * a client was waiting then, and otherwise at the next call.
+ * Returns all outages (intervals in which clients waited and no operation was acknowledged), in order. Only
+ * an acknowledgement ends an outage, so clients that give up and pause before retrying do not make a dead
+ * cluster look available. An outage starts at the last acknowledgement if a client was waiting then, and
+ * otherwise at the next call.
  *
- * @param untilMs - The end of the observation. Operations that are still running count as waiting until then.
+ * @param untilMs - The end of the observed period. Operations that are still running count as waiting until
+ *   then.
  */
 export function outages(operations: readonly Operation[], untilMs: number): Outage[] {
   const moments: { readonly atMs: number; readonly sequence: number; readonly kind: MomentKind }[] = [];

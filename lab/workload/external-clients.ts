@@ -15,14 +15,16 @@ export interface ExternalClient {
 }
 
 /**
- * How long an external client takes to notice that a machine has lost power, which closes no connections: up
- * to one interval until the first keep-alive probe, then three unanswered probes.
+ * How long an external client takes to notice that a replica's machine has lost power. A power loss closes no
+ * connections, so the client waits up to one keep-alive interval for its first probe, and then for three
+ * probes to go unanswered.
  */
 export const noticesWithinMs: number = 4 * dialTiming.keepAliveMs;
 
 /**
- * Whether the client with this number is an external client. One-shot clients, which are numbered after the
- * regular ones, never are.
+ * Whether the workload's client with this number is external, that is, connects over the network like
+ * `kontiki/client` instead of calling a replica directly. The extra single-operation clients, which are
+ * numbered after the regular ones, never are.
  */
 export function isExternal(client: number, { clients, outside = 'none' }: WorkloadSpec): boolean {
   return client < clients && (outside === 'all' || (outside === 'half' && client % 2 === 0));
@@ -33,7 +35,8 @@ export function hasExternalClients({ outside = 'none' }: WorkloadSpec): boolean 
 }
 
 /**
- * Returns the machine whose network links an external client shares, so that partitions separate clients too.
+ * Returns the machine on which an external client is placed in the network. The client uses that machine's
+ * links, so a partition that cuts off the machine cuts off the client too.
  */
 export function machineOfClient(client: number, machines: readonly NodeId[]): NodeId {
   const machine = machines[client % machines.length];
@@ -42,8 +45,8 @@ export function machineOfClient(client: number, machines: readonly NodeId[]): No
 }
 
 /**
- * Returns the machine whose links each client shares, if all clients are external. Returns an empty array if
- * some clients can reach every machine directly.
+ * Returns, for each client, the machine whose network links it uses, if all clients connect over the network.
+ * Returns an empty array if some clients call replicas directly, because partitions do not affect those.
  */
 export function machinesOfClients(workload: WorkloadSpec, machines: readonly NodeId[]): NodeId[] {
   const clients = Array.from({ length: workload.clients }, (_, client) => client);

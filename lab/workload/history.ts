@@ -47,7 +47,8 @@ export type OperationOutcome =
   | { readonly kind: 'unknown'; readonly error: string; readonly atMs: number; readonly sequence: number };
 
 /**
- * The number of operations by outcome. `running` operations have not ended, and should be treated as unknown.
+ * The number of client operations by outcome. `running` operations have not ended, so their outcome should be
+ * treated as unknown.
  */
 export interface OperationCounts {
   readonly attempted: number;

@@ -19,10 +19,10 @@ export class KvCalls {
   }
 
   /**
-   * Generates the next operation.
+   * Generates the next client operation. During the periods that the workload marks as `quiet`, only reads
+   * are generated.
    *
-   * @param sinceStartMs - The time since the clients started. During the workload's quiet periods, only reads
-   *   are generated.
+   * @param sinceStartMs - The time since the clients started.
    */
   next(sinceStartMs: number): KvCall {
     const { read, write, cas } = this.#spec.mix;

@@ -29,8 +29,8 @@ export interface ClientTarget {
   /** Opens a session at a replica. Rejects as `propose` does. */
   openSession(replica: NodeId, options: WriteOptions): Promise<SessionToken>;
   /**
-   * Proposes a command with the session's next sequence number, or retries the one that the token lists as
-   * unanswered.
+   * Proposes a command in a client session, with the session's next sequence number. If the token lists a
+   * sequence number as unanswered, the command is sent as a retry under that number instead.
    */
   proposeIn(
     replica: NodeId,
@@ -41,25 +41,28 @@ export interface ClientTarget {
 }
 
 export interface KvClientsOptions {
-  /** The world's clock, which clock faults on replicas do not affect. */
+  /** The clients' clock. Clock faults that are injected into replicas do not affect it. */
   readonly clock: Clock;
   readonly random: Random;
   readonly spec: WorkloadSpec;
   readonly target: ClientTarget;
   /**
-   * Creates an external client, for the client numbers that the workload makes external. If omitted, no
-   * client is external.
+   * Creates a network client (like `kontiki/client`) for each client number that the workload marks as
+   * external. If omitted, every client calls replicas directly.
    */
   readonly connect?: (client: number) => ExternalClient;
   /** The history to record into. Default: a new one. */
   readonly history?: History;
 }
 
-/** The delay before a client retries after a refusal that has no leader hint. */
+/**
+ * The delay before a client retries after a replica refused its request without naming another replica as the
+ * leader.
+ */
 const RETRY_MS = 20;
 /**
- * How long after its timeout an external client may take to finish an operation. It is generous, to allow for
- * a busy host.
+ * How long after an operation's timeout an external client may take to settle it before the run fails. The
+ * value is generous, because the computer that runs the test may be overloaded.
  */
 const OUTCOME_GRACE_MS = 5000;
 
@@ -88,12 +91,12 @@ export class KvClients {
   readonly history: History;
   readonly #options: KvClientsOptions;
   readonly #clients: Client[] = [];
-  /** The one-shot clients whose operation has not ended. */
+  /** The one-shot clients (temporary clients that make a single operation) whose operation has not ended. */
   readonly #oneShotClients = new Set<Client>();
-  /** The numbers of the one-shot clients that an overload started. */
+  /** The client numbers of the single-operation clients that were started to overload the cluster. */
   readonly #overloadClients = new Set<number>();
   #lastOneShot: { number: number; replica: number };
-  /** The position of the replica that acknowledged the last write. */
+  /** The index, in the target's list of replicas, of the replica that acknowledged the last write. */
   #lastWriteReplica: number | null = null;
   readonly #calls: KvCalls;
   #startedAt = 0;
@@ -109,7 +112,7 @@ export class KvClients {
   }
 
   /**
-   * Starts the clients, with their first calls spread over one interval.
+   * Starts the clients. Each makes its first call after a random delay, so that they do not all call at once.
    *
    * @throws Error if they were already started.
    */
@@ -156,8 +159,8 @@ export class KvClients {
   }
 
   /**
-   * Starts this many concurrent writes, each from its own one-shot client, and sends them to this replica
-   * first.
+   * Sends a burst of `writes` concurrent writes, each from its own temporary client. Each write tries
+   * `replica` first.
    */
   burst(writes: number, replica: NodeId): void {
     if (this.#state !== 'running') return;
@@ -165,7 +168,9 @@ export class KvClients {
     for (let write = 0; write < writes; write += 1) this.#startOneShot('burst', at, this.#calls.nextWrite());
   }
 
-  /** The operations that an overload started. */
+  /**
+   * The operations that were generated to overload the cluster, as opposed to those of the regular clients.
+   */
   get overloadOperations(): readonly Operation[] {
     return this.history.operations.filter(({ client }) => this.#overloadClients.has(client));
   }
@@ -181,8 +186,8 @@ export class KvClients {
   }
 
   /**
-   * Starts the overload operation that was due at `dueAt`, and schedules the next one without waiting for the
-   * outcome.
+   * Generates the extra load of an overload phase: starts the operation that was due at `dueAt`, and
+   * schedules the next one without waiting for the outcome.
    */
   #generateOverload(overload: OverloadSpec, fromMs: number, dueAt: number): void {
     if (this.#state !== 'running') return;
@@ -200,7 +205,8 @@ export class KvClients {
     const meanUs = Math.ceil((spec.clients * 1_000_000) / spec.operationsPerSecond);
     client.dueAt += sampleIntervalMs(meanUs, random);
     const now = clock.now();
-    // Do not catch up in a burst on the operations that were missed while one was hanging.
+    // If a slow operation has put the client behind its schedule, skip the missed operations instead of
+    // sending them in a burst.
     if (client.dueAt < now) client.dueAt = now;
     client.timer = clock.setTimer(client.dueAt - now, () => this.#begin(client, this.#nextCall()));
   }
@@ -214,7 +220,8 @@ export class KvClients {
     const now = clock.now();
     const placement = (call.kind === 'read' ? spec.readsAt : spec.writesAt) ?? 'served';
     const rotates = placement !== 'served' && client.purpose !== 'cross-check';
-    // Advance only once even if both reasons apply, because advancing twice would skip every second replica.
+    // Move to the next replica if the workload rotates among replicas or the last operation got no definite
+    // result. Move only once even if both apply, because moving twice would skip every second replica.
     if (rotates || client.shouldSwitchReplica) this.#switchReplica(client);
     client.shouldSwitchReplica = false;
     const running: RunningOperation = {
@@ -319,7 +326,8 @@ export class KvClients {
     running.isSent = true;
     const { nextSequence } = client.session;
     const retried = { ...client.session, nextSequence: nextSequence + 1, unanswered: [nextSequence] };
-    // Send the write as a retry only if an earlier attempt may have taken effect.
+    // Mark the write's sequence number as a retry only if an earlier attempt may have taken effect. Otherwise
+    // send it as new.
     return target.proposeIn(replica, running.mayHaveApplied ? retried : client.session, call, options);
   }
 
@@ -363,8 +371,8 @@ export class KvClients {
     if (running.inSession) {
       this.#clearTimer(client);
       if (!hadNoEffect) running.mayHaveApplied = true;
-      // A new session cannot deduplicate against the expired one, so a write with an unknown outcome is not
-      // retried in it.
+      // Forget an expired session. A new session cannot detect duplicates of the old one's writes, so a write
+      // with an unknown outcome is not retried after this.
       if (error instanceof SessionExpired) client.session = null;
     }
     if (!hadNoEffect && (!running.inSession || client.session === null)) {
@@ -375,7 +383,7 @@ export class KvClients {
     }
     const hinted = error instanceof NotLeader && error.leader ? error.leader.id : null;
     const known = hinted === null ? -1 : target.replicas().indexOf(hinted);
-    // Following a hint that names the replica just tried would be a busy loop.
+    // Follow the error's leader hint, unless it names the replica just tried, which would cause a busy loop.
     const follow = known >= 0 && known !== client.replica;
     if (follow) client.replica = known;
     else this.#switchReplica(client);
@@ -406,7 +414,8 @@ export class KvClients {
     if (running.mayHaveApplied || (running.attemptInFlight && running.isSent))
       this.history.unknown(running.operation, error, now);
     else this.history.failed(running.operation, error, now);
-    // Discard the session, because the write may still take effect under its sequence number.
+    // Discard the session so that the abandoned write's sequence number is not reused: that write may still
+    // take effect.
     client.session = null;
     this.#end(client);
   }
@@ -447,7 +456,10 @@ export class KvClients {
 
 interface Client {
   readonly number: number;
-  /** The position of the client's current replica in the target's list. */
+  /**
+   * The index, in the target's list of replicas, of the replica to which this client currently sends its
+   * requests.
+   */
   replica: number;
   /**
    * Whether the last operation timed out or had an unknown outcome, so that the next one goes to another
@@ -458,8 +470,8 @@ interface Client {
   dueAt: number;
   operation: RunningOperation | null;
   /**
-   * The timer for the start of the next operation or for the timeout of the current one. In a session, the
-   * timeout applies to the current attempt.
+   * The timer that starts the client's next operation or times out its current one. For a write in a session,
+   * it times out the current attempt instead of the entire operation.
    */
   timer: TimerHandle | null;
   /**
@@ -487,8 +499,8 @@ function sampleIntervalMs(meanUs: number, random: Random): number {
 }
 
 /**
- * Why a one-shot client was started. `cross-check` reads from one replica a key that another replica has just
- * acknowledged writing.
+ * Why a single-operation client was started: to overload the cluster, as part of a burst of writes, or
+ * (`cross-check`) to read a key at one replica just after another replica acknowledged a write to it.
  */
 type OneShotPurpose = 'overload' | 'burst' | 'cross-check';
 
@@ -497,19 +509,26 @@ interface RunningOperation {
   readonly deadline: number;
   attempt: number;
   /**
-   * False between a refusal and the next attempt, when no attempt is in flight that could still take effect.
+   * Whether an attempt is in flight and could still take effect. False between a refusal and the next
+   * attempt.
    */
   attemptInFlight: boolean;
   lastError: string | null;
   /** Whether the operation is a write in a session, which is retried until it gets a response. */
   readonly inSession: boolean;
-  /** Whether the current attempt has a session and has sent the write. */
+  /**
+   * For a write in a session: whether the current attempt has sent the write, as opposed to still opening the
+   * session.
+   */
   isSent: boolean;
-  /** Whether an earlier attempt may have taken effect. */
+  /** Whether an earlier attempt at this write may have taken effect. */
   mayHaveApplied: boolean;
 }
 
-/** The attempt failed before the write was sent, whether or not a session was opened. */
+/**
+ * An attempt to write in a session failed before the write was sent, so the write had no effect. The session
+ * itself may or may not have been opened.
+ */
 class NoSession extends Error {
   override readonly name = 'NoSession';
   readonly outcomeKnown = true;

@@ -7,15 +7,18 @@ import type { Index } from '../../src/raft/log/entry.ts';
 export interface KvSnapshot {
   readonly appliedIndex: Index;
   /**
-   * `high` and `low` are the two halves of the chained digest, which let a restored map continue the same
-   * chain.
+   * `high` and `low` are the two halves of the running hash of all applied commands. A map that is restored
+   * from the snapshot continues hashing from this value.
    */
   readonly high: number;
   readonly low: number;
   readonly values: readonly (readonly [key: string, value: number])[];
 }
 
-/** The number of keys per chunk. It is low, so that even the lab's small states span several chunks. */
+/**
+ * The number of keys per snapshot chunk. It is low, so that even the small maps used in tests span several
+ * chunks.
+ */
 const KEYS_PER_CHUNK = 16;
 
 /**

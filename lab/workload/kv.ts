@@ -27,7 +27,7 @@ export class KvStateMachine implements StateMachine<KvCommand, KvResult, KvQuery
     return this.#appliedIndex;
   }
 
-  /** The chained digest of all commands applied so far, as a safe integer. */
+  /** A running hash of all commands applied so far, in order, as a safe integer. */
   get digest(): number {
     return digestValue(this.#digest);
   }

@@ -5,11 +5,11 @@ import type { ResolvedChange } from '../faults/world.ts';
 import type { Machine } from './machine.ts';
 
 /**
- * Requests a membership change from one replica, over a connection that breaks if the replica dies. Returns
- * null if the replica is down.
+ * Sends a membership change request to one replica, over a connection that breaks if the replica dies.
+ * Returns null if the replica is down.
  *
- * @param incarnationOf - Returns the incarnation for an id that is ambiguous on its own, and undefined for
- *   any other id.
+ * @param incarnationOf - For an id that was removed and added again, returns the incarnation (the instance of
+ *   that id) that the request refers to. Returns undefined for any other id.
  */
 export function requestMembershipChange(
   machine: Machine,
@@ -38,17 +38,20 @@ export function requestMembershipChange(
 }
 
 /**
- * Returns the replica's configuration if the replica knows it to be committed and no change is in progress.
- * Returns null otherwise.
+ * Returns the replica's configuration if the replica knows it to be committed and no membership change is in
+ * progress. Returns null otherwise.
  */
 export function settledConfiguration(machine: Pick<Machine, 'node'>): Configuration | null {
   const status = machine.node?.status();
   if (status === undefined || status.configuration.outgoing.length > 0) return null;
-  // A configuration id is the `index.term` of its log entry.
+  // A configuration id is the string `index.term` of its log entry, so `parseInt` returns the index.
   return Number.parseInt(status.configuration.id, 10) <= status.commitIndex ? status.configuration : null;
 }
 
-/** Asks a replica to transfer leadership. Ignores the documented failures, and rethrows any other error. */
+/**
+ * Asks a replica to transfer leadership. Ignores the errors that the API documents for a failed transfer, and
+ * rethrows any other error.
+ */
 export async function requestLeadershipTransfer(machine: Machine, to: NodeId): Promise<void> {
   try {
     await machine.call((node) => node.transferLeadership(to));

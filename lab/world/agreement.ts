@@ -11,8 +11,8 @@ export interface ConvergingCluster {
 }
 
 /**
- * Whether every member of the committed configuration is running with its listed incarnation, has the same
- * last index, and has applied its entire log.
+ * Whether the cluster has converged: every member of the committed configuration is running as the
+ * incarnation that the configuration lists, has the same last log index, and has applied its entire log.
  */
 export function allAgree(cluster: ConvergingCluster): boolean {
   const configuration = cluster.settled();

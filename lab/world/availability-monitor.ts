@@ -22,16 +22,16 @@ import { allAgree, describeMembers } from './agreement.ts';
 import { findHealthyQuorum } from './healthy-quorum.ts';
 import type { GroupUnderTest } from './stage.ts';
 
-/** The timing of a run's faults, which is the same for all groups. */
+/** When the faults of a run started and ended. These times are the same for all Raft groups in the run. */
 export interface FaultTimes {
   /** The times at which a fault started or ended. */
   readonly changedAtMs: readonly number[];
-  /** When the remaining faults were healed at the end of the timeline. */
+  /** The end of the scenario's fault timeline, when all faults that were still active were healed. */
   readonly untilMs: number;
   readonly nowMs: number;
 }
 
-/** Checks that one group serves its clients, both during faults and after them. */
+/** Checks that one Raft group serves its clients, both during faults and after them. */
 export class AvailabilityMonitor {
   readonly #group: GroupUnderTest;
   readonly #obligations = new ServiceObligations();
@@ -74,8 +74,9 @@ export class AvailabilityMonitor {
   }
 
   /**
-   * Returns null if clients were served again within the recovery bound, and otherwise the reason. Clients
-   * may keep running long after the bound, but later acknowledgements do not count.
+   * Returns null if clients were served again within the scenario's `recoveryWithinMs` after `sinceMs`, when
+   * the last fault ended. Otherwise returns a message that says who was not served. Acknowledgements after
+   * that limit do not count, even if the clients are still running.
    */
   whyNotRecovered(sinceMs: number): string | null {
     const recovery = recoveryAfter(this.#operations, sinceMs);
@@ -96,14 +97,17 @@ export class AvailabilityMonitor {
   }
 
   /**
-   * Reports a `recovery-within` violation: the condition described by `what` was not resolved in `withinMs`.
+   * Reports a `recovery-within` violation, with the message "`what` within `withinMs` ms". `what` says what
+   * failed to happen, for example "no leader was elected".
    */
   reportTimeout(what: string, withinMs: number, atMs: number): void {
     const message = `${what} within ${withinMs} ms`;
     this.#group.found({ checker: 'recovery-within', message, atMs, withinMs });
   }
 
-  /** Runs the availability checks that need the complete history. */
+  /**
+   * Runs the availability checks that need the complete history of client operations, at the end of the run.
+   */
   runFinalChecks(faultTimes: FaultTimes): void {
     const violation =
       this.#findUnavailable(faultTimes) ??
@@ -144,8 +148,8 @@ export class AvailabilityMonitor {
     const bounds = { electionTimeoutMs: cluster.electionTimeout.toMs, clientTimeoutMs: workload.timeoutMs };
     const { leaderships, machineIds } = replicas;
     const areExternal = machinesOfClients(workload, machineIds).length > 0;
-    // At under one operation per second, clients are idle for longer than they wait, so their waits do not
-    // measure an outage.
+    // Skip the check of the clients' longest wait at under one operation per second. Clients are then idle
+    // for longer than they wait, so their waits do not measure an outage.
     const wait =
       workload.operationsPerSecond < 1
         ? null

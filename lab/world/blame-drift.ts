@@ -4,9 +4,9 @@ import type { Scenario } from '../scenario/scenario.ts';
 import type { Injection } from './results/run-result.ts';
 
 /**
- * Adds an explanation to a stale lease read if a clock fault can account for it: leases rely on a bound on
- * clock drift (dissertation 6.4.1). If every clock stayed within the bound, the violation is a real bug and
- * is returned unchanged.
+ * Takes the violation for a stale lease read and, if an injected clock fault exceeded the configured drift
+ * bound, adds that explanation to it: leases are safe only within the bound (dissertation 6.4.1). If every
+ * clock stayed within the bound, the violation is a real bug and is returned unchanged.
  */
 export function blameDrift(
   violation: Violation,

@@ -26,13 +26,16 @@ export interface ClusterOptions<AnyMachine extends Machine> {
   readonly schedule: (delayMs: number, label: string, callback: () => void) => void;
   readonly links: Links;
   readonly build: (id: NodeId, hooks: MachineHooks) => AnyMachine;
-  /** Called with every observation from a replica, after the cluster has updated its own view. */
+  /**
+   * Called with every event that a replica reports, after the cluster has updated its record of the leader
+   * and the members.
+   */
   readonly observe: (replica: NodeId, observation: Observation) => void;
   /** Called when a fault crashes a machine, wipes its disk or causes bit rot on it. */
   readonly onMachineEvent: (happened: Exclude<WorldObservation, { readonly kind: 'replica' }>) => void;
   /**
-   * Called with a violation: a membership change or a close took too long, or a replica gave the operator a
-   * wrong answer.
+   * Called when the cluster detects a violation: a membership change or a replica's `close()` took too long,
+   * or a replica responded incorrectly to a membership change request.
    */
   readonly found: (violation: Violation) => void;
   /** Called when a leadership transfer fails with an undocumented error. */
@@ -41,14 +44,14 @@ export interface ClusterOptions<AnyMachine extends Machine> {
 
 const MEMBERSHIP_TIMEOUT_MS = 20_000;
 /**
- * The time a replica may take to close, not counting its leadership transfer. After 10 s, `close()` abandons
- * anything that has not finished.
+ * The time a replica may take to close, not counting its leadership transfer. It exceeds the 10 s after which
+ * `close()` itself abandons anything that has not finished.
  */
 const CLOSE_TIMEOUT_MS = 12_000;
 
 /**
- * A set of replicas on networked machines, with the operations that faults perform on them. Shared by the
- * simulated world and the world of real processes.
+ * A set of replicas on networked machines, with the operations that faults perform on them. Used both in the
+ * simulator and with real processes.
  */
 export class Cluster<AnyMachine extends Machine> extends GroupView implements World {
   static readonly membership = 'membership';
@@ -60,11 +63,11 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
   readonly #supervisor: Supervisor;
   readonly #bootstrapIds: readonly NodeId[];
   /**
-   * Ids that were removed and later added again as a new server. A leader may have heard from both
-   * incarnations.
+   * Ids that were removed from the cluster and later added again with an empty disk. A leader may have heard
+   * from both the old and the new server (incarnation), so the id alone is ambiguous.
    */
   readonly #readded = new Set<NodeId>();
-  /** Ids that the operator is adding and whose membership change has not finished. */
+  /** The ids of the replicas that a membership change in progress is adding. */
   readonly #joining = new Set<NodeId>();
   /** Machines whose durable Raft state (term, vote, acknowledgements) has ever been hit by bit rot. */
   readonly #durableStateRotted = new Set<NodeId>();
@@ -124,7 +127,7 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
     });
   }
 
-  /** The current time on the world's clock. */
+  /** The time since the start of the run: virtual time in the simulator, and real time on real processes. */
   get nowMs(): number {
     return this.#options.nowMs();
   }
@@ -150,11 +153,12 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
   }
 
   /**
-   * Whether it is legitimate for a replica to stop with this error. It is legitimate if:
+   * Whether the scenario explains why a replica stopped with this error, so that the stop is not a violation.
+   * That is the case if:
    * - the replica was asked to close;
-   * - the lab made its state machine throw;
-   * - the operator removed it, or is adding it and may have to retry (docs/errors.md);
-   * - its durable Raft state rotted, so that it becomes a new server at its next start.
+   * - an injected fault made its state machine throw;
+   * - a membership change removed it, or is adding it and may have to be retried (docs/errors.md);
+   * - bit rot hit its durable Raft state, so that it must rejoin as a new server at its next start.
    */
   mayStop(machine: NodeId, error: unknown): boolean {
     if (error === null) return this.#supervisor.isClosing(machine);
@@ -185,8 +189,8 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
   }
 
   /**
-   * Whether both directions are healthy. A latency of up to a quarter of the election timeout each way leaves
-   * time for a response and one retry.
+   * Whether the links between two machines are healthy in both directions. The latency each way may be at
+   * most a quarter of the election timeout, which leaves time for a request, its response and one retry.
    */
   areConnected(one: NodeId, other: NodeId): boolean {
     const latencyMaxMs = this.#options.scenario.cluster.electionTimeout.fromMs / 4;
@@ -209,8 +213,9 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
   }
 
   /**
-   * Causes bit rot on a replica's disk. Does nothing before the first commit in a cluster of several members:
-   * the disk may hold the only copy of the bootstrap entry, which could not be repaired.
+   * Causes bit rot on a replica's disk. In a cluster of several members, does nothing before the first
+   * commit: the disk may hold the only copy of the log's first entry (the initial configuration), which no
+   * peer could then repair.
    */
   rotDisk(replica: NodeId, what: RotTarget, places: number | 'all'): void {
     if (this.#bootstrapIds.length > 1 && !this.hasCommitted) return;
@@ -236,15 +241,16 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
   wipe(replica: NodeId, { joins } = { joins: false }): void {
     this.crash(replica, { power: false });
     this.machine(replica).wipeDisk();
-    // Switch the replica to joining only if another member has a log, and so a cluster to join.
+    // Make the wiped replica join instead of bootstrap only if another member has a non-empty log. Otherwise
+    // there is no cluster to join.
     const hasLog = (id: NodeId): boolean => (this.machine(id).node?.status().lastIndex ?? 0) > 0;
     if (joins && this.members.some((id) => id !== replica && hasLog(id))) this.#joinMembers(replica);
     this.#options.onMachineEvent({ atMs: this.nowMs, replica, kind: 'wiped' });
   }
 
   /**
-   * Gives a replica a new address. Like a real operator, it also gives the replica the current members as
-   * seeds.
+   * Gives a replica a new address from its next start on. Like a real operator, it also configures the
+   * replica to contact the current members (its `seeds`) when it starts.
    */
   move(replica: NodeId): void {
     this.machine(replica).move();
@@ -265,8 +271,9 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
 
   changeMembership(change: ResolvedChange, onOver: () => void): void {
     for (const id of newcomersOf(change)) {
-      // A removed replica's directory cannot be reused (docs/identity.md), and its old seeds may have left
-      // the cluster.
+      // This id was removed earlier and is being added again. Wipe its disk, because a removed replica's
+      // directory cannot be reused (docs/identity.md), and have it join through the current voters, because
+      // the members it knew may have left.
       if (this.#supervisor.unmarkLeaving(id)) {
         this.wipe(id);
         this.machine(id).setStartupFlags(() => ({ seeds: this.replicas }));
@@ -301,16 +308,17 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
   }
 
   /**
-   * Initial members bootstrap the cluster. A machine that starts later joins, with the current voters as
-   * seeds.
+   * Returns how a replica starts. The initial members bootstrap the cluster; any other replica asks the
+   * current voters (its `seeds`) to admit it.
    */
   #startupFlagsOf(id: NodeId): StartupFlags {
     return this.#bootstrapIds.includes(id) ? { members: this.#bootstrapIds } : { seeds: this.replicas };
   }
 
   /**
-   * Returns the incarnation of a replica that was removed and added again. Returns undefined if the id alone
-   * is unambiguous, or if the replica is still starting.
+   * Returns the current incarnation of a replica that was removed and added again, which distinguishes it
+   * from the earlier server with the same id. Returns undefined for any other replica, and for one that is
+   * still starting.
    */
   #incarnationOf(id: NodeId): string | undefined {
     return this.#readded.has(id) ? this.machine(id).node?.status().incarnation : undefined;
@@ -318,7 +326,8 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
 
   #onObservation(replica: NodeId, observation: Observation): void {
     this.observe(replica, observation);
-    // Restart in a separate event, so that the replica can first emit its remaining observations.
+    // Restart a stopped replica in a separate event, so that it can first finish reporting its own events to
+    // the observer.
     if (observation.kind === 'stopped' && this.#needsRestart(replica, observation.error)) {
       this.#options.schedule(0, `${replica} ends`, () => this.#supervisor.killAndRestart(replica));
     }

@@ -9,11 +9,12 @@ import { Cluster } from './cluster.ts';
 export const staleRead = 'stale-read';
 
 /**
- * Lists the properties that the run itself checks for this scenario, in addition to those of the checkers.
+ * Lists the names and descriptions of the properties that the scenario runner verifies itself for this
+ * scenario, such as recovery time. The `Checker` objects list theirs separately.
  */
 export function expectationsOf({ expect, timeline }: Scenario): { name: string; property: string }[] {
   const has = (kind: Fault['kind']): boolean => timeline.some(({ fault }) => fault.kind === kind);
-  // A property that this scenario does not check is false.
+  // Maps each property's name to its description, or to false if this scenario does not check it.
   const properties: Record<string, string | false> = {
     'no-failure': 'No replica stops by itself, and nothing throws unexpectedly.',
     [serviceChecker]: 'While a quorum is healthy and connected, clients are served, even during faults.',

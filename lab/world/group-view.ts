@@ -25,12 +25,17 @@ export class GroupView {
   readonly machineIds: readonly NodeId[];
   /** Every leadership so far, in the order they began. */
   readonly leaderships: Leadership[] = [];
-  /** Whether any entry has been committed, so that a quorum holds the start of the log. */
+  /**
+   * Whether any entry has ever been committed, which implies that a quorum holds the first entry of the log.
+   */
   hasCommitted = false;
   readonly #options: GroupViewOptions;
-  /** The term in which each replica is leader, as of its last step. */
+  /** The current term of each replica that considers itself leader, as of its last observed state. */
   readonly #termsLed = new Map<NodeId, number>();
-  /** The configurations of the latest leader. Null until the first leader is elected. */
+  /**
+   * The term and the configurations of the leader with the highest term so far. Null until the first leader
+   * is elected.
+   */
   #leaderConfiguration: {
     readonly term: number;
     readonly configuration: Configuration;
@@ -66,7 +71,10 @@ export class GroupView {
     return this.#leaderConfiguration?.configurations ?? [];
   }
 
-  /** Every member in machine order, including learners and outgoing voters. */
+  /**
+   * The ids of all members, including learners and the outgoing voters of a joint configuration, in the order
+   * of `machineIds`.
+   */
   get members(): readonly NodeId[] {
     return this.#leaderConfiguration === null
       ? this.#options.bootstrapIds
@@ -86,8 +94,8 @@ export class GroupView {
   }
 
   /**
-   * Whether replica `one` would use the member's current address, according to the configuration in its own
-   * log.
+   * Whether replica `one` would contact `member` at its current address. False if the latest configuration in
+   * the log of `one` lists that member at another address.
    */
   knowsAddressOf(one: NodeId, member: Member): boolean {
     const local = this.#localConfigurations.get(one);

@@ -15,13 +15,13 @@ export interface ClusterHealth {
    */
   isHealthy(member: Member): boolean;
   /**
-   * Whether replica `one` would use the member's current address, according to the configuration in its own
-   * log.
+   * Whether replica `one` would contact `member` at its current address. False if the latest configuration in
+   * the log of `one` lists that member at another address.
    */
   knowsAddressOf(one: NodeId, member: Member): boolean;
   /**
-   * Whether the leader's state machine is slow or hung. Such a leader may wait ten election timeouts before
-   * it transfers leadership.
+   * Whether the leader's state machine is slow or hung. The cluster is then not required to serve clients,
+   * because such a leader may wait ten election timeouts before it transfers leadership.
    */
   readonly leaderAppliesSlowly: boolean;
   /** Whether messages pass in both directions between the two machines, with low latency and little loss. */
@@ -29,15 +29,16 @@ export interface ClusterHealth {
 }
 
 /**
- * Looks for a quorum of healthy, fully connected members, which should be able to commit and serve clients on
- * its own. Returns a description of the quorum followed by all healthy members, or null if none was found.
+ * Looks for a quorum of healthy members that can all reach each other, which should be able to commit and
+ * serve clients on its own. Returns the text "<quorum members> of <all healthy members>", or null if no such
+ * quorum was found.
  *
  * The search is greedy, so it can miss a quorum in a network with many partitions. A quorum is also rejected
  * if it is smaller than the number of learners cut off from it: clients may try all of those learners first,
  * and wait at each.
  *
- * @param clientMachines - The machines whose links the clients share, if any. At least one must reach every
- *   member of the quorum.
+ * @param clientMachines - The machines whose network links the clients use, if partitions affect the clients.
+ *   At least one must reach every member of the quorum.
  */
 export function findHealthyQuorum(
   cluster: ClusterHealth,

@@ -11,7 +11,7 @@ import type { SupervisedMachine } from './supervisor.ts';
  */
 export type StartupFlags = { readonly members: readonly NodeId[] } | { readonly seeds: readonly NodeId[] };
 
-/** The methods of a replica that the operator calls. */
+/** The methods of a replica that the simulated operator calls to administer the cluster. */
 export type OperatedNode = Pick<
   RaftNode<unknown, unknown, unknown, unknown>,
   'changeMembership' | 'transferLeadership' | 'status'
@@ -27,8 +27,8 @@ export interface Machine extends SupervisedMachine, FaultableMachine {
   /** The running replica. Null while the process is down or its storage is being opened. */
   readonly node: Pick<OperatedNode, 'status'> | null;
   /**
-   * The incarnation of the running replica, if no fault is active on the machine and the replica's log is
-   * non-empty and undamaged. Null otherwise.
+   * The running replica's incarnation (which changes when its storage is wiped) if the replica is healthy: no
+   * fault is active on the machine, and its log is non-empty and undamaged. Null otherwise.
    */
   readonly healthyIncarnation: string | null;
   /** Whether a fault has ever made this machine's state machine throw. */

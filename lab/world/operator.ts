@@ -12,11 +12,14 @@ import { type Configuration, members } from '../../src/raft/membership/configura
 import { describeChange, newcomersOf } from '../faults/membership.ts';
 import type { ResolvedChange } from '../faults/world.ts';
 
-/** The view of a cluster that the operator needs. */
+/**
+ * The methods of a cluster that `Operator` uses to request membership changes and to verify their results.
+ */
 export interface OperatedCluster {
   leader(): NodeId | null;
   /**
-   * Requests the change from this replica. Returns null if the replica is down. The promise may never settle.
+   * Sends a membership change request to this replica. Returns null if the replica is down. The promise may
+   * never settle.
    */
   requestChange(replica: NodeId, change: ResolvedChange, timeoutMs: number): Promise<Configuration> | null;
   /** Returns this replica's current configuration and commit index, or null if it is down. */
@@ -24,7 +27,8 @@ export interface OperatedCluster {
     replica: NodeId,
   ): { readonly configuration: Configuration; readonly commitIndex: Index } | null;
   /**
-   * Returns the leader's committed configuration, or null if there is no leader or a change is in progress.
+   * Returns the leader's committed configuration, or null if there is no leader or a membership change is in
+   * progress.
    */
   settled(): Configuration | null;
 }
@@ -35,9 +39,15 @@ export interface OperatorOptions {
   readonly schedule: (delayMs: number, label: string, callback: () => void) => void;
   /** The time limit for one membership change, including all retries. */
   readonly withinMs: number;
-  /** Called with a message when a change exceeds the time limit. The operator then abandons the change. */
+  /**
+   * Called with a message when a membership change has not completed after `withinMs`. The change is then
+   * abandoned.
+   */
   readonly onTimeout: (message: string) => void;
-  /** Called with a message when a replica gives a wrong answer. The operator then abandons the change. */
+  /**
+   * Called with a message when a replica responds incorrectly to a membership change request: it refuses a
+   * valid change, or reports success for one that is not committed. The change is then abandoned.
+   */
   readonly onWrongAnswer: (message: string) => void;
 }
 
@@ -48,8 +58,8 @@ const RETRY_DELAY_MS = 100;
 const RESPONSE_TIMEOUT_MS = 5_000;
 
 /**
- * Refusals that are temporary: the leader has changed or will, another change will finish, or the new member
- * will start.
+ * The reasons for refusing a membership change that are temporary and worth a retry: leadership has changed
+ * or is not yet established, another change is in progress, or the new member has not started yet.
  */
 const retryableReasons: readonly MembershipRefused['reason'][] = [
   'not-leader',
@@ -57,7 +67,10 @@ const retryableReasons: readonly MembershipRefused['reason'][] = [
   'term-not-committed',
   'newcomer-not-heard',
 ];
-/** Refusals that a leader gives for a change that has already been applied, at least in part. */
+/**
+ * The reasons with which a leader refuses a membership change that has already been applied, at least in
+ * part.
+ */
 const alreadyAppliedReasons: readonly MembershipRefused['reason'][] = [
   'nothing-to-change',
   'already-member',
@@ -77,7 +90,7 @@ export class Operator {
   readonly #options: OperatorOptions;
   #attempt = 0;
   #lastAnswer = 'no replica answered';
-  /** Whether an earlier attempt may already have applied the current change. */
+  /** Whether an earlier attempt may already have applied the membership change that is being requested. */
   #mayBeApplied = false;
 
   constructor(options: OperatorOptions) {
@@ -85,10 +98,11 @@ export class Operator {
   }
 
   /**
-   * Requests a change and retries until it completes.
+   * Requests a membership change from the leader, and retries until it completes.
    *
-   * @param onDone - Called once, when the change completes, times out or becomes obsolete. For an obsolete
-   *   change, it receives the configuration of the leader that refused the change.
+   * @param onDone - Called once, when the change completes, times out or turns out to be obsolete (planned
+   *   against a configuration that has since been discarded). For an obsolete change, it receives the
+   *   configuration of the leader that refused the change.
    */
   change(change: ResolvedChange, onDone: OnDone): void {
     this.#lastAnswer = 'no replica answered';
@@ -176,8 +190,9 @@ export class Operator {
 }
 
 /**
- * Whether the change was planned against a configuration that has since been discarded, for example because
- * it was never committed. Such a change names a replica that is not a member, or adds one that already is.
+ * Whether a membership change was refused because it was planned against a configuration that has since been
+ * discarded, for example one that was never committed. Such a change names a replica that is not a member, or
+ * adds one that already is.
  */
 function isOutdated(change: ResolvedChange, error: unknown, configuration: Configuration): boolean {
   const isListed = (id: NodeId): boolean => members(configuration).some((one) => one.id === id);
@@ -218,7 +233,10 @@ function indexOf({ id }: Configuration): Index {
   return Number.parseInt(id, 10);
 }
 
-/** Whether the configuration reflects the change, regardless of which request caused that. */
+/**
+ * Whether the configuration contains the result of a membership change and is no longer joint, regardless of
+ * which request caused that.
+ */
 export function isApplied(change: ResolvedChange, { voters, outgoing, learners }: Configuration): boolean {
   const hasMetadata = ({ id, metadata }: NonNullable<ResolvedChange['update']>[number]): boolean =>
     [...voters, ...learners].some((one) => one.id === id && isDeepStrictEqual(one.metadata, metadata));

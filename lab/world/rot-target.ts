@@ -10,7 +10,8 @@ const PATHS: Readonly<Record<RotTarget, RegExp>> = {
 };
 
 /**
- * Whether a bit-rot fault of this kind applies to a file. Quarantined files are excluded.
+ * Whether a bit-rot fault that targets the kind of data `what` applies to a file. Files that the storage has
+ * already moved aside as damaged (quarantined) are excluded.
  *
  * @param path - The file's path relative to the storage directory, with a leading slash.
  */

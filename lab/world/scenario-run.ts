@@ -18,15 +18,21 @@ import { Timeline } from './timeline.ts';
 
 /** Options for observing and stopping a scenario while it runs. */
 export interface PlayOptions {
-  /** Called periodically with the elapsed time on the world's clock and the number of operations so far. */
+  /**
+   * Called periodically with the elapsed time (virtual in the simulator, otherwise real) and the number of
+   * client operations so far.
+   */
   readonly onProgress?:
     | ((progress: { readonly virtualMs: number; readonly operations: number }) => void)
     | undefined;
   /** Aborts the run, which then rejects with the signal's reason. */
   readonly signal?: AbortSignal | undefined;
-  /** Ends the faults and the load early. The run up to that point is still checked. */
+  /**
+   * When this signal is aborted, the faults and the client load end early. The run up to that point is still
+   * checked.
+   */
   readonly endEarly?: AbortSignal | undefined;
-  /** Called with each observation of the replicas and their machines. */
+  /** Called with each event that is observed in a replica or on its machine. */
   readonly observe?: ((observation: WorldObservation) => void) | undefined;
   /** Called once at the start with the array of client operations. The array grows while the run lasts. */
   readonly onOperations?: ((operations: readonly Operation[]) => void) | undefined;
@@ -37,13 +43,19 @@ export interface PlayOptions {
 export type Outcome = Omit<RunResult, 'seed' | 'digest' | 'events' | 'virtualMs' | 'wallMs' | 'trace'>;
 
 const FIRST_LEADER_TIMEOUT_MS = 30_000;
-/** The extra time allowed for the last operations to finish after their timeout. */
+/**
+ * At the end of a run, the time to wait for the last client operations to finish, in addition to their
+ * timeout.
+ */
 const DRAIN_GRACE_MS = 50;
 
-/** The interval between the writes that test whether an additional group has recovered. */
+/**
+ * In a run with several Raft groups, the interval between the writes that test whether each group after the
+ * first has recovered from the faults.
+ */
 const PROBE_INTERVAL_MS = 1_000;
 
-/** Runs one scenario once, in the simulated world or on real processes, and checks the result. */
+/** Runs one scenario once, in the simulator or on real processes, and checks the result. */
 export class ScenarioRun<AnyStage extends Stage> {
   readonly stage: AnyStage;
   readonly #scenario: Scenario;
@@ -57,11 +69,11 @@ export class ScenarioRun<AnyStage extends Stage> {
    * has occurred.
    */
   #shown: string | null = null;
-  /** Faults that had no target or no effect. */
+  /** The scenario's faults that were never injected, or that had no effect because their target was down. */
   readonly #missed: MissedFault[] = [];
   /** When the clients started. */
   #loadBeganAt = 0;
-  /** When the remaining faults were healed at the end of the timeline. */
+  /** The end of the scenario's fault timeline, when all faults that were still active were healed. */
   #loadEndedAt = 0;
 
   constructor(scenario: Scenario, options: PlayOptions, makeStage: (hooks: StageHooks) => AnyStage) {
@@ -139,7 +151,8 @@ export class ScenarioRun<AnyStage extends Stage> {
     this.#timeline.start(timeline);
     const endsEarly = (): boolean => this.#options.endEarly?.aborted === true;
     await this.#runUntil(base + durationMs, endsEarly);
-    // Faults that had to wait for a leader can end after the scenario's duration.
+    // Wait for the remaining faults to end. A fault that had to wait for a leader starts late, so it can
+    // outlast the scenario's duration.
     await this.#runUntil(this.#nowMs + durationMs, () => endsEarly() || this.#timeline.done);
     this.#loadEndedAt = this.#nowMs;
     this.#timeline.healAll();
@@ -156,8 +169,8 @@ export class ScenarioRun<AnyStage extends Stage> {
   }
 
   /**
-   * Sends periodic writes to the additional groups. Some have so little load that their recovery would
-   * otherwise not be visible in time.
+   * Sends periodic writes to every Raft group after the first, once the faults have healed. Some groups have
+   * so little load that they would otherwise not show their recovery within the time limit.
    */
   #probeOtherGroups(forMs: number): void {
     for (const { clients, replicas } of this.stage.otherGroups) {
@@ -204,8 +217,9 @@ export class ScenarioRun<AnyStage extends Stage> {
   }
 
   /**
-   * Attributes a stale lease read to clock drift beyond the configured bound, if there was any. If the
-   * scenario expects a stale read, its absence is the violation.
+   * Post-processes the run's violation. A stale lease read is attributed to injected clock drift if that
+   * exceeded the configured bound. If the scenario expects a stale read, finding one is not a violation, and
+   * finding none is.
    */
   #checkStaleRead(found: Violation | null): Violation | null {
     const { expect, workload } = this.#scenario;

@@ -11,24 +11,30 @@ import type { Leadership } from './group-view.ts';
 import type { ClusterHealth } from './healthy-quorum.ts';
 import type { Machine } from './machine.ts';
 
-/** The hooks that a scenario run passes to the stage on which it runs. */
+/**
+ * The extra checkers and the observer that a scenario run passes to its `Stage`, the simulated or
+ * real-process environment that hosts the cluster.
+ */
 export interface StageHooks {
   /** Checkers to run in addition to the standard ones. */
   readonly checkers: readonly Checker[];
-  /** Called with each observation as soon as it is available. */
+  /** Called with each event that is observed in a replica or on its machine, as soon as it is available. */
   readonly observe: (observation: WorldObservation) => void;
 }
 
 /**
- * The environment in which a scenario runs: a key-value cluster, its clients, and checkers that verify every
- * step. The stage's owner injects the faults.
+ * The environment, simulated or on real processes, in which a scenario runs: a key-value cluster, its
+ * clients, and checkers that verify every step. It injects no faults itself; its caller does.
  */
 export interface Stage {
   readonly cluster: Pick<Cluster<Machine>, keyof Cluster<Machine>>;
   readonly clients: KvClients;
-  /** The Raft groups other than the first, which is the one that `cluster` and `clients` belong to. */
+  /**
+   * The additional Raft groups on the same machines. This excludes the default group, to which `cluster` and
+   * `clients` belong.
+   */
   readonly otherGroups: readonly GroupUnderTest[];
-  /** The random stream for the timeline's choices, such as the targets of faults. */
+  /** The random stream for choices in the scenario's schedule of faults, such as their targets. */
   readonly timelineRandom: Random;
   readonly nowMs: number;
   /** The first violation found. Checking stops after it. */
@@ -36,12 +42,15 @@ export interface Stage {
   schedule(delayMs: number, label: string, callback: () => void): void;
   /** Adds a line to the trace that is shown with a violation. */
   note(line: string): void;
-  /** Runs the callback once the checkers have seen everything that happened before now. */
+  /**
+   * Runs the callback once the checkers have seen every event up to now: immediately in the simulator, and
+   * during the replay after the run on real processes.
+   */
   notifyCheckers(notify: () => void): void;
   found(violation: Violation): void;
   /**
-   * Runs until `atMs`, until `when` returns true, or until a violation is found. Calls `onSlice` periodically
-   * in the meantime.
+   * Runs the cluster until the time `atMs`, until `when` returns true, or until a violation is found. Calls
+   * `onSlice` periodically in the meantime.
    */
   runUntil(atMs: number, when: () => boolean, onSlice: () => void): Promise<void>;
   /** Runs the checks that need the complete run, and returns the first violation, if any. */
@@ -57,7 +66,7 @@ export interface ObservedReplicas extends Leaders, ClusterHealth, ConvergingClus
 
 /** One replicated key-value map (a Raft group) with its clients. Most clusters have only one. */
 export interface GroupUnderTest {
-  /** The scenario, adjusted for this group. */
+  /** The scenario, with its workload and expectations adjusted for this Raft group. */
   readonly scenario: Scenario;
   readonly replicas: ObservedReplicas;
   readonly clients: KvClients;

@@ -8,7 +8,7 @@ export interface ClosingProcess {
   begin(close: () => Promise<void>): void;
 }
 
-/** The view of a machine that the supervisor needs. */
+/** The methods of a machine that `Supervisor` uses to start and stop its replica's process. */
 export interface SupervisedMachine {
   readonly running: boolean;
   readonly node: { status(): { readonly state: string } } | null;
@@ -28,7 +28,10 @@ export interface SupervisorOptions {
   readonly schedule: (delayMs: number, label: string, callback: () => void) => void;
   /** The time limit for a replica to close. */
   readonly closesWithinMs: number;
-  /** Called with a message when a replica exceeds that limit. Its process is then killed. */
+  /**
+   * Called with a message when a replica takes longer than `closesWithinMs` to close. Its process is then
+   * killed.
+   */
   readonly onCloseTimeout: (message: string) => void;
 }
 
@@ -43,9 +46,11 @@ export class Supervisor {
   readonly #options: SupervisorOptions;
   /** Replicas that were asked to close and whose process has not exited yet. */
   readonly #closing = new Map<NodeId, ClosingProcess>();
-  /** For each machine, the holds of the faults that keep its process down. */
+  /** For each machine, a reference count of the active faults that prevent its process from starting. */
   readonly #keptDown = new Map<NodeId, Holds>();
-  /** Replicas that the operator asked to remove and has not added again. */
+  /**
+   * The replicas that a membership change has been asked to remove, and that have not been added again since.
+   */
   readonly #leaving = new Set<NodeId>();
 
   constructor(options: SupervisorOptions) {
@@ -73,8 +78,8 @@ export class Supervisor {
     if (this.#keptDown.get(id)?.held === true) return;
     const closing = this.#closing.get(id);
     if (closing !== undefined) closing.restartOnExit = true;
-    // A replica that is being removed still starts until the removal is committed, because the removal may
-    // need it.
+    // A replica that is being removed is still started until its removal is committed, because committing the
+    // removal may need it for a quorum.
     else if (!this.#leaving.has(id) || this.#options.mayBeNeeded(id)) this.#options.machine(id).start();
   }
 
@@ -91,7 +96,8 @@ export class Supervisor {
   }
 
   close(id: NodeId): void {
-    // Ignore a second request to close. A second watcher would hide the outcome of the first request.
+    // Ignore a request to close a replica that is already closing. Tracking it as a new close would hide the
+    // outcome of the first one.
     if (this.#closing.has(id)) return;
     const { machine, kill, closesWithinMs, onCloseTimeout } = this.#options;
     const { node } = machine(id);
@@ -109,7 +115,9 @@ export class Supervisor {
     }
   }
 
-  /** Marks a replica as being removed, which makes it legitimate for the replica to stop. */
+  /**
+   * Marks a replica as being removed from the cluster, so that it is not a violation if the replica stops.
+   */
   markLeaving(id: NodeId): void {
     this.#leaving.add(id);
   }

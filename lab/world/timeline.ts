@@ -15,8 +15,8 @@ import type { Injection } from './results/run-result.ts';
 const LEADER_TIMEOUT_MS = 10_000;
 const POLL_INTERVAL_MS = 10;
 /**
- * The longest delay between a burst of writes and its fault. The delay is random, so the writes may be at any
- * stage of replication.
+ * A scenario can precede a fault with a burst of writes; this is the longest delay between the two. The delay
+ * is random, so the fault may hit the writes at any stage of replication.
  */
 const BURST_LEAD_MAX_MS = 5;
 
@@ -32,15 +32,18 @@ export interface TimelineOptions {
   readonly random: Random;
   readonly nowMs: () => number;
   readonly schedule: (delayMs: number, label: string, callback: () => void) => void;
-  /** Sends this many concurrent writes to the leader. If omitted, bursts are skipped. */
+  /**
+   * Sends a burst of `writes` concurrent writes to the leader, just before a fault that asks for one. If
+   * omitted, such bursts are skipped.
+   */
   readonly burst?: (writes: number) => void;
   /** Called just before a fault is injected. */
   readonly onInject: (injected: FiredStep) => void;
   /** Called when a fault has been injected, and again when it ends. */
   readonly onInjection?: ((injection: Injection) => void) | undefined;
   /**
-   * Called when a fault had no target or no effect. `why` completes a sentence that starts with "the fault".
-   * `withinMs` is how long the fault waited or lasted.
+   * Called when a fault was never injected or had no effect. `why` completes a sentence that starts with "the
+   * fault". `withinMs` is how long the fault waited to be injected, or how long it lasted.
    */
   readonly onMissed: (step: TimelineStep, why: string, withinMs: number) => void;
 }
@@ -51,7 +54,10 @@ export class Timeline {
   readonly #injections: InjectedFault[] = [];
   #waiting = 0;
   #isOver = false;
-  /** Steps whose time has come but whose trigger event has not occurred yet, oldest first. */
+  /**
+   * The scenario's faults whose start time has come but whose trigger event (such as `leader-elected`) has
+   * not occurred yet, oldest first.
+   */
   readonly #awaitingTrigger: TimelineStep[] = [];
   /** The queue of membership changes that are due. The first one is in progress. */
   readonly #changes: (() => void)[] = [];
@@ -68,8 +74,8 @@ export class Timeline {
   }
 
   /**
-   * Whether every timed fault has healed and every membership change has finished. Steps that are waiting for
-   * a trigger event are ignored.
+   * Whether every fault with a duration has healed and every membership change has finished. Faults that are
+   * still waiting for their trigger event are ignored.
    */
   get done(): boolean {
     return this.#waiting === this.#awaitingTrigger.length;
@@ -95,14 +101,17 @@ export class Timeline {
     }
   }
 
-  /** Injects the fault that has been waiting longest for this observation as its trigger, if there is one. */
+  /**
+   * If faults are waiting for this observed event as their trigger, injects the one that has waited longest.
+   */
   observe(observation: WorldObservation): void {
     if (this.#awaitingTrigger.length === 0) return;
     const trigger = triggerOf(observation);
     const at = trigger === null ? -1 : this.#awaitingTrigger.findIndex(({ when }) => when === trigger);
     const [step] = at < 0 ? [] : this.#awaitingTrigger.splice(at, 1);
     if (step === undefined) return;
-    // Inject in a separate event, because the replica is in the middle of a step.
+    // Inject the triggered fault in a separate event, because the replica that reported the trigger is still
+    // in the middle of its own processing.
     const fault = bindTriggerReplica(step.fault, observation.replica);
     this.#options.schedule(0, `a fault at ${trigger}`, () => this.#afterBurst(step, fault));
   }
@@ -213,8 +222,8 @@ export class Timeline {
   }
 
   /**
-   * Resolves the targets of a fault and then proceeds. If they depend on the leader, polls until there is
-   * one.
+   * Calls `resolve` to find a fault's target replicas, and passes them to `proceed`. If they depend on the
+   * leader and there is none, polls until one is elected, or calls `missed` after `remainingMs`.
    */
   #whenResolved<Resolved>(
     resolve: () => Resolved | null,

@@ -2,7 +2,7 @@ import { execFile } from 'node:child_process';
 import { join, resolve } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 
-/** The root directory of the build that is currently running. */
+/** The root directory of the compiled copy of Kontiki that this code belongs to. */
 export const ownBuild = resolve(fileURLToPath(new URL('../../../', import.meta.url)));
 
 const LOAD_TIMEOUT_MS = 30_000;
@@ -16,7 +16,10 @@ try {
 }
 process.exit();`;
 
-/** Returns the URLs of the entry points that a replica loads from a build. */
+/**
+ * Returns the URLs of the modules that a replica process imports from `build`, the directory of a compiled
+ * version of Kontiki.
+ */
 export function libraryFiles(build: string): string[] {
   return ['index.js', 'storage/index.js', 'transport/index.js'].map(
     (file) => pathToFileURL(join(build, 'src', file)).href,
@@ -24,8 +27,8 @@ export function libraryFiles(build: string): string[] {
 }
 
 /**
- * Returns the reason why a replica cannot run this build, or null if it can. The build is loaded in a child
- * process, because it may run arbitrary code.
+ * Returns the reason why a replica cannot run the compiled version of Kontiki in the directory `build`, or
+ * null if it can. The build is loaded in a child process, because loading it may run arbitrary code.
  */
 export function checkBuildLoads(build: string): Promise<string | null> {
   return new Promise((resolve) => {

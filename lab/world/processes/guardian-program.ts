@@ -4,9 +4,9 @@ import { setTimeout as passed } from 'node:timers/promises';
 import { sameProcess, startTimeOf } from './process-start-time.ts';
 
 /**
- * A watchdog process that outlives the runner and cleans up after it. Each line on stdin names a process to
- * kill or a proxy to delete, and `done` means that the runner cleaned up itself. If stdin closes without
- * `done`, the runner has died, and the watchdog does the cleanup.
+ * A watchdog process that cleans up after the test runner if the runner dies. Each line on stdin names a
+ * process to kill or a proxy to delete, and `done` means that the runner has cleaned up by itself. If stdin
+ * closes without `done`, the runner has died, and the watchdog does the cleanup.
  */
 const [directory = ''] = process.argv.slice(2);
 const watched = new Map<number, string>();
@@ -25,8 +25,8 @@ createInterface({ input: process.stdin })
     if (isDone) return;
     for (const [pid, startTime] of watched) if (sameProcess(pid, startTime)) kill(pid);
     for (const url of proxies) fetch(url, { method: 'DELETE' }).catch(() => {});
-    // Keep removing the directory for a while. A process that was spawned too late to be registered exits by
-    // itself, but may recreate its directory first.
+    // Remove the run's directory repeatedly for a while. A replica process that was spawned too late to be
+    // registered with this watchdog exits by itself, but may recreate the directory first.
     const untilMs = performance.now() + LINGERS_MS;
     while (performance.now() < untilMs) {
       remove();

@@ -17,7 +17,8 @@ export class Guardian {
       stdio: ['pipe', 'ignore', 'ignore'],
     });
     this.#process.unref();
-    // The watchdog waits for this pipe to close. The pipe must not keep this process alive.
+    // The watchdog detects this process's death when its stdin pipe closes. Unref the pipe, so that it does
+    // not keep this process alive.
     (this.#process.stdin as Socket | null)?.unref();
   }
 
@@ -25,7 +26,10 @@ export class Guardian {
     this.#process.stdin?.write(`${pid}\n`);
   }
 
-  /** Registers a proxy, by its API URL, to be deleted from a Toxiproxy server that may be shared. */
+  /**
+   * Registers a network proxy, by its API URL, for the watchdog to delete if this process dies. The proxy
+   * server (Toxiproxy) may be shared, and so outlive the run.
+   */
   watchProxy(url: string): void {
     this.#process.stdin?.write(`${url}\n`);
   }

@@ -27,8 +27,8 @@ export interface ProcessMachineOptions extends MachineHooks {
   readonly scenario: Scenario;
   readonly seed: number;
   /**
-   * The directories of the builds that this machine runs. It moves on to the next build each time its replica
-   * is closed.
+   * The directories of the Kontiki versions that this machine runs, in order. Each graceful close of the
+   * replica switches to the next version, as in a rolling upgrade.
    */
   readonly builds: readonly string[];
   /** The directory that holds all of this machine's files. */
@@ -41,20 +41,26 @@ export interface ProcessMachineOptions extends MachineHooks {
   /** Gives the machine a new address. Resolves once the other machines can reach it there. */
   readonly moved: (machine: NodeId) => Promise<void>;
   /**
-   * Sets whether other machines are prevented from seeing this machine's connections close. Resolves once
-   * that is in effect.
+   * Sets whether this machine's connections stay open on the peers' side when its process dies, as after a
+   * power loss. Resolves once the setting is in effect.
    */
   readonly hideDisconnects: (isHidden: boolean) => Promise<void>;
   readonly routes: () => Routes;
-  /** Called with the path of the file in which a new process records its observations. */
+  /**
+   * Called at each process start with the path of the file in which that process records its replica's
+   * events.
+   */
   readonly onRecordFile: (path: string) => void;
-  /** Called when the host delayed this machine's process and no fault was the cause. */
+  /**
+   * Called when the operating system was slow to run this machine's process, and no injected fault was the
+   * cause.
+   */
   readonly schedulingDelay: (schedulingDelay: SchedulingDelay) => void;
   /** Called when the process fails in a way that no injected fault explains. */
   readonly failed: (message: string) => void;
   /**
-   * Called if a second process manages to lock this machine's storage, which is attempted once. If null, no
-   * attempt is made.
+   * If set, a second process tries once to lock the storage of the running replica, and this callback is
+   * called if it wrongly succeeds. If null, no attempt is made.
    */
   readonly onDoubleOpen: (() => void) | null;
 }
@@ -74,7 +80,10 @@ export class ProcessMachine implements Machine {
   #starts = 0;
   #closes = 0;
   #diedAtMs: number | null = null;
-  /** When the process was spawned. Null once its program has started. */
+  /**
+   * When the process was spawned, for measuring its startup delay. Null once the process has reported that it
+   * has started.
+   */
   #spawnedAtMs: number | null = null;
   #getFlags: () => StartupFlags;
   #flags: StartupFlags | null = null;
@@ -83,8 +92,8 @@ export class ProcessMachine implements Machine {
   readonly #pauses: { fromMs: number; toMs: number }[] = [];
   #onChecksDone: () => void = () => {};
   /**
-   * Resolves when the next process may start: the previous one has exited, and any resulting changes to the
-   * disk are done.
+   * Resolves when this machine's next process may start: the previous one has exited, and any wipe or
+   * simulated power loss has been applied to the disk.
    */
   #ready: Promise<void> = Promise.resolve();
 
@@ -151,7 +160,8 @@ export class ProcessMachine implements Machine {
     const process = this.#process;
     this.#process = null;
     const isSettled = this.#options.hideDisconnects(power);
-    // When a process dies, the kernel closes its connections. After a power loss, its peers receive nothing.
+    // When a process dies, the kernel closes its connections, but after a power loss its peers must receive
+    // nothing. In that case, delay the kill until the proxies hide the closing.
     process?.kill(power ? isSettled : undefined);
     this.#after(async () => {
       await process?.ended;
@@ -185,7 +195,8 @@ export class ProcessMachine implements Machine {
         this.#isClosing = true;
         this.#closes += 1;
         let remainingMs = withinMs;
-        // Count down only while the process runs: a paused process receives the close request later.
+        // Count down the time limit for closing only while the process runs, because a paused process
+        // receives the close request only when it resumes.
         const countdown = setInterval(() => {
           if (!process.isPaused) remainingMs -= POLL_INTERVAL_MS;
           if (remainingMs > 0) return;
@@ -274,19 +285,25 @@ export class ProcessMachine implements Machine {
     const resume = this.#clock.suspend();
     const end = this.pause();
     return () => {
-      // Update the clock before resuming the process, so that its first clock read is correct.
+      // Resume the machine's clock before the process, so that the process's first clock read is correct.
       resume();
       end();
       process?.send({ kind: 'clock-changed' });
     };
   }
 
-  /** Sends the current proxy routes to the process, after another machine has changed its address. */
+  /**
+   * Sends the process the current map from peer addresses to proxies, after another machine has changed its
+   * address.
+   */
   sendRoutes(): void {
     this.#process?.send({ kind: 'routes', routes: this.#options.routes() });
   }
 
-  /** Makes the process run its final checks. Resolves once it has recorded any violation, or has exited. */
+  /**
+   * Makes the replica's process run its end-of-run checks. Resolves once it has recorded any violation, or
+   * has exited.
+   */
   async runFinalChecks(): Promise<void> {
     const process = this.#process;
     if (!process?.status) return;
@@ -340,8 +357,9 @@ export class ProcessMachine implements Machine {
   }
 
   /**
-   * Reports any startup time beyond the CPU time used as a scheduling delay. This also applies if the process
-   * is killed before its program starts.
+   * Reports the time that the process took to start, minus the CPU time that it used, as time for which the
+   * operating system did not schedule it. This is also done if the process is killed before it has finished
+   * starting.
    */
   #recordStartupDelay(cpuMs: number): void {
     if (this.#spawnedAtMs === null) return;
@@ -356,7 +374,8 @@ export class ProcessMachine implements Machine {
     if (onDoubleOpen === null) return;
     const running = this.#process;
     const tried = isLocked(this.#storage).then((isRefused) => {
-      // The lock is legitimately free if the first process has died in the meantime.
+      // Report that a second process acquired the storage lock only if the first process is still alive. If
+      // it has died in the meantime, the lock was rightly free.
       if (!isRefused && this.#process === running) onDoubleOpen();
     });
     this.#after(() => tried);

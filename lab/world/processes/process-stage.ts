@@ -29,8 +29,8 @@ export interface ProcessStageOptions extends StageHooks {
   readonly seed: number;
   readonly sandbox: Sandbox;
   /**
-   * Returns the directories of the builds that a machine runs. It moves on to the next build each time its
-   * replica is closed.
+   * Returns the directories of the Kontiki versions that a machine runs, in order. Each graceful close of its
+   * replica switches to the next version, as in a rolling upgrade.
    */
   readonly buildsOf: (machine: NodeId) => readonly string[];
 }
@@ -38,7 +38,8 @@ export interface ProcessStageOptions extends StageHooks {
 const SLICE_MS = 20;
 
 /**
- * Runs each replica in its own process, in real time. The recorded observations are checked after the run.
+ * Runs a scenario's cluster in real time, with each replica in its own process. The replicas record their
+ * events in files, which are checked after the run.
  */
 export class ProcessStage implements Stage {
   readonly cluster: Cluster<ProcessMachine>;
@@ -116,7 +117,8 @@ export class ProcessStage implements Stage {
         const { clock } = sandbox;
         const clientMachine = machineOfClient(client, this.cluster.machineIds);
         const overTcp = tcpDial({ clock, tls: null, ...dialTiming });
-        // Dial through the proxies. An address without a proxy is unreachable.
+        // Make the client dial through the fault-injecting proxies. An address that has no proxy is
+        // unreachable.
         const dial: Dial = ({ id, address }, ...rest) =>
           overTcp({ id, address: sandbox.links.routesOf(clientMachine)[address] ?? 'no route' }, ...rest);
         const clientRandom = random.stream(`client ${client}`);
@@ -197,8 +199,9 @@ export class ProcessStage implements Stage {
   }
 
   /**
-   * Revises the violation after `end()`. A violation in the replicas' records takes precedence over one found
-   * during the run, and a missed deadline becomes undecided if the host was overloaded.
+   * Revises the violation that was found during the run; call it after `end()`. A violation in the replicas'
+   * recorded events takes precedence over it. Otherwise, a missed deadline is marked undecided if the
+   * computer was too overloaded to run the processes on time.
    */
   finalizeViolation(): void {
     const late = this.#violation;

@@ -4,7 +4,10 @@ import { watchSchedulingDelays } from './recording/scheduling-delay.ts';
 
 const STEPS = 2 ** 30;
 
-/** The proxies run in their own process, so that a busy runner does not slow down the links. */
+/**
+ * This program runs the fault-injecting network proxies in their own process, so that a busy test runner does
+ * not slow down the traffic between replicas.
+ */
 const random = SimulatedRandom.fromSeed(Number(process.argv[2])).stream('toxiproxy');
 const toxiproxy = await Toxiproxy.start({
   host: '127.0.0.1',

@@ -13,8 +13,8 @@ import { UndoLog } from './faults/undo-log.ts';
 import type { FaultRequest, ReplicaMessage, ReplicaSetup, RunnerMessage } from './ipc/messages.ts';
 
 /**
- * The platform interfaces and state machine of a replica process, wrapped so that faults can be injected into
- * them.
+ * The clock, disk, network routing and state machine of a replica process, wrapped so that faults can be
+ * injected into them.
  */
 export class ReplicaPlatform {
   readonly random: SimulatedRandom;
@@ -62,8 +62,9 @@ export class ReplicaPlatform {
   }
 
   /**
-   * Handles a message about faults, the clock or routes, and returns whether it was such a message. This also
-   * works while the replica is opening, which may be waiting for a fault to end.
+   * Handles a message from the test runner about faults, the clock or proxy routes, and returns false for any
+   * other message. It must also work while the replica is still opening, because opening may be blocked until
+   * a fault ends.
    */
   handle(message: RunnerMessage): boolean {
     switch (message.kind) {
@@ -102,7 +103,8 @@ export class ReplicaPlatform {
       case 'slowStateMachine':
         return this.#stateMachine.slow(rangeUs(fault.latency));
       case 'failStateMachine':
-        // A throw needs no report: the replica stops, and the runner observes that.
+        // Unlike a disk failure, an injected throw is not reported to the test runner: it stops the replica,
+        // which the runner observes anyway.
         this.#stateMachine.throwNext(fault.times);
         return () => {};
     }

@@ -24,7 +24,7 @@ export interface ReplicaProcessOptions {
   readonly onEnd: (how: string) => void;
 }
 
-/** The runner's handle on one replica process. */
+/** The test runner's handle on the child process that runs one replica. */
 export class ReplicaProcess {
   /** Resolves once the process has exited and can no longer write to disk. */
   readonly ended: Promise<void>;
@@ -45,7 +45,8 @@ export class ReplicaProcess {
     this.#process = fork(fileURLToPath(new URL('./replica-program.js', import.meta.url)), {
       serialization: 'advanced',
       execArgv: [],
-      // Ctrl-C at the terminal must reach only the runner, which then stops this process.
+      // Detach the child, so that Ctrl-C at the terminal reaches only the test runner, which then stops the
+      // child itself.
       detached: true,
       stdio: ['ignore', outputFile, outputFile, 'ipc'],
     });

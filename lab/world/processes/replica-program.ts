@@ -39,8 +39,8 @@ interface Library {
 }
 
 /**
- * The program that each replica process runs: a node from the chosen build, on platform interfaces that
- * inject faults.
+ * The program that each replica process runs: a `RaftNode` from the chosen version of Kontiki, whose clock,
+ * disk and state machine are wrapped so that faults can be injected.
  */
 class ReplicaProgram {
   readonly #setup: ReplicaSetup;
@@ -79,7 +79,8 @@ class ReplicaProgram {
       send({ kind: 'final-checks-done' });
     } else if (node !== null && message.kind === 'call') handleCall(node, message).then(send);
     else if (node !== null && message.kind === 'close') {
-      // After the node has closed, the process must exit by itself, which shows that nothing keeps it alive.
+      // Stop listening to the parent process. After the node has closed, this process must exit by itself,
+      // which shows that the node left no timers or sockets open.
       process.removeAllListeners('disconnect');
       node.close().then(() => process.disconnect());
     }
@@ -93,7 +94,8 @@ class ReplicaProgram {
       id,
       ...flags,
       ...nodeSettings(scenario.cluster),
-      // Pass this option only when it is needed, because older builds do not support it.
+      // Pass `serveClients` only when it is needed, because the replica may run an older version of Kontiki
+      // that does not support it.
       ...(hasExternalClients(scenario.workload) ? { serveClients: true } : {}),
       platform: { clock, random: random.stream('node') },
       storage: storage.fileStorage({
@@ -177,5 +179,5 @@ process.on('message', (message: RunnerMessage) => {
   for (const fault of message.faults) program.handle({ kind: 'inject', ...fault });
   program.open().catch((error: unknown) => send({ kind: 'refused', error: serializeError(error) }));
 });
-// The runner has exited.
+// Exit when the IPC channel closes, which means that the test runner (the parent process) has exited.
 process.once('disconnect', () => process.exit(1));

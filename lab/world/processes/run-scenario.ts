@@ -11,15 +11,21 @@ import { Sandbox } from './sandbox.ts';
 import { notExpressed } from './unsupported-features.ts';
 
 export interface ProcessRunOptions extends PlayOptions {
-  /** The seed for random choices. Two runs with the same seed are similar but never identical. */
+  /**
+   * The seed for random choices. On real processes, timing varies, so two runs with the same seed are similar
+   * but never identical.
+   */
   readonly seed: number;
   /** Whether to keep the run's directory if the run finds a violation. Default: true. */
   readonly keepOnViolation?: boolean | undefined;
-  /** The API URL of a running Toxiproxy server. Default: the run starts its own. */
+  /**
+   * The API URL of a running Toxiproxy server, the TCP proxy that injects network faults. Default: the run
+   * starts its own.
+   */
   readonly toxiproxy?: string | undefined;
   /**
-   * The directories of the builds that each replica runs. A replica moves on to the next build each time it
-   * is closed. Default: the current build.
+   * The directories of the Kontiki versions that each replica runs, in order. Each graceful close switches a
+   * replica to its next version, as in a rolling upgrade. Default: the current version.
    */
   readonly builds?: ReadonlyMap<NodeId, readonly string[]> | undefined;
 }
@@ -75,8 +81,8 @@ export async function runOnProcesses(scenario: Scenario, options: ProcessRunOpti
 }
 
 /**
- * Writes the history as JSON, one operation at a time: the history of an overnight run exceeds the maximum
- * string length.
+ * Writes the history of client operations as JSON, one operation at a time, because the history of an
+ * overnight run exceeds the maximum string length.
  */
 function keepHistory(path: string, operations: readonly Operation[]): void {
   try {
@@ -86,11 +92,15 @@ function keepHistory(path: string, operations: readonly Operation[]): void {
     writeSync(file, operations.length === 0 ? '[]\n' : '\n]\n');
     closeSync(file);
   } catch {
-    // If the disk is full, lose the history but still return the verdict.
+    // Ignore a failure to save the operation history, for example on a full disk, so that the run still
+    // returns its result.
   }
 }
 
-/** Describes the checks that are skipped for replicas that run another build (see `replicaCheckers`). */
+/**
+ * Describes the checks that are skipped for replicas that run a different version of Kontiki than the test
+ * runner (see `replicaCheckers`).
+ */
 function checksSkippedForOtherBuilds(builds: ProcessRunOptions['builds'] = new Map()): string[] {
   const others = [...builds]
     .filter(([, machineBuilds]) => machineBuilds.some((build) => build !== ownBuild))

@@ -1,6 +1,7 @@
 /**
- * The host, or the external Toxiproxy server, could not provide what a run on real processes needs. This is
- * neither a bug in the lab nor a test result. The message says what to do.
+ * A run on real processes could not get a resource that it needs, such as a temporary directory or a working
+ * network proxy server (Toxiproxy). This is a problem of the environment, not a bug or a test result. The
+ * message says what to do.
  */
 export class SandboxUnavailable extends Error {
   constructor(message: string, cause: unknown) {

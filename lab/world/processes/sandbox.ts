@@ -20,7 +20,10 @@ import { SandboxUnavailable } from './sandbox-unavailable.ts';
 export interface SandboxOptions {
   readonly scenario: Scenario;
   readonly seed: number;
-  /** The API URL of a running Toxiproxy server. Default: the run starts its own. */
+  /**
+   * The API URL of a running Toxiproxy server, the TCP proxy that injects network faults. Default: the run
+   * starts its own.
+   */
   readonly toxiproxy?: string | undefined;
 }
 
@@ -32,9 +35,12 @@ export class Sandbox {
   readonly folder: string;
   readonly guardian: Guardian;
   readonly startedAtNs = process.hrtime.bigint();
-  /** Called when the host did not schedule the proxy process in time. */
+  /** Called when the operating system was late in scheduling the process that runs the network proxies. */
   onProxyDelay: (delay: SchedulingDelay) => void = () => {};
-  /** The first failure of the sandbox itself. If it is set, the run's result is invalid. */
+  /**
+   * The first failure of the test infrastructure itself, such as the network proxies. If it is set, the run's
+   * result is invalid.
+   */
   failure: Error | null = null;
   readonly #machines: readonly NodeId[];
   readonly #addresses = new Map<NodeId, string>();
@@ -45,7 +51,8 @@ export class Sandbox {
 
   private constructor({ cluster }: Scenario) {
     this.folder = join(tmpdir(), `kontiki-run-${randomBytes(6).toString('hex')}`);
-    // Start the watchdog first, so that the directory is removed no matter when this process dies.
+    // Start the cleanup watchdog first, so that the run's directory is removed no matter when this process
+    // dies.
     this.guardian = new Guardian(this.folder);
     try {
       mkdirSync(this.folder, { mode: 0o700 });

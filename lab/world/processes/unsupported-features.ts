@@ -1,7 +1,10 @@
 import type { Scenario } from '../../scenario/scenario.ts';
 import { hasExternalClients } from '../../workload/external-clients.ts';
 
-/** The lowest bandwidth limit that Toxiproxy supports, because it counts in kB per second. */
+/**
+ * The lowest bandwidth limit that the network proxy (Toxiproxy) supports, because it takes limits in whole kB
+ * per second.
+ */
 const MIN_BYTES_PER_SECOND = 1000;
 
 /** Lists the features of a scenario that cannot be reproduced on real processes, with one phrase for each. */

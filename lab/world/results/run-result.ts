@@ -9,8 +9,8 @@ export interface RunResult {
   readonly file: string;
   readonly seed: number;
   /**
-   * The verdict. It is `undecided` if a checker could not decide, or if a busy machine may have caused the
-   * failure.
+   * The outcome of the run. It is `undecided` if a checker could not decide, or if a deadline may have been
+   * missed only because the computer that ran the test was overloaded.
    */
   readonly verdict: 'passed' | 'undecided' | 'violated';
   /** Set if the run used real processes, and absent for a simulated run. */
@@ -19,7 +19,10 @@ export interface RunResult {
    * The features of the scenario that could not be reproduced on real processes, each described in a phrase.
    */
   readonly notExpressed?: readonly string[];
-  /** The command that repeats the run. If absent, `kontiki run` with the file and seed repeats it. */
+  /**
+   * The command line that repeats the run. If absent, `kontiki run` with the scenario's file and seed repeats
+   * it.
+   */
   readonly again?: string;
   /**
    * The folder that holds the logs, history and data directories of the run, or null if they were not kept.
@@ -57,14 +60,14 @@ export interface RunResult {
    * for ordinary scenarios.
    */
   readonly shown: string | null;
-  /** The last steps before the violation, one line each, oldest first. Empty if the run passed. */
+  /** The last events before the violation, one line each, oldest first. Empty if the run passed. */
   readonly trace: readonly string[];
 }
 
 export interface ResourceSample {
   readonly atMs: number;
   readonly replica: NodeId;
-  /** Resident memory. */
+  /** The resident memory (RSS) of the replica's process. */
   readonly memoryBytes: number;
   /** The number of open files and sockets. */
   readonly descriptors: number;
@@ -75,8 +78,8 @@ export interface ResourceSample {
 export interface Injection {
   readonly atMs: number;
   /**
-   * The step's `at` in the scenario, measured from the election of the first leader. Absent in results from
-   * older versions.
+   * The time (`at`) that the scenario specifies for this fault, measured from the election of the first
+   * leader. Absent in results from older versions.
    */
   readonly writtenAtMs?: number;
   /** When the fault was healed. Null if it ended by itself, or was still active at the end of the run. */
@@ -86,7 +89,7 @@ export interface Injection {
   readonly on: readonly NodeId[];
 }
 
-/** Returns the verdict for a run, given its first violation or null. */
+/** Returns whether a run passed, is undecided or violated a property, given its first violation or null. */
 export function verdictOf(violation: Violation | null): RunResult['verdict'] {
   if (violation === null) return 'passed';
   return violation.undecided === true ? 'undecided' : 'violated';

@@ -4,8 +4,8 @@ import { describeObservation } from './describe-observation.ts';
 type Step = { readonly atMs: number; readonly line: string } | WorldObservation;
 
 /**
- * Keeps the last steps of a run, to print with a violation. Steps are formatted only on demand, because
- * nearly every run passes.
+ * Keeps the most recent events of a run, to print with a violation. They are formatted only on demand,
+ * because nearly every run passes.
  */
 export class StepTrace {
   readonly #kept: number;
@@ -18,8 +18,8 @@ export class StepTrace {
   }
 
   observe(observation: WorldObservation): void {
-    // Skip state observations: they refer to a live object that keeps changing, and the other observations
-    // show what led to that state.
+    // Leave `step` observations out of the trace: they refer to the live Raft state, which keeps changing,
+    // and the other observations show what led to that state.
     if (observation.kind === 'replica' && observation.observation.kind === 'step') return;
     this.#add(observation);
   }
@@ -36,8 +36,8 @@ export class StepTrace {
   }
 
   /**
-   * Appends a step. Two buffers take turns and the older is dropped as a whole, which avoids shifting an
-   * array on every step.
+   * Appends an event to the trace. The trace fills two buffers in turn and drops the older one as a whole,
+   * which avoids shifting an array for every event.
    */
   #add(step: Step): void {
     this.#newer.push(step);

@@ -17,14 +17,14 @@ import { HostedGroup } from './hosted-group.ts';
 import { firstGroup } from './program.ts';
 
 export interface CheckedClusterOptions {
-  /** The scenario to set up. This class does not run its timeline. */
+  /** The scenario whose cluster and clients are set up. This class does not inject the scenario's faults. */
   readonly scenario: Scenario;
   readonly seed: number;
   /** Checkers to run in addition to the standard ones. */
   readonly checkers?: readonly Checker[];
   /** The virtual time at which the run is cut short. Default: never. */
   readonly endsAtMs?: number;
-  /** Called with every observation, before the checkers see it. */
+  /** Called with every event that is observed in a replica or on its machine, before the checkers see it. */
   readonly observe?: (observation: WorldObservation) => void;
 }
 
@@ -104,7 +104,7 @@ export class CheckedCluster implements Stage {
     return this.#foundAtMs;
   }
 
-  /** The group in which the violation was found, or the first group if there is no violation. */
+  /** The Raft group in which the violation was found, or the default group if there is no violation. */
   get foundIn(): GroupId {
     return this.#foundIn;
   }
@@ -140,8 +140,9 @@ export class CheckedCluster implements Stage {
   }
 
   /**
-   * Runs until `atMs`, until a violation is found, or until the end of the time slice in which `when` becomes
-   * true. A failure inside the simulation counts as a violation.
+   * Runs the simulation until virtual time reaches `atMs`, a violation is found, or `when` returns true.
+   * `when` is evaluated, and `onSlice` called, only once per 50 ms of virtual time. An error inside the
+   * simulation counts as a violation.
    */
   async runUntil(atMs: number, when: () => boolean, onSlice: () => void = () => {}): Promise<void> {
     // Round up, or virtual time could stop just short of `atMs` and never reach it.
@@ -159,7 +160,10 @@ export class CheckedCluster implements Stage {
     }
   }
 
-  /** Runs the checks that need the complete run, and returns the first group's violation, if any. */
+  /**
+   * Runs the end-of-run checks of every Raft group. Returns the violation that they find in the default
+   * group, if any; violations in the other groups are recorded instead of returned.
+   */
   finish(): Violation | null {
     for (const group of this.otherGroups) {
       const violation = group.checkers.finish(this.nowMs);
@@ -195,8 +199,8 @@ export class CheckedCluster implements Stage {
   }
 
   /**
-   * Passes a machine event, such as a crash, to the other groups, because it affects every replica on that
-   * machine.
+   * Passes a machine event, such as a crash, to the checkers of the additional Raft groups, because it
+   * affects every group's replica on that machine.
    */
   #notifyOtherGroups(event: WorldObservation): void {
     for (const group of this.otherGroups) {

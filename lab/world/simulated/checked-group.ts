@@ -23,7 +23,7 @@ export type KvCluster = SimulatedCluster<KvCommand, KvResult, KvQuery, KvResult>
 export interface CheckedGroupOptions<Replicas> {
   readonly simulation: Simulation;
   readonly name: GroupId;
-  /** The scenario, adjusted for this group. */
+  /** The scenario, with its workload and expectations adjusted for this Raft group. */
   readonly scenario: Scenario;
   readonly cluster: KvCluster;
   /** This group's replicas on the machines of the cluster. */
@@ -59,8 +59,8 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
     const clients = this.#withGroupPrefix('clients');
     const process = new SimulatedProcess(simulation, clients);
     this.clients = new KvClients({
-      // Start the clients' clock at zero, like the world's, because operation times are compared with fault
-      // times.
+      // Start the clients' clock at zero, like the simulation's virtual time, because operation times are
+      // compared with fault times.
       clock: new SimulatedClock({ simulation, name: clients, originUs: 0 }).forProcess(process),
       random: simulation.random.stream(clients),
       spec: scenario.workload,
@@ -95,8 +95,8 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
   }
 
   /**
-   * Prefixes the text with the group's name, except for the first group, which is the only one in most
-   * scenarios.
+   * Prefixes the text with the Raft group's name. The default group gets no prefix, because it is the only
+   * group in most scenarios.
    */
   #withGroupPrefix(what: string): string {
     return this.name === firstGroup ? what : `${this.name}: ${what}`;

@@ -4,8 +4,9 @@ import type { SimulatedProcess } from './engine/process.ts';
 const POLL_INTERVAL_MS = 100;
 
 /**
- * Watches a replica that was asked to close. Its process must exit by itself once `close()` has settled and
- * no timers remain, because a leftover timer would keep a real process alive forever.
+ * Verifies that a simulated replica that was asked to close lets its process exit in time. The process counts
+ * as exited once `close()` has settled and no timers remain, because a leftover timer would keep a real
+ * process alive.
  */
 export class Closing {
   /** Whether to restart the process as soon as it has exited. */
@@ -17,8 +18,8 @@ export class Closing {
   #remainingMs: number;
 
   /**
-   * @param withinMs - The time limit. It counts only while the process runs, by the slower of the machine's
-   *   clock and true time.
+   * @param withinMs - The time limit for the process to exit. It elapses only while the process is not
+   *   paused, and at the slower of the machine's clock and true time.
    * @param ended - Called with null when the process exits, or with the reason it is still alive when the
    *   time limit passes. Not called if the process is killed first.
    */
@@ -50,8 +51,8 @@ export class Closing {
       const passedMs = (this.#clock.localUs - localUs) / 1000;
       if (this.#process.state === 'running')
         this.#remainingMs -= Math.min(POLL_INTERVAL_MS, Math.max(0, passedMs));
-      // Poll one microsecond later: a timer that has just fired may set another one at the end of its
-      // event-loop turn, which has the same timestamp.
+      // Check for leftover timers one microsecond later. A timer that has just fired may set another one at
+      // the end of its event-loop turn, at the same virtual time, and checking now would miss that one.
       simulation.schedule(1, `${name} is closing`, () => this.#poll());
     });
   }

@@ -26,8 +26,8 @@ export interface SimulatedClusterOptions<Command, Result, Query, Answer> {
   readonly groups?: readonly GroupOnMachines<Command, Result, Query, Answer>[];
   readonly observe: (observation: WorldObservation) => void;
   /**
-   * Called with a violation: a membership change or a close took too long, or a replica gave the operator a
-   * wrong answer.
+   * Called when the cluster detects a violation: a membership change or a replica's `close()` took too long,
+   * or a replica responded incorrectly to a membership change request.
    */
   readonly found: (violation: Violation) => void;
 }
@@ -108,9 +108,9 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
   }
 
   /**
-   * Handles a replica's failure to open. If bit rot has destroyed a multi-group host's identity or group
-   * list, the host reports that its disk must be wiped, and this method does so as an operator would. Any
-   * other error fails the simulation.
+   * Handles a replica's failure to open. A `RaftHost` (one process with several Raft groups) refuses to open
+   * if bit rot has destroyed its stored identity or list of groups. In that case this method wipes the disk
+   * and restarts it, as an operator would. Any other error fails the simulation.
    */
   #onRefusal(replica: NodeId, error: unknown): void {
     if (!this.#needsWipe(replica, error)) {
@@ -121,7 +121,11 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
     this.#simulation.schedule(RESTART_AFTER_WIPE_US, `${replica} was emptied`, () => this.restart(replica));
   }
 
-  /** Also allows a replica to stop if its disk was rolled back or must be wiped, or if it is a duplicate. */
+  /**
+   * Whether a replica's stop is expected, and so not a violation. In addition to the base class's cases, it
+   * is expected if the replica's disk was rolled back or is so damaged that it must be wiped, or if the
+   * replica duplicates another replica's id.
+   */
   override mayStop(machine: NodeId, error: unknown): boolean {
     if (super.mayStop(machine, error) || this.#needsWipe(machine, error)) return true;
     const isDuplicate = this.#duplicates.has(machine);
@@ -178,14 +182,15 @@ function networkOf(simulation: Simulation, { network }: Scenario): SimulatedNetw
 }
 
 /**
- * The share of runs, per thousand, in which receivers decode the message bytes instead of using the cached
- * envelope.
+ * The share of runs, per thousand, in which receivers really decode each message's bytes. The other runs save
+ * time by reusing the sender's message object.
  */
 const DECODES_PER_MILLE = 125;
 
 /**
- * A codec that skips decoding by attaching the envelope to its bytes. This is safe because the network never
- * alters bytes and messages are immutable.
+ * A message codec that avoids decoding: `encode` attaches the original message (envelope) to the bytes, and
+ * `decode` returns it. This is safe because the simulated network never alters bytes and messages are
+ * immutable.
  */
 function cachingCodec(): EnvelopeCodec {
   return {
@@ -199,8 +204,8 @@ function cachingCodec(): EnvelopeCodec {
 }
 
 /**
- * Encoded bytes that carry their source envelope. A `WeakMap` would be slower, because each key adds work to
- * every garbage collection.
+ * The bytes of an encoded message, with the original message (envelope) attached as a property. Keeping it in
+ * a `WeakMap` would be slower, because each key adds work to every garbage collection.
  */
 type BytesWithEnvelope = Uint8Array & { envelope?: Envelope };
 

@@ -46,7 +46,8 @@ export interface MachineOptions<Command, Result, Query, Answer> extends MachineH
   /** The command codec. Default: the node's default codec. */
   readonly codec?: CommandCodec<Command> | undefined;
   /**
-   * Additional groups that have a replica on this machine. If there are any, each process runs a `RaftHost`.
+   * Additional Raft groups that have a replica on this machine. If there are any, each process runs a
+   * multi-group `RaftHost` instead of a single `RaftNode`.
    */
   readonly groups?: readonly GroupOnMachines<Command, Result, Query, Answer>[] | undefined;
   /** Whether the replica accepts connections from external clients. */
@@ -69,11 +70,14 @@ export interface DiskCopy {
   readonly databases: DatabasesCopy;
 }
 
-/** Observations after which a replica's earlier status may no longer describe its log. */
+/**
+ * The events after which a replica's log may have changed through a storage failure or a reopening, so that a
+ * cached result that the log is intact must be discarded.
+ */
 const ENDS_BOOT: ReadonlySet<Observation['kind']> = new Set(['write-failed', 'opened', 'stopped']);
 
 const DIRECTORY = '/data';
-/** The path prefix of quarantined storage. */
+/** The path prefix of the directories to which the storage moves damaged data (quarantine). */
 const QUARANTINE_PREFIX = `${DIRECTORY}/damaged-`;
 /**
  * One machine of a simulated cluster. Its clock and disk outlive the successive processes that run its
@@ -101,8 +105,8 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
   /** The reject functions of pending calls, which fail if the process dies. */
   readonly #calls = new Set<(error: Error) => void>();
   /**
-   * Caches the incarnation of each group's replica once its log is non-empty and undamaged. An entry stays
-   * valid while the storage remains open.
+   * For each Raft group whose replica here was found to have a non-empty, undamaged log, that replica's
+   * incarnation. This caches the health check, and an entry stays valid while the storage remains open.
    */
   readonly #intactIncarnations = new Map<GroupId, Incarnation>();
 
@@ -145,8 +149,8 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
   }
 
   /**
-   * The incarnation of the running replica, if no fault is active on the machine and the replica's log is
-   * non-empty and undamaged. Null otherwise.
+   * The running replica's incarnation (which changes when its storage is wiped) if the replica is healthy: no
+   * fault is active on the machine, and its log is non-empty and undamaged. Null otherwise.
    */
   get healthyIncarnation(): string | null {
     return this.healthyIncarnationIn(firstGroup);
@@ -192,7 +196,8 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
       shared: this.#sharedOptions(process),
       groups: this.#groupOptions(process),
       failed: (error) => {
-        // With several groups, another group may already have reported the failure and ended this process.
+        // Ignore the failure if this process has already ended. With several Raft groups in one process,
+        // another group's replica may have failed to open first.
         if (this.#process !== process) return;
         if (this.#injectedFailures > failuresBefore) this.#options.onOpenFailed();
         else if (this.#options.refused) this.#options.refused(error);
@@ -274,8 +279,9 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
   }
 
   /**
-   * Causes bit rot in the durable data of the given files, excluding quarantined ones. Returns the number of
-   * locations damaged, which is 0 if nothing is durable.
+   * Causes bit rot in the durable data of the files selected by `what`, except those that the storage has
+   * already moved aside as damaged. Returns the number of locations damaged, which is 0 if nothing is
+   * durable.
    */
   rotDisk(what: RotTarget, places: number | 'all'): number {
     this.#rots += 1;
@@ -362,10 +368,10 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
   }
 
   /**
-   * Returns a group's `bootstrap` or `join` option.
+   * Returns the `bootstrap` or `join` option for one Raft group's replica on this machine.
    *
-   * @param bootstrapPosition - The position of the member that bootstraps the group. The other members wait
-   *   for it.
+   * @param bootstrapPosition - The index, among the initial members, of the one that creates the group. The
+   *   other members wait for it.
    */
   #startupOptions(
     bootstrapPosition: number,
@@ -404,8 +410,8 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
   }
 
   /**
-   * Returns the options for each group. Successive groups are bootstrapped by successive members, which
-   * spreads the leaders across machines.
+   * Returns the replica options for each Raft group. Each group is bootstrapped by the next member in turn,
+   * which spreads the first leaders across machines.
    */
   #groupOptions(
     process: SimulatedProcess,

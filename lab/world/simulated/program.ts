@@ -4,12 +4,15 @@ import type { Observer } from '../../../src/node/observing/observation.ts';
 import { RaftNode } from '../../../src/node/raft-node.ts';
 import type { GroupId } from '../../../src/raft/identity.ts';
 
-/** The group of a replica that is opened without a group id. */
+/** The id of the default Raft group, which is used when a replica is opened without a group id. */
 export const firstGroup: GroupId = 'default';
 
 export interface ProgramOptions<Command, Result, Query, Answer> {
   readonly shared: RaftHostOptions;
-  /** For each group, a function that is called for the options each time the group's replica is opened. */
+  /**
+   * For each Raft group, a function that returns the options for its replica. It is called each time that
+   * replica is opened.
+   */
   readonly groups: ReadonlyMap<GroupId, () => GroupOptions<Command, Result, Query, Answer>>;
   readonly failed: (error: unknown) => void;
 }
@@ -64,7 +67,7 @@ export class Program<Command, Result, Query, Answer> {
 }
 
 /**
- * The delay before a host reopens a replica that stopped with an error. The replicas of other groups keep
- * running.
+ * In a process with several Raft groups, the delay before a replica that stopped with an error is reopened.
+ * The replicas of the other groups keep running.
  */
 const REOPEN_DELAY_MS = 1_000;

@@ -16,7 +16,7 @@ export interface RunOptions extends PlayOptions {
   readonly tellsSteps?: boolean | undefined;
 }
 
-/** Runs one scenario with one seed in the simulated world, and checks the result. */
+/** Runs one scenario with one seed in the simulator, and checks the result. */
 export async function runScenario(scenario: Scenario, options: RunOptions): Promise<RunResult> {
   const { seed, untilMs, tellsSteps = true } = options;
   const clock = nodeClock();
@@ -53,8 +53,9 @@ async function play(
 }
 
 /**
- * Returns the trace lines before `atMs`. A violation that is detected at the end of a run refers to an
- * earlier time whose trace has been discarded, so the run is replayed up to that time.
+ * Returns the trace lines that precede `atMs`, by replaying the run up to that time. This is needed when a
+ * violation is detected only at the end of a run, because the trace of the time at which it occurred has been
+ * discarded by then.
  */
 async function stepsBefore(
   atMs: number,

@@ -66,7 +66,7 @@ const anyChange: fc.Arbitrary<ResolvedChange> = fc.record({
 });
 
 describe('a membership change in a scenario', () => {
-  it('is reduced to a part that the core accepts, with the same result if the core accepts all of it', () => {
+  it('is reduced to steps that the Raft core accepts, and keeps its effect if the core accepts the whole change', () => {
     fc.assert(
       fc.property(anyChange, (requested) => {
         const legal = legalPart(requested, membership);
@@ -121,11 +121,14 @@ it('a membership change that is no longer valid when it is due is skipped withou
   ]);
 });
 
-it.each([1, 2])('every random membership change completes, seed %i', async (seed) => {
-  const { violation, injections } = await run(
-    '  - {at: 1s, every: 2s, times: 6, membership: {any: 2}}\n',
-    seed,
-  );
-  expect(violation).toBeNull();
-  expect(injections.filter(({ on }) => on.length > 1)).toHaveLength(6);
-});
+it.each([1, 2])(
+  'in a scenario with randomly generated membership changes, every change completes (seed %i)',
+  async (seed) => {
+    const { violation, injections } = await run(
+      '  - {at: 1s, every: 2s, times: 6, membership: {any: 2}}\n',
+      seed,
+    );
+    expect(violation).toBeNull();
+    expect(injections.filter(({ on }) => on.length > 1)).toHaveLength(6);
+  },
+);

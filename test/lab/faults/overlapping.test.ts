@@ -29,20 +29,23 @@ it.each<[string, Exclude<Fault, { kind: 'membership' }>]>([
   ['close', { kind: 'close', on }],
   ['wipe', { kind: 'wipe', on }],
   ['pause', { kind: 'pause', on }],
-])('a short %s during a long crash does not restart the replica when it ends', async (_name, brief) => {
-  const { checked, machine, inject, pass } = await begin();
-  const endLong = inject({ kind: 'crash', on, power: false });
-  const endBrief = inject(brief);
-  endBrief();
-  await pass(100);
-  expect(machine.running).toBe(false);
-  endLong();
-  await pass(100);
-  expect(machine.running).toBe(true);
-  expect(checked.violation).toBeNull();
-});
+])(
+  'the end of a short %s fault does not restart a replica that a longer crash fault still keeps down',
+  async (_name, brief) => {
+    const { checked, machine, inject, pass } = await begin();
+    const endLong = inject({ kind: 'crash', on, power: false });
+    const endBrief = inject(brief);
+    endBrief();
+    await pass(100);
+    expect(machine.running).toBe(false);
+    endLong();
+    await pass(100);
+    expect(machine.running).toBe(true);
+    expect(checked.violation).toBeNull();
+  },
+);
 
-it('a crash while a replica is closing keeps it down after the close fault has ended', async () => {
+it('a replica that crashes while closing stays down until the crash fault ends, even if the close fault ends first', async () => {
   const { machine, inject, pass } = await begin();
   const endClose = inject({ kind: 'close', on });
   const endCrash = inject({ kind: 'crash', on, power: false });
@@ -54,7 +57,7 @@ it('a crash while a replica is closing keeps it down after the close fault has e
   expect(machine.running).toBe(true);
 });
 
-it('a replica that is asked to close twice restarts after both faults have ended', async () => {
+it('a replica that is hit by two overlapping close faults restarts after both have ended', async () => {
   const { machine, inject, pass } = await begin();
   const endFirst = inject({ kind: 'close', on });
   const endSecond = inject({ kind: 'close', on });
@@ -64,7 +67,7 @@ it('a replica that is asked to close twice restarts after both faults have ended
   expect(machine.running).toBe(true);
 });
 
-it('a nested pause does not end the outer pause, and ending a pause does not affect a later process', async () => {
+it('ending one of two overlapping pauses leaves the process paused, and ending an old pause does not resume a restarted process', async () => {
   const { machine, inject, pass } = await begin();
   const endLong = inject({ kind: 'pause', on });
   inject({ kind: 'pause', on })();
@@ -81,7 +84,7 @@ it('a nested pause does not end the outer pause, and ending a pause does not aff
   expect(machine.running).toBe(true);
 });
 
-it("a clock returns to the outer fault's rate when a nested fault ends, and a jump does not change the rate", async () => {
+it('when the later of two overlapping clock faults ends, the rate of the earlier one applies again, and a clock jump does not change the rate', async () => {
   const { machine, inject } = await begin();
   const endLong = inject({ kind: 'clock', on, offsetMs: 0, ratePerMille: 2000 });
   const endBrief = inject({ kind: 'clock', on, offsetMs: 0, ratePerMille: 500 });

@@ -44,7 +44,7 @@ const select = (text: string): Selector => {
   return read.value;
 };
 
-describe('a selector', () => {
+describe('a selector for the targets of a fault', () => {
   it.each<[string, string[]]>([
     ['leader', ['n2']],
     ['all followers', ['n3', 'n4']],
@@ -66,7 +66,7 @@ describe('a selector', () => {
   });
 });
 
-describe('a membership change with selectors', () => {
+describe('a membership change that names replicas by selectors such as `leader`', () => {
   const spec: MembershipWish = {
     ...emptySpec,
     add: ['n5'],
@@ -82,7 +82,7 @@ describe('a membership change with selectors', () => {
     expect(describeChange(change)).toBe('add n5; remove n2; replace n3 by n1');
   });
 
-  it('waits for a leader only if it refers to the leader', () => {
+  it('can be resolved without a leader, unless it refers to the leader', () => {
     expect(resolveChange(spec, world(null), random)).toBeNull();
     expect(resolveChange({ ...emptySpec, add: ['n5'] }, world(null), random)).not.toBeNull();
   });
@@ -118,7 +118,7 @@ describe('a partition', () => {
     expect(pairs(cluster.links)).toEqual(['n2>n3', 'n2>n4', 'n3>n2', 'n4>n2']);
   });
 
-  it('waits for a leader if either side refers to the leader', () => {
+  it('cannot be injected until there is a leader if either side refers to the leader', () => {
     const fault = { kind: 'partition', shape: 'cut-off', direction: 'both' } as const;
     expect(resolveTargets({ ...fault, on: select('n2'), from: leader }, world(null), random)).toBeNull();
     expect(resolveTargets({ ...fault, on: leader, from: null }, world(null), random)).toBeNull();
@@ -128,7 +128,7 @@ describe('a partition', () => {
     });
   });
 
-  it('can be a bridge: two halves, and one replica that reaches both', () => {
+  it('can be a bridge: two halves that cannot reach each other, and one replica that reaches both', () => {
     const cluster = five();
     const what = cutOff({ shape: 'bridge', on: select('n3') }, cluster);
     expect(what).toMatch(/^partition: a bridge, n\d, n\d \| n3 \| n\d, n\d$/);
@@ -142,7 +142,7 @@ describe('a partition', () => {
     );
   });
 
-  it('chooses the halves of a bridge at random', () => {
+  it('assigns replicas at random to the two halves when it has the bridge shape', () => {
     const all = Array.from({ length: 40 }, () => cutOff({ shape: 'bridge', on: select('n3') }, five()));
     expect(new Set(all.map((what) => what.split(' | ')[0])).size).toBeGreaterThan(3);
   });

@@ -56,7 +56,7 @@ it('a fault whose trigger never occurs is reported, and the run finishes without
   expect(virtualMs).toBeLessThan(20_000);
 });
 
-it('the selector `it` is replaced by the triggering replica in every field that takes a selector', () => {
+it('in an event-triggered fault, the placeholder `it` is replaced in every field by the replica where the event occurred', () => {
   const it = { kind: 'it' } as const;
   const fault = {
     kind: 'partition',

@@ -7,7 +7,7 @@ const linksOfFirst = ['n2', 'n3'].flatMap((other) => [
 ]);
 
 it.each(seeds)(
-  'the first member, wiped and partitioned, does not bootstrap a new cluster and reports the members it is waiting for (seed %i)',
+  'the member that bootstrapped the cluster, when wiped and partitioned, does not bootstrap a new one and reports the members it is waiting for (seed %i)',
   async (seed) => {
     const world = await new IdentityWorld(seed).begin();
     const before = world.status('n1');
@@ -37,7 +37,7 @@ it.each(seeds)(
 );
 
 it.each(seeds)(
-  'the first member, wiped while the others are down, waits for them and then rejoins (seed %i)',
+  'the member that bootstrapped the cluster, when wiped while the others are down, waits for them and then rejoins (seed %i)',
   async (seed) => {
     const world = await new IdentityWorld(seed).begin();
     world.cluster.wipe('n1');

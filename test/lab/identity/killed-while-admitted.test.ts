@@ -3,9 +3,9 @@ import { IdentityWorld, seeds } from './identity-world.ts';
 
 const others = ['n2', 'n3'];
 
-describe('the only initial member is wiped, and is killed while rejoining, just after it has persisted the cluster id', () => {
+describe('a replica that bootstrapped the cluster alone, was later wiped, and is killed while rejoining just after it has stored the cluster id', () => {
   it.each(seeds)(
-    'it does not bootstrap a new cluster while partitioned, and rejoins afterwards (seed %i)',
+    'does not bootstrap a new cluster when restarted behind a partition, and rejoins once that heals (seed %i)',
     async (seed) => {
       const world = await new IdentityWorld(seed, 1).begin();
       const { cluster } = world;

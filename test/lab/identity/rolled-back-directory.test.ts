@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { IdentityWorld, seeds } from './identity-world.ts';
 
 it.each(seeds)(
-  'a replica whose directory was rolled back stops, and rejoins with an empty storage as a new incarnation (seed %i)',
+  'a replica whose data directory was restored from an old copy stops, and after a restart rejoins as a new server with empty storage (seed %i)',
   async (seed) => {
     const world = await new IdentityWorld(seed).begin();
     const disk = world.cluster.machine('n2').copyDisk();

@@ -36,20 +36,23 @@ it.each(seeds.flatMap((seed) => [[seed, 'n2'] as const, [seed, 'n1'] as const]))
   },
 );
 
-it.each(seeds)('a stray process is still refused after the leader has changed (seed %i)', async (seed) => {
-  const world = await new IdentityWorld(seed).begin();
-  const leader = world.cluster.leader() ?? '';
-  const id = ['n1', 'n2', 'n3'].find((one) => one !== leader) ?? '';
-  const before = world.status(id);
-  world.cluster.startDuplicate({ name: 'stray', of: id, disk: null, flags: allThree });
-  await world.until('the stray is answered', () => world.answersTo('stray').includes('member-is-alive'));
-  world.cluster.crash(leader, { power: false });
-  await world.until('another leader', () => ![null, leader].includes(world.cluster.leader()));
-  await world.for(3_000);
-  world.cluster.restart(leader);
-  await world.for(3_000);
-  expect(world.listedIncarnation(id)).toBe(before.incarnation);
-  expect(world.answersTo('stray')).not.toContain('replacing');
-  world.cluster.crash('stray', { power: false });
-  await world.end();
-});
+it.each(seeds)(
+  "a second process with a running member's id is still refused admission after the leader has changed (seed %i)",
+  async (seed) => {
+    const world = await new IdentityWorld(seed).begin();
+    const leader = world.cluster.leader() ?? '';
+    const id = ['n1', 'n2', 'n3'].find((one) => one !== leader) ?? '';
+    const before = world.status(id);
+    world.cluster.startDuplicate({ name: 'stray', of: id, disk: null, flags: allThree });
+    await world.until('the stray is answered', () => world.answersTo('stray').includes('member-is-alive'));
+    world.cluster.crash(leader, { power: false });
+    await world.until('another leader', () => ![null, leader].includes(world.cluster.leader()));
+    await world.for(3_000);
+    world.cluster.restart(leader);
+    await world.for(3_000);
+    expect(world.listedIncarnation(id)).toBe(before.incarnation);
+    expect(world.answersTo('stray')).not.toContain('replacing');
+    world.cluster.crash('stray', { power: false });
+    await world.end();
+  },
+);

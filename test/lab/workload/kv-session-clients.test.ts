@@ -101,14 +101,14 @@ describe('a client with a session', () => {
     },
   );
 
-  it('resends a write that definitely had no effect as a new write with the same sequence number', async () => {
+  it('resends a write that definitely had no effect with the same sequence number, without marking it as a retry', async () => {
     const refusal = { afterMs: 1, error: new NotLeader(null) };
     const { run, lines } = world((attempt) => (attempt <= 2 ? refusal : { afterMs: 5 }));
     await run(250);
     expect(lines().slice(1, 4)).toEqual(Array(3).fill('session 1 new 1 value 1'));
   });
 
-  it('opens a new session after expiry, resends a write that definitely had no effect, and records any other as unknown', async () => {
+  it('opens a new session when its session expires, and resends the pending write only if it definitely had no effect, otherwise recording its outcome as unknown', async () => {
     const gone = (isOnly: boolean) => ({
       afterMs: 1,
       error: new SessionExpired('session-gone', 'so', isOnly),
@@ -150,7 +150,7 @@ describe('a client with a session', () => {
     expect(outcomes()[0]).toBe('ok');
   });
 
-  it('gives up one timeout after stop(), and records a sent write as unknown and an unsent one as failed', async () => {
+  it('abandons an unanswered write one timeout after stop(), and records it as unknown if it was sent and as failed if not', async () => {
     const sent = world(() => 'no-response');
     await sent.run(150);
     const stopped = sent.clients.stop();

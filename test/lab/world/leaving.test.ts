@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { parseScenario } from '../../../lab/scenario/parse.ts';
 import { runScenario } from '../../../lab/world/simulated/run-scenario.ts';
 
-it('a replica that crashes while it is being removed is restarted, because the change may need it', async () => {
+it('a replica that crashes while it is being removed is restarted, because committing its removal may need it', async () => {
   const text = `
 cluster: {replicas: 1, spares: 1}
 disk: {latency: 1ms..20ms}

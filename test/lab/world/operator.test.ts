@@ -76,7 +76,7 @@ async function operate(
   return { asked, late, wrong, run, applyChange, overAtMs: () => overAtMs, supersededBy: () => supersededBy };
 }
 
-describe('the operator', () => {
+describe('the simulated operator that requests membership changes', () => {
   it('finishes when the leader reports success and the change is committed', async () => {
     const world = await operate([async () => world.applyChange()]);
     await world.run();
@@ -131,16 +131,19 @@ describe('the operator', () => {
       votersOf('3.1', 'n4'),
       '3.1, although its current configuration is 1.1',
     ],
-  ])('reports a wrong answer if the leader returns %s', async (_name, answer, problem) => {
-    const world = await operate([async () => answer, async () => world.applyChange()]);
-    await world.run();
-    expect(world.wrong).toEqual([
-      `the operator asked to add n4, and n1 reported success with configuration ${problem}`,
-    ]);
-    expect([world.asked.length, world.late, world.overAtMs()]).toEqual([1, [], 0]);
-  });
+  ])(
+    'reports an incorrect response if the leader claims success but returns %s',
+    async (_name, answer, problem) => {
+      const world = await operate([async () => answer, async () => world.applyChange()]);
+      await world.run();
+      expect(world.wrong).toEqual([
+        `the operator asked to add n4, and n1 reported success with configuration ${problem}`,
+      ]);
+      expect([world.asked.length, world.late, world.overAtMs()]).toEqual([1, [], 0]);
+    },
+  );
 
-  it('reports a wrong answer if the leader refuses a valid change for a permanent reason', async () => {
+  it('reports an incorrect response if the leader refuses a valid change for a permanent reason', async () => {
     const failed = (): Promise<never> => Promise.reject(new RangeError('no such thing'));
     for (const [answer, message] of [
       [refused('retired'), 'membership change refused: retired'],
@@ -191,7 +194,7 @@ describe('the operator', () => {
     expect(world.supersededBy()).toBe(three);
   });
 
-  it('gives up after the time limit, and reports the last answer', async () => {
+  it("gives up after the time limit, and reports the leader's last response", async () => {
     const refusing = Array.from({ length: 9 }, () => refused('term-not-committed'));
     const world = await operate(refusing, 500);
     await world.run();

@@ -35,7 +35,7 @@ it('the same seed gives the same run in a worker and in the main thread', async 
   await worker.terminate();
 });
 
-it("an observer does not change a run's digest", async () => {
+it('observing a simulated run does not change its digest (the hash of all its events)', async () => {
   const scenario = parseScenario({ text, file: 'main.yaml' });
   const { digest, injections } = await runScenario(scenario, { seed: 7 });
   expect(injections).toHaveLength(3);

@@ -38,7 +38,7 @@ it('with `reads-at: each`, clients read at each replica in turn', async () => {
   expect(readIndexRequests((await runUnderLoad('workload: {reads-at: each}')).seen)).toBeGreaterThan(100);
 });
 
-it('clients do not write during quiet periods, and write again afterwards', async () => {
+it("clients do not write during the workload's configured `quiet` periods, and write again afterwards", async () => {
   const { operations, baseMs } = await runUnderLoad('workload: {quiet: {at: 2s, for: 1s, every: 3s}}');
   const writtenIn = (fromMs: number, toMs: number): number =>
     operations.filter(
@@ -61,7 +61,7 @@ expect: {membership-within: 7s}`;
   expect((await runScenario(scenario(text), { seed: 4 })).violation).toBeNull();
 });
 
-it('a burst of writes is still in flight when its fault is injected', async () => {
+it('when a scenario precedes a fault with a burst of writes, the writes are still in flight when the fault is injected', async () => {
   const { violation, operations, injections } = await runScenario(
     scenario('duration: 8s\ntimeline: [{at: 2s, for: 3s, burst: 200, partition: leader}]'),
     { seed: 4 },
@@ -84,7 +84,7 @@ it('each leadership transfer to a follower results in a new leader', async () =>
   expect(leaders.filter(({ replica }, at) => replica === leaders[at - 1]?.replica)).toEqual([]);
 });
 
-it("the operator's changes to member metadata complete", async () => {
+it('membership changes that only update the metadata of members complete', async () => {
   const { violation, injections } = await runScenario(
     scenario(
       'duration: 8s\ntimeline: [{at: 1s, membership: {update: all}}, {at: 3s, membership: {update: n2}}]',
@@ -125,7 +125,7 @@ it.each([
   expect(injections[0]?.what).toMatch(/^state machine: n\d /);
 });
 
-it('bit rot is skipped while one disk holds the only copy of the bootstrap entry, and the run is undecided', async () => {
+it('bit rot is not injected while one disk holds the only copy of the first log entry, and the run is reported as undecided', async () => {
   const { violation, operations } = await runScenario(
     scenario(`
 duration: 8s

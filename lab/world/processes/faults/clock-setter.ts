@@ -7,7 +7,7 @@ export class ClockSetter {
   readonly #nowMs: () => number;
   #reading: ClockReading = { trueMs: 0, localMs: 0, rate: 1, wallOffsetMs: 0 };
   #rateOverrides: { readonly rate: number }[] = [];
-  /** The true time at which the current suspension began. */
+  /** The real time, unaffected by clock faults, at which the machine's current suspension began. */
   #suspendedAtMs = 0;
   readonly #suspensions = new Holds(() => {
     const nowMs = this.#nowMs();

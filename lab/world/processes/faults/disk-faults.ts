@@ -22,7 +22,7 @@ export class DiskFaults {
   readonly #slowdowns: { readonly latency: DurationRange }[] = [];
   readonly #failures: { readonly operation: DiskOperation; times: number; readonly onFailure: () => void }[] =
     [];
-  /** The capacity limits of the active faults. The smallest applies. */
+  /** The capacity limits that the active disk-full faults impose. The smallest applies. */
   readonly #capacities: { readonly bytes: number; readonly onFailure: () => void }[] = [];
   #waiting: (() => void)[] = [];
   readonly #hangs = new Holds(() => {
@@ -141,7 +141,8 @@ export class DiskFaults {
   #delay(operation: DiskOperation | null): Promise<void> | undefined {
     const slowdown = this.#slowdowns.at(-1);
     const latency = slowdown?.latency ?? this.#options.latency;
-    // Reads have no base latency, because recently written data comes from the page cache.
+    // Reads are delayed only by a slow-disk fault, not by the normal disk latency, because recently written
+    // data comes from the page cache.
     if (latency.toMs === 0 || (operation === 'read' && slowdown === undefined)) return undefined;
     const ms = this.#options.random.duration(rangeUs(latency)) / 1000;
     return new Promise((resolve) => setTimeout(resolve, ms));

@@ -25,7 +25,10 @@ export class FaultRegistry {
     );
   }
 
-  /** The active faults with their remaining counts, in order, to send to a new process. */
+  /**
+   * The active faults in the order they were injected, each with the number of failures that it has yet to
+   * cause. They are sent to each new process on the machine.
+   */
   get requests(): FaultRequest[] {
     return [...this.#faults].map(([id, fault]) => ({ id, fault }));
   }
@@ -41,7 +44,10 @@ export class FaultRegistry {
     this.#faults.delete(id);
   }
 
-  /** Records that the fault made one operation fail, and removes the fault when its count reaches zero. */
+  /**
+   * Records that the fault with this id made one operation fail. A fault that is limited to a number of
+   * failures is removed after its last one.
+   */
   countDown(id: number): void {
     this.#failures += 1;
     const fault = this.#faults.get(id);

@@ -2,19 +2,25 @@ import { closeSync, openSync, readSync, writeSync } from 'node:fs';
 import type { Clock, TimerHandle } from '../../../../src/platform/clock.ts';
 import { nodeClock } from '../../../../src/platform/node-clock.ts';
 
-/** The state of a machine's clock, in milliseconds: `local = localMs + (true - trueMs) * rate`. */
+/**
+ * The state of a machine's clock, which faults can shift or speed up. At real time `t`, the clock reads
+ * `localMs + (t - trueMs) * rate` milliseconds.
+ */
 export interface ClockReading {
   readonly trueMs: number;
   readonly localMs: number;
   readonly rate: number;
-  /** How far the wall clock is ahead of the monotonic clock, apart from the fixed epoch. */
+  /**
+   * How far the wall clock is ahead of the monotonic clock, not counting the constant `EPOCH_MS` that is
+   * always added.
+   */
   readonly wallOffsetMs: number;
 }
 
 const BYTES = 4 * Float64Array.BYTES_PER_ELEMENT;
 /**
- * The clock file is read again after this long without a call: the process may have been paused, and its
- * clock changed in the meantime.
+ * If the clock has not been read for this long, its state is reloaded from its file: the process may have
+ * been paused, and a fault may have changed the clock in the meantime.
  */
 const REREAD_AFTER_MS = 2;
 
@@ -51,8 +57,8 @@ export function localAt({ trueMs, localMs, rate }: ClockReading, nowMs: number):
 }
 
 /**
- * The `Clock` of a replica process. Timers are due by the machine's clock, and follow its jumps and rate
- * changes.
+ * The `Clock` of a replica process. Timers are measured on the machine's clock, so injected clock jumps and
+ * rate changes make them fire earlier or later.
  */
 export class MachineClock implements Clock {
   readonly #real = nodeClock();
@@ -128,5 +134,8 @@ interface Timer {
   armed: TimerHandle | null;
 }
 
-/** The start of 2026. As in the simulation, programs must not depend on the real date. */
+/**
+ * The wall-clock time at which every run starts: the beginning of 2026. As in the simulator, it is fixed so
+ * that the code under test does not depend on the real date.
+ */
 const EPOCH_MS = 1_767_225_600_000;

@@ -9,9 +9,12 @@ import type { Routes } from '../ipc/messages.ts';
 import { SandboxUnavailable } from '../sandbox-unavailable.ts';
 
 export interface ProxiedLinksOptions {
-  /** The URL of a Toxiproxy API. */
+  /** The URL of the HTTP API of Toxiproxy, the TCP proxy server that injects network faults. */
   readonly url: string;
-  /** The prefix for proxy names, which keeps them unique on a shared server. */
+  /**
+   * The prefix for this run's proxy names, which keeps them unique on a Toxiproxy server that several runs
+   * share.
+   */
   readonly prefix: string;
   /** Called before each proxy is created. */
   readonly beforeCreate: (name: string, url: string) => void;
@@ -22,10 +25,13 @@ export interface ProxiedLinksOptions {
   readonly failed: (error: unknown) => void;
 }
 
-/** A delay that is longer than any run. */
+/** A delay that is longer than any test run, and so never ends in practice. */
 const FOREVER_MS = 24 * 60 * 60 * 1000;
 
-/** A proxy as the Toxiproxy API reports it. */
+/**
+ * The state of one proxy, with its injected network faults (toxics), as the Toxiproxy server's API reports
+ * it.
+ */
 interface ProxyStatus {
   readonly enabled: boolean;
   readonly toxics: readonly unknown[];
@@ -33,7 +39,10 @@ interface ProxyStatus {
 
 type WantedToxic = Pick<ICreateToxicBody<object>, 'type' | 'stream' | 'attributes'>;
 
-/** One direction between two machines, with a proxy for each address that the receiver has ever had. */
+/**
+ * The network link from one machine to another, with a TCP proxy for each address that the receiving machine
+ * has ever had.
+ */
 interface ProxiedLink {
   readonly from: NodeId;
   readonly to: NodeId;
@@ -52,9 +61,9 @@ interface ProxiedLink {
 }
 
 /**
- * Routes every directed link through its own Toxiproxy proxy. A partition silently discards traffic in both
- * directions of the link's connections, as a real one does. Refusing the connection instead would alert the
- * sender immediately.
+ * Injects network faults between real processes by routing each directed link through its own TCP proxy
+ * (Toxiproxy). A partition silently discards traffic in both directions of the link's connections, as a real
+ * one does. Refusing the connections instead would alert the sender immediately.
  */
 export class ProxiedLinks implements Links {
   readonly #options: ProxiedLinksOptions;
@@ -62,7 +71,10 @@ export class ProxiedLinks implements Links {
   readonly #server: Toxiproxy;
   readonly #links = new Map<string, ProxiedLink>();
   readonly #addresses = new Map<NodeId, string[]>();
-  /** Machines whose peers must not see their connections close. */
+  /**
+   * The machines that are simulating a power loss: the proxies keep their connections open on the peer's side
+   * after their process has died.
+   */
   readonly #hidden = new Set<NodeId>();
 
   constructor(options: ProxiedLinksOptions) {
@@ -91,7 +103,10 @@ export class ProxiedLinks implements Links {
     await this.settled();
   }
 
-  /** Returns the proxy routes from one machine to all the others. */
+  /**
+   * Returns a map from each replica address to the address that this machine must dial to reach it, which is
+   * a proxy for every other machine.
+   */
   routesOf(machine: NodeId): Routes {
     // A machine reaches itself directly, including at its earlier addresses.
     const routes = Object.fromEntries(
@@ -109,8 +124,8 @@ export class ProxiedLinks implements Links {
   }
 
   /**
-   * Verifies that the server still responds and that no other client has changed the proxies. Calls `failed`
-   * otherwise.
+   * Verifies that the Toxiproxy server still responds and that no other program has changed this run's
+   * proxies. Calls the `failed` callback otherwise.
    */
   async confirm(): Promise<void> {
     await this.settled();
@@ -118,8 +133,8 @@ export class ProxiedLinks implements Links {
     try {
       const url = `${this.#url}/proxies`;
       const { data } = await this.#server.getApi().get<Record<string, ProxyStatus>>(url);
-      // Faults may still be running. Skip links that changed during the request, because the server may
-      // report either state.
+      // Faults may still be changing the proxies. Skip the links that changed while the server was being
+      // queried, because it may report either their old or their new state.
       const proxies = pending.flatMap(({ link, settled }) => (link.settled === settled ? link.proxies : []));
       for (const { proxy, toxics } of proxies) {
         const status = data[proxy.name];

@@ -2,8 +2,9 @@ import type { Peer, Transport } from '../../../../src/transport/contract.ts';
 import type { Routes } from '../ipc/messages.ts';
 
 /**
- * Redirects the addresses in the cluster configuration to this machine's proxies. An address without a proxy
- * is reported and not dialled: replicas try every address they know, and would otherwise bypass a partition.
+ * Makes a replica's transport dial its peers through the fault-injecting proxies instead of at their
+ * configured addresses. An address that has no proxy is reported to the test runner and not dialled: replicas
+ * try every address they know, and a direct connection would bypass an injected partition.
  */
 export class Routing {
   #routes: Routes;

@@ -17,7 +17,10 @@ import { dirname, join, resolve } from 'node:path';
 import type { Disk, DiskFile } from '../../../../src/platform/disk.ts';
 import { appendFrame, readFrames } from '../recording/frames.ts';
 
-/** An undo record for one change. Files are identified by inode number, because their names can change. */
+/**
+ * The information needed to undo one disk change in a simulated power loss. Files are identified by inode
+ * number, because their names can change.
+ */
 type Change =
   | {
       readonly kind: 'bytes';
@@ -27,24 +30,25 @@ type Change =
       readonly size: number;
     }
   /**
-   * `kept` is a hard link to the file that `path` named before the change, or null if the path did not exist.
+   * Undoes a create, rename or remove of `path`. `kept` is a hard link to the file that `path` named before,
+   * or null if the path did not exist.
    */
   | { readonly kind: 'name'; readonly path: string; readonly kept: string | null };
 /**
- * Records a sync: changes to this file (by inode) or directory (by path) before record number `upTo` are
- * durable.
+ * An undo log record for a completed sync. The changes to the file (by inode) or directory (by path) named by
+ * `of` that precede record number `upTo` are durable, and are not undone.
  */
 type Sync = { readonly kind: 'sync'; readonly of: number | string; readonly upTo: number };
 
 const lines = (folder: string): string => join(folder, 'lines');
 
 /**
- * Simulates power loss on a real disk, where killing a process leaves the page cache intact. An undo record
- * is written before each change to the disk. After the process is killed, `loseUnsynced` undoes every change
- * that was not synced.
+ * Simulates power loss on a real disk, where merely killing a process loses nothing because the page cache
+ * survives. An undo record is written before each change to the disk. After the process is killed,
+ * `loseUnsynced` undoes every change that was not synced.
  *
- * LevelDB's writes bypass this log. Changes to directories, including the files that move with a renamed
- * directory, are treated as durable immediately.
+ * LevelDB's writes bypass this log. Creating, renaming or removing a directory is never undone, and the files
+ * in a renamed directory stay with it.
  */
 export class UndoLog {
   readonly #folder: string;
@@ -54,7 +58,8 @@ export class UndoLog {
   constructor(folder: string) {
     mkdirSync(folder, { recursive: true });
     this.#folder = folder;
-    // Continue the existing log, because an earlier process may have left unsynced changes.
+    // Append to the existing undo log, because an earlier process may have left unsynced changes that a later
+    // power loss must undo.
     this.#file = openSync(lines(folder), 'a');
     for (const _ of readFrames(lines(folder))) this.#lines += 1;
   }
@@ -137,12 +142,12 @@ export class UndoLog {
  * have exited.
  */
 export function loseUnsynced(directory: string, folder: string): void {
-  // Nothing has been written since the last power loss.
+  // There is no undo log if nothing has been written since the last power loss.
   if (!existsSync(lines(folder))) return;
   const written = [...readFrames(lines(folder))] as (Change | Sync)[];
   const syncedUpTo = new Map<number | string, number>();
   for (const line of written) {
-    // Two syncs of the same file can complete in either order.
+    // Keep the highest synced position, because two syncs of the same file can complete in either order.
     if (line.kind === 'sync') syncedUpTo.set(line.of, Math.max(line.upTo, syncedUpTo.get(line.of) ?? 0));
   }
   for (const [at, line] of [...written.entries()].reverse()) {

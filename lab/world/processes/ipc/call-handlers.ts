@@ -8,7 +8,10 @@ import { serializeError } from './serialized-error.ts';
 
 type Node = RaftNode<KvCommand, KvResult, KvQuery, KvResult>;
 
-/** The methods that the runner can call on a replica over IPC. Arguments and results are plain data. */
+/**
+ * The methods that the test runner can call on a replica's process over IPC. Arguments and results are plain
+ * data.
+ */
 export const callHandlers = {
   propose: (node: Node, command: KvCommand, options: WriteOptions) => node.propose(command, options),
   read: (node: Node, query: KvQuery, options: Parameters<Node['read']>[1]) => node.read(query, options),
@@ -26,8 +29,8 @@ export const callHandlers = {
 export type CallHandlers = typeof callHandlers;
 
 /**
- * Runs one call and builds the response. The response includes the replica's status, so that the runner's
- * copy of the status is as recent as the result.
+ * Executes one IPC call from the test runner and builds the response. The response includes the replica's
+ * status, so that the runner's cached status is as recent as the result.
  */
 export async function handleCall(
   node: Node,

@@ -8,7 +8,7 @@ import type { SerializedError } from './serialized-error.ts';
 /** The settings with which one replica process is started. */
 export interface ReplicaSetup {
   readonly id: NodeId;
-  /** The directory of the Kontiki build that the replica runs. */
+  /** The directory of the compiled version of Kontiki that the replica runs. */
   readonly build: string;
   readonly scenario: Scenario;
   readonly flags:
@@ -26,7 +26,10 @@ export interface ReplicaSetup {
     readonly record: string;
     readonly log: string;
     readonly clock: string;
-    /** The directory of the undo log for simulated power loss. Null if the scenario has no power loss. */
+    /**
+     * The directory of the undo log, which is used to revert unsynced writes in a simulated power loss. Null
+     * if the scenario has no power loss.
+     */
     readonly undo: string | null;
   };
 }
@@ -34,7 +37,10 @@ export interface ReplicaSetup {
 /** Maps each replica address to the proxy through which this machine reaches it. */
 export type Routes = Readonly<Record<string, string>>;
 
-/** A fault that is injected from inside a replica's process. One with `times` expires after that many failures. */
+/**
+ * A disk or state machine fault, which is injected from inside a replica's process. A fault with a `times`
+ * field ends after it has caused that many failures.
+ */
 export type ReplicaFault =
   | { readonly kind: 'failDisk'; readonly operation: DiskOperation; readonly times: number }
   | { readonly kind: 'hangDisk' | 'hangStateMachine' }
@@ -56,7 +62,7 @@ export interface FaultRequest {
   readonly fault: ReplicaFault;
 }
 
-/** A message from the runner to a replica process. */
+/** An IPC message from the test runner (the parent process) to a replica process. */
 export type RunnerMessage =
   | { readonly kind: 'begin'; readonly setup: ReplicaSetup; readonly faults: readonly FaultRequest[] }
   | {
@@ -74,9 +80,9 @@ export type RunnerMessage =
   | { readonly kind: 'run-final-checks' }
   | { readonly kind: 'close' };
 
-/** A message from a replica process to the runner. */
+/** An IPC message from a replica process to the test runner (its parent process). */
 export type ReplicaMessage =
-  /** The program has started, after using this much CPU time. */
+  /** The replica's process has finished starting up, which took `cpuMs` of CPU time. */
   | { readonly kind: 'begun'; readonly cpuMs: number }
   | { readonly kind: 'opened'; readonly status: NodeStatus }
   | { readonly kind: 'refused'; readonly error: SerializedError }
@@ -91,5 +97,8 @@ export type ReplicaMessage =
   | { readonly kind: 'final-checks-done' }
   /** An injected disk fault made one operation fail. */
   | { readonly kind: 'fault-fired'; readonly id: number }
-  /** The replica tried to reach an address that has no proxy, which would have bypassed the partitions. */
+  /**
+   * The replica tried to dial an address that has no fault-injecting proxy. A direct connection would have
+   * bypassed the injected partitions.
+   */
   | { readonly kind: 'no-route'; readonly address: string };

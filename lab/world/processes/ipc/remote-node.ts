@@ -4,7 +4,7 @@ import type { ReplicaProcess } from '../replica-process.ts';
 import type { CallHandlers } from './call-handlers.ts';
 import type { CalledMethod } from './messages.ts';
 
-/** The node methods that the lab calls. */
+/** The `RaftNode` methods that the test runner calls over IPC on a replica in another process. */
 export type RemoteNode = ServingNode & Pick<OperatedNode, 'changeMembership' | 'transferLeadership'>;
 
 /** Returns an IPC stub for the node in another process. */

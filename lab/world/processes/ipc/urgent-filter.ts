@@ -1,8 +1,8 @@
 import type { Observation } from '../../../../src/node/observing/observation.ts';
 
 /**
- * Selects the observations that the runner needs immediately to inject faults. All others are read from the
- * record after the run.
+ * Selects the replica events that must be sent to the test runner immediately, because it needs them to
+ * inject faults. The runner reads all other events from the replica's record file after the run.
  */
 export class UrgentFilter {
   #lastStep = '';

@@ -3,7 +3,8 @@ import type { RaftState } from '../../../../src/raft/state.ts';
 import { deserializeError, type SerializedError, serializeError } from '../ipc/serialized-error.ts';
 
 /**
- * The fields of the Raft state that are recorded for each step: those that the cluster-wide checkers read.
+ * The fields of the Raft state that are recorded after each step of a replica's Raft core. They are the ones
+ * that the cluster-wide checkers read.
  */
 const RECORDED_FIELDS = [
   'self',
@@ -18,7 +19,10 @@ const RECORDED_FIELDS = [
   'stall',
 ] as const satisfies readonly (keyof RaftState)[];
 
-/** An observation as plain data, which can be written to a file or sent to another process. */
+/**
+ * An event observed in a replica, converted to plain data that can be written to a file or sent to another
+ * process.
+ */
 export type RecordedObservation =
   | Exclude<Observation, { readonly kind: 'step' | 'write-failed' | 'stopped' }>
   | { readonly kind: 'step'; readonly state: object }
@@ -56,8 +60,8 @@ function recordedFieldsOf(state: RaftState): object {
   const committed = configurations.findLastIndex(({ index }) => index <= commitIndex);
   return {
     ...fields,
-    // Keep the last committed configuration too: a leader can commit under one configuration and append the
-    // next in the same step.
+    // Record the last committed configuration as well as the later ones: a leader can commit entries under
+    // one configuration and append the next configuration in the same step.
     configurations: configurations.slice(Math.max(committed, 0)),
     unissued: unissued !== null,
     progress:
@@ -68,8 +72,8 @@ function recordedFieldsOf(state: RaftState): object {
 }
 
 /**
- * Throws when a checker reads a field that was not recorded. The checker would otherwise see `undefined` and
- * silently pass.
+ * A proxy handler for a recorded Raft state that throws when a checker reads a field that was not recorded.
+ * The checker would otherwise see `undefined` and silently pass.
  */
 const rejectUnrecordedFields: ProxyHandler<object> = {
   get(state, name) {

@@ -13,8 +13,8 @@ import { type SchedulingDelay, totalDelayWithin } from './scheduling-delay.ts';
 
 const TRACE_LINES = 60;
 /**
- * A missed deadline is inconclusive if the host delayed a process for more than this fraction of the time
- * limit.
+ * A missed deadline makes the run undecided instead of failed if the operating system left one of its
+ * processes unscheduled for more than this fraction of the time limit.
  */
 const DELAYED_FRACTION_MAX = 0.2;
 
@@ -24,13 +24,19 @@ export interface RunCheckerOptions {
   readonly history: History;
   /** Checkers to run in addition to the standard ones. */
   readonly checkers: readonly Checker[];
-  /** The checkers that run inside each replica's process. They are used here only to list their results. */
+  /**
+   * The checkers that run inside each replica's process. They are not run here, and are passed only so that
+   * their names appear in the results.
+   */
   readonly perReplica: readonly Checker[];
   /** Whether a fault had paused the machine's process at any time during this interval. */
   readonly wasPaused: (machine: NodeId, interval: SchedulingDelay) => boolean;
 }
 
-/** Replays the records of a run's processes through the checkers, after the processes have exited. */
+/**
+ * Checks a run on real processes after they have exited, by replaying their recorded events through the
+ * checkers.
+ */
 export class RunChecker {
   /** Periodic samples of each process's resource use. */
   readonly resources: ResourceSample[] = [];
@@ -41,7 +47,7 @@ export class RunChecker {
   readonly #digests = new Map<NodeId, StateDigest>();
   readonly #delays = new Map<string, SchedulingDelay[]>();
   readonly #perReplica: readonly Checker[];
-  /** The first violation that a replica's own checkers found. */
+  /** The first violation reported by the checkers that run inside a replica's process. */
   #foundByReplica: Violation | null = null;
   #events = 0;
   #isRead = false;
@@ -69,7 +75,7 @@ export class RunChecker {
     return this.#trace.lines();
   }
 
-  /** The number of log records read so far. */
+  /** The number of recorded events that have been replayed so far. */
   get events(): number {
     return this.#events;
   }
@@ -78,14 +84,15 @@ export class RunChecker {
     this.#trace.note(atMs, line);
   }
 
-  /** Records that the host did not schedule this process during the given interval. */
+  /** Records that the operating system did not schedule this process during the given interval. */
   recordDelay(process: string, delay: SchedulingDelay): void {
     const all = this.#delays.get(process) ?? [];
     this.#delays.set(process, [...all, delay]);
   }
 
   /**
-   * Checks the entire log and returns the first violation, or null if there is none. Later calls return null.
+   * Replays all recorded events through the checkers and returns the first violation, or null if there is
+   * none. The replay happens only once: later calls return null.
    */
   read(): Violation | null {
     if (this.#isRead) return null;
@@ -103,8 +110,8 @@ export class RunChecker {
   }
 
   /**
-   * Marks a missed deadline as undecided if the host was too busy to run one of the processes during the time
-   * limit.
+   * If the violation is a missed deadline, and the operating system left one of the processes unscheduled for
+   * over a fifth of the time limit, returns it marked as undecided. Otherwise returns it unchanged.
    */
   discountIfDelayed(violation: Violation): Violation {
     const { withinMs, atMs, message } = violation;

@@ -3,19 +3,31 @@ import type { NodeId } from '../../../../src/raft/identity.ts';
 import { endsProcess, type WorldObservation } from '../../../checkers/checker.ts';
 import { type RunRecord, readRunRecord } from './run-record.ts';
 
-/** One timestamped entry in the merged log of a run. */
+/**
+ * One timestamped entry in a run's event log, which merges the events of all replica processes and of the
+ * test runner.
+ */
 export type RunLogEntry =
   | { readonly atMs: number; readonly by: 'process'; readonly machine: NodeId; readonly record: RunRecord }
   | { readonly atMs: number; readonly by: 'world'; readonly observation: WorldObservation }
   | { readonly atMs: number; readonly by: 'runner'; readonly notify: () => void };
 
-/** One part of a machine's history: the record file of a process, or the event that ended a process. */
+/**
+ * One part of a machine's history: either the file in which one of its processes recorded its events, or the
+ * event (such as a crash) that ended a process.
+ */
 type Section = { readonly file: string } | { readonly observation: WorldObservation };
 
-/** Merges the record files of all processes and the runner's own events into one log, ordered by time. */
+/**
+ * Merges the events that each replica process recorded in its file and the test runner's own events into one
+ * log, ordered by time.
+ */
 export class RunLog {
   readonly #sections = new Map<NodeId, Section[]>();
-  /** The runner's events that did not end a process, in order. */
+  /**
+   * The test runner's events, in order, except those that ended a process (such as crashes), which are stored
+   * with their machine.
+   */
   readonly #otherEntries: RunLogEntry[] = [];
 
   /** Registers the file to which this machine's next process writes its records. */
@@ -30,7 +42,10 @@ export class RunLog {
     else this.#otherEntries.push({ atMs: observation.atMs, by: 'world', observation });
   }
 
-  /** Adds an entry whose callback the checker runs when its replay reaches `atMs`. */
+  /**
+   * Adds a callback to the event log. It is called when the replay of the log, after the run, reaches the
+   * time `atMs`.
+   */
   notify(atMs: number, notify: () => void): void {
     this.#otherEntries.push({ atMs, by: 'runner', notify });
   }

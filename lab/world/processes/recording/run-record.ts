@@ -8,30 +8,33 @@ import { appendFrame, readFrames } from './frames.ts';
 import { type RecordedObservation, toRecorded } from './observation-record.ts';
 
 /**
- * One record that a process writes. Times are milliseconds since the start of the run, on the clock that all
- * processes on the host share.
+ * One record in the event file that each replica process writes. Times are milliseconds since the start of
+ * the run, on the monotonic clock that all processes on the computer share.
  */
 export type RunRecord =
   | {
       readonly kind: 'seen';
       readonly atMs: number;
       readonly observation: RecordedObservation;
-      /** The state machine's digest, present if this observation changed the state machine. */
+      /** A hash of the state machine's state. Present only if the recorded event changed that state. */
       readonly digest?: StateDigest;
     }
-  /** A violation that the process's own checkers found. */
+  /** A violation found by the checkers that run inside this replica's process. */
   | { readonly kind: 'found'; readonly atMs: number; readonly violation: Violation }
   /** A sample of the process's resource use. */
   | ({ readonly kind: 'resources' } & Omit<ResourceSample, 'replica'>)
-  /** The host did not schedule the process from `fromMs` until `atMs`. */
+  /** The operating system did not schedule the process from `fromMs` until `atMs`. */
   | { readonly kind: 'late'; readonly atMs: number; readonly fromMs: number };
 
-/** The minimum interval between recorded steps of a leader whose state has not changed. */
+/**
+ * A step of the Raft core is normally recorded only if it changes the state. A leader's unchanged state is
+ * also recorded, but at most once per this interval.
+ */
 const UNCHANGED_STEP_INTERVAL_MS = 50;
 
 /**
- * Records one process's observations in a file. Each record is written synchronously, so anything that other
- * processes may have seen is in the file, however the process dies.
+ * Records one replica process's events in a file. Each record is written synchronously, so every event whose
+ * effects other processes may have seen is in the file, even if the process is killed.
  */
 export class RunRecorder {
   readonly #file: number;
@@ -57,7 +60,10 @@ export class RunRecorder {
     appendFrame(this.#file, record);
   }
 
-  /** Whether to record this step. Most steps change nothing that a checker reads, and are skipped. */
+  /**
+   * Whether to record the state after a step of the Raft core. Most steps change nothing that a checker
+   * reads, and are skipped.
+   */
   #shouldRecord(state: RaftState): boolean {
     const { role, hardState, commitIndex, appliedIndex, configurations, clockAnomalies, stall } = state;
     const fields = [

@@ -1,7 +1,7 @@
 import type { SimulatedRandom } from '../engine/random.ts';
 import { SortedTable } from './sorted-table.ts';
 
-/** One put or delete. Keys are encoded as in `SortedTable`. */
+/** One put or delete. The key is a string with one character per byte, as in `SortedTable`. */
 export interface TableChange {
   readonly key: string;
   /** The new value, or null to delete the key. */
@@ -19,7 +19,7 @@ export interface DatabaseEntry {
  * unsynced ones. Batches are atomic.
  */
 export class DatabaseContent {
-  /** The contents as the open handle sees them. */
+  /** The key-value pairs that reads see, including writes that are not synced yet. */
   table = new SortedTable();
   /**
    * False if LevelDB would refuse to open the database as corrupt. A handle that is already open keeps
@@ -29,8 +29,8 @@ export class DatabaseContent {
   #durable = new SortedTable();
   #logged: (readonly TableChange[])[] = [];
   /**
-   * The most recent durable batches in the log, with the values they replaced. Reopening starts a new log and
-   * clears this.
+   * The most recent durable batches in LevelDB's write-ahead log, with the values they replaced, so that
+   * simulated bit rot can undo them. Reopening starts a new log and clears this list.
    */
   #journal: JournalChange[][] = [];
 
@@ -41,13 +41,14 @@ export class DatabaseContent {
   }
 
   /**
-   * Adds a failed or interrupted write to the log only. The write becomes visible when the log is replayed.
+   * Adds a failed or interrupted write to LevelDB's write-ahead log without applying it. The write becomes
+   * visible when the database is reopened and replays that log.
    */
   logOnly(batch: readonly TableChange[]): void {
     this.#logged.push(batch);
   }
 
-  /** Replays the log and makes its contents durable, as LevelDB does when it opens. */
+  /** Replays the write-ahead log and makes its contents durable, as LevelDB does when it opens. */
   reopen(): void {
     this.#makeDurable(this.#logged.length);
     this.#journal = [];
@@ -61,9 +62,10 @@ export class DatabaseContent {
   }
 
   /**
-   * Corrupts durable data without any error from LevelDB (measured: one flipped bit in its log lost 45 of 60
-   * synced writes). A changed value is visible immediately; other damage appears when the log is replayed.
-   * The last synced batch is never lost on its own, because there may be no other evidence of that sync yet
+   * Simulates bit rot: corrupts durable data without any error from LevelDB (in the real LevelDB, one flipped
+   * bit in its write-ahead log silently lost 45 of 60 synced writes). A changed value is visible immediately;
+   * other damage appears when the database is reopened. The last synced batch is never lost on its own,
+   * because the storage may have no other evidence of that sync yet, and so could not detect the loss
    * (docs/decisions/0005).
    *
    * @returns false if there is no durable data.
@@ -107,7 +109,10 @@ export class DatabaseContent {
     this.#journal = [];
   }
 
-  /** Drops a range of consecutive batches from the log, as if their puts and deletes had never happened. */
+  /**
+   * Simulates corruption of LevelDB's write-ahead log by dropping a range of consecutive batches, as if their
+   * puts and deletes had never happened.
+   */
   #loseBatches(random: SimulatedRandom): boolean {
     const last = this.#journal.length - 1;
     if (last < 1) return false;

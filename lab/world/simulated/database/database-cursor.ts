@@ -1,6 +1,9 @@
 import type { TableView } from './sorted-table.ts';
 
-/** Range options as abstract-level passes them to a database, with the keys already encoded. */
+/**
+ * Key range options, as the `abstract-level` package passes them to a database implementation, with the keys
+ * already encoded.
+ */
 export interface RangeOptions {
   readonly gt?: Uint8Array;
   readonly gte?: Uint8Array;

@@ -17,8 +17,8 @@ interface ScannedDatabase {
 export class SimulatedIterator extends AbstractIterator<ScannedDatabase, Uint8Array, Uint8Array> {
   readonly #cursor: DatabaseCursor;
   /**
-   * Entries that have been read from the device but not yet returned. As in classic-level, one read serves
-   * many `next()` calls.
+   * Entries that have been read from the simulated disk but not yet returned. As in the real LevelDB binding
+   * (`classic-level`), one read serves many `next()` calls.
    */
   #readAhead: [Uint8Array, Uint8Array][] = [];
 

@@ -14,13 +14,18 @@ import { type DatabaseIteratorOptions, SimulatedIterator } from './database-iter
 /** The services that a database handle needs from the machine it runs on. */
 export interface DatabaseHost {
   readonly directory: string;
-  /** The name of the process, used in event labels. */
+  /**
+   * The name of the simulated process that uses the database. It appears in the labels of simulation events.
+   */
   readonly name: string;
-  /** Runs an operation on the device after its latency. The promise never settles if the process dies. */
+  /**
+   * Runs an operation on the machine's simulated disk, after the disk's latency. The promise never settles if
+   * the process dies.
+   */
   submit<T>(operation: DeviceOperation<T>): Promise<T>;
   /** Whether the device has space for this many more bytes. */
   fits(bytes: number): boolean;
-  /** Adds written bytes to the run digest. */
+  /** Adds written bytes to the run digest, the hash that shows whether two simulated runs were identical. */
   recordBytes(bytes: Uint8Array): void;
   /** Locks the database for this handle and returns its contents. Throws if the database cannot be opened. */
   claim(options: { readonly createIfMissing: boolean; readonly errorIfExists: boolean }): DatabaseContent;
@@ -28,11 +33,11 @@ export interface DatabaseHost {
 }
 
 /**
- * One handle on a simulated LevelDB. The production backend uses it through abstract-level, exactly as it
- * uses the real one. Every request is a device operation, so it takes time, can fail through an injected
- * fault, and never settles if its process dies.
+ * One handle on a simulated LevelDB. The production storage uses it through the `abstract-level` interface,
+ * exactly as it uses the real LevelDB. Every request is an operation on the simulated disk, so it takes time,
+ * can fail through an injected fault, and never settles if its process dies.
  *
- * The class implements every private method for which abstract-level has a default, because those defaults
+ * The class overrides every underscore method for which `AbstractLevel` has a default, because those defaults
  * succeed without doing anything.
  */
 export class SimulatedDatabase extends AbstractLevel<string | Buffer | Uint8Array, Uint8Array, Uint8Array> {
@@ -64,7 +69,8 @@ export class SimulatedDatabase extends AbstractLevel<string | Buffer | Uint8Arra
   /** Waits for pending writes before closing, as the real LevelDB does. */
   async _close(): Promise<void> {
     await Promise.allSettled([...this.#pendingWrites]);
-    // Closing has no operation kind, so it releases the lock even when the disk is failing.
+    // Submit the close as neither a read nor a write (the empty list), so that injected disk failures cannot
+    // prevent it from releasing the lock.
     await this.submit('close', [], () => {
       this.#content = null;
       this.#host.release();
@@ -131,8 +137,8 @@ export class SimulatedDatabase extends AbstractLevel<string | Buffer | Uint8Arra
       label: `${name} db ${what} '${directory}'`,
       apply,
       interrupt,
-      // The production wrapper reads table files directly before LevelDB opens or queries them, so those
-      // calls fail with file system errors.
+      // An injected failure of `open` or `get` is a file system error, not a LevelDB error, because the
+      // production code reads LevelDB's table files directly before it passes those calls on.
       failure: (code) =>
         what === 'open' || what === 'get'
           ? deviceError(code, `read '${directory}'`)
@@ -187,12 +193,15 @@ export class SimulatedDatabase extends AbstractLevel<string | Buffer | Uint8Arra
   }
 }
 
-/** Creates an error with the same shape as classic-level's errors. */
+/** Creates an error with the same shape as those of `classic-level`, the real LevelDB binding. */
 export function levelError(code: string, message: string): Error {
   return Object.assign(new Error(message), { code });
 }
 
-/** Creates LevelDB's error for a full disk, which only its message identifies. */
+/**
+ * Creates LevelDB's error for a full disk. It has the generic I/O error code, so only its message identifies
+ * the cause.
+ */
 export function noSpaceIn(directory: string): Error {
   return levelError('LEVEL_IO_ERROR', `IO error: ${directory}: No space left on device`);
 }

@@ -25,7 +25,7 @@ export class SimulatedDatabases {
     device.registerUsage(() => this.size);
   }
 
-  /** Returns the `OpenDatabase` function for one process. */
+  /** Returns the function with which one simulated process opens databases on this machine. */
   forProcess(process: SimulatedProcess): OpenDatabase {
     this.#processes.add(process);
     process.onKill(() => this.#onProcessDeath(process));
@@ -44,8 +44,9 @@ export class SimulatedDatabases {
   }
 
   /**
-   * Applies the effects of a crash, after every process has died. Without `power`, every completed write
-   * survives. With it, only a prefix of the unsynced writes survives.
+   * Applies the effects of a crash to the databases, after every process has died. Without a power loss
+   * (`power`), every completed write survives. With one, the synced writes and a prefix of the unsynced
+   * writes survive.
    *
    * @throws Error if a process that uses these databases is still alive.
    */

@@ -26,7 +26,7 @@ export class SortedTable {
     const before = this.#values.get(key);
     if (before === undefined) {
       const last = this.#keys.at(-1);
-      // Log keys increase, so most inserts go at the end.
+      // Fast path: the keys under which the Raft log is stored increase, so most inserts go at the end.
       if (last === undefined || last < key) this.#keys.push(key);
       else this.#keys.splice(this.firstAtOrAfter(key), 0, key);
       this.#bytes += key.length;
@@ -78,8 +78,8 @@ export class SortedTable {
   }
 
   /**
-   * Called before each change. If views are open, they keep the current data and the table continues with a
-   * copy.
+   * Called before each change to the table. If snapshots from `view()` are still open, they keep the current
+   * data and the table continues with a copy.
    */
   #copyOnWrite(): void {
     if (this.#readers === 0) return;

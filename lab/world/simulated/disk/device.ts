@@ -36,14 +36,17 @@ export const SYNCED_WRITE: readonly DeviceOperationKind[] = ['write', 'sync'];
 
 export interface DeviceOperation<T> {
   /**
-   * The kinds of work involved. Their latencies add up, and a fault for any of these kinds fails the
-   * operation.
+   * The kinds of disk work that the operation involves, such as a write and a sync. Their latencies add up,
+   * and an injected failure of any of these kinds fails the operation.
    */
   readonly kinds: readonly DeviceOperationKind[];
   readonly label: string;
   /** Performs the operation, at the moment it completes. If this throws, the operation's promise rejects. */
   apply(): T;
-  /** Applies a random partial effect when the operation does not complete. */
+  /**
+   * Called instead of `apply` if the operation fails or its process is killed. Applies a random part of the
+   * operation's effect.
+   */
   interrupt?(by: Interruption, random: SimulatedRandom): void;
   /** Creates the error for an injected fault. Default: an error like Node's file system errors. */
   failure?(code: string): Error;
@@ -57,7 +60,10 @@ export class SimulatedDevice {
   readonly simulation: Simulation;
   /** The name of the machine. */
   readonly name: string;
-  /** The random stream that decides what crashes and faults leave behind. Latencies use a separate stream. */
+  /**
+   * The random stream that decides which data survives crashes and failed operations. Latencies use a
+   * separate stream.
+   */
   readonly random: SimulatedRandom;
   readonly #latencyRandom: SimulatedRandom;
   #latency: DeviceLatency;
@@ -71,7 +77,7 @@ export class SimulatedDevice {
   });
   #failed = 0;
   readonly #usages: (() => number)[] = [];
-  /** The capacity limits of the active faults. The smallest applies. */
+  /** The capacity limits that the active disk-full faults impose. The smallest applies. */
   readonly #capacities: { readonly bytes: number }[] = [];
 
   constructor(options: {
@@ -114,7 +120,10 @@ export class SimulatedDevice {
     return addUntilHealed(this.#faults, { kind, code, times });
   }
 
-  /** Registers a function that returns how many bytes one user of this device (files or databases) stores. */
+  /**
+   * Registers a function that returns how many bytes the file system or the databases store on this device.
+   * The sum of these determines the free space.
+   */
   registerUsage(bytes: () => number): void {
     this.#usages.push(bytes);
   }
@@ -136,8 +145,8 @@ export class SimulatedDevice {
   }
 
   /**
-   * Whether this many more bytes fit. A false result is counted as a failed operation, so the caller must
-   * fail.
+   * Whether this many more bytes fit on the device. A false result is counted in `failedOperations`, so the
+   * caller must then fail its operation.
    */
   fits(bytes: number): boolean {
     if (bytes <= this.freeBytes) return true;
@@ -224,8 +233,8 @@ export class SimulatedDevice {
   }
 
   /**
-   * Consumes one failure from the oldest pending fault for these kinds, and returns its error code. Returns
-   * null if there is no such fault.
+   * Finds the oldest fault from `failNext` that matches one of these operation kinds, uses up one of its
+   * remaining failures, and returns its error code. Returns null if there is no such fault.
    */
   #takeFault(kinds: readonly DeviceOperationKind[]): string | null {
     if (this.#faults.length === 0) return null;
@@ -245,7 +254,7 @@ const unlimitedSpace: DiskSpace = {
 interface InFlightOperation {
   readonly process: SimulatedProcess;
   readonly label: string;
-  /** The completion event. Null while the operation is hung on a stalled device. */
+  /** The scheduled simulation event that completes the operation. Null while a fault hangs the device. */
   event: ScheduledEvent | null;
   readonly finish: () => void;
   readonly interrupt: () => void;

@@ -26,7 +26,8 @@ export function openFile(
   const bytesThatFit = (offset: number, length: number): number =>
     Math.min(length, Math.max(0, content.size - offset) + device.freeBytes);
   /**
-   * Submits a write. `at` is evaluated on completion, so concurrent appends land in the order they complete.
+   * Submits a write to the device. `at` returns the write's offset and is called only when the write
+   * completes, so concurrent appends land in the order they complete.
    */
   const write = (at: () => number, data: Uint8Array): Promise<void> =>
     submit({
@@ -37,8 +38,8 @@ export function openFile(
         const offset = at();
         const fits = bytesThatFit(offset, data.length);
         const hasSpace = device.fits(data.length - Math.max(0, content.size - offset));
-        // Copy into a Buffer, which uses a shared pool. A separate allocation would cost more than the rest
-        // of a small write.
+        // Copy the data with `Buffer.from`, which allocates from a shared pool. A separate allocation would
+        // cost more than the rest of a small write.
         content.write(offset, Buffer.from(data.subarray(0, fits)));
         if (!hasSpace) throw deviceError('ENOSPC', labels.write);
       },

@@ -7,8 +7,9 @@ import { FileTree, normalizePath, type TreeCopy } from './file-tree.ts';
 
 /**
  * The file system of one simulated machine, which outlives the machine's processes. It gives the guarantees
- * of the `Disk` interface and otherwise behaves as badly as a file system may: on power loss, unsynced names
- * and bytes are kept, lost or torn, and concurrent operations complete in any order.
+ * of the `Disk` interface and otherwise behaves as badly as a file system may: on power loss, unsynced
+ * directory entries and file data are kept, lost or partly written, and concurrent operations complete in any
+ * order.
  */
 export class SimulatedDisk {
   readonly #device: SimulatedDevice;
@@ -98,7 +99,8 @@ export class SimulatedDisk {
       },
       space: (given) => {
         const path = normalizePath(given);
-        // The kernel answers this from memory, so it takes no device time and injected failures do not apply.
+        // The kernel reports free space from memory, so the query takes no device time and injected failures
+        // do not apply.
         return device.submit(process, { kinds: [], label: label('statfs', path), apply: () => device.space });
       },
       lock: (given) => {
@@ -232,11 +234,14 @@ export class SimulatedDisk {
   }
 }
 
-/** Applies an interrupted change, and ignores the error if the change would have failed anyway. */
+/**
+ * Applies a directory change whose operation was interrupted. If the change is invalid, the error is ignored,
+ * because the operation would have failed anyway.
+ */
 function ignoringRefusal(change: () => void): void {
   try {
     change();
   } catch {
-    // The change was invalid, and the tree is unchanged.
+    // The directory change was invalid, so the file tree stays as it was.
   }
 }

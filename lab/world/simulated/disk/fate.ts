@@ -1,6 +1,6 @@
 import type { SimulatedRandom } from '../engine/random.ts';
 
-/** The outcome of one unsynced change after a power loss. */
+/** What happens to one unsynced disk change in a power loss. `torn` means that it is partly written. */
 export type Fate = 'kept' | 'lost' | 'torn';
 
 /**

@@ -14,7 +14,9 @@ export class FileContent {
   #lastChange = 0;
   /** Whether a failed sync dropped changes that the page cache still shows. */
   #cacheHasDroppedChanges = false;
-  /** The byte range that the last sync made durable. */
+  /**
+   * The byte range that the last sync made durable. Simulated bit rot never zeroes a sector in this range.
+   */
   #lastSynced: ByteRange = { from: 0, to: 0 };
 
   get size(): number {
@@ -22,7 +24,8 @@ export class FileContent {
   }
 
   /**
-   * The number of the latest change. A sync covers the changes up to this number at the time it is called.
+   * The sequence number of the latest write or truncation. A sync makes the changes durable up to the value
+   * that this had when the sync was called.
    */
   get lastChange(): number {
     return this.#lastChange;
@@ -58,9 +61,9 @@ export class FileContent {
   }
 
   /**
-   * Simulates a failed sync ("fsyncgate"). Each covered change becomes durable, stays unsynced, or is dropped
-   * and marked clean. A dropped change remains visible in the cache and a later sync succeeds, but the change
-   * never reaches the device.
+   * Simulates a failed fsync as Linux handles it ("fsyncgate"). Each change up to `upToChange` becomes
+   * durable, stays unsynced, or is dropped and marked clean. A dropped change remains visible in the page
+   * cache and a later sync succeeds, but the change never reaches the device.
    */
   failSync(upToChange: number, random: SimulatedRandom): void {
     const left: NumberedChange[] = [];
@@ -111,9 +114,10 @@ export class FileContent {
   }
 
   /**
-   * Corrupts durable data at `offset`, visibly to every reader: either one bit flips or the entire sector
-   * reads as zeros. A sector covered by the last sync is never zeroed, because that looks like an interrupted
-   * write and there may be no other evidence of that sync yet (docs/decisions/0005).
+   * Simulates bit rot in the durable data at `offset`, visibly to every reader: either one bit flips or the
+   * entire sector reads as zeros. A sector written by the last sync is never zeroed: the storage may have no
+   * other evidence of that sync yet, and so could not tell the damage from an interrupted write
+   * (docs/decisions/0005).
    *
    * @returns false, without corrupting anything, if an unsynced write covers the byte and would overwrite it
    *   anyway.
@@ -208,8 +212,9 @@ function tear(bytes: GrowingBytes, change: Change, random: SimulatedRandom): voi
 const SECTOR_BYTES = 512;
 
 /**
- * Returns how many bytes of an interrupted write are applied. A file can end at any byte, but inside the file
- * a sector is written completely or not at all.
+ * Returns how many bytes of an interrupted write reach the disk, given that it stopped after `length` bytes.
+ * A write that stops inside the existing file is rounded down to a sector boundary, because a sector is
+ * written completely or not at all. One that extends the file can stop at any byte.
  */
 export function roundDownToSector(
   { offset, length }: { readonly offset: number; readonly length: number },

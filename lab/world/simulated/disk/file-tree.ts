@@ -114,8 +114,8 @@ export class FileTree {
   }
 
   /**
-   * The number of the latest directory change. A sync covers the changes up to this number at the time it is
-   * called.
+   * The sequence number of the latest directory change. A directory sync covers the changes up to the value
+   * that this had when the sync was called.
    */
   get lastChange(): number {
     return this.#lastNumber;
@@ -172,7 +172,9 @@ export class FileTree {
     this.#unsynced = [];
   }
 
-  /** Returns the files whose names would survive a power loss, sorted by path. */
+  /**
+   * Returns the files whose directory entries are durable, and so would survive a power loss, sorted by path.
+   */
   durableFiles(): [path: string, content: FileContent][] {
     const files: [string, FileContent][] = [];
     const walk = (folder: Folder, path: string): void => {
@@ -263,14 +265,17 @@ export interface TreeCopy {
 
 interface NameChange {
   readonly number: number;
-  /** The steps of the change. Syncing the directory of the first step makes the entire change durable. */
+  /**
+   * The directory entries that this change sets or removes; a rename has more than one. Syncing the directory
+   * of the first makes the entire change durable.
+   */
   readonly steps: readonly NameStep[];
 }
 
 interface NameStep {
   readonly folder: Folder;
   readonly name: string;
-  /** The new target of the name, or null to remove the name. */
+  /** The file or directory that the directory entry now refers to, or null to remove the entry. */
   readonly node: FileContent | Folder | null;
 }
 
@@ -287,8 +292,8 @@ export function normalizePath(path: string): string {
 }
 
 /**
- * Matches paths that are certainly canonical, which nearly all are: single slashes, and no name that starts
- * with a dot.
+ * Matches paths that need no normalization, as is true of nearly all: absolute, with single slashes, and with
+ * no component that starts with a dot.
  */
 const NORMAL = /^(?:\/[^/.][^/]*)+$/;
 

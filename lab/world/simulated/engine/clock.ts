@@ -18,8 +18,8 @@ export interface SimulatedClockOptions {
 
 /**
  * The clock of one simulated machine, which outlives the machine's processes. It can jump in either direction
- * or change its rate while timers are pending. Timers are due by this clock, so a forward jump fires overdue
- * timers and a backward jump delays them, as a broken monotonic clock would.
+ * or change its rate while timers are pending. Timers are measured on this clock, so a forward jump fires
+ * them early and a backward jump delays them, as a broken monotonic clock would.
  */
 export class SimulatedClock {
   readonly #simulation: Simulation;
@@ -60,13 +60,13 @@ export class SimulatedClock {
     return this.#ratePerMille;
   }
 
-  /** Whether the clock runs at the true rate and is not suspended. */
+  /** Whether the clock runs at the same rate as the simulation's virtual time and is not suspended. */
   get runsAtTrueRate(): boolean {
     return this.#ratePerMille === 1000 && !this.#suspensions.held;
   }
 
   /**
-   * Moves both `now` and `wall` by `byUs`, which may be negative.
+   * Moves both the monotonic clock (`now`) and the wall clock by `byUs`, which may be negative.
    *
    * @throws RangeError if `byUs` is not an integer.
    */
@@ -94,7 +94,7 @@ export class SimulatedClock {
   }
 
   /**
-   * Moves only `wall`, as an operator or NTP does.
+   * Moves only the wall clock, not the monotonic clock, as an administrator or NTP does.
    *
    * @throws RangeError if `byUs` is not an integer.
    */
@@ -174,7 +174,10 @@ export class SimulatedClock {
     if (timer.event !== null) this.#simulation.cancel(timer.event);
   }
 
-  /** Schedules the timer for the true time, rounded up, at which this clock reaches the timer's due time. */
+  /**
+   * Schedules a timer's simulation event. The timer's due time is on this machine's clock, so it is converted
+   * to the simulation's virtual time, rounding up.
+   */
   #arm(timer: Timer): void {
     if (this.#suspensions.held) return;
     const waitLocalUs = timer.dueLocalUs - this.localUs;
@@ -183,7 +186,8 @@ export class SimulatedClock {
       timer.event = null;
       timer.isFired = true;
       timer.process.deliver(timer.label, 'timer', () => {
-        // The timer may have been cleared between the end of a pause and this delivery.
+        // Run the callback only if the timer still exists. If it fired while its process was paused, an
+        // earlier callback may have cleared it since the process resumed.
         if (this.#timers.delete(timer.id)) timer.callback();
       });
     });
@@ -217,7 +221,10 @@ interface Timer {
   readonly label: string;
   readonly dueLocalUs: number;
   readonly callback: () => void;
-  /** The scheduled event. Null once the timer has fired, or if it was set while the machine is suspended. */
+  /**
+   * The simulation event that will fire the timer. Null once the timer has fired, or if it was set while the
+   * machine is suspended.
+   */
   event: ScheduledEvent | null;
   /** Whether the timer has fired. Its callback may still be waiting for a paused process to resume. */
   isFired: boolean;

@@ -3,7 +3,10 @@ export interface ScheduledEvent {
   readonly atUs: number;
   /** The insertion number, which orders events that have the same time. */
   readonly sequence: number;
-  /** A constant text for each kind of event. It is part of the run digest. */
+  /**
+   * A fixed text that names the kind of event. It is hashed into the run digest, which identifies a simulated
+   * run, so changing it changes that digest.
+   */
   readonly label: string;
   /** The function to run. Null once the event has run or been cancelled. */
   callback: (() => void) | null;

@@ -9,9 +9,9 @@ import type { Simulation } from './simulation.ts';
 export type DeliveryKind = 'timer' | 'input';
 
 /**
- * One simulated process. Every platform interface belongs to a process and calls back only through it.
- * Killing the process therefore leaves its code waiting on promises that never settle, and pausing it delays
- * every callback.
+ * One simulated process. Its simulated clock, disk and network deliver all their callbacks through this
+ * object. Killing the process therefore leaves its code waiting on promises that never settle, and pausing it
+ * delays every callback.
  */
 export class SimulatedProcess {
   readonly simulation: Simulation;
@@ -84,8 +84,8 @@ export class SimulatedProcess {
   }
 
   /**
-   * Pauses the process until the returned function is called and no other such hold remains. Does nothing to
-   * a dead process.
+   * Pauses the process until the returned function is called and every overlapping pause from this method has
+   * ended too. Does nothing to a dead process.
    */
   holdPaused(): () => void {
     if (this.alive) this.pause();

@@ -58,8 +58,8 @@ export class SimulatedRandom implements Random {
   }
 
   /**
-   * Returns true with probability `perMille` / 1000. It consumes a value even at 0 or 1000, so changing a
-   * rate does not shift the stream.
+   * Returns true with probability `perMille` / 1000. It draws a random value even at 0 or 1000, so changing a
+   * probability does not change the values that later calls get.
    */
   chance(perMille: number): boolean {
     return uniformInt(this.#generator, 0, 999) < perMille;

@@ -3,7 +3,10 @@
  * version of Node, and like the real formats it rejects corrupt data and data of the wrong length.
  */
 
-/** A magic number for each compression format that this encoding replaces. */
+/**
+ * The magic number that starts the encoded data, for each real compression format that this run-length
+ * encoding simulates.
+ */
 export const magics = { gzip: 0x6b7a6970, zstd: 0x6b7a7374 } as const;
 
 /** Encodes data as: magic number, original length, checksum of the packed bytes, packed bytes. */
@@ -19,8 +22,8 @@ export function frame(data: Uint8Array, magic: number): Uint8Array {
 }
 
 /**
- * Decodes a frame. The checksum need not cover the magic number and the length, because the caller supplies
- * both.
+ * Decodes the output of `frame`, and throws if it is corrupt. The checksum need not cover the stored magic
+ * number and length, because they are compared with the `magic` and `length` arguments.
  */
 export function unframe(framed: Uint8Array, magic: number, length: number): Uint8Array {
   const view = new DataView(framed.buffer, framed.byteOffset, framed.byteLength);
@@ -46,12 +49,12 @@ function fnv1a(data: Uint8Array): number {
 }
 
 /**
- * Encodes data as a sequence of steps. Each step is a literal count, that many literal bytes, a run length,
- * and the byte to repeat.
+ * Run-length encodes data as a sequence of steps. Each step consists of a count, that many literal bytes, a
+ * run length, and the byte to repeat.
  */
 function pack(data: Uint8Array): Uint8Array {
-  // This is an upper bound: a step that is not full is either the last one or has a run that saves at least
-  // the step's overhead.
+  // Allocate for the worst case. Only the last step and steps with `STEP_MAX` literal bytes can add their
+  // `STEP_COST` bytes of overhead; any other step ends in a run that saves at least as much.
   const packed = new Uint8Array(data.length + STEP_COST * Math.ceil((data.length + 1) / STEP_MAX));
   let filled = 0;
   for (let at = 0; at < data.length; ) {
@@ -92,8 +95,14 @@ function runLength(data: Uint8Array, at: number): number {
 }
 
 const STEP_MAX = 255;
-/** The overhead of one step, in bytes. */
+/**
+ * The overhead, in bytes, of each step of the run-length encoding: the count of literal bytes, the run length
+ * and the repeated byte.
+ */
 const STEP_COST = 3;
-/** The shortest run that is worth encoding. A shorter run costs as much as it saves. */
+/**
+ * The shortest run of equal bytes that is worth encoding. A shorter run saves no more than the overhead of
+ * encoding it.
+ */
 const RUN_MIN = 4;
 const HEADER_BYTES = 12;

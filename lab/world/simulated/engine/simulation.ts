@@ -42,7 +42,8 @@ export type StopReason = 'time' | 'condition' | 'events' | 'idle';
 export class Simulation {
   readonly seed: number;
   /**
-   * The root of all randomness in the simulation. Take a named stream from it instead of using it directly.
+   * The root of all randomness in the simulation. Derive a generator with `random.stream(name)` instead of
+   * using it directly, so that one consumer's draws do not affect another's.
    */
   readonly random: SimulatedRandom;
   readonly #queue = new EventQueue();
@@ -81,7 +82,7 @@ export class Simulation {
 
   /**
    * Schedules a callback `delayUs` from now, after every event that is already scheduled for that time. The
-   * label is part of the run digest.
+   * label is hashed into `digest()`.
    *
    * @throws RangeError if the delay is negative or not an integer.
    */
@@ -107,13 +108,16 @@ export class Simulation {
     });
   }
 
-  /** Adds a line of text to both the digest and the trace. */
+  /** Adds a line of text to the run's hash (`digest()`) and to its list of recent lines (`trace()`). */
   record(line: string): void {
     this.#digest.line(line);
     this.#trace.record(this.#nowUs, line);
   }
 
-  /** Adds bytes that must be equal in equal runs, such as a frame or a disk write, to the digest only. */
+  /**
+   * Adds bytes, such as a network frame or a disk write, to the run's hash (`digest()`) but not to its trace.
+   * Runs with the same seed must record the same bytes.
+   */
   recordBytes(data: Uint8Array): void {
     this.#digest.bytes(data);
   }
@@ -164,10 +168,11 @@ export class Simulation {
   }
 
   /**
-   * Queues a batch of immediates, each of which runs one event. Node drains microtasks and ticks between two
-   * immediates of the same loop iteration, which is all that is needed; a full iteration per event would cost
-   * fifteen times as much. Immediates left over from one `run` are used by the next, because there are often
-   * many short runs in a row.
+   * Queues a batch of `setImmediate` callbacks, each of which runs one simulation event. Node drains
+   * microtasks and `nextTick` callbacks between two immediates, even within one event-loop iteration, so each
+   * event's effects finish before the next event; a full iteration per event would cost fifteen times as
+   * much. Immediates left over from one `run` are used by the next, because there are often many short runs
+   * in a row.
    */
   #pump(): void {
     this.#isPumping = this.#takeTurn !== null;

@@ -27,7 +27,10 @@ export function listenForUncaughtErrors(listener: UncaughtErrorListener): () => 
   };
 }
 
-/** Attributes the uncaught errors of the step that starts now to this listener. */
+/**
+ * Directs uncaught errors to this listener from now on. A simulation calls it before each event, so that it
+ * receives the errors that the event causes.
+ */
 export function attributeErrorsTo(listener: UncaughtErrorListener): void {
   current = listener;
 }

@@ -8,15 +8,19 @@ export interface SimulatedWorkOptions {
   readonly latency?: RangeUs;
 }
 
-/** Simulated off-thread work, which always supports every compression format. */
+/**
+ * The simulated version of `Work`, the interface for compression on the thread pool. It always supports every
+ * compression format.
+ */
 export interface SimulatedWork extends Work {
   readonly zstd: Compressor;
 }
 
 /**
- * Creates the `Work` interface for one process. Real compression produces different bytes on different
- * versions of Node, and runs must not depend on that, so both formats use a simple run-length encoding. Like
- * the real formats, it rejects corrupt data and data of the wrong length.
+ * Creates the simulated compression service (`Work`) for one process. Real compression produces different
+ * bytes on different versions of Node, and runs must not depend on that, so both gzip and zstd are replaced
+ * by a simple run-length encoding. Like the real formats, it rejects corrupt data and data of the wrong
+ * length.
  */
 export function simulatedWork(
   process: SimulatedProcess,

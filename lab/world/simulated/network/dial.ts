@@ -21,7 +21,10 @@ export interface DiallingClient {
   readonly network: SimulatedNetwork;
   readonly process: SimulatedProcess;
   readonly clock: Clock;
-  /** The machine whose network links the client shares, so that both are affected by the same partitions. */
+  /**
+   * The machine whose network links the client uses, so that a partition that cuts off the machine cuts off
+   * the client too.
+   */
   readonly sharesLinksOf: NodeId;
   readonly random: SimulatedRandom;
   /**
@@ -32,8 +35,8 @@ export interface DiallingClient {
 }
 
 /**
- * Creates a `Dial` that connects to the endpoints of `simulatedTransport`, as the client's default dial does
- * over TCP.
+ * Creates the function with which a client opens connections (`Dial`) to replicas on the simulated network.
+ * It takes the place of the client's default TCP implementation.
  */
 export function simulatedDial(client: DiallingClient): Dial {
   const use = { sends: 0 };
@@ -145,7 +148,8 @@ class SimulatedConnection implements DialledChannel {
       const endpoint = this.#client.network.endpoint(this.#call.to.address);
       this.#server = endpoint?.listening === true ? endpoint.server : undefined;
     }
-    // If no process is listening, the operating system itself refuses the connection.
+    // If no process is listening, deliver without waiting for one, because the operating system itself
+    // refuses the connection.
     if (this.#server === undefined) deliver();
     else this.#server.process.deliver(`${this.#server.process.name} receive`, 'input', deliver);
   }

@@ -9,7 +9,9 @@ import type { SimulatedProcess } from '../engine/process.ts';
 import { checkRange, type RangeUs, type SimulatedRandom } from '../engine/random.ts';
 import type { Simulation } from '../engine/simulation.ts';
 
-/** Converts messages to bytes and back. `decode` throws if the bytes are not a valid envelope. */
+/**
+ * Converts Raft messages (envelopes) to bytes and back. `decode` throws if the bytes are not a valid message.
+ */
 export interface EnvelopeCodec {
   encode(envelope: Envelope): Uint8Array;
   decode(bytes: Uint8Array): Envelope;
@@ -51,7 +53,7 @@ export interface NetworkStats {
 export interface Endpoint {
   /** The name of the endpoint's machine, by which faults refer to it regardless of its address. */
   readonly machine: NodeId;
-  /** The current identity of the endpoint, or null if it has none yet. */
+  /** The identity of the replica that listens at this endpoint, or null if it has none yet. */
   readonly identity: TransportIdentity | null;
   /** False once the endpoint is closed or its process has died. */
   readonly listening: boolean;
@@ -179,9 +181,9 @@ export class SimulatedNetwork {
   }
 
   /**
-   * Returns the identity that would answer a connection to this address, or null if none would. A connection
-   * needs both directions. Faults apply to machines, so a partitioned peer cannot be reached at any of its
-   * addresses.
+   * Returns the identity of the replica that would answer if machine `from` connected to `address`, or null
+   * if none would. A connection needs the link to work in both directions. Faults apply to machines, so a
+   * partitioned peer cannot be reached at any of its addresses.
    */
   identityAt({ from, address }: Route): TransportIdentity | null {
     const endpoint = this.#endpoints.get(address);
@@ -189,8 +191,8 @@ export class SimulatedNetwork {
   }
 
   /**
-   * Returns the identities of the endpoints that are dialling this id at this address and can connect to its
-   * machine.
+   * Returns the identities of the replicas that are trying to connect to the replica with this id at this
+   * address, and whose links to its machine allow that.
    */
   callersOf(id: NodeId, { from, address }: Route): TransportIdentity[] {
     const callers = [...this.#endpoints.values()].filter(
@@ -223,7 +225,10 @@ export class SimulatedNetwork {
     }
   }
 
-  /** Samples the transit time of one segment of a stream. Returns null if the segment is lost. */
+  /**
+   * Samples the time that one segment of a simulated TCP stream takes to cross the link. Returns null if the
+   * segment is lost.
+   */
   transitUs(link: Link, bytes: number): number | null {
     const state = this.#link(link);
     const isLost = this.#random.chance(state.quality.lossPerMille);
@@ -233,8 +238,8 @@ export class SimulatedNetwork {
   }
 
   /**
-   * Queues a frame behind earlier frames, and returns the time until it has been sent completely. Returns
-   * null if the queue is full.
+   * Queues a frame behind the earlier frames on a bandwidth-limited link, and returns the time until it has
+   * been sent completely. Returns null if the queue is full.
    */
   #queue(state: LinkState, bytes: number, lane: Lane): number | null {
     const bytesPerSecond = state.quality.bytesPerSecond ?? null;
@@ -306,13 +311,13 @@ interface LinkState {
   readonly label: string;
   /** The number of active partitions of this link. Each overlapping fault counts once. */
   cuts: number;
-  /** The number of active faults that make this link flap. */
+  /** The number of active faults that make this link flap (alternate between partitioned and healed). */
   flaps: number;
   overrides: Override[];
   quality: LinkQuality;
   /**
-   * For each lane (the data and the priority connection), the time at which its last queued frame has been
-   * sent.
+   * For each of the link's two connections (lanes), one for data and one for priority messages, the time at
+   * which its last queued frame will have been sent.
    */
   readonly freeAtUs: Record<Lane, number>;
 }

@@ -8,7 +8,10 @@ import type { SimulatedNetwork } from './network.ts';
 export class SimulatedStream {
   readonly #network: SimulatedNetwork;
   readonly #link: Link;
-  /** The event label, which is part of the run digest. */
+  /**
+   * The label of this stream's simulation events. It is hashed into the run digest, which identifies a
+   * simulated run.
+   */
   readonly #label: string;
   readonly #inFlight: Segment[] = [];
 

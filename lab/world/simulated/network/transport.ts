@@ -88,8 +88,8 @@ class SimulatedTransport implements Transport {
   }
 
   /**
-   * Sets the identity that peers see when they dial this endpoint. Frames carry their sender's identity
-   * themselves.
+   * Sets the replica identity that peers see when they connect to this endpoint. It is not added to outgoing
+   * messages, which already contain their sender's identity.
    */
   setIdentity(identity: TransportIdentity): void {
     this.#identity = identity;
@@ -138,7 +138,8 @@ class SimulatedTransport implements Transport {
   #receive(frame: Uint8Array): void {
     if (this.#closed || this.#local === null) return;
     const envelope = this.#network.codec.decode(frame);
-    // The process listening at an address may not be the recipient that the sender intended.
+    // Drop a message that is addressed to another id: the process listening at an address may not be the
+    // recipient that the sender intended.
     if (envelope.to.id !== this.#local.identity.id) return;
     this.#counters.messagesReceived += 1;
     this.#counters.bytesReceived += frame.length;

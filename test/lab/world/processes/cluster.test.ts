@@ -51,7 +51,7 @@ it('a cluster of real processes survives a partition, a power loss and the addit
   expect([code, runFolders(folder)]).toEqual(result.violation === null ? [0, []] : [4, [expect.any(String)]]);
 });
 
-it('the log size limit is also checked for replicas that run another build', async () => {
+it('the log size limit is also checked for replicas that run a different version of Kontiki than the test runner', async () => {
   const folder = temporaryFolder();
   const root = join(import.meta.dirname, '../../../..');
   // Put the build inside the project, so that it resolves the same packages.
@@ -81,7 +81,7 @@ it('the log size limit is also checked for replicas that run another build', asy
   }
 });
 
-it("the replica processes and the run's directory are removed after the runner is killed", async () => {
+it("the replica processes and the run's directory are cleaned up after the test runner is killed", async () => {
   const folder = temporaryFolder();
   const runner = startRunner(folder);
   // Every line of a replica's log contains its pid.

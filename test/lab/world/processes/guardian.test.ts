@@ -6,7 +6,7 @@ import { expect, it, vi } from 'vitest';
 
 const PROGRAM = join(import.meta.dirname, '../../../../dist/lab/world/processes/guardian-program.js');
 
-it("the watchdog also removes a run's directory that is recreated after the runner died", async () => {
+it("the cleanup watchdog removes a run's directory even if it is recreated after the test runner died", async () => {
   const folder = mkdtempSync(join(tmpdir(), 'kontiki-guardian-'));
   const guardian = spawn(process.execPath, [PROGRAM, folder]);
   const isGone = (): void => expect(existsSync(folder)).toBe(false);

@@ -86,9 +86,12 @@ it.each<keyof RaftNodeEvents>([
   'storage-failed',
   'storage-reopen-failed',
   'storage-reopened',
-])('a replica that is closed from a %s listener lets its process exit', async (event) => {
-  const { closed, cluster, violation } = await closedBy(event);
-  expect(violation).toBeNull();
-  expect(closed).not.toBeNull();
-  expect(cluster.machine(closed ?? '').running).toBe(false);
-});
+])(
+  'a replica that is closed from inside a listener for its %s event lets its process exit',
+  async (event) => {
+    const { closed, cluster, violation } = await closedBy(event);
+    expect(violation).toBeNull();
+    expect(closed).not.toBeNull();
+    expect(cluster.machine(closed ?? '').running).toBe(false);
+  },
+);

@@ -47,7 +47,7 @@ async function runMachine(seed: number, awaits: number): Promise<string> {
 }
 
 describe('a complete simulated machine', () => {
-  it('produces the same digest for the same seed, however many awaits its programs go through', async () => {
+  it('produces the same hash of all events for the same seed, however many awaits its programs go through', async () => {
     const digests = new Set<string>();
     for (const seed of [1, 2, 3]) {
       const digest = await runMachine(seed, 0);

@@ -22,7 +22,7 @@ const served = (operations: readonly Operation[], fromMs: number, toMs: number):
   return [...new Set(answered.map(({ client }) => client))].sort();
 };
 
-it("a partition cuts off the external clients that share the partitioned machine's links, and no other client", async () => {
+it('a partition cuts off the external clients that are placed on the partitioned machine, and no other client', async () => {
   const operations = await run(`
 cluster: {replicas: 3}
 workload: {clients: 4, operations-per-second: 40, timeout: 1s, outside: half}

@@ -44,7 +44,7 @@ describe('bit rot in simulated files', () => {
     expect([...kinds].sort()).toEqual(['bit', 'sector 0', 'sector 1']);
   });
 
-  it('does not affect unsynced bytes, or files whose name is unsynced', async () => {
+  it('does not affect unsynced bytes, or files whose directory entry is unsynced', async () => {
     for (let seed = 0; seed < 50; seed++) {
       const machine = new Machine(seed);
       await machine.play(async (disk) => {

@@ -67,7 +67,7 @@ describe('every shipped scenario', () => {
     expect((await runScenario(within, { seed: 3 })).violation?.checker).toBe('stale-read');
   });
 
-  it('disk-full passes, but fails if there is no reserve or if the disk fills up all at once', async () => {
+  it('disk-full passes, but fails if no disk space is reserved or if the disk fills up all at once', async () => {
     const one = shipped.find(({ name }) => name === 'disk-full');
     if (one === undefined) throw new Error('disk-full is not shipped');
     const timeline = one.timeline.slice(0, 1).map((step) => ({ ...step, forMs: 5_000 }));
@@ -188,7 +188,7 @@ describe('a simulated cluster under faults', () => {
 });
 
 describe('a scenario run', () => {
-  it('reports an outage that exceeds unavailable-at-most, with a trace of the last steps', async () => {
+  it("reports an outage that is longer than the scenario's `unavailable-at-most` limit, with a trace of the last events", async () => {
     const tight = scenario(
       'timeline: [{at: 3s, for: 4s, partition: leader}]\nexpect: {unavailable-at-most: 20ms}',
     );

@@ -28,7 +28,7 @@ timeline:
   - {at: 10s, for: 1s, crash: {on: all, power: true}}
 `;
 
-describe('a scenario with several groups', () => {
+describe('a scenario with several Raft groups', () => {
   it('runs clients in every group, at a low rate in some, and serves them all after the faults', async () => {
     const { run, groups } = await play(restarts);
     expect(run.outcome.violation).toBeNull();
@@ -40,7 +40,7 @@ describe('a scenario with several groups', () => {
     );
   });
 
-  it('spreads the leaders across machines, and lets idle groups quiesce', async () => {
+  it('spreads the leaders across machines, and lets idle groups quiesce (stop their heartbeats)', async () => {
     const { stage, groups } = await play('duration: 5s\ncluster: {groups: 3}');
     const leaders = [stage.cluster, ...groups.map(({ replicas }) => replicas)].map((one) => one.leader());
     expect(leaders).toEqual(['n1', 'n2', 'n3']);

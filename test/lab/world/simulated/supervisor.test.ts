@@ -26,7 +26,7 @@ it.each(['read', 'write', 'sync'] as const)(
   },
 );
 
-it('a replica that fails to open on a full disk is restarted, but not while a fault keeps it down', async () => {
+it('a replica that fails to open on a full disk is restarted, but only once an overlapping crash fault has ended', async () => {
   const { checked, cluster, pass } = await begin();
   const endFull = cluster.machine('n2').fillDisk(0);
   cluster.restart('n2');

@@ -34,7 +34,7 @@ it('a jump in either direction moves the monotonic clock and the wall clock toge
   expect([clock.now(), clock.wall() - clock.now()]).toEqual([5_000, wallOffset]);
 });
 
-it('a suspend stops the monotonic clock, and the first read afterwards shows the true wall time', () => {
+it('suspending a machine stops its monotonic clock, and the first read after it resumes shows the correct wall-clock time', () => {
   const { setter, clock, pass } = machine();
   pass(1_000);
   const wall = clock.wall();

@@ -29,7 +29,7 @@ async function connected() {
   return { links, caller, die: () => sockets[0]?.destroy(), ask, toxiproxy, failures };
 }
 
-it("a peer does not see a connection close while the machine's disconnects are hidden, as after a power loss", async () => {
+it("while a machine simulates a power loss, the proxies keep its closed connections open on the peer's side", async () => {
   const { links, caller, die } = await connected();
   await links.hideDisconnects('n2', true);
   die();
@@ -43,13 +43,13 @@ it("a peer does not see a connection close while the machine's disconnects are h
   await caller.ended;
 });
 
-it('a peer sees the connection close when a process dies', async () => {
+it('a peer sees its proxied connection close when a process dies without a power loss', async () => {
   const { caller, die } = await connected();
   die();
   expect((await caller.ended).how).toBe('end');
 });
 
-it('confirm() reports a failure if another client reset the Toxiproxy server, or if the server has stopped', async () => {
+it('confirm() reports a failure if the network proxy server (Toxiproxy) was reset by another program, or has stopped', async () => {
   const { links, ask, toxiproxy, failures } = await connected();
   links.cut([{ from: 'n1', to: 'n2' }]);
   await links.confirm();

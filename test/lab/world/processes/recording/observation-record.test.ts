@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { fromRecorded, toRecorded } from '../../../../../lab/world/processes/recording/observation-record.ts';
 import type { RaftState } from '../../../../../src/raft/state.ts';
 
-it('a recorded step keeps the last committed configuration and all later ones', () => {
+it('a recorded Raft state keeps the last committed configuration and all later ones', () => {
   const written = (commitIndex: number): unknown => {
     const configurations = [1, 5, 9, 12].map((index) => ({ index }));
     const state = { configurations, commitIndex, unissued: null, options: { clockDriftMaxRatio: null } };

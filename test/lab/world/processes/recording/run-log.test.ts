@@ -30,7 +30,7 @@ it('the records of several processes are merged in time order', () => {
   expect(read(log)).toEqual(['1 n1', '2 n2', '3 n2', '4 n1', '5 runner', '6 n1', '7 n2']);
 });
 
-it("a killed process's last records are ordered before its crash, and bit rot is ordered by its own time", () => {
+it("the merged event log puts a killed process's last records before its crash even if their timestamps are later, but keeps a bit-rot event at its own time", () => {
   const folder = temporaryFolder();
   const log = new RunLog();
   log.addRecordFile('n1', join(folder, 'first'));

@@ -12,7 +12,7 @@ const keysLeft = (machine: Machine): string =>
   (machine.databases.inspect('/db') ?? []).map((entry) => text(entry.key)).join('');
 
 describe('a failed write to a simulated database', () => {
-  it('fails every later write on that handle, and no other, until the handle is reopened', async () => {
+  it('makes every later write on that handle fail until it is reopened, without affecting other handles', async () => {
     const machine = new Machine();
     await machine.play(async () => {
       const db = machine.openDatabase('/db');

@@ -55,7 +55,7 @@ describe('a simulated disk', () => {
     expect(() => machine.databases.replace([])).toThrow(/is still alive/);
   });
 
-  it('has the contents of the copy after a rollback, even after a power loss', async () => {
+  it('keeps the contents that were restored from an earlier copy, even after a power loss', async () => {
     const machine = await filled();
     const [files, databases] = [machine.files.copy(), machine.databases.copy()];
     const size = machine.files.size + machine.databases.size;
@@ -76,7 +76,7 @@ describe('a simulated disk', () => {
     expect(machine.files.size + machine.databases.size).toBe(size);
   });
 
-  it('is independent of its copy', async () => {
+  it('shares no data with a copy that was taken of it', async () => {
     const original = await filled();
     const copy = new Machine(2);
     copy.program.kill();

@@ -60,7 +60,7 @@ describe('a simulated file after a crash', () => {
     );
   });
 
-  it('keeps all synced bytes that no later step changed, after a power loss', async () => {
+  it('keeps all synced bytes that no later write or truncation changed, after a power loss', async () => {
     await fc.assert(
       fc.asyncProperty(fc.nat(), steps, async (seed, plan) => {
         const machine = await built(seed, plan);
@@ -90,7 +90,7 @@ describe('a simulated file after a crash', () => {
     );
   });
 
-  it('may contain an unsynced write completely, not at all, truncated, with a hole, or as zeros', async () => {
+  it('may contain an unsynced write completely, not at all, truncated, with a gap in it, or as zeros', async () => {
     const seen = new Set<string>();
     for (let seed = 0; seed < 300; seed++) {
       const machine = await built(seed, [{ kind: 'append', data: new Uint8Array(2000).fill(7) }]);
@@ -106,7 +106,7 @@ describe('a simulated file after a crash', () => {
     expect([...seen].sort()).toEqual(['cut off', 'nothing', 'whole', 'with a hole', 'zeros']);
   });
 
-  it("is torn at the file's sector boundaries, not at offsets relative to the write", async () => {
+  it("keeps or loses parts of an unsynced write at the file's sector boundaries, not at offsets relative to the write", async () => {
     for (let seed = 0; seed < 200; seed++) {
       const machine = await built(seed, [
         { kind: 'append', data: new Uint8Array(2048).fill(1) },

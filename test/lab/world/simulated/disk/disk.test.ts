@@ -276,7 +276,7 @@ describe('simulated disk faults', () => {
     });
   });
 
-  it('can be cancelled, and must be for at least one operation', async () => {
+  it('can be cancelled before they occur, and are refused if the number of operations to fail is below one', async () => {
     const machine = new Machine();
     const file = await machine.play((disk) => disk.open('/f', { create: true }));
     const cancel = machine.device.failNext('write', 5);
@@ -381,7 +381,7 @@ describe('simulated disk faults', () => {
     expect([...left].sort()).toEqual(['', 'a', 'ab']);
   });
 
-  it('flip the requested bits durably', async () => {
+  it('can flip chosen bits of a file durably', async () => {
     const machine = new Machine();
     await machine.play(async (disk) => {
       const file = await disk.open('/f', { create: true });

@@ -76,7 +76,7 @@ describe('a full disk', () => {
     });
   });
 
-  it('uses the smaller capacity of two faults, and has unlimited space without any', () => {
+  it('has the smaller capacity when two disk-full faults overlap, and unlimited space when none is active', () => {
     const { device } = new Machine();
     expect(device.freeBytes).toBe(Number.POSITIVE_INFINITY);
     const [few, fewer] = [device.fill(9), device.fill(3)];

@@ -75,7 +75,7 @@ describe('a simulated clock', () => {
     expect(() => clock.setTimer(Number.POSITIVE_INFINITY, () => {})).toThrow(RangeError);
   });
 
-  it('runs an end-of-turn callback after everything that is already due at the same time', async () => {
+  it('runs a callback deferred to the end of the event-loop turn after everything that is already due at the same time', async () => {
     const { simulation, clock, fired, timer } = begin();
     simulation.schedule(1000, 'turn', () => {
       clock.endOfTurn(() => fired.push(['end', simulation.nowUs]));

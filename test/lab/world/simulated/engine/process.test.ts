@@ -55,7 +55,7 @@ describe('a simulated process', () => {
     expect(seen).toEqual(['timer 2@50', 'timer 4@50', 'input 1@50', 'input 3@50', 'late@90']);
   });
 
-  it('holds the remaining callbacks again if it is paused while catching up', async () => {
+  it('delays its remaining queued callbacks again if it is paused while working through them after a resume', async () => {
     const { simulation, program, seen, note } = begin();
     program.pause();
     program.deliver('a', 'input', () => {
@@ -71,7 +71,7 @@ describe('a simulated process', () => {
     expect(seen).toEqual(['a@0', 'b@10']);
   });
 
-  it('discards held callbacks if it is killed while paused', async () => {
+  it('discards the callbacks queued during a pause if it is killed before it resumes', async () => {
     const { simulation, program, seen, note } = begin();
     program.pause();
     program.deliver('a', 'input', note('a'));

@@ -13,7 +13,7 @@ const failureOf = (run: Promise<unknown>): Promise<SimulationFailed> =>
     },
   );
 
-describe('virtual time', () => {
+describe('a simulation running in virtual time', () => {
   it('jumps from event to event, and does not advance within an event', async () => {
     const simulation = new Simulation({ seed: 1 });
     const seen: [string, number][] = [];
@@ -108,7 +108,7 @@ describe('virtual time', () => {
   });
 });
 
-describe('the digest and the trace', () => {
+describe("a simulation's digest (hash of all events) and trace (recent lines)", () => {
   /** Runs a program whose behaviour depends on the seed. The result must not depend on `awaits`. */
   async function runProgram(seed: number, awaits: number): Promise<{ digest: string; trace: string[] }> {
     const simulation = new Simulation({ seed, traceLines: 10 });

@@ -13,7 +13,7 @@ function begin(): { simulation: Simulation; program: SimulatedProcess; work: Sim
   return { simulation, program, work: simulatedWork(program, simulation.random.stream('work')) };
 }
 
-describe('simulated off-thread work', () => {
+describe('simulated off-thread compression', () => {
   it.each(formats)('decompresses to the original data: %s', async (format) => {
     const { simulation, work } = begin();
     const { compress, decompress } = work[format];

@@ -68,7 +68,7 @@ describe('a machine on a simulated network', () => {
     expect(await send(b, 'a', 'a')).toEqual(['a']);
   });
 
-  it('is partitioned by its name regardless of its address, in either direction', async () => {
+  it('is cut off by a partition that names it, whatever its address, in either direction', async () => {
     const { network, start, send } = world();
     const a = await start('a', 'a');
     const b = await start('b', 'b', 'elsewhere');
