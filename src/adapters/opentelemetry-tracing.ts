@@ -51,8 +51,8 @@ class Tracing {
   readonly #reads = new RenewedMap<ReadMessage, Span>();
   readonly #applies = new RenewedMap<ApplyMessage, Span>();
   /**
-   * The proposals that a leader has appended, by node and index. Only the latest proposal at an index can
-   * still be committed.
+   * The traced proposals that a leader has appended to its log, keyed by node and log index. If several
+   * proposals were appended at one index, only the latest is kept, because only it can still be committed.
    */
   readonly #inLog = new Map<string, RenewedMap<number, ProposeMessage>>();
   readonly #stop: () => void;
@@ -66,7 +66,8 @@ class Tracing {
       subscribe(channels.persist, (message: RangeMessage) => this.#reached('raft.persist', message)),
       subscribe(channels.commit, (message: RangeMessage) => this.#reached('raft.commit', message)),
       subscribe(channels.apply.start, (message: ApplyMessage) => this.#applying(message)),
-      // If apply returned a promise, the message has no result or error yet, and the span ends at asyncEnd.
+      // If the state machine's `apply` returned a promise, the message has no result or error yet. The span
+      // then stays open until the tracing channel's `asyncEnd` event.
       subscribe(channels.apply.end, (message: ApplyMessage) => {
         if ('result' in message || 'error' in message) this.#applied(message);
       }),

@@ -1,9 +1,9 @@
 import type { MetricDefinition } from '../metrics/catalogue.ts';
 
 /**
- * Maps the catalogue's units to OpenTelemetry units, chosen so that the standard translation to Prometheus
- * leaves the metric names unchanged. That translation appends `_ratio` to a gauge with unit `1`, but ignores
- * units in braces.
+ * Maps the units of Kontiki's metric definitions to OpenTelemetry units, chosen so that the standard
+ * translation to Prometheus leaves the metric names unchanged. That translation appends `_ratio` to a gauge
+ * with unit `1`, but ignores units in braces.
  */
 export const units: Readonly<Record<MetricDefinition['unit'], string>> = {
   seconds: 's',

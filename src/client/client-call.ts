@@ -16,7 +16,10 @@ export type DeliveredOutcome = Exclude<RequestOutcome, { readonly kind: 'failed'
  * parts of a call.
  */
 export abstract class ClientCall<Value> implements DispatchedCall, RequestOwner<Value> {
-  /** The call's timeout and settlement state. Here `request.inLog` means that an attempt is in flight. */
+  /**
+   * The call's timeout and settlement state. On a client, which has no log, `request.inLog` is reused to mean
+   * that an attempt has been sent and not yet answered.
+   */
   readonly request: Request<Value>;
   readonly timeoutMs: number;
   readonly begunAt: number;
@@ -80,7 +83,10 @@ export abstract class ClientCall<Value> implements DispatchedCall, RequestOwner<
 
   protected onSettled(): void {}
 
-  /** Explains why no attempt is in flight, for the timeout or abort error. */
+  /**
+   * Explains why the call is still waiting to be sent. The text is added to the error if the call times out
+   * or is aborted.
+   */
   protected whyWaiting(): string {
     const { whyNoLeader } = this.#dispatcher.cluster;
     return this.#lastFailure === null
@@ -104,9 +110,9 @@ export abstract class ClientCall<Value> implements DispatchedCall, RequestOwner<
 }
 
 /**
- * Returns whether to retry after this error. `Overloaded` is normally passed to the caller, which can back
- * off. It is retried only if an earlier attempt may have taken effect, because that outcome must be
- * determined.
+ * Returns whether to retry a call after this error. `Overloaded` is normally passed to the caller, which can
+ * back off. It is retried only if an earlier attempt may have taken effect, because only a retry can tell the
+ * caller whether it did.
  */
 function isRetryable(error: KontikiError, outcomeUnknown: boolean): boolean {
   if (error instanceof Overloaded) return outcomeUnknown;

@@ -77,7 +77,8 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
    *   was applied and its result is lost.
    */
   propose(command: Command, options: RequestOptions = {}): Promise<Result> {
-    // Neither this method nor `read` is `async`, which would allocate two more promises per call.
+    // `propose` and `read` are deliberately not `async` methods, because that would allocate two more
+    // promises per call.
     try {
       const limits = this.#limitsOf(options, giveUpProposal);
       const encoded = this.#settings.codecs.command.encode(command);

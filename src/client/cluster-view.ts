@@ -36,9 +36,10 @@ export class ClusterView {
   }
 
   /**
-   * The link to the leader, or null if the leader is unknown or unreachable. A leader reports its own
-   * leadership immediately. If only other replicas report it, the link to the leader may have died silently,
-   * as after a power loss, so it is not used.
+   * The link to the leader, or null if the leader is unknown or unreachable. The link is used only once the
+   * leader itself has reported its leadership over it, which a leader does immediately. If only other
+   * replicas have reported it, the leader's connection may have died without being closed, as after a power
+   * loss.
    */
   get leaderLink(): ReplicaLink | null {
     const latest = this.#latest;
@@ -80,8 +81,8 @@ export class ClusterView {
   }
 
   /**
-   * Notifies all links that a call is waiting for a leader, so that they check that their connections are
-   * alive.
+   * Notifies all links that a call is waiting for a leader. They then check that their connections are alive,
+   * because a dead connection would never report the new leader.
    */
   expectNews(): void {
     for (const link of this.#links.values()) link.expectNews();
@@ -92,8 +93,8 @@ export class ClusterView {
   }
 
   /**
-   * The most recent topology update that names a leader: the one with the highest term and, within a term,
-   * the latest configuration.
+   * The most recent of the replicas' reports of leader and members (topology updates), ignoring those that
+   * name no leader. The highest term wins and, within a term, the latest configuration.
    */
   get #latest(): TopologyUpdate | null {
     let latest: TopologyUpdate | null = null;
@@ -114,8 +115,8 @@ export class ClusterView {
   }
 
   /**
-   * Opens and closes links to match the member list. One id can be listed twice for a while: the incarnations
-   * of a server from before and after its disk was wiped.
+   * Opens and closes links so that there is one per member id. An id can be listed twice for a while, for a
+   * server before and after its disk was wiped; its link then tries both addresses.
    */
   #syncLinks(members: readonly BootstrapMember[]): void {
     const ids = new Set(members.map(({ id }) => id));

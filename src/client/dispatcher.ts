@@ -35,8 +35,8 @@ export class Dispatcher {
   /** The link most recently chosen for requests that need the leader. */
   #leader: ReplicaLink | null = null;
   /**
-   * Links previously used to reach the leader, each with the timer after which its unanswered requests count
-   * as lost.
+   * The links that were previously used to reach the leader. Each has a grace timer; when it fires, the
+   * requests still unanswered on that link are treated as lost.
    */
   readonly #deposed = new Map<ReplicaLink, TimerHandle>();
 
@@ -70,9 +70,10 @@ export class Dispatcher {
   }
 
   /**
-   * Dispatches a call that waited for space in the session window. Short waits are common, so after a wait of
-   * under a tenth of the timeout the full timeout is still sent, and the call can share a timer on the
-   * replica.
+   * Dispatches a call that had to wait for a session, or because the session had too many unanswered
+   * commands. Short waits are common, so after a wait of under a tenth of the timeout the replica is still
+   * sent the full timeout. That is cheaper for the replica, where requests with equal timeouts can share a
+   * timer.
    */
   dispatchAfterWait(call: DispatchedCall): void {
     if (this.clock.now() - call.begunAt < call.timeoutMs / 10) this.dispatch(call);
@@ -123,8 +124,8 @@ export class Dispatcher {
   }
 
   /**
-   * Dispatches a call with only its remaining time, so that the replica drops the request when the caller
-   * times out.
+   * Dispatches a call and sends the replica the time that the call has left, not its full timeout, so that
+   * the replica drops the request when the caller times out.
    */
   #dispatchWithRemainingTime(call: DispatchedCall): void {
     this.dispatch(call, Math.max(1, call.begunAt + call.timeoutMs - this.clock.now()));
@@ -139,9 +140,9 @@ export class Dispatcher {
   }
 
   /**
-   * Switches to a new route to the leader, and gives the old link a short grace period. A leader that
-   * transferred leadership soon answers the requests in its log. A leader that is cut off may never answer,
-   * and its requests must then be retried on the new link.
+   * Switches to a new route to the leader, and gives the old link a short grace period to answer its
+   * outstanding requests. A former leader that transferred leadership soon answers the requests in its log. A
+   * partitioned one may never answer, so after the grace period its requests are retried on the new link.
    */
   #onDeposed(former: ReplicaLink | null, next: ReplicaLink): void {
     this.#leader = next;

@@ -24,7 +24,10 @@ export class ManagedSession<Result> {
   readonly #timeoutMs: number;
   #session: SessionWindow | null = null;
   #isOpening = false;
-  /** The proposals that are waiting for a session or for space in its window, in call order. */
+  /**
+   * The proposals that have not been sent yet, in call order. They wait for a session to open, or for the
+   * session to drop below its limit of unanswered commands.
+   */
   readonly #waiting = new RenewedSet<Proposal<Result>>();
   #admitsSoon = false;
 
@@ -63,14 +66,20 @@ export class ManagedSession<Result> {
     if (this.#session === session) this.#session = null;
   }
 
-  /** Called when a proposal has settled, and so neither holds nor awaits a sequence number. */
+  /**
+   * Called when a proposal has settled. Removes it from the queue of unsent proposals, and lets the queued
+   * ones proceed, since the session may now have room for another command.
+   */
   onReleased(proposal: Proposal<Result>): void {
     if (this.#waiting.size === 0) return;
     this.#waiting.delete(proposal);
     this.#admitSoon();
   }
 
-  /** Assigns the proposal a sequence number, now or once the window has space, and then dispatches it. */
+  /**
+   * Assigns the proposal a sequence number and dispatches it. If no session is open, or the session is at its
+   * limit of unanswered commands, the proposal is queued until it can be sent.
+   */
   assignSequence(proposal: Proposal<Result>): void {
     if (this.dispatcher.isClosing) proposal.end(new Closed(null, 'client'));
     else if (this.#waiting.size === 0 && this.#session?.hasRoom) {
@@ -83,8 +92,8 @@ export class ManagedSession<Result> {
   }
 
   /**
-   * Admits waiting proposals in a microtask. The abort signal or timer that freed space in the window may be
-   * about to end the waiting proposals too, and those must not be sent.
+   * Sends the queued proposals that the session has room for, but only in a microtask. The abort signal or
+   * timer that just ended one proposal may be about to end the queued ones too, and those must not be sent.
    */
   #admitSoon(): void {
     if (this.#admitsSoon) return;
@@ -106,8 +115,8 @@ export class ManagedSession<Result> {
   }
 
   /**
-   * Opens a session, retrying for as long as any proposal is waiting. If an answer is lost, the session that
-   * it opened expires unused.
+   * Opens a session, retrying for as long as any proposal is waiting for one. If the cluster opens a session
+   * but its response is lost, that session is never used and eventually expires.
    */
   async #open(): Promise<void> {
     this.#isOpening = true;
@@ -134,9 +143,10 @@ export class ManagedSession<Result> {
 }
 
 /**
- * One command of a client. Every attempt sends the same bytes with the same session and sequence number, so
- * the command is applied at most once (dissertation 6.3). It moves to a new session only if every attempt in
- * the old one is known to have had no effect.
+ * One command proposed by a client. Every attempt sends the same bytes with the same session and sequence
+ * number, so the command is applied at most once (Raft dissertation, section 6.3). If the cluster has dropped
+ * the session, the command is retried in a new one only if every earlier attempt is known to have had no
+ * effect.
  */
 class Proposal<Result> extends ClientCall<Result> {
   readonly #manager: ManagedSession<Result>;

@@ -20,7 +20,7 @@ export interface LinkSettings extends Backoff {
 export interface LinkOwner {
   /** Returns why the connected replica must not be used, or null if it belongs to this client's cluster. */
   checkClusterId(clusterId: ClusterId | null): string | null;
-  /** Called when the replica sends a topology update, or the connection closes. */
+  /** Called when the replica reports its view of the leader and members, or the connection closes. */
   onTopologyUpdate(): void;
 }
 
@@ -62,7 +62,7 @@ export class ReplicaLink {
     this.#owner = owner;
   }
 
-  /** The replica's latest topology update, or null while the link is not connected. */
+  /** The replica's latest report of the leader and members, or null while the link is not connected. */
   get topology(): TopologyUpdate | null {
     return this.#topology;
   }
@@ -99,8 +99,8 @@ export class ReplicaLink {
   }
 
   /**
-   * Asks the channel to check that the connection is alive. A connection that died silently would never
-   * deliver the next topology update.
+   * Asks the channel to check that the connection is alive. The client is waiting to hear of a new leader,
+   * and would wait forever on a connection that died without being closed.
    */
   expectNews(): void {
     this.#channel?.expectNews?.();
@@ -143,7 +143,8 @@ export class ReplicaLink {
       this.#channel?.close(problem);
       return;
     }
-    // Try this address first on the next reconnect.
+    // The attempt count selects the address to dial. Undo its increment, so that the next reconnect starts
+    // with the address that just worked.
     this.#attempts -= 1;
     this.#messageBytesMax = messageBytesMax;
   }

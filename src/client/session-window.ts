@@ -10,8 +10,8 @@ export class SessionWindow {
   #next = 1;
   #lowestUnanswered = 1;
   /**
-   * Released sequence numbers above the lowest unanswered one. Most commands finish in order and never enter
-   * this set.
+   * The sequence numbers of commands that finished while an earlier command was still unanswered. Most
+   * commands finish in order and never enter this set.
    */
   readonly #released = new Set<number>();
 
@@ -21,8 +21,8 @@ export class SessionWindow {
   }
 
   /**
-   * The lowest sequence number that has not been released. It must never pass a command that is still
-   * pending, because the cluster discards the cached results below it.
+   * The lowest sequence number whose command has not finished. It must never advance past a pending command,
+   * because it is sent to the cluster, which then discards the cached results below it.
    */
   get lowestUnanswered(): number {
     return this.#lowestUnanswered;

@@ -104,7 +104,7 @@ export type OverloadReason =
   | ProposalBound
   /** This process already has `pendingRequestsMax` pending requests. */
   | 'pending-requests'
-  /** The commands queued in one event-loop turn exceed `raft.uncommittedBytesMax`. */
+  /** The total size of the commands proposed in one event-loop turn exceeds `raft.uncommittedBytesMax`. */
   | 'queued-bytes'
   /** The session already has `sessionWindow` commands in flight. */
   | 'session-window';
@@ -274,8 +274,8 @@ export class MembershipRefused extends KontikiError {
   readonly code = 'KONTIKI_MEMBERSHIP_REFUSED';
   readonly outcomeKnown = true;
   /**
-   * Why the change was refused. `newcomer-not-heard` means that a server to be added did not ask to join
-   * while the call was waiting.
+   * Why the membership change was refused. `newcomer-not-heard` means that a server to be added did not ask
+   * to join while the call was waiting for it.
    */
   readonly reason: MembershipRefusal | 'newcomer-not-heard';
   /**

@@ -14,21 +14,30 @@ import { withLocks } from '../storage/offline/recover-cluster.ts';
 import { identityIn, type OpenedCopy, withCopy } from '../storage/offline/survivor.ts';
 import { GroupRegistry } from './group-registry.ts';
 
-/** The name to which the source directory's identity file is renamed once the group has been moved. */
+/**
+ * The new name of the source directory's identity file once its group has been moved into a host's directory.
+ * The rename prevents a replica from being started on the source.
+ */
 const ADOPTED = 'adopted';
 
 export interface AdoptOptions {
   /**
-   * A member's directory that `restoreBackup` or `recoverCluster` created, and on which no replica has been
-   * started. It is deleted afterwards.
+   * The source directory: a member's directory that `restoreBackup` or `recoverCluster` created, and on which
+   * no replica has been started. It is deleted after the group has been moved.
    */
   readonly made: string;
-  /** The directory of the same member's `RaftHost`, which must be stopped. */
+  /**
+   * The destination: the storage directory of the `RaftHost` that has the same member id as the source. That
+   * host must be stopped.
+   */
   readonly into: string;
   /** Whether to replace the data that `into` already has for this group. Default false. */
   readonly replace?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
-  /** The platform interfaces to use. The default is the real machine's; a simulation supplies its own. */
+  /**
+   * The interfaces to the disk and the rest of the system. The default is the real machine's; a simulation
+   * supplies its own.
+   */
   readonly platform?: StoragePlatform | undefined;
 }
 
@@ -55,8 +64,8 @@ export interface AdoptedGroup {
  */
 export async function adoptGroup(options: AdoptOptions): Promise<AdoptedGroup> {
   const { replace = false, signal, platform = nodeStoragePlatform() } = options;
-  // Normalize paths such as `dir/` and `.`, so that the scratch directory is created next to the source and
-  // not inside it.
+  // Normalize paths such as `dir/` and `.`. The scratch directory is named by appending a suffix to the
+  // source path, and must end up next to the source, not inside it.
   const [made, into] = [resolve(options.made), resolve(options.into)];
   const before = await adoptedBefore(platform, made, into);
   if (before !== null) return before;
@@ -83,9 +92,9 @@ export async function adoptGroup(options: AdoptOptions): Promise<AdoptedGroup> {
 }
 
 /**
- * Removes the source directory, which would duplicate the server if it were started too. The identity file is
- * renamed first, so that the directory cannot be opened, and is deleted last, so that a run that is killed
- * here can be repeated.
+ * Removes the source directory after its group was moved, because a replica started on it would be a second
+ * copy of the same server. The identity file is renamed first, so that the directory cannot be opened. It is
+ * deleted last, so that a repeated `adoptGroup` call can recognize and finish an interrupted removal.
  */
 async function removeSource(disk: Disk, made: string): Promise<void> {
   await disk.rename(`${made}/identity`, `${made}/${ADOPTED}`);
@@ -100,8 +109,8 @@ async function clear(disk: Disk, made: string): Promise<void> {
 }
 
 /**
- * Finishes an earlier run that was killed while removing the source directory, and returns its result.
- * Returns null if there was no such run.
+ * Finishes an earlier `adoptGroup` call that was killed while removing the source directory, and returns its
+ * result. Returns null if there was no such call.
  */
 async function adoptedBefore(
   platform: StoragePlatform,
@@ -143,7 +152,8 @@ async function adopt(
     throw new RecoveryRefused('nothing-to-recover', 'the group does not belong to a cluster yet');
   const logs = storage.groups;
   if (!logs.includes(REGISTRY)) {
-    // A standalone node ignores the registry, so it would continue with the group's old log and identity.
+    // Without a group registry, the directory belongs to a standalone node. Such a node ignores the registry,
+    // so it would continue with the group's old log and identity instead of the adopted ones.
     throw new RecoveryRefused(
       'wrong-options',
       `${into} is not a RaftHost directory. Start the replica on the restored directory, or open ${into} with a RaftHost first`,

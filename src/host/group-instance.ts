@@ -12,7 +12,10 @@ import type { LogRecord } from '../storage/log-records.ts';
 import { DEFAULT_GROUP, type SharedInstance } from './shared-instance.ts';
 
 export interface GroupInstanceActions {
-  /** Called when the group `default` has adopted a cluster id. */
+  /**
+   * Called when the group named `default` has adopted a cluster id, which can change the identity that the
+   * host presents to its peers.
+   */
   identityChanged(): void;
   closed(): void;
 }
@@ -25,8 +28,8 @@ export class GroupInstance implements StorageInstance {
   readonly #actions: GroupInstanceActions;
   #record: LogRecord;
   /**
-   * The boot number when this view was opened. The shared instance may later take a higher one on behalf of
-   * other groups.
+   * The storage's boot number (a counter that grows with each opening) when this group opened it. It is
+   * copied, because the shared storage may later increase its boot number for other groups.
    */
   readonly #boot: number;
   readonly #statsBefore: StorageStats;

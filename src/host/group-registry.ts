@@ -25,8 +25,8 @@ export class GroupRegistry {
   #boot: number;
   readonly #records: LogRecords;
   /**
-   * The names of logs that may exist without a record, because they were found at opening or are used by a
-   * group that has no cluster yet.
+   * The names of logs that may exist without a registry record: those found when the storage was opened, and
+   * those of groups that have no cluster id yet. These names must not be given to a new log.
    */
   readonly #unregistered: Set<GroupId>;
   readonly #snapshots: SnapshotStorage;
@@ -70,7 +70,10 @@ export class GroupRegistry {
     return this.#records.find(group);
   }
 
-  /** Returns the group whose local replica has this incarnation, or null if there is none. */
+  /**
+   * Returns the group whose local replica has this incarnation (the random id that a replica gets with fresh
+   * storage), or null if there is none.
+   */
   groupOf(incarnation: Incarnation): GroupId | null {
     return (
       this.#records.all.find((one) => one.use === 'live' && one.incarnation === incarnation)?.group ?? null
@@ -93,7 +96,8 @@ export class GroupRegistry {
   }
 
   /**
-   * Reserves the name of a log that a group is using without a record, so that `freeName` never returns it.
+   * Reserves the name of a log that a group is using but that has no registry record yet, so that `freeName`
+   * never returns it.
    */
   reserve(name: GroupId): void {
     this.#unregistered.add(name);
@@ -135,8 +139,8 @@ export class GroupRegistry {
     await instance.closeLog(REGISTRY);
     this.#log = await instance.openLog(REGISTRY, { snapshot: this.#snapshot });
     this.#boot = instance.identity.boot;
-    // Fill each missing entry with all current records. Replaying the later entries on top still gives the
-    // same state.
+    // Replace each lost log entry with one that holds all current records. Replaying the later entries on top
+    // of it still gives the same state.
     const payload = Buffer.from(JSON.stringify(this.#records.all));
     let { damage } = this.#log.recovered;
     while (damage !== null) {
@@ -149,15 +153,16 @@ export class GroupRegistry {
   }
 
   /**
-   * Writes snapshots until the latest covers every entry. An interruption is harmless, because the log has
-   * all the records.
+   * Writes snapshots of the registry until the latest covers every log entry. An interruption is harmless,
+   * because the log has all the records.
    */
   async #writeSnapshots(): Promise<void> {
     try {
       while (this.#pendingWrites === 0 && (this.#snapshot?.index ?? 0) < this.#lastIndex)
         await this.#writeSnapshot();
     } catch {
-      // The storage is closed, or has failed and reports that itself. The next opening writes the snapshot.
+      // Ignore the error: the storage is closed, or has failed and reports that itself. The snapshot is
+      // written the next time the registry is opened.
     }
   }
 

@@ -9,8 +9,9 @@ import type { SharedInstance } from './shared-instance.ts';
 import type { SharedStorage } from './shared-storage.ts';
 
 /**
- * The fields for the record of a replica's new incarnation. `before` is the updated record of its previous
- * log.
+ * The fields of the registry record that is written when a replica starts over with a new identity
+ * (incarnation) and a new log. `before` is the record of its previous log, updated to show that it is no
+ * longer in use.
  */
 interface NewIncarnation extends Pick<LogRecord, 'clusterId' | 'putAside'> {
   readonly before?: LogRecord;
@@ -41,7 +42,8 @@ export class GroupStorage implements Storage {
     try {
       const known = await this.#recordIn(instance.registry);
       if (storage.closeLog === undefined && instance.opened.has(known.log)) {
-        // This storage can open each log only once per instance, so all groups must move to a new instance.
+        // This storage cannot close and reopen a single log. Fail the whole storage instance instead, so that
+        // it is reopened for all groups.
         instance.fail(new StorageFailed(`the log of group ${this.#group} must be reopened`));
         return await this.open(request);
       }
@@ -56,7 +58,8 @@ export class GroupStorage implements Storage {
         if (request.putAside !== true || !(error instanceof StorageRefused)) throw error;
         const { lostPromises } = error;
         if (lostPromises === null) throw error;
-        // Keep the cluster id, because the replica may be readmitted only to the cluster that it belonged to.
+        // The replica lost its durable state and starts over as a new server. Keep its cluster id, because it
+        // may be readmitted only to the cluster that it belonged to.
         const { log, clusterId } = known;
         const fields: NewIncarnation = {
           clusterId,
@@ -73,8 +76,8 @@ export class GroupStorage implements Storage {
   }
 
   /**
-   * Returns the record of the group's log. A group that is new to this storage is not written to the registry
-   * until it has a cluster id.
+   * Returns the registry record of the group's log. For a group that is new to this storage, the record
+   * exists only in memory until the group has a cluster id.
    */
   async #recordIn(registry: GroupRegistry): Promise<LogRecord> {
     const group = this.#group;
@@ -101,8 +104,9 @@ export class GroupStorage implements Storage {
   ): Promise<StorageInstance> {
     const { storage } = instance;
     const snapshot = await storage.snapshots(record.log).latest();
-    // A replica without a cluster id has never voted. However, a log left by a standalone node belongs to the
-    // storage's cluster.
+    // A replica without a cluster id has never voted, so its log can be opened as new. The storage's cluster
+    // id is checked too, because a log left by a standalone node has no registry record but belongs to that
+    // cluster.
     const hasNoCluster = record.clusterId === null && storage.identity.clusterId === null;
     instance.opened.add(record.log);
     const log = await storage.openLog(record.log, { snapshot, isNew: isNew ?? hasNoCluster });

@@ -5,9 +5,15 @@ export type QuiescentGroups = ReadonlyMap<GroupId, IdleState>;
 
 /** The content of a heartbeat from one host to another. */
 export interface HostHeartbeatBody {
-  /** The groups that the sender leads and that are quiescent, or that it offers to quiesce. */
+  /**
+   * The idle groups that the sender leads, whose own Raft heartbeats it has suspended (quiescence) or
+   * proposes to suspend.
+   */
   readonly led: QuiescentGroups;
-  /** The groups in which the sender is a quiescent follower of the receiver. */
+  /**
+   * The idle groups in which the sender follows the receiver and has agreed to do without Raft heartbeats
+   * (quiescence).
+   */
   readonly followed: QuiescentGroups;
 }
 

@@ -13,7 +13,10 @@ import {
 interface LedGroup {
   readonly still: IdleState;
   readonly members: readonly NodeId[];
-  /** The number of ticks for which the group has been idle in this state. */
+  /**
+   * The number of ticks (heartbeat intervals) for which the group has been idle at the same log position and
+   * with the same members.
+   */
   ticks: number;
 }
 
@@ -52,8 +55,8 @@ export class QuiescenceCoordinator {
   readonly #followed = new Map<GroupId, FollowedGroup>();
   readonly #received = new Map<NodeId, ReceivedHeartbeat>();
   /**
-   * The groups that are awake or may have to wake. The others are not checked while every host keeps sending
-   * the same heartbeat.
+   * The groups to examine at the next tick: those that are active or may have to leave quiescence. Quiescent
+   * groups are skipped for as long as every other host keeps sending an unchanged heartbeat.
    */
   readonly #groupsToCheck = new Set<GroupId>();
   /**
@@ -61,12 +64,18 @@ export class QuiescenceCoordinator {
    * changed.
    */
   #needsFullCheck = false;
-  /** The cached heartbeat body for each host, or null if the bodies must be rebuilt. */
+  /**
+   * The encoded heartbeat to send to each host, cached between ticks. Null if the lists of idle groups have
+   * changed and must be encoded again.
+   */
   #bodies: Map<NodeId, Uint8Array> | null = null;
   #timer: TimerHandle | null = null;
   /** The tick interval, which is the shortest heartbeat interval of any group. */
   #intervalMs = Number.POSITIVE_INFINITY;
-  /** The longest time for which any group tolerates missing heartbeats from a host. */
+  /**
+   * The longest time for which any quiescent group tolerates missing heartbeats from another host before it
+   * wakes. This is the largest `electionTimeoutMinMs` of the open groups.
+   */
   #timeoutMs = 0;
   /**
    * The number of ticks so far. Timeouts are counted in ticks, not clock time: after a pause of this process,
@@ -112,7 +121,8 @@ export class QuiescenceCoordinator {
 
   onHeartbeat(from: ReplicaId, { sequence, body }: HostWord): void {
     const last = this.#received.get(from.id);
-    // Compare sequence numbers only within one incarnation. A host that lost its disk starts counting again.
+    // Drop duplicate and reordered heartbeats. Sequence numbers are compared only within one incarnation of
+    // the sender, because a host that lost its disk gets a new incarnation and starts counting again.
     if (last?.from.incarnation === from.incarnation) {
       const isOld = last.from.boot === from.boot ? sequence <= last.sequence : from.boot < last.from.boot;
       if (isOld) return;
@@ -133,7 +143,8 @@ export class QuiescenceCoordinator {
     if (this.#needsFullCheck || this.#isAnyHostLate(intervalMs)) {
       for (const group of replicas.keys()) this.#groupsToCheck.add(group);
     }
-    // If this tick was scheduled with an outdated interval, check all groups again at the next one.
+    // If the tick interval changed after this tick was scheduled, the timeouts below are computed from the
+    // old interval, so check all groups again at the next tick.
     this.#needsFullCheck = intervalMs !== this.#intervalMs;
     for (const group of this.#groupsToCheck) {
       const replica = replicas.get(group);
@@ -146,8 +157,9 @@ export class QuiescenceCoordinator {
   }
 
   /**
-   * Whether some group's timeout for a host may expire at this tick. After the longest timeout, no quiescent
-   * group depends on that host any more.
+   * Whether some host's heartbeats have been missing for so long that a quiescent group may have to wake at
+   * this tick. A host that has been silent beyond the longest timeout is ignored, because all groups that
+   * relied on it have already woken.
    */
   #isAnyHostLate(intervalMs: number): boolean {
     const last = timeoutTicksOf(this.#timeoutMs, intervalMs) + 1;
@@ -205,8 +217,8 @@ export class QuiescenceCoordinator {
 
   #takeOffers(replicas: ReadonlyMap<GroupId, RestingReplica>): void {
     for (const [leader, { led, atTick }] of this.#received) {
-      // Accept only offers received since the previous tick, because a failed host's last heartbeat stays on
-      // record.
+      // Accept a leader's offer to quiesce its groups only from a heartbeat received since the previous tick.
+      // The last heartbeat of a failed host stays in `#received`, and must not put groups back to sleep.
       if (atTick < this.#ticks - 1) continue;
       for (const [group, still] of led) {
         if (this.#followed.has(group) || !replicas.get(group)?.restUnder(leader, still)) continue;
@@ -242,8 +254,9 @@ export class QuiescenceCoordinator {
       if (isResponsive || this.#ticks % UNRESPONSIVE_TICKS === 0)
         this.#actions.send(host, { kind: 'HostWord', sequence: this.#ticks, body });
     }
-    // Send an empty heartbeat to a host that still depends on this one, so that it wakes its groups without
-    // waiting for a timeout.
+    // A host whose heartbeat still lists quiescent groups shared with this one relies on this host listing
+    // them too. If there are none left to list, send an empty heartbeat: the host sees that its groups are
+    // missing, and wakes them without waiting for a timeout.
     for (const [host, { led, followed }] of this.#received) {
       const dependsOnThisHost =
         led.size + followed.size > 0 && this.#ticksSinceHeartbeat(host) <= UNRESPONSIVE_TICKS;
@@ -279,14 +292,23 @@ function isSameOffer(
   return isSameIdleState(one.still, other.still) && one.members.join(' ') === other.members.join(' ');
 }
 
-/** Converts an election timeout to the number of ticks for which a host's heartbeat may be missing. */
+/**
+ * Converts an election timeout to the number of ticks for which another host's heartbeats may be missing
+ * before a quiescent group wakes.
+ */
 function timeoutTicksOf(electionTimeoutMinMs: number, intervalMs: number): number {
   return Math.max(TIMEOUT_TICKS_MIN, Math.floor(electionTimeoutMinMs / intervalMs));
 }
 
 const TIMEOUT_TICKS_MIN = 2;
 const EMPTY_BODY = encodeHostHeartbeat({ led: new Map(), followed: new Map() });
-/** The number of ticks for which a group must be idle before it is quiesced. */
+/**
+ * The number of ticks (heartbeat intervals) for which a group must be idle before its leader offers to
+ * suspend the group's heartbeats.
+ */
 const IDLE_TICKS = 10;
-/** A host that has sent nothing for this many ticks is sent a heartbeat only once in this many ticks. */
+/**
+ * If another host has sent no heartbeat for this many ticks, heartbeats to it are slowed to one per this many
+ * ticks.
+ */
 const UNRESPONSIVE_TICKS = 20;

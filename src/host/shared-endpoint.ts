@@ -77,8 +77,9 @@ export class SharedEndpoint {
       get messageBytesMax() {
         return shared.messageBytesMax;
       },
-      // `callers` is omitted, because a connection may serve any group. Only messages show that a peer knows
-      // this group.
+      // The optional `callers` method, which lists connected peers, is omitted on purpose. Connections are
+      // shared by all groups, so a connection does not show that the peer knows this group; only a message
+      // does.
       get callsAgainWithinMs() {
         return waitMs();
       },
@@ -113,8 +114,8 @@ export class SharedEndpoint {
   }
 
   /**
-   * Sends a host heartbeat. It is addressed to the reserved registry group, so a host of an earlier release
-   * ignores it.
+   * Sends a host-to-host heartbeat, which replaces the heartbeats of idle groups. It is addressed to a
+   * reserved group name that no replica can have, so an earlier release without host heartbeats ignores it.
    */
   #sendHeartbeat(to: NodeId, message: HostWord): void {
     if (this.#identity === null) return;

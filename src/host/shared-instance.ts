@@ -9,7 +9,10 @@ import type { GroupRegistry } from './group-registry.ts';
  */
 export const DEFAULT_GROUP: GroupId = 'default';
 
-/** One opening of the storage that several groups share. */
+/**
+ * A storage that several groups share, from the time it is opened until it is closed or fails. Reopening it
+ * creates a new instance.
+ */
 export class SharedInstance {
   readonly storage: StorageInstance;
   readonly registry: GroupRegistry;
@@ -30,11 +33,14 @@ export class SharedInstance {
   }
 
   /**
-   * The identity that the host presents to peers and clients, which refuse a host of another cluster. A
-   * storage keeps its first cluster id forever, while a new disk gets the current id of the group `default`.
-   * A host whose `default` group was removed or now belongs to another cluster therefore presents no cluster
-   * id. If it presented the new id, hosts that adopt a restored `default` one after another would refuse each
-   * other in all groups.
+   * The identity that the host presents to peers and clients, which refuse a host with a different cluster
+   * id.
+   *
+   * The host presents the storage's cluster id, which comes from the first group named `default` and never
+   * changes. If `default` has since been removed or moved to another cluster, that id is outdated, and a peer
+   * with a new disk would have the current one. The host then presents no cluster id, which every peer
+   * accepts. Presenting the new id would not work either: while a restored `default` is adopted on one host
+   * after another, the hosts would refuse each other in all groups.
    */
   get identity(): StorageIdentity {
     const { identity } = this.storage;
@@ -45,8 +51,9 @@ export class SharedInstance {
   }
 
   /**
-   * Copies the first cluster id of the group `default` from the registry to the storage. A process can crash
-   * between the two writes, so this also runs on every open.
+   * Gives the storage the cluster id that the registry records for the original group named `default`, if the
+   * storage has none yet. A process can crash after writing the registry and before updating the storage, so
+   * this also runs on every open.
    */
   async followDefaultGroup(): Promise<void> {
     const record = this.registry.find(DEFAULT_GROUP);

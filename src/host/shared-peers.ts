@@ -31,7 +31,8 @@ export class SharedPeers {
   set(group: GroupId, peers: readonly Peer[]): boolean {
     this.#hasChanged = false;
     const before = this.#lists.get(group) ?? [];
-    // Count the new list first, so that a peer in both lists never drops to zero in between.
+    // Add the new list's reference counts before subtracting the old list's, so that a peer in both lists
+    // never drops to zero and gets removed in between.
     for (const peer of peers) this.#count(peer, 1);
     for (const peer of before) this.#count(peer, -1);
     if (peers.length === 0) this.#lists.delete(group);
@@ -40,8 +41,9 @@ export class SharedPeers {
   }
 
   /**
-   * Returns the merged list. A peer without an incarnation comes before those with the same id, because some
-   * groups may have a more recent address for it than others.
+   * Returns the merged peer list of all groups. An entry that matches any incarnation of a peer comes before
+   * entries for specific incarnations of the same id, because some groups may have a more recent address for
+   * that peer than others.
    */
   all(): Peer[] {
     const peers = [...this.#peers.values()];
@@ -75,7 +77,8 @@ export class SharedPeers {
     const counts = uses.get(address) ?? { first: 0, other: 0 };
     const before = counts[as];
     counts[as] += by;
-    // The order of a peer's addresses depends on whether any group uses this one as primary.
+    // Report a change whenever the primary or the fallback count moves to or from zero. The order of a peer's
+    // addresses depends on whether any group uses this one as primary.
     if (before > 0 !== counts[as] > 0) this.#hasChanged = true;
     if (counts.first + counts.other > 0) uses.set(address, counts);
     else uses.delete(address);

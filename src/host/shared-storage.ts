@@ -63,7 +63,9 @@ export class SharedStorage {
     const instance = await this.open();
     const { registry, storage } = instance;
     const known = registry.find(group);
-    // A log without a registry record can only have been left by a standalone node.
+    // A group without a registry record has data only if a standalone node left its log here. There is
+    // nothing to delete if the storage never joined a cluster, or if the registry already accounts for that
+    // log name.
     if (known === null && (storage.identity.clusterId === null || registry.isTaken(group))) return;
     const unregistered = { group, log: group, incarnation: null, clusterId: null };
     await registry.append([{ ...(known ?? unregistered), use: 'gone' }]);
@@ -72,8 +74,8 @@ export class SharedStorage {
   }
 
   /**
-   * Frees the space of logs that are no longer needed. A log that cannot be cleared is left for the next
-   * instance. Callers need not await the result.
+   * Frees the disk space of logs that are no longer needed. A log that cannot be cleared now is tried again
+   * when the storage is reopened. Callers need not await the result.
    */
   clear(instance: SharedInstance): Promise<void> {
     this.#clearing = this.#clearing.then(async () => {

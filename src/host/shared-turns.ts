@@ -1,8 +1,8 @@
 import type { Clock } from '../platform/clock.ts';
 
 /**
- * Wraps a clock so that the end-of-turn callbacks of all groups run together. Their messages to one peer then
- * go out in one write, and their storage writes share one sync.
+ * Wraps a clock so that the callbacks that all groups schedule for the end of the event-loop turn run
+ * together. Their messages to one peer then go out in one write, and their storage writes share one sync.
  */
 export function sharedTurns(clock: Clock): Clock {
   let due: (() => void)[] = [];
@@ -13,7 +13,7 @@ export function sharedTurns(clock: Clock): Clock {
       try {
         callback();
       } catch (error) {
-        // Reschedule the remaining callbacks, so that they still run.
+        // A callback threw. Reschedule the remaining callbacks before rethrowing, so that they still run.
         const others = callbacks.slice(at + 1);
         if (others.length > 0 && due.length === 0) clock.endOfTurn(run);
         due.unshift(...others);

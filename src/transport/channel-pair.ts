@@ -14,8 +14,8 @@ import { MalformedFrame } from './errors.ts';
 export type ScheduleDelivery = (deliver: () => void, message?: Uint8Array) => void;
 
 /**
- * The result of a client's connection attempt: the replica's welcome and accept callback, or an error
- * message.
+ * The result of a client's connection attempt: the replica's handshake response (`welcome`) and the callback
+ * that takes over the connection, or an error message.
  */
 export type ConnectResult = { readonly welcome: ClientWelcome; readonly accept: AcceptClient } | string;
 

@@ -63,8 +63,9 @@ export interface DialOwner extends ChannelOwner {
 /** The client's end of a connection to a replica. */
 export interface DialledChannel extends ClientChannel {
   /**
-   * Signals that the client is waiting for a topology update and has nothing to send. The channel must still
-   * detect a replica that disappears without closing the connection.
+   * Signals that the client has nothing to send, but is waiting for the replica to report a new leader.
+   * Although the connection is idle, the channel must then detect a replica that disappears without closing
+   * it.
    */
   readonly expectNews?: () => void;
 }

@@ -88,8 +88,8 @@ export function otherClientVersion(version: number): Refusal {
 const OTHER_VERSION: HandshakeRefusal = 'other-version';
 
 /**
- * Returns the message to report for a refusal. A version refusal in the replica-to-replica protocol means
- * that the replica's release has no client support.
+ * Returns the message to report when a replica refuses a client's handshake. If the replica refused the
+ * client's version and replied in the replica-to-replica protocol, its release has no client support.
  */
 function explainRefusal(version: number, reason: string, message: string): string {
   return version < FIRST_CLIENT_VERSION && reason === OTHER_VERSION

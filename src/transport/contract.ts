@@ -35,9 +35,10 @@ export interface Transport {
    */
   addressMistake?(address: string): string | null;
   /**
-   * Checks from where this endpoint can be reached at `address`. Call it after `open`. If a transport omits
-   * this method, a replica that starts at an address other than the one in the cluster configuration does not
-   * get that address corrected for as long as its messages still arrive.
+   * Checks whether `address` leads to this endpoint, and whether other machines could use it too. Call it
+   * after `open`. The node uses the result to correct its own address in the cluster configuration. If a
+   * transport omits this method, a replica that starts at a different address keeps its old one in the
+   * configuration for as long as its messages still arrive.
    */
   foundBy?(address: string): Promise<FoundBy>;
   /**
@@ -103,24 +104,26 @@ export interface RestingReplica {
   readonly electionTimeoutMinMs: number;
   readonly rests: boolean;
   /**
-   * Registers a callback that runs whenever the replica may have left quiescence, so that the host need not
-   * poll. Only one callback is kept.
+   * Registers a callback that runs whenever an idle (quiescent) replica may have become active again, so that
+   * the host need not poll. Only one callback is kept.
    */
   onStirred(callback: () => void): void;
   /**
-   * If this replica leads an idle group and is not yet quiescent, returns the group's idle state and the
-   * other members, which must quiesce first. Otherwise returns null.
+   * If this replica leads an idle group and is still sending heartbeats, returns the log position at which
+   * the group is idle and the other members. Those members must become quiescent before the leader stops its
+   * heartbeats. Otherwise returns null.
    */
   offer(): { readonly still: IdleState; readonly members: readonly NodeId[] } | null;
   rest(): void;
   /**
-   * Asks a follower to quiesce under `leader`, given the leader's idle state. Returns whether the follower is
-   * now quiescent.
+   * Asks a follower to become quiescent, that is, to stop expecting Raft heartbeats from `leader`, which is
+   * idle at the log position `still`. Returns whether the follower is now quiescent.
    */
   restUnder(leader: NodeId, still: IdleState): boolean;
   /**
-   * Ends quiescence because host heartbeats no longer cover this replica. `unheardMs` is the time since they
-   * last did.
+   * Returns a quiescent replica to normal Raft heartbeats and election timeouts, because the host-to-host
+   * heartbeats that replaced them have stopped or no longer list its group. `unheardMs` is how long they have
+   * been missing.
    */
   wake(unheardMs: number): void;
 }
@@ -131,7 +134,10 @@ export interface RestingReplica {
  */
 export interface Peer {
   readonly id: NodeId;
-  /** Null matches any incarnation with this id. */
+  /**
+   * The random id that the peer got with its current storage. Null matches any incarnation of a peer with
+   * this `id`.
+   */
   readonly incarnation: Incarnation | null;
   /** The address to try first. */
   readonly address: string;

@@ -1,8 +1,8 @@
 import type { HandshakeRefusal, TransportStats } from './contract.ts';
 
 /**
- * The statistics that an endpoint increments. The other fields of `TransportStats` are gauges, read when
- * `stats()` is called.
+ * The cumulative counters in `TransportStats`, which an endpoint increments as events happen. The other
+ * fields of `TransportStats` are gauges, read when `stats()` is called.
  */
 export type Counters = {
   -readonly [K in Exclude<keyof TransportStats, 'queuedBytes' | 'refusals' | 'clients'>]: number;

@@ -70,8 +70,9 @@ export class FrameReader {
   }
 
   /**
-   * Copies a small chunk into a shared buffer. The log may keep such chunks alive for a long time, and a
-   * separate buffer for each would double their memory use.
+   * Copies a small chunk of received bytes into a shared buffer. Entries in the Raft log are views of these
+   * chunks and may keep them alive for a long time, and a separate buffer for each would double their memory
+   * use.
    */
   #copyToSlab(chunk: Uint8Array): Uint8Array {
     if (this.#slab.length < chunk.length) this.#slab = new Uint8Array(SLAB_BYTES);
@@ -101,7 +102,7 @@ export class FrameReader {
     const length = this.#frameLength(this.#partial);
     if (!this.#fill(length)) return null;
     const frame = this.#partial;
-    // The caller keeps views of this buffer, so it must not be reused.
+    // The frame body returned to the caller is a view of this buffer, so the buffer must not be reused.
     this.#partial = EMPTY;
     this.#partialBytes = 0;
     return bodyOf(frame, length);
@@ -152,9 +153,9 @@ const SMALL_BYTES_MAX = 512;
 const SLAB_BYTES = 4096;
 
 /**
- * Returns the buffer size for a partly received frame: twice the bytes received so far, or, from 8 KiB on,
- * eight times (up to 128 KiB) if that is more. TLS delivers 16 KiB at a time, and every outgrown buffer
- * brings the next major GC closer.
+ * Returns the buffer size for a partly received frame: twice the bytes received so far or, once 8 KiB have
+ * arrived, eight times as many (up to 128 KiB) if that is more. The faster growth avoids reallocations: TLS
+ * delivers only 16 KiB at a time, and every discarded buffer brings the next major GC closer.
  */
 function capacityFor(arrivedBytes: number, frameBytes: number): number {
   const ample = arrivedBytes < 8 * 1024 ? 0 : Math.min(8 * arrivedBytes, 128 * 1024);

@@ -36,7 +36,8 @@ export function encodeHello(hello: Hello): Uint8Array {
   const writer = writePreamble();
   writeIdentity(writer, hello.sender);
   writer.name('receiver', hello.receiver);
-  // Only peers that support lanes are sent this extra field. For older releases the hello is unchanged.
+  // Only the second connection to a peer, for urgent messages such as heartbeats, adds this field. It is
+  // opened only to peers that support it, so older releases never see the field.
   if (hello.lane === 'urgent') writer.text(URGENT);
   return writer.pack();
 }
@@ -55,7 +56,10 @@ export function decodeHello(body: Uint8Array): Hello | OtherVersion {
   return hello;
 }
 
-/** Checks a hello on the accepting side. Returns the refusal to send, or null to accept the connection. */
+/**
+ * Checks the first handshake message (hello) of an inbound connection. Returns the refusal to send, or null
+ * to accept the connection.
+ */
 export function checkHello(hello: Hello | OtherVersion, local: TransportIdentity): Refusal | null {
   if ('otherVersion' in hello) return otherVersion(hello.otherVersion);
   const { sender, receiver } = hello;
@@ -65,8 +69,9 @@ export function checkHello(hello: Hello | OtherVersion, local: TransportIdentity
       message: `${sender.id} tried to connect to ${receiver}, but reached ${local.id}: check the addresses of ${receiver} and ${local.id}`,
     };
   }
-  // Refuse only the same id and incarnation. Another incarnation of the local id is a different server, and
-  // one of the two may be replacing the other.
+  // Refuse a connection from this very replica, meaning the same id and the same incarnation. A peer with the
+  // same id but another incarnation (different storage) is a different server, and one of the two may be
+  // replacing the other.
   if (sameMember(sender, local)) {
     return {
       reason: 'other-receiver',

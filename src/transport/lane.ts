@@ -8,9 +8,10 @@ import type { Message } from '../raft/message.ts';
 export type Lane = 'data' | 'urgent';
 
 /**
- * Chooses the lane for a message. Kinds that can be large use the `data` lane, including the empty probes of
- * those kinds, which must arrive after the data that they ask about. All other messages are a few hundred
- * bytes. Messages are not ordered across lanes, which is safe because the Raft core tolerates reordering.
+ * Chooses which of the two connections to a peer carries a message. Kinds that can be large use the `data`
+ * connection, even when a message is an empty probe, because a probe must arrive after the data that it asks
+ * about. All other messages are a few hundred bytes and use the `urgent` connection. Messages are not ordered
+ * across the two, which is safe because the Raft core tolerates reordering.
  */
 export function laneOf({ kind }: Message): Lane {
   return mayBeLarge.includes(kind) ? 'data' : 'urgent';

@@ -154,7 +154,10 @@ class MemoryTransport implements Transport {
     if (bytes) this.#deliver(receiver, bytes);
   }
 
-  /** Treats every open endpoint that lists this one as a peer, and can reach it, as connected. */
+  /**
+   * Returns the peers that count as connected to this endpoint. The memory network has no connections, so
+   * this is every open endpoint that lists this one as a peer and can reach it.
+   */
   callers(): TransportIdentity[] {
     const id = this.#identity?.id ?? '';
     return [...this.#fabric.endpoints.values()].flatMap((one) => {

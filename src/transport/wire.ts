@@ -41,8 +41,8 @@ export function encodeInPieces(envelope: Envelope, headroomBytes: number): [Uint
 }
 
 /**
- * The average payload size above which payloads are sent as separate pieces. Sending one more piece costs
- * about as much as copying this many bytes.
+ * The average payload size above which a message's payloads are written to the socket as separate buffers
+ * instead of being copied into one. Writing one more buffer costs about as much as copying this many bytes.
  */
 const LARGE_BYTES = 16 * 1024;
 

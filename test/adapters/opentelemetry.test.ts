@@ -80,7 +80,7 @@ describe('OpenTelemetry metrics', () => {
     return produced?.metrics ?? [];
   }
 
-  it("include the entire catalogue with each node's values, and are no longer collected after stop()", async () => {
+  it("include every defined metric with each node's values, and are no longer collected after stop()", async () => {
     const { leader, followers } = await nodes.bootstrap(['n1', 'n2', 'n3'], () => ({ raft: steady }));
     for (let i = 0; i < 10; i += 1) await leader.propose(1).catch(() => {});
     await followers[0]?.propose(1).catch(() => {});
@@ -144,7 +144,7 @@ describe('OpenTelemetry metrics', () => {
     expect(calls).toBe(callsBefore);
   });
 
-  it('keep their catalogue names when translated to Prometheus, from both observeMetrics and metricProducer', async () => {
+  it('keep their documented names when translated to Prometheus, from both observeMetrics and metricProducer', async () => {
     const { leader } = await nodes.bootstrap(['n1'], () => ({ raft: steady }));
     await leader.propose(1);
     const namesOf = (found: readonly MetricData[]): string[] =>
@@ -301,7 +301,7 @@ describe('OpenTelemetry traces', () => {
     expect(named('raft.propose')[0]?.status.code).toBe(2);
   });
 
-  it('do not attribute a different entry at the same index to a dropped proposal', async () => {
+  it('give a dropped proposal no apply span when a different entry is applied at its log index', async () => {
     const applied: (string | undefined)[] = [];
     const options = () => ({
       raft: steady,

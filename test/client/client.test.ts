@@ -83,7 +83,7 @@ describe('a client', () => {
     expect(traced).toMatchObject([{ id: 'a', entry: { index: leader.status().appliedIndex } }]);
   });
 
-  it('discovers the other members from one, and follows a leader change', async () => {
+  it('discovers the other members when it is given only one, and follows a leader change', async () => {
     const { leader, followers } = await nodes.bootstrap(['a', 'b', 'c'], served);
     const [first, second] = followers;
     if (first === undefined || second === undefined) throw new Error('no followers');
@@ -107,7 +107,7 @@ describe('a client', () => {
     expect(await client.read('total')).toBe(5);
   });
 
-  it('queues the commands that exceed its session window, and applies them in order', async () => {
+  it("queues commands beyond its session's limit of unanswered commands, and has them applied in order", async () => {
     await nodes.bootstrap(['a'], () => ({ ...served(), sessionWindow: 4 }));
     const client = connectTo(['a']);
     const results = await Promise.all(Array.from({ length: 50 }, () => client.propose(1)));
@@ -124,7 +124,7 @@ describe('a client', () => {
     expect(await proposed).toEqual({ amount: 1 });
   });
 
-  it('does not send commands that were waiting for the session window when their shared signal is aborted', async () => {
+  it('does not send queued commands when an abort signal that they share with the commands in flight fires', async () => {
     await nodes.bootstrap(['a'], () => ({ ...served(), sessionWindow: 2 }));
     const client = connectTo(['a']);
     await client.propose(0);
@@ -138,7 +138,7 @@ describe('a client', () => {
     expect(await client.propose(1)).toBe(1);
   });
 
-  it('never retries a possibly applied command in a new session, but opens one for later commands', async () => {
+  it('whose session is gone never resends a possibly applied command in a new session, but opens one for later commands', async () => {
     const { leader } = await nodes.bootstrap(['a'], () => ({
       ...served(),
       sessionWindow: 1,
@@ -263,7 +263,7 @@ describe('a client', () => {
     });
   });
 
-  it('gets result-dropped on a retry too, never a lossy copy of the result', async () => {
+  it('gets a result-dropped error, never a lossy copy, when it retries a command whose result cannot be encoded', async () => {
     const stateMachine = { apply: (n: number) => (n === 0 ? 0 : (new Map() as never)), query: () => 0 };
     await nodes.bootstrap(['a'], () => ({ ...served(), stateMachine }));
     const link = lossyLink();
@@ -277,21 +277,24 @@ describe('a client', () => {
   it.each([
     ['details', new CommandRefused('no', new Map())],
     ['a message', new CommandRefused(`\uFEFF${'no '.repeat(30)}`)],
-  ])('receives a refusal with %s that cannot be stored, on a retry too', async (_what, refusal) => {
-    const apply = (n: number) => (n === 0 ? 0 : (Promise.reject(refusal) as never));
-    await nodes.bootstrap(['a'], () => ({ ...served(), stateMachine: { apply, query: () => 0 } }));
-    const link = lossyLink();
-    const client = connectTo(['a'], { platform: { dial: link.dial }, requestTimeoutMs: 5000 });
-    await client.propose(0);
-    for (link.losesAnswer of [false, true]) {
-      await expect(client.propose(1)).rejects.toMatchObject({
-        code: 'KONTIKI_COMMAND_REFUSED',
-        message: expect.stringMatching(/^no/),
-      });
-    }
-  });
+  ])(
+    "receives the state machine's refusal even if it has %s that cannot be encoded, also when it retries",
+    async (_what, refusal) => {
+      const apply = (n: number) => (n === 0 ? 0 : (Promise.reject(refusal) as never));
+      await nodes.bootstrap(['a'], () => ({ ...served(), stateMachine: { apply, query: () => 0 } }));
+      const link = lossyLink();
+      const client = connectTo(['a'], { platform: { dial: link.dial }, requestTimeoutMs: 5000 });
+      await client.propose(0);
+      for (link.losesAnswer of [false, true]) {
+        await expect(client.propose(1)).rejects.toMatchObject({
+          code: 'KONTIKI_COMMAND_REFUSED',
+          message: expect.stringMatching(/^no/),
+        });
+      }
+    },
+  );
 
-  it('sends only the remaining timeout with a command that waited long for the session window', async () => {
+  it('sends the replica only the remaining timeout for a command that was queued for a long time', async () => {
     const apply = (ms: number) => new Promise((resolve) => setTimeout(resolve, ms, 0)) as never;
     await nodes.bootstrap(['a'], () => ({
       ...served(),
@@ -304,7 +307,7 @@ describe('a client', () => {
     expect(link.sent.at(-1)?.head.timeoutMs).toBeLessThan(8010);
   });
 
-  it('sends only the remaining timeout with a retry', async () => {
+  it('sends the replica only the remaining timeout when it retries a call', async () => {
     const query = () => new Promise<number>((resolve) => setTimeout(resolve, 50, 0));
     await nodes.bootstrap(['a'], () => ({ ...served(), stateMachine: { apply: () => 0, query } }));
     const link = lossyLink();
@@ -324,12 +327,14 @@ describe('a client', () => {
     await expect(client.read('total', { signal })).rejects.toMatchObject({ code: 'KONTIKI_READ_FAILED' });
   });
 
-  it('explains for each member why it cannot be used', async () => {
+  it('reports in its error, for each member, why that member cannot be used', async () => {
     await nodes.bootstrap(['a']);
     const client = connectTo(['a', 'b'], { requestTimeoutMs: 50 });
     await expect(client.propose(1)).rejects.toMatchObject({
       code: 'KONTIKI_PROPOSAL_DROPPED',
-      message: expect.stringMatching(/a at a: .*does not accept clients.*b at b: no endpoint is listening at b/),
+      message: expect.stringMatching(
+        /a at a: .*does not accept clients.*b at b: no endpoint is listening at b/,
+      ),
     });
     await expect(client.read('total')).rejects.toMatchObject({ code: 'KONTIKI_READ_FAILED' });
     await expect(client.waitForLeader()).rejects.toMatchObject({ code: 'KONTIKI_READ_FAILED' });

@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { SessionWindow } from '../../src/client/session-window.ts';
 
-it('a session window starts at the lowest unreleased sequence number, in whatever order commands finish', () => {
+it('a session window reports the lowest sequence number that is still unanswered, in whatever order commands finish', () => {
   fc.assert(
     fc.property(
       fc.integer({ min: 1, max: 6 }),

@@ -120,7 +120,7 @@ it('one group can be restored from its backup without affecting the other groups
   await closeAll(world, again);
 });
 
-it('a group that lost its majority can be recovered onto other hosts without affecting the other groups of the survivor', async () => {
+it('a group that lost its majority can be recovered onto other hosts without affecting the other groups on the surviving host', async () => {
   const world = new HostWorld();
   const hosts = await hostsOf(world, ['n1', 'n2', 'n3', 'n4', 'n5']);
   const [n1, n2, n3, n4, n5] = hosts as [RaftHost, RaftHost, RaftHost, RaftHost, RaftHost];

@@ -48,7 +48,7 @@ it('hosts of different clusters refuse each other in every group', async () => {
 });
 
 // The same situation arises if `default` was restored from a backup and one disk was replaced afterwards.
-it('hosts that removed their original `default` groups can share a group and serve its clients', async () => {
+it('hosts from different clusters can share a group and serve its clients once they have removed their original `default` groups', async () => {
   const { members, hosts } = await hostsOfTwoClusters();
   for (const host of hosts) await host.remove('default');
   for (const name of ['users', 'default']) {
@@ -74,7 +74,7 @@ describe('a directory used alternately by standalone nodes and hosts', () => {
     });
   }
 
-  it("keeps a standalone node's log whose name a re-created group would otherwise get", async () => {
+  it("does not overwrite a standalone node's log whose name a re-created group would otherwise be given", async () => {
     const sharedOptions = await folder();
     const node = await RaftNode.open({ ...sharedOptions(), ...group(), group: 'o.2' });
     await node.propose(7);
@@ -121,7 +121,7 @@ describe('a directory used alternately by standalone nodes and hosts', () => {
     );
   });
 
-  it('adopts the cluster id of `default` at the next start if the host crashed while adopting it', async () => {
+  it('gets the cluster id of the `default` group at the next start if the host crashed before storing it', async () => {
     const sharedOptions = await folder();
     const { storage } = sharedOptions();
     const adoptedIds: string[] = [];
@@ -155,7 +155,7 @@ describe('a directory used alternately by standalone nodes and hosts', () => {
     ['default', 2, false],
     ['users', 1, false],
   ])(
-    'lets a standalone node open the group %s after the host created it %i time(s): %s',
+    'after a host created the group %s %i time(s), can be opened for that group by a standalone node: %s',
     async (name, generations, isAllowed) => {
       const sharedOptions = await folder();
       const host = await RaftHost.open(sharedOptions());

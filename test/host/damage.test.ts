@@ -49,7 +49,7 @@ const command = (amount: number): Buffer => {
   return bytes;
 };
 
-it('a corrupt block causes only its own log to be reopened and repaired, without affecting other groups', async () => {
+it("a corrupt block in a shared storage causes only the affected group's log to be reopened and repaired", async () => {
   const { world, hosts, orders, users } = await twoGroups();
   // A scrub of the log finds the corruption.
   const found: unknown[] = [];
@@ -63,7 +63,7 @@ it('a corrupt block causes only its own log to be reopened and repaired, without
   expect(hosts[1]?.nodes.size).toBe(2);
 });
 
-it('a read error that occurs only once is not treated as damage', async () => {
+it('a disk read error that occurs only once is not treated as damage to the log', async () => {
   const { world, hosts, orders, users } = await twoGroups();
   const nodes = [orders[1], users[1]];
   const found: unknown[] = [];
@@ -115,7 +115,7 @@ it('the group registry survives corruption of its log, even before the first res
   expect(again.status().incarnation).toBe(users[1]?.status().incarnation);
 });
 
-it('the group registry is repaired once a scrub has found it damaged', async () => {
+it("a host's registry of groups is repaired once a background check of the disk (scrub) has found it damaged", async () => {
   const { world, users } = await twoGroups();
   // Corrupt the registry's last entry, whose loss no later entry would reveal.
   expect(damage(world, 'n2', SEGMENT, Buffer.from('"log":"users"'))).toBe(1);

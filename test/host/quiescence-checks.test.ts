@@ -54,7 +54,7 @@ function quiescentGroups() {
   return { ...groups, ticks };
 }
 
-it('a quiescent group is not checked until it signals activity', () => {
+it('a host does not poll an idle (quiescent) group until the group signals activity', () => {
   const { hasty, patient, ticks } = quiescentGroups();
   ticks(100);
   expect([hasty.checks, patient.checks]).toEqual([0, 0]);
@@ -63,7 +63,7 @@ it('a quiescent group is not checked until it signals activity', () => {
   expect([hasty.checks > 0, patient.checks]).toEqual([true, 0]);
 });
 
-it('a quiescent group wakes at the first host heartbeat that does not list it', () => {
+it("an idle (quiescent) group wakes as soon as a heartbeat from its peer's host no longer lists it", () => {
   expect(quiescentGroups().ticks(1, ['hasty'])).toEqual([true, false]);
 });
 

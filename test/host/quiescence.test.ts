@@ -123,7 +123,7 @@ describe('idle groups on three hosts', () => {
     expect(nodesOf('a').map((node) => node.status().term)).toEqual([2, 2, 2]);
   });
 
-  it('do not let a newcomer replace a quiescent member that is still alive', async () => {
+  it('do not let a joining server with the same id replace a quiescent member that is still alive', async () => {
     const { world: made, nodesOf } = await world(['a']);
     await made.advance(5000);
     // Start an empty duplicate of a live member, with the same id on another disk.
@@ -170,7 +170,7 @@ describe('idle groups on three hosts', () => {
     expect(made.nowMs - beganAt).toBeLessThan(400);
   });
 
-  it('stay ready and serve fresh local reads throughout waking up', async () => {
+  it('keep a follower ready and serving fresh local reads while a proposal wakes them', async () => {
     const { world: made, nodesOf } = await world(['a']);
     await made.advance(60_000);
     await made.settle(leaderOf(nodesOf('a')).propose(5));

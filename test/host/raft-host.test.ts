@@ -37,7 +37,7 @@ describe('several groups on three hosts', () => {
     await world.settle(Promise.all(hosts.map((host) => host.close())));
   });
 
-  it('can be closed and reopened individually, keeping their logs and getting a higher boot number', async () => {
+  it('can be closed and reopened individually, keeping their logs and counting each reopening as a restart (higher boot number)', async () => {
     const world = new HostWorld();
     const hosts = await three(world);
     const [orders, users] = [await world.bootstrap('orders', hosts), await world.bootstrap('users', hosts)];
@@ -95,7 +95,7 @@ describe('several groups on three hosts', () => {
     }
   });
 
-  it('all continue with a higher boot number after a failed write', async () => {
+  it('all reopen the shared storage, with a higher boot number, and continue after a failed disk write', async () => {
     const world = new HostWorld();
     const hosts = await three(world);
     const groups = [await world.bootstrap('orders', hosts), await world.bootstrap('users', hosts)];

@@ -10,7 +10,7 @@ const clockOf = (turns: (() => void)[]) =>
     endOfTurn: (callback) => turns.push(callback),
   });
 
-describe('the end-of-turn callbacks of several groups', () => {
+describe('callbacks that several groups schedule for the end of the event-loop turn', () => {
   it('run in order in one event-loop turn, and callbacks that they schedule run in the next', () => {
     const turns: (() => void)[] = [];
     const done: string[] = [];

@@ -39,7 +39,7 @@ const welcomeVerdict = (
   local: TransportIdentity,
 ): Refusal | null => judgeAnswer(encodeWelcome(other), receiver, local);
 
-describe('a hello', () => {
+describe('a hello (the first handshake message)', () => {
   const table: readonly [string, Refusal | null, Refusal['reason'] | 'welcome'][] = [
     // Columns: description, actual verdict, expected verdict.
     ['from the same cluster', helloVerdict(identity('a', one), 'b', identity('b', one)), 'welcome'],
@@ -69,7 +69,7 @@ describe('a hello', () => {
     });
   }
 
-  it('has the seven values of the first release on the data lane, and names the lane if it is urgent', () => {
+  it('is encoded as in the first release for the data connection, and has an extra field for the urgent connection', () => {
     const sender = identity('a', one);
     const data = encodeHello({ sender, receiver: 'b', lane: 'data' });
     const first = new Packr({ useRecords: false }).pack(['kontiki', 2, one, 'a', sender.incarnation, 2, 'b']);
@@ -95,7 +95,7 @@ describe('a hello', () => {
   });
 });
 
-describe('the response to a hello', () => {
+describe('the response to a handshake hello', () => {
   const table: readonly [string, Refusal | null, Refusal['reason'] | 'welcome'][] = [
     ['from the intended replica', welcomeVerdict(identity('b', one), 'b', identity('a', one)), 'welcome'],
     [

@@ -34,7 +34,7 @@ describe('an envelope', () => {
     });
   }
 
-  it('is encoded with the requested headroom before its first byte', () => {
+  it('is encoded after the requested number of reserved bytes (headroom)', () => {
     const sent = envelope(append());
     const bytes = encodeEnvelope(sent, 8);
     expect(bytes.length).toBe(encodeEnvelope(sent).length + 8);

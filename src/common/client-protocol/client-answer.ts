@@ -28,8 +28,8 @@ export interface TopologyUpdate {
   /** The members of the current configuration. Empty until the replica has a configuration. */
   readonly members: readonly BootstrapMember[];
   /**
-   * The log index of that configuration. It lets the client ignore an outdated member list from a lagging
-   * replica.
+   * The log index of the configuration that `members` comes from. It lets the client ignore an outdated
+   * member list from a lagging replica.
    */
   readonly membersSince: Index;
 }
@@ -150,7 +150,10 @@ function readOutcome(reader: HeaderReader, kind: string, message: Uint8Array): C
   }
 }
 
-/** A refusal is encoded as its index in this list, so an index must never be reassigned. */
+/**
+ * On the wire, a session refusal reason is encoded as its index in this list, so an index must never be
+ * reassigned.
+ */
 const refusals: readonly SessionRefusal[] = [
   'session-gone',
   'acknowledged',

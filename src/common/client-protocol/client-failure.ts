@@ -21,7 +21,10 @@ export interface Failure {
   readonly message: string;
   /** For `Overloaded`, the limit that was reached. Otherwise empty. */
   readonly reason: string;
-  /** For `TooStale`, the proven staleness bound in milliseconds. Otherwise, or if no bound is known, null. */
+  /**
+   * For a `TooStale` error, the most milliseconds by which the replica's state may be stale. Null for other
+   * errors, or if no bound is known.
+   */
   readonly provenMs: number | null;
 }
 

@@ -16,7 +16,8 @@ export function hasCircularReference(value: unknown): boolean {
     }
     const part = step.parts.pop();
     if (typeof part !== 'object' || part === null || done.has(part)) continue;
-    // The depth limit catches getters that create new objects endlessly.
+    // Also treat extreme depth as a cycle. Getters that return a new object each time can nest endlessly
+    // without any object repeating.
     if (visited.has(part) || path.length > UNBOUNDED_DEPTH) return true;
     visited.add(part);
     path.push({ holder: part, parts: childrenOf(part) });

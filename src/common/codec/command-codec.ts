@@ -36,14 +36,17 @@ export function msgpackCodec<Command>(): CommandCodec<Command> {
   return codecWith(new ValuePacker());
 }
 
-/** Returns the default codec for the commands of one log. Small encoded commands share buffers. */
+/**
+ * Returns the default codec for the commands of one log. To save memory, it places small encoded commands
+ * side by side in shared buffers.
+ */
 export function logCodec<Command>(): CommandCodec<Command> {
   return codecWith(new ValuePacker(logMemory()));
 }
 
 /**
- * Encodes a value that the default codec refuses, as the first release did: lossily, with msgpackr
- * substituting plain data where it can.
+ * Encodes a value that the default codec refuses. Like Kontiki's first release, it lets msgpackr substitute
+ * plain data where it can, so information may be lost.
  *
  * @throws if the value is circular, or cannot be encoded or decoded even with loss.
  */

@@ -76,7 +76,12 @@ class PackedReader {
 }
 
 const DEPTH_MAX = 1000;
-/** Extension types that mark the value that follows them: Set, RegExp and Error. */
+/**
+ * The MessagePack extension types that are only a prefix, giving the type of the value that follows: Set,
+ * RegExp and Error.
+ */
 const PREFIX_EXTENSIONS: readonly number[] = [0x73, 0x78, 0x65];
-/** Extension types that contain their own data: undefined, big integer, typed array and Date. */
+/**
+ * The MessagePack extension types that contain their own data: undefined, big integer, typed array and Date.
+ */
 const SELF_CONTAINED_EXTENSIONS: readonly number[] = [0x00, 0x42, 0x74, 0xff];

@@ -71,7 +71,8 @@ export class ValuePacker {
 
   #text(text: string, depth: number): void {
     if (text.startsWith('\uFEFF') && Buffer.byteLength(text) > 64) {
-      // Without its native addon, msgpackr drops the byte order mark when it decodes a string of this length.
+      // Without its native addon, msgpackr drops a leading byte order mark when it decodes a string of more
+      // than 64 bytes, so the string would not decode unchanged.
       this.#refuse(depth, 'is a string that begins with a byte order mark', 'Pass bytes or text.slice(1)');
     }
     // Lone surrogates are common, because programs truncate user input in the middle of an emoji. Replace
@@ -140,7 +141,8 @@ export class ValuePacker {
   #array(values: readonly unknown[], depth: number): void {
     const { length } = values;
     const keys = Object.keys(values);
-    // `Object.keys` lists array indexes first and in order, so checking the count and the last key is enough.
+    // Detect sparse arrays and extra properties. `Object.keys` lists array indexes first and in order, so
+    // checking the count and the last key is enough.
     if (keys.length !== length || (length > 0 && keys[length - 1] !== String(length - 1))) {
       this.#refuse(depth, 'is an array with holes or extra properties', 'Convert it with Array.from()');
     }
@@ -152,8 +154,8 @@ export class ValuePacker {
   }
 
   /**
-   * Encodes the other built-in types. They are recognized by constructor name, so that values from another
-   * realm also work (`node:vm`, and test runners that use it).
+   * Encodes an object that is neither a plain object nor an array. Built-in types are recognized by
+   * constructor name, so that values from another realm also work (`node:vm`, and test runners that use it).
    */
   #instance(value: object, depth: number, prototype: object): void {
     const type: string = prototype.constructor?.name ?? '';
@@ -229,7 +231,7 @@ export class ValuePacker {
     this.#extension(0xff, bytes);
   }
 
-  /** Writes an extension that marks the type of the value that follows it. */
+  /** Writes a MessagePack extension that serves as a prefix, giving the type of the value that follows it. */
   #typePrefix(type: number): void {
     this.#writer.tagged16(0xd4, type << 8);
   }
@@ -321,7 +323,9 @@ const DEPTH_MAX = 1000;
 const CYCLE_CHECK_DEPTH = 16;
 const BYTES: SizeTags = { in8: 0xc4, in16: 0xc5, in32: 0xc6 };
 const EXTENSION: SizeTags = { in8: 0xc7, in16: 0xc8, in32: 0xc9 };
-/** Maps the tag of an extension to the number of header bytes before its type byte. */
+/**
+ * Maps the first byte (tag) of a MessagePack extension to the number of header bytes before its type byte.
+ */
 const EXTENSION_HEADER_LENGTHS: ReadonlyMap<number, number> = new Map([
   [EXTENSION.in8, 2],
   [EXTENSION.in16, 3],

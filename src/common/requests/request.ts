@@ -57,15 +57,18 @@ export interface RequestOwner<T> {
 /**
  * One pending call. It settles once, on the first of a result, a failure, a timeout or an abort.
  *
- * It notifies an owner object instead of allocating closures or promises. A request's objects have left the
- * CPU cache by the time its result arrives, so its cost grows with its size in memory.
+ * To stay small, it notifies an owner object instead of allocating closures or promises. Size matters because
+ * a request has left the CPU cache by the time its result arrives, and must be loaded from memory again.
  */
 export class Request<T> implements TimerTarget, SignalWatcher {
-  /** True once the request may have reached a log. While false, the request has certainly had no effect. */
+  /**
+   * True once the request may have been appended to some replica's Raft log. While false, the request has
+   * certainly had no effect.
+   */
   inLog = false;
   /**
-   * Set to null once settled. A request that timed out or was aborted can stay registered for a long time,
-   * and must not keep the call's data alive.
+   * The object to notify of the outcome, set to null once the request has settled. A request that timed out
+   * or was aborted can stay referenced for a long time, and must not keep the call's data alive.
    */
   #owner: RequestOwner<T> | null;
   readonly #timers: Timers;

@@ -84,8 +84,8 @@ export class SharedTimer implements Timers {
       this.#queue.remove(node);
       queued.target.onDue();
     }
-    // Clear the handle last, so that a request started by an `onDue` callback joins the queue without setting
-    // a second timer.
+    // Reset `#timer` only after the `onDue` callbacks have run. A request that one of them starts then sees a
+    // running timer, and joins the queue without setting a second one.
     this.#timer = null;
   }
 

@@ -4,7 +4,8 @@ import { CommandRefused } from '../errors.ts';
 const codec = msgpackCodec<readonly [message: string, details: unknown]>();
 
 /**
- * Encodes a state machine's refusal so that the session can store it for retries.
+ * Encodes the `CommandRefused` that a state machine threw, so that the session can store it and return it if
+ * the command is retried.
  *
  * @throws ValueRefused if its details cannot be encoded.
  */
@@ -13,16 +14,16 @@ export function encodeRefusal({ message, details }: CommandRefused): Uint8Array 
 }
 
 /**
- * Encodes only the message of a refusal that cannot be encoded in full. Leading byte order marks are removed,
- * because the codec refuses them.
+ * Encodes only the message of a `CommandRefused` that cannot be encoded in full. Leading byte order marks are
+ * removed, because the codec refuses them.
  */
 export function encodeBareRefusal({ message }: CommandRefused): Uint8Array {
   return codec.encode([String(message).replace(/^\uFEFF+/, ''), undefined]);
 }
 
 /**
- * Decodes a stored refusal for a retry. It equals the original except that it is always a plain
- * `CommandRefused`, even if the state machine threw a subclass.
+ * Decodes the `CommandRefused` that a session stored, to answer a retry of the command. The result equals the
+ * original, except that it is always a plain `CommandRefused` even if the state machine threw a subclass.
  */
 export function decodeRefusal(bytes: Uint8Array): CommandRefused {
   const [message, details] = codec.decode(bytes);

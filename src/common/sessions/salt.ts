@@ -1,6 +1,7 @@
 /**
- * Caches the last session salt in both of its forms: 8 bytes in an entry, and 16 hex digits. Commands of one
- * session tend to be consecutive, and converting the salt costs as much as handling the rest of an entry.
+ * Caches the most recently converted salt (the random part of a session id) in both of its forms: 8 bytes in
+ * a log entry, and 16 hex digits. Commands of one session tend to be consecutive, and converting the salt
+ * costs as much as handling the rest of an entry.
  */
 const lastBytes = Buffer.alloc(8);
 let lastSalt = lastBytes.toString('hex');
@@ -19,8 +20,9 @@ export function readSalt(bytes: Uint8Array, offset: number): string {
 export function writeSalt(bytes: Uint8Array, offset: number, salt: string): void {
   if (salt !== lastSalt) {
     lastBytes.write(salt, 'hex');
-    // Derive the string from the bytes, so that `readSalt` never returns a value that depends on how an
-    // earlier argument was spelled.
+    // Derive the cached string from the bytes instead of storing `salt`. `readSalt` returns this string, and
+    // its result must not depend on how an earlier caller spelled the hex digits (in upper case, for
+    // example).
     lastSalt = lastBytes.toString('hex');
   }
   for (let at = 0; at < 8; at += 1) bytes[offset + at] = lastBytes[at] ?? 0;

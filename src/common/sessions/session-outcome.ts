@@ -14,13 +14,16 @@ export type SessionOutcome =
   | {
       readonly kind: 'executed';
       readonly result: Uint8Array | null;
-      /** True if `result` only approximates the state machine's result. */
+      /**
+       * True if `result` is a lossy encoding, because the codec could not encode the state machine's result
+       * exactly.
+       */
       readonly isLoose?: boolean;
       readonly answer: ApplyOutcome;
     }
   /**
-   * The earlier entry at `index` executed the command, so nothing was applied now. `result` is what was
-   * stored then.
+   * The command is a duplicate: the earlier entry at `index` already executed it, so nothing was applied now.
+   * `result` is the result that was stored then.
    */
   | {
       readonly kind: 'repeated';
@@ -32,8 +35,8 @@ export type SessionOutcome =
   | { readonly kind: 'closed' }
   | { readonly kind: 'timed' }
   /**
-   * The entry was refused and nothing was applied. With `result-dropped`, the earlier entry at `index`
-   * executed the command.
+   * The session entry was refused and nothing was applied. If the reason is `result-dropped`, `index` is the
+   * earlier entry that executed the command.
    */
   | {
       readonly kind: 'refused';

@@ -21,7 +21,10 @@ export interface SessionId {
  * opens a session apply.
  */
 export interface SessionLimits {
-  /** A session that sends nothing for longer than this, in replicated time, expires. */
+  /**
+   * A session expires if it sends nothing for longer than this, as measured by the session clock kept in the
+   * log.
+   */
   readonly timeoutMs: number;
   /** The maximum number of the session's commands that may be unanswered at once. */
   readonly window: number;
@@ -29,19 +32,25 @@ export interface SessionLimits {
   readonly sessionsMax: number;
   /** The maximum bytes of stored results across all sessions. */
   readonly resultBytesMax: number;
-  /** The most that one entry can advance replicated time. */
+  /**
+   * The most that one log entry can advance the session clock, which is kept in the log and decides when
+   * sessions expire.
+   */
   readonly timeStepMaxMs: number;
 }
 
 /**
- * The decoded content of a session entry. `stampMs` is the leader's estimate of replicated time when it
- * proposed the entry.
+ * The decoded content of a session entry. `stampMs` is the leader's estimate, when it proposed the entry, of
+ * the session clock: the time that is kept in the log and decides when sessions expire.
  */
 export type SessionRecord =
   | ({ readonly kind: 'open'; readonly stampMs: number; readonly salt: string } & SessionLimits)
   | SessionCommand
   | { readonly kind: 'close'; readonly stampMs: number; readonly id: SessionId }
-  /** Carries only a timestamp, so that sessions still expire in an idle cluster. */
+  /**
+   * Carries only a timestamp. It advances the clock by which sessions expire, so that they expire in an idle
+   * cluster too.
+   */
   | { readonly kind: 'time'; readonly stampMs: number };
 
 export interface SessionCommand {
@@ -64,7 +73,10 @@ export type Unstamped<Record extends SessionRecord = SessionRecord> = Record ext
   ? Omit<Record, 'stampMs'>
   : never;
 
-/** The reason why a payload is not a valid session record. Every replica reaches the same verdict. */
+/**
+ * The reason why a log entry's payload is not a valid session record. Every replica finds the same payloads
+ * invalid, for the same reason.
+ */
 export interface MalformedRecord {
   readonly kind: 'malformed';
   readonly reason: string;

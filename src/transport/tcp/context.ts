@@ -12,7 +12,7 @@ import { EventThrottle } from './event-throttle.ts';
 export class TcpContext {
   readonly settings: TcpSettings;
   readonly counters: Counters;
-  /** The callback that accepts clients, for each group that serves them. */
+  /** For each Raft group that serves clients, the callback that takes over a new client connection. */
   readonly servedGroups: ReadonlyMap<GroupId, AcceptClient>;
   /** The current local identity, which is sent in handshakes. */
   identity: TransportIdentity;

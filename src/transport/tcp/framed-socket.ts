@@ -77,7 +77,8 @@ export class FramedSocket {
     }
     if (this.#flushDue) return;
     this.#flushDue = true;
-    // Cheaper than `queueMicrotask`, which creates an async resource on every call.
+    // Schedule the flush as a microtask through a resolved promise. This is cheaper than `queueMicrotask`,
+    // which creates an async resource on every call.
     settled.then(this.#onFlushDue);
   }
 
@@ -122,8 +123,8 @@ export class FramedSocket {
    */
   #flush(): void {
     if (this.#closed || this.#head === this.#queue.length) return;
-    // Do not cork for a single buffer (typically a lone command), so that it bypasses the stream's internal
-    // queue.
+    // Cork the socket to combine several buffers into one write. A single buffer (typically a lone command)
+    // is written uncorked, so that it bypasses the stream's internal queue.
     const shouldCork = this.#queue.length - this.#head > 1;
     if (shouldCork) this.#socket.cork();
     while (this.#head < this.#queue.length && !this.#batchInFlight()) {
@@ -140,8 +141,8 @@ export class FramedSocket {
   }
 
   /**
-   * Whether the socket is still writing a full batch. This requires `writableNeedDrain`, since otherwise no
-   * `drain` event would resume the flush.
+   * Whether flushing should pause because the socket still buffers at least `BATCH_BYTES`. It pauses only if
+   * `writableNeedDrain` is set too, since otherwise no `drain` event would resume the flush.
    */
   #batchInFlight(): boolean {
     return this.#socket.writableNeedDrain && this.#socket.writableLength >= BATCH_BYTES;
@@ -186,5 +187,7 @@ const IMMEDIATE_FLUSH_BYTES = 8 * 1024;
  */
 const COPIES_OF_RECEIVED = 3;
 const BATCH_BYTES = 256 * 1024;
-/** The number of already-written slots at the front of the queue at which the queue is compacted. */
+/**
+ * Once this many buffers at the front of the send queue have been written, they are removed from its array.
+ */
 const WRITTEN_SLOTS_MAX = 1024;

@@ -16,11 +16,14 @@ export function paceMinorGc(bufferBytes: number): void {
 }
 
 /**
- * `last` holds the latest allocation, because the optimizing compiler would remove an allocation that is
- * never stored.
+ * The state of the deliberate garbage allocation that triggers minor GCs. `last` holds the latest allocation,
+ * because the optimizing compiler would remove an allocation that is never stored.
  */
 const garbage: { owedBytes: number; last: unknown } = { owedBytes: 0, last: null };
 
-/** The size of each allocation. V8 puts objects of 128 KiB or more in its large-object space. */
+/**
+ * The size of each piece of garbage that is allocated to fill V8's young generation. It must stay below 128
+ * KiB, from which V8 uses its large-object space instead.
+ */
 const PIECE_BYTES = 64 * 1024;
 const ELEMENT_BYTES = 8;

@@ -43,7 +43,10 @@ export interface InboundOwner {
 export class TcpInbound {
   /** The peer that opened the connection. Null until the handshake succeeds. */
   sender: ReplicaId | null = null;
-  /** The lane that the peer named in its hello. */
+  /**
+   * Which of the peer's two connections this is, as stated in its handshake: the one for bulk data, or the
+   * one for urgent messages such as heartbeats.
+   */
   lane: Lane = 'data';
   /** Set if the connection belongs to an accepted client. */
   client: TcpServedClient | null = null;
@@ -119,10 +122,12 @@ export class TcpInbound {
     if (sender !== null) this.#context.noteHandshake(sender.id);
     this.#socket.acceptBodiesUpTo(settings.frameBytesMax);
     this.#socket.write(encodeFrame(encodeWelcome(identity)));
-    // Unsolicited keep-alive frames advertise optional features, because older releases reject a welcome with
-    // extra fields. The first frame advertises lanes. An older peer treats it as one more keep-alive reply.
+    // Advertise optional features by sending unsolicited keep-alive frames, because older releases reject a
+    // handshake response with extra fields but treat these frames as ordinary keep-alive replies. The first
+    // frame advertises support for a second connection for urgent messages.
     this.#socket.write(keepAliveFrame);
-    // The second frame advertises support for forwarded proposals, and the third for host heartbeats.
+    // The second unsolicited keep-alive frame advertises support for forwarded proposals, and the third for
+    // host-to-host heartbeats.
     this.#socket.write(keepAliveFrame);
     this.#socket.write(keepAliveFrame);
     this.#owner.onWelcomed(this);

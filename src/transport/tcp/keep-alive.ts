@@ -5,7 +5,10 @@ import type { FramedSocket } from './framed-socket.ts';
 /** The part of a `FramedSocket` that the keep-alive check uses. */
 export type WatchedSocket = Pick<FramedSocket, 'queuedBytes' | 'flushedBytes' | 'write' | 'destroy'>;
 
-/** A count of sends, shared by connections that one owner uses together. */
+/**
+ * A count of the messages sent over a set of connections. While it grows, all of them count as in use and are
+ * pinged.
+ */
 export interface Activity {
   sends: number;
 }
@@ -20,8 +23,8 @@ export class KeepAlive {
   readonly #settings: { readonly clock: Clock; readonly keepAliveMs: number };
   readonly #activity: Activity;
   /**
-   * The value of `sends` at the last tick. No ping is sent while it is unchanged, so an idle connection
-   * causes no traffic.
+   * The count of sent messages at the previous keep-alive check. While it is unchanged and no ping is
+   * unanswered, no ping is sent, so an idle connection causes no traffic.
    */
   #sends: number;
   #timer: TimerHandle | null = null;
@@ -29,7 +32,10 @@ export class KeepAlive {
   #pongs = 0;
   /** The number of pings sent since the last reply. */
   #unanswered = 0;
-  /** The socket's `flushedBytes` at the last tick. */
+  /**
+   * The socket's `flushedBytes` at the previous keep-alive check, used to tell whether queued data is still
+   * being sent.
+   */
   #flushedBytes = 0;
 
   /**
@@ -52,8 +58,9 @@ export class KeepAlive {
   }
 
   /**
-   * A lower bound on the number of keep-alive frames that the peer sent without being pinged. Each ping gets
-   * one reply, which may still be in flight.
+   * A lower bound on the number of keep-alive frames that the peer sent without being pinged, which is how it
+   * advertises optional features. It is only a lower bound because the reply to a ping may still be in
+   * flight.
    */
   get unsolicited(): number {
     return this.#pongs - this.#pings;
@@ -80,9 +87,9 @@ export class KeepAlive {
 
   #tick(): void {
     const socket = this.#socket;
-    // Count ticks and not elapsed time, so that after a pause of this process the waiting replies are read
-    // before the connection times out. A send queue that is draining also shows that the peer is alive, even
-    // if the ping is still far back in it.
+    // The timeout counts unanswered pings and not elapsed time, so that after a pause of this process the
+    // replies that arrived meanwhile are read before the connection times out. Progress in sending queued
+    // data also shows that the peer is alive, even if the ping is still waiting behind that data.
     const moved = socket.queuedBytes > 0 && socket.flushedBytes > this.#flushedBytes;
     if (moved) this.#unanswered = 0;
     if (this.#unanswered >= SILENT_TICKS_MAX) {

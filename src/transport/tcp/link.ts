@@ -40,12 +40,13 @@ export class TcpLink {
   #urgent: TcpOutbound | null = null;
   #closed = false;
   /**
-   * The timer for the next attempt to open the data connection or, once that is ready, the urgent connection.
+   * The timer for the next attempt to open the peer's main (data) connection or, once that is ready, its
+   * second connection for urgent messages.
    */
   #timer: TimerHandle | null = null;
   /** The number of failed attempts since the last successful handshake. */
   #failures = 0;
-  /** The time at which the last attempt started. */
+  /** The time at which the last connection attempt started. */
   #dialledAt = 0;
 
   /** Creates an idle link, which does not connect until `wake` is called. */
@@ -59,7 +60,10 @@ export class TcpLink {
     return this.#data?.ready === true;
   }
 
-  /** The peer's incarnation at the time of the current connection's handshake. Null while disconnected. */
+  /**
+   * The incarnation (storage identity) that the peer reported in the handshake of the current connection.
+   * Null while disconnected.
+   */
   get answeredBy(): Incarnation | null {
     return this.#data?.answeredBy?.incarnation ?? null;
   }
@@ -79,7 +83,10 @@ export class TcpLink {
     return (this.#data?.queuedBytes ?? 0) + (this.#urgent?.queuedBytes ?? 0);
   }
 
-  /** The number of queued bytes that a new message on `lane` would wait behind. */
+  /**
+   * The number of queued bytes that a new message would wait behind on the connection for `lane` (bulk data
+   * or urgent messages).
+   */
   queuedBytesBefore(lane: Lane): number {
     return this.#connectionFor(lane)?.queuedBytes ?? 0;
   }
@@ -138,7 +145,8 @@ export class TcpLink {
   }
 
   /**
-   * Opens the urgent connection. It emits no events, because without it all messages use the data connection.
+   * Opens the second connection to the peer, for urgent messages such as heartbeats. Its failures emit no
+   * events, because those messages then simply use the data connection.
    */
   #dialUrgent(): void {
     this.#clearTimer();
@@ -180,8 +188,9 @@ export class TcpLink {
   }
 
   /**
-   * Returns the time to deduct from the backoff. An attempt that timed out has already waited, so a rebooted
-   * machine is found again as quickly as a restarted process.
+   * Returns the time to deduct from the reconnect backoff: the handshake timeout if the last attempt timed
+   * out, and otherwise 0. Attempts to reach a machine that is down time out instead of failing at once, so
+   * without the deduction a rebooted machine would be found later than a restarted process.
    */
   #waitedMs(wasReady: boolean): number {
     const { clock, handshakeTimeoutMs } = this.#context.settings;

@@ -51,7 +51,10 @@ export class TcpLinks {
     this.#linkOf.clear();
   }
 
-  /** Opens and closes links to match the targets needed now, and assigns a link to each peer. */
+  /**
+   * Opens and closes links to match the peer addresses that should be dialled now, and assigns a link to each
+   * peer.
+   */
   #reconcile(): void {
     const needed = new Map<string, LinkTarget>();
     for (const peer of this.#peers) {

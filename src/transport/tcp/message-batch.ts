@@ -8,7 +8,8 @@ export const messageHeadBytes = 4;
 
 /**
  * Combines the messages sent between a client and a replica in one event-loop turn into a single frame. Most
- * of these messages are small, and cost less to send than a frame does.
+ * of these messages are so small that the overhead of a frame each would cost more than the messages
+ * themselves.
  */
 export class MessageBatch implements ClientChannel {
   readonly #socket: FramedSocket;
@@ -25,8 +26,8 @@ export class MessageBatch implements ClientChannel {
 
   send(message: Uint8Array): void {
     const bytes = messageHeadBytes + message.length;
-    // A large message gets its own frame, so that batching never makes a frame larger than the largest
-    // message needs.
+    // Send the current batch first if this message would overfill it. A large message thus gets a frame of
+    // its own, and batching cannot push a frame over the receiver's size limit.
     if (this.#bytes + bytes > BATCH_BYTES_MAX) this.#flush();
     this.#messages.push(message);
     this.#bytes += bytes;
@@ -55,7 +56,10 @@ export class MessageBatch implements ClientChannel {
   }
 }
 
-/** The size limit of a batch. Every node accepts frames larger than this. */
+/**
+ * The size limit for combining several messages into one frame. It is below the frame size limit of every
+ * node.
+ */
 const BATCH_BYTES_MAX = 64 * 1024;
 
 /**

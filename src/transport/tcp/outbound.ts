@@ -80,20 +80,23 @@ export class TcpOutbound {
     return this.#answeredBy !== null;
   }
 
-  /** The identity in the peer's welcome. Null until the handshake succeeds. */
+  /** The identity that the peer reported in its handshake response. Null until the handshake succeeds. */
   get answeredBy(): TransportIdentity | null {
     return this.#answeredBy;
   }
 
   /**
-   * Whether the peer advertised support for forwarded proposals. A connection ends with the peer's process,
-   * so the result always describes the release that is running.
+   * Whether the peer advertised support for forwarded proposals. The result cannot become outdated, because
+   * upgrading or downgrading the peer restarts its process and so ends this connection.
    */
   get supportsForwarding(): boolean {
     return this.#unsolicitedFrames >= 2;
   }
 
-  /** Whether the peer advertised support for host heartbeats. */
+  /**
+   * Whether the peer advertised support for host-to-host heartbeats, which replace the Raft heartbeats of
+   * idle groups.
+   */
   get supportsHostHeartbeats(): boolean {
     return this.#unsolicitedFrames >= 3;
   }
@@ -123,7 +126,8 @@ export class TcpOutbound {
       if (body.length > 0)
         throw new MalformedFrame(`expected a keep-alive frame, but received ${body.length} bytes`);
       this.#keepAlive.noteReceived();
-      // A keep-alive frame that arrives before any ping advertises support for lanes (see `TcpInbound`).
+      // A keep-alive frame that arrives before any ping was sent is the peer's way of advertising that it
+      // accepts a second connection for urgent messages (see `TcpInbound`).
       if (!this.#keepAlive.hasPinged) this.#owner.onUrgentLaneSupported?.();
       this.#unsolicitedFrames = Math.max(this.#unsolicitedFrames, this.#keepAlive.unsolicited);
       return;

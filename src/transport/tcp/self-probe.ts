@@ -6,7 +6,7 @@ import { TcpOutbound } from './outbound.ts';
 
 /**
  * Checks whether an address leads to this endpoint, by dialling the address and comparing the identity in the
- * welcome with the local one.
+ * handshake response with the local one.
  */
 export class TcpSelfProbe {
   readonly #context: TcpContext;
@@ -49,8 +49,9 @@ export class TcpSelfProbe {
 }
 
 /**
- * Returns a placeholder identity for the probe. An endpoint refuses a hello with its own identity, because
- * that normally comes from a copy of its data directory.
+ * Returns a placeholder identity with which an endpoint can dial itself. It cannot use its real identity: an
+ * endpoint refuses a handshake with its own identity, because that normally comes from a copy of its data
+ * directory.
  */
 const probeIdentity = (id: string): TransportIdentity => ({
   id,

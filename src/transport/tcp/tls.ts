@@ -51,7 +51,7 @@ export class TlsLinks {
     const socket = connect({
       ...contextOf(options),
       ...address,
-      // A member is identified by its id, not by its host name.
+      // Send no server name (SNI), because a member is identified by its id and not by its host name.
       servername: '',
       checkServerIdentity: (_host, certificate) => {
         const problem = verifyMemberCertificate(options, receiver, certificate);
@@ -63,8 +63,8 @@ export class TlsLinks {
 
   accept(socket: Socket, acceptor: Acceptor): void {
     this.#securing.add(socket);
-    // Evict the oldest connection. A real member finishes in a few round trips, so the oldest has already had
-    // enough time.
+    // If too many TLS handshakes are in progress, close the oldest. A real member finishes in a few round
+    // trips, so the oldest has already had enough time.
     const [oldest] = this.#securing.size > SECURING_MAX ? this.#securing : [];
     oldest?.destroy();
     const timer = this.#clock.setTimer(this.#handshakeTimeoutMs, () => socket.destroy());

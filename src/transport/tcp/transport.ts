@@ -60,8 +60,9 @@ class TcpEndpoint implements TcpTransport {
   /** Accepted connections that have not finished their handshake, oldest first. */
   readonly #handshaking = new Set<TcpInbound>();
   /**
-   * Inbound peer connections, keyed by id, incarnation, boot number and lane. With this key, a member's
-   * connection cannot be displaced by a stray process with the same id, or by a copy of its data directory
+   * The inbound connections from peers, keyed by id, incarnation, boot number and lane (data or urgent). A
+   * new connection replaces an older one with the same key. The key is this specific so that a member's
+   * connection cannot be replaced by a stray process with the same id, or by a copy of its data directory
    * (same id and incarnation, different boot number).
    */
   readonly #inbound = new Map<string, TcpInbound>();
@@ -276,8 +277,8 @@ class TcpEndpoint implements TcpTransport {
     });
     this.#handshaking.add(inbound);
     if (this.#handshaking.size <= PENDING_HANDSHAKES_MAX) return;
-    // Evict the oldest connection. A real peer finishes its handshake in one round trip, so the oldest has
-    // already had enough time.
+    // Too many handshakes are in progress, so close the oldest. A real peer finishes its handshake in one
+    // round trip, so the oldest has already had enough time.
     for (const oldest of this.#handshaking) {
       oldest.refuse('overloaded', `${PENDING_HANDSHAKES_MAX} handshakes are already in progress`);
       break;
@@ -304,8 +305,8 @@ const inboundKey = ({ sender, lane }: TcpInbound): string | null =>
   sender && `${sender.id} ${sender.incarnation} ${sender.boot} ${lane}`;
 
 /**
- * The time allowed for one connection attempt after its backoff: enough for two round trips around the world,
- * or for a busy machine.
+ * The time that a reconnecting peer is assumed to need for one connection attempt, on top of its backoff. It
+ * is enough for two round trips around the world, or for delays on a heavily loaded machine.
  */
 const CONNECT_ALLOWANCE_MS = 500;
 /** The limit on all accepted connections. */
@@ -313,8 +314,9 @@ const CONNECTIONS_MAX = 1024;
 /** The limit on client connections. It is below the total, so that members can always connect. */
 const CLIENTS_MAX = CONNECTIONS_MAX - 128;
 /**
- * The idle time before TCP keep-alive probes start. These probes close the connection of a peer that crashed,
- * which its next process does not replace because the boot number differs.
+ * The idle time before TCP keep-alive probes start. The probes clean up the inbound connection of a peer that
+ * crashed. Nothing else would close it, because the restarted peer has a new boot number, so its new
+ * connection does not replace the old one.
  */
 const KEEP_ALIVE_AFTER_MS = 60_000;
 /** The limit on accepted connections that have not finished their handshake. */

@@ -16,7 +16,10 @@ import type { HeaderWriter } from './header-writer.ts';
  */
 export const entriesPerMessageMax = 2 ** 20;
 
-/** The log position that the entries follow, and the highest term that they may have. */
+/**
+ * The constraints on the entries of a message: the log position that they follow, and the highest term that
+ * they may have.
+ */
 export interface EntriesBounds {
   readonly term: Term;
   readonly prevLogIndex: Index;

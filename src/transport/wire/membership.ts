@@ -82,7 +82,10 @@ export function readBootstrapAnswer(reader: HeaderReader): BootstrapAnswer {
   return { kind: 'BootstrapAnswer', empty, otherMembers: reader.skipNull() ? null : readMembers(reader) };
 }
 
-/** An outcome is encoded as its index in this array. An index must never be reassigned. */
+/**
+ * The outcome of a request to join the cluster is encoded as its index in this array. An index must never be
+ * reassigned.
+ */
 const outcomes: readonly JoinOutcome[] = [
   'ask-leader',
   'listed',

@@ -349,7 +349,10 @@ function readCampaign(reader: HeaderReader): Pick<RequestPreVote, 'term' | 'last
   };
 }
 
-/** Writes a freshness proof. Null is encoded as boot number 0, since real boot numbers start at 1. */
+/**
+ * Writes the data with which a follower bounds the staleness of its local reads. Null is encoded as a `boot`
+ * of 0, since a replica's boot numbers (the count of its starts) begin at 1.
+ */
 function writeFreshness(freshness: ProvenFreshness | null, writer: HeaderWriter): void {
   const { boot, stamp, index } = freshness ?? { boot: 0, stamp: 0, index: 0 };
   writer
@@ -370,7 +373,10 @@ function readFreshness(reader: HeaderReader): ProvenFreshness | null {
   return null;
 }
 
-/** Checks the relations between fields that hold for every correct sender, whatever its state. */
+/**
+ * Checks that a message's fields are consistent with each other, using only rules that hold for every correct
+ * sender, whatever its state.
+ */
 function checkMessage(message: Message): void {
   switch (message.kind) {
     case 'RequestPreVote':

@@ -86,5 +86,8 @@ const refusals: readonly ProposeRefusal[] = [
   'not-received',
 ];
 
-/** Returns bounds that require every entry to have the given term. */
+/**
+ * Returns validation bounds for encoding forwarded proposals as log entries: the entries are numbered from 1,
+ * and each must have the given term.
+ */
 const boundsIn = (term: number): EntriesBounds => ({ prevLogIndex: 0, prevLogTerm: term, term });

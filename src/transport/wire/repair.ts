@@ -31,8 +31,9 @@ export function readRepairRequest(reader: HeaderReader): RepairRequest {
 }
 
 /**
- * Checks that the range is not empty and ends at or before the anchor. A matching anchor entry proves that
- * two logs agree only up to that entry.
+ * Checks that the requested range of entries is not empty and ends at or before the anchor, an entry that the
+ * requester still has. A peer that has the same anchor entry is known to have the same log only up to that
+ * entry.
  */
 export function checkRepairRequest({ from, to, anchor }: RepairRequest): void {
   if (to < from) throw new MalformedFrame(`the range of entries ${from} to ${to} is empty`);
@@ -83,7 +84,10 @@ export function readRepairRefused(reader: HeaderReader): RepairRefused {
 /** A refusal reason is encoded as its index in this array. An index must never be reassigned. */
 const refusals: readonly RepairRefusal[] = ['compacted', 'not-held'];
 
-/** Returns bounds that allow any terms. The requesting replica checks the terms against its own log. */
+/**
+ * Returns validation bounds that allow entries of any term in a log repair response. The requesting replica
+ * checks the terms against its own log.
+ */
 function boundsFrom(firstIndex: number): EntriesBounds {
   return { prevLogIndex: firstIndex - 1, prevLogTerm: 0, term: Number.MAX_SAFE_INTEGER };
 }

@@ -15,7 +15,10 @@ export type Route = Omit<Envelope, 'message'>;
  */
 export const protocolVersion = 2;
 
-/** The number of header values in a route, including the wire version. */
+/**
+ * The number of values at the start of every envelope header that hold the wire version and the route
+ * (cluster, group, sender and recipient).
+ */
 export const routeValueCount = 8;
 
 /**
@@ -84,5 +87,8 @@ const routesOf = new WeakMap<
   readonly { readonly route: Route; readonly encoded: EncodedValues }[]
 >();
 
-/** The number of routes cached per sender. Routes beyond it are encoded again when needed. */
+/**
+ * The number of encoded routes (cluster, group, sender and recipient) cached per sender. Routes beyond it are
+ * encoded again when needed.
+ */
 const ROUTES_MAX = 16;

@@ -61,7 +61,10 @@ export function readSnapshotChunk(term: Term, reader: HeaderReader, bytes: Uint8
   };
 }
 
-/** Checks the relations between the fields of a chunk that hold for every correct sender. */
+/**
+ * Checks that the fields of a snapshot chunk are consistent with each other, using only rules that hold for
+ * every correct sender.
+ */
 export function checkChunk({ term, snapshot, offset, data }: InstallSnapshot): void {
   if (snapshot.term > term) {
     throw new MalformedFrame(`a snapshot of term ${snapshot.term} is in a message of the lower term ${term}`);

@@ -1,7 +1,10 @@
 import { bufferOf } from '../../platform/buffer-of.ts';
 import { hexIdPattern, namePattern } from './header-writer.ts';
 
-/** A printable ASCII string, with cached results of the name and hex-id checks. */
+/**
+ * A decoded string of printable ASCII, together with the cached results of checking whether it is a valid
+ * name and a valid hex id.
+ */
 export interface CachedString {
   readonly text: string;
   readonly isName: boolean;

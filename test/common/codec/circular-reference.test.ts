@@ -16,13 +16,13 @@ it.each([
   expect(hasCircularReference({ list })).toBe(true);
 });
 
-it('visits a shared object only once', () => {
+it('the search for circular references visits an object only once, even if it is referenced many times', () => {
   let shared: unknown = {};
   for (let level = 0; level < 200; level += 1) shared = [shared, shared];
   expect(hasCircularReference(shared)).toBe(false);
 });
 
-it('refuses a circular result without encoding it repeatedly', () => {
+it('both encoders refuse a circular value early, without following the cycle repeatedly', () => {
   let getterCalls = 0;
   const result = {
     get self() {
@@ -45,7 +45,7 @@ it('lossy encoding accepts a result whose toJSON omits the back reference', () =
   expect(msgpackCodec().decode(packLossy(new Job()))).toEqual({ id: 7 });
 });
 
-it('ignores a cycle through an extra property of an array, which is not encoded', () => {
+it('the search for circular references ignores a cycle through an extra property of an array, which is not encoded', () => {
   const page = { rows: [1, 2] };
   Object.assign(page.rows, { page });
   expect(hasCircularReference(page)).toBe(false);

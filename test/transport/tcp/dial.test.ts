@@ -21,7 +21,7 @@ async function openUnresponsive(id: string) {
   return { id, address: `127.0.0.1:${port}` };
 }
 
-it('a client that sends to one replica detects the failure of all unresponsive replicas', async () => {
+it('a client that sends to only one replica pings all its connections, and so detects every unresponsive replica', async () => {
   const dial = tcpDial({ clock: nodeClock(), tls: null, handshakeTimeoutMs: 5000, keepAliveMs: 20 });
   const replicas = [await openUnresponsive('a'), await openUnresponsive('b')];
   const opened: ClientChannel[] = [];

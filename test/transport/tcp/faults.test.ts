@@ -185,7 +185,7 @@ describe('a peer that never reads', () => {
   });
 });
 
-describe('a half-open peer', () => {
+describe('detection of half-open connections: a peer', () => {
   it('that accepts data but never replies is disconnected and redialled', async () => {
     let connections = 0;
     const a = await world.open('a', { keepAliveMs: 20 });
@@ -213,7 +213,7 @@ describe('a half-open peer', () => {
     expect(a.events.map(({ kind }) => kind)).toEqual(['connected']);
   });
 
-  it('is not suspected when the peer is alive and replies', async () => {
+  it('stays connected as long as it replies to keep-alive pings', async () => {
     const a = await world.open('a', { keepAliveMs: 10 });
     const b = await world.open('b');
     a.setPeers(b);
@@ -321,7 +321,7 @@ describe('an invalid frame after the handshake', () => {
     });
   }
 
-  it('from the accepting side also closes the connection', async () => {
+  it('also closes the connection when it is sent by the side that accepted the connection', async () => {
     const a = await world.open('a');
     const odd = await world.welcome('odd', (raw) => raw.frame(Uint8Array.of(1)));
     a.setPeers(odd);

@@ -12,7 +12,7 @@ afterEach(() => world.close());
 const EMPTY = new Uint8Array(0);
 const vote = envelope('a', 'b', { kind: 'VoteResponse', term: 1, granted: true });
 
-describe('urgent messages', () => {
+describe('urgent messages such as heartbeats', () => {
   it('do not wait behind megabytes of data that the peer is not reading', async () => {
     const a = await world.open('a');
     const connections: RawPeer[] = [];
@@ -38,7 +38,7 @@ describe('urgent messages', () => {
     expect(a.transport.stats().queuedBytes).toBeGreaterThan(2 ** 20);
   });
 
-  it('use the data connection when the peer does not support lanes', async () => {
+  it('use the data connection when the peer does not support a separate urgent connection', async () => {
     const a = await world.open('a');
     const connections: RawPeer[] = [];
     a.setPeers(await world.welcome('b', (raw) => connections.push(raw)));

@@ -90,7 +90,7 @@ describe('an endpoint that is listed among its own peers', () => {
 });
 
 describe('an `observe` callback', () => {
-  it('that calls setPeers() during another setPeers() call takes precedence', async () => {
+  it('that calls setPeers() during another setPeers() call overrides the peer list of that outer call', async () => {
     const transport = tcpTransport({ listen: '127.0.0.1:0', reconnect: { fromMs: 1, toMs: 1 } });
     const eventKinds: string[] = [];
     await transport.open({
