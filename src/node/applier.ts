@@ -18,7 +18,10 @@ import type { StateMachine } from './state-machine.ts';
  */
 type Outcome = ApplyOutcome | SessionOutcome | undefined;
 
-/** The entry being applied, its position in its batch, and the start of the current time slice. */
+/**
+ * The applier's place in a batch: the entry being applied, its position in the batch, and when the current
+ * time slice (the run of commands since the last yield to the event loop) began.
+ */
 type ApplyCursor = { entries: readonly Entry[]; position: number; entry: Entry; beganAt: number };
 
 /** The methods of a state machine that the applier calls. The query types are irrelevant here. */
@@ -185,7 +188,8 @@ export class Applier<Command, Result> {
   }
 
   /**
-   * Reads the session table from the snapshot, then passes the remaining chunks to the state machine.
+   * Reads the client session table from the start of the snapshot, then passes the remaining chunks to the
+   * state machine's `restore`.
    *
    * @returns a function that installs the restored session table.
    */
@@ -222,7 +226,8 @@ export class Applier<Command, Result> {
   }
 
   /**
-   * This method and the next are kept outside the loop in `#applyFrom`. A closure written inside the loop
+   * Resumes applying at `position` once the promise that paused it has resolved. This method and
+   * `#applyAtEndOfTurn` are kept outside the loop in `#applyFrom`, because a closure written inside the loop
    * would allocate memory on every iteration, even on those that never create the closure.
    */
   #afterHold(held: Promise<void>, entries: readonly Entry[], position: number): Promise<void> {

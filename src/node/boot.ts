@@ -42,25 +42,38 @@ export interface Boot {
   readonly restoredFrom: SnapshotMeta | null;
 }
 
-/** Callbacks from the components of a boot into the replica's event loop and lifecycle. */
+/**
+ * Callbacks into the replica's event loop and lifecycle, for the components that live for one boot (one
+ * opening of the storage).
+ */
 export interface BootActions {
-  /** Returns true once this boot has ended. The results of its pending work must then be ignored. */
+  /**
+   * Returns true once the storage opening (boot) that these callbacks belong to has ended. The results of
+   * work that it started must then be ignored.
+   */
   isOver(): boolean;
-  /** Feeds an input to the Raft core. Does nothing once this boot has ended. */
+  /** Feeds an input to the Raft core. Does nothing once this boot (one opening of the storage) has ended. */
   input(feed: (now: number, core: Raft) => void): void;
   send(envelope: Envelope): void;
   observe(observation: Observation): void;
   readonly emit: Emit;
-  /** Schedules a drain of the core's effects at the end of this event-loop turn. */
+  /**
+   * Schedules the Raft core's pending effects (writes, messages, applies) to be executed at the end of this
+   * event-loop turn.
+   */
   wake(): void;
   storageFailed(error: unknown): void;
   /**
-   * Wipes the storage and restarts as a new incarnation. Called when a peer has seen a higher boot number for
-   * this member identity.
+   * Wipes the storage and restarts the replica as a new server with a new incarnation. Called when a peer has
+   * seen a higher boot number (count of storage openings) for this member, which means that its disk was
+   * copied or rolled back.
    */
   wipeAndReopen(): void;
   stop(error: unknown): void;
-  /** Stops the replica after the messages of the current drain have been sent. */
+  /**
+   * Stops the replica, but first lets it execute the Raft core's pending effects, so that its last messages
+   * are sent.
+   */
   stopAfterDrain(cause: Error): void;
 }
 
@@ -142,8 +155,9 @@ export async function openBoot(
 }
 
 /**
- * Throws `Retired` if the storage was just quarantined and the state machine still holds state from the
- * previous incarnation. Applied entries cannot be undone.
+ * Throws `Retired` if the storage was just quarantined (set aside and replaced by an empty one) while the
+ * running state machine still holds entries applied from the old storage. The replica cannot continue as a
+ * new, empty server, because applied entries cannot be undone.
  */
 function refuseStateOfQuarantinedStorage(
   { id, putAside }: StorageIdentity,
@@ -156,10 +170,10 @@ function refuseStateOfQuarantinedStorage(
 }
 
 /**
- * Throws if the log begins after the end of the latest snapshot. This cannot happen on an intact storage: the
- * floor (compaction point) becomes durable only after its snapshot, and a snapshot is deleted only when a
- * later one replaces it. A storage that does not report a lost snapshot as a hole (see `OpenLogOptions`)
- * leaves no usable log.
+ * Throws if the log begins after the end of the latest snapshot, so that the entries between them are lost.
+ * This cannot happen on an intact storage: a compaction becomes durable only after its snapshot, and a
+ * snapshot is deleted only when a later one replaces it. The gap can be repaired only if the storage reports
+ * it as a missing range of the log (see `OpenLogOptions`); otherwise the log is unusable.
  */
 function refuseGap(
   { id, group }: Pick<BootSettings, 'id' | 'group'>,

@@ -14,8 +14,9 @@ const ROUNDING_MS = 2;
 export class ClockWatch {
   readonly #clock: Clock;
   /**
-   * The baseline offset, `wall - now`: the smallest value seen since a forward jump was last reported. Small
-   * gains do not move the baseline, so many short suspensions add up and are detected.
+   * The offset of the wall clock from the monotonic clock against which jumps are measured: the smallest
+   * offset seen since a forward jump was last reported. Increases that are too small to report do not move
+   * it, so many short suspensions of the machine add up and are detected.
    */
   #wallAhead: number;
 

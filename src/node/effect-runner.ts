@@ -17,8 +17,8 @@ export interface EffectRunnerParts {
 }
 
 /**
- * The smallest batch worth deferring to the end of the event-loop turn. A smaller batch is applied in about
- * the time that deferring it would cost.
+ * The smallest batch of committed entries that a follower applies at the end of the event-loop turn, so that
+ * its disk write can start first. A smaller batch is applied in about the time that deferring it would cost.
  */
 const DEFER_APPLY_ENTRIES_MIN = 16;
 
@@ -176,8 +176,8 @@ export class EffectRunner {
       this.#applyFromStorage(from, to);
       return;
     }
-    // A follower learns of a commit together with the next entries, and the leader is waiting for those to be
-    // written. Start the disk write before applying.
+    // A follower learns of a commit in the message that carries the next entries, and the leader is waiting
+    // for those to be written. So start that disk write before applying the committed entries.
     const { role, writes } = this.#boot.core.state;
     const writesFirst = role !== 'leader' && writes.length > 0 && cached.length >= DEFER_APPLY_ENTRIES_MIN;
     const outcome = writesFirst ? this.#applier.applySoon(cached) : this.#applier.apply(cached);
@@ -205,7 +205,8 @@ export class EffectRunner {
         this.#actions.storageFailed(error);
         return;
       }
-      // If the storage failed in the meantime, the next boot's core requests the remaining entries itself.
+      // If the storage failed during the read, stop here. The new Raft core created on reopening requests the
+      // remaining entries itself.
       if (this.#actions.isOver()) return;
       this.#watch.applyBegun();
       try {
@@ -233,8 +234,8 @@ export class EffectRunner {
       await this.#applier.restore(snapshot, content);
     } catch (error) {
       // If the snapshot could not be read, reopen the storage and restore the state machine from what it
-      // holds. Reopening skips a damaged snapshot and treats the entries that it covered as a hole
-      // (docs/decisions/0010).
+      // holds. Reopening skips a damaged snapshot and treats the entries that it covered as missing from the
+      // log, to be repaired from other replicas (docs/decisions/0010).
       if (content.failure !== null) this.#actions.storageFailed(error);
       else this.#actions.stop(error);
       return;

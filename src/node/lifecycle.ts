@@ -104,7 +104,7 @@ export class Lifecycle {
     };
   }
 
-  // ---- ending a boot and starting the next
+  // ---- closing and reopening the storage
 
   #onStorageFailed(boot: Boot, error: unknown): void {
     if (boot !== this.#replica.boot || this.#replica.stopped !== undefined) return;
@@ -116,8 +116,8 @@ export class Lifecycle {
 
   /**
    * Wipes the storage and reopens it as a new incarnation, which must ask to join like any new server. Called
-   * when a peer has seen a higher boot number for this member identity. That means that the disk was copied
-   * or rolled back, so its votes and entries cannot be trusted.
+   * when a peer has seen a higher boot number (count of storage openings) for this member. That means that
+   * the disk was copied or rolled back, so its votes and entries cannot be trusted.
    */
   #wipeAndReopen(boot: Boot): void {
     if (boot !== this.#replica.boot || this.#replica.stopped !== undefined) return;
@@ -199,8 +199,8 @@ export class Lifecycle {
   }
 
   async #closeStorage(boot: Boot | null): Promise<void> {
-    // A `storage-failed` listener may close the node just before reopening starts. Yield first so that
-    // `#reopening` is set.
+    // A `storage-failed` listener may close the node just before the storage starts to reopen. Yield first,
+    // so that `#reopening` is set by the time it is awaited below.
     await Promise.resolve();
     await this.#reopening;
     await boot?.instance.close();

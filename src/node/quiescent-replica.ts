@@ -3,7 +3,10 @@ import { idleStateOf, peersInContact } from '../raft/quiescence.ts';
 import type { RestingReplica } from '../transport/contract.ts';
 import type { Replica } from './replica.ts';
 
-/** Creates the interface through which a host quiesces and wakes this replica. */
+/**
+ * Creates the interface through which a `RaftHost` quiesces this replica (pauses its heartbeats while its
+ * group is idle) and wakes it again.
+ */
 export function quiescentReplica(
   { heartbeatIntervalMs, electionTimeoutMinMs }: RaftOptions,
   replica: Replica,

@@ -66,7 +66,10 @@ export class Replica implements ReplicaHandle {
   stopAfterDrain: Error | null = null;
   /** Undefined while running. After stopping, the error that caused the stop, or null for a normal close. */
   stopped: Error | null | undefined;
-  /** The host's callback for any activity of this replica, which may end its quiescence. */
+  /**
+   * Notifies the `RaftHost` of any activity of this replica, so that the host can wake a group whose
+   * heartbeats were paused while it was idle.
+   */
   notifyActivity = (): void => {};
   readonly #settings: ReplicaSettings;
   readonly #parts: ReplicaParts;
@@ -87,7 +90,10 @@ export class Replica implements ReplicaHandle {
     this.#addresses = new AddressBook(transport, (state) => ownAddress.in(state), bootstrap ?? join ?? []);
   }
 
-  /** The components of the current boot. Null whenever `boot` is null. */
+  /**
+   * The components that live for the current opening of the storage. Null while the storage is being
+   * reopened, and after the replica has stopped.
+   */
   get running(): RunningBoot | null {
     return this.#running;
   }
@@ -126,8 +132,8 @@ export class Replica implements ReplicaHandle {
   }
 
   /**
-   * Asks the core for a read index. Must be called during a drain, because it does not schedule one. Returns
-   * null while the storage is not open.
+   * Asks the Raft core for a read index. Call it only just before the core's effects are collected, because
+   * it does not schedule their execution itself. Returns null while the storage is not open.
    */
   requestRead(lease: boolean): RequestId | null {
     if (this.boot === null) return null;
@@ -141,7 +147,8 @@ export class Replica implements ReplicaHandle {
 
   /**
    * Returns the proven upper bound on this replica's staleness in milliseconds, or null if none is known.
-   * Every status call uses this method, so it schedules a drain only if the core detected a clock anomaly.
+   * Every `status()` call uses this method, so to stay cheap it schedules the Raft core's effects to run only
+   * if the core detected a clock anomaly.
    */
   staleness(): number | null {
     const core = this.boot?.core;
@@ -156,8 +163,8 @@ export class Replica implements ReplicaHandle {
   }
 
   /**
-   * Returns whether the group is quiescent, or was a moment ago, so that no staleness bound can be proven
-   * yet. If so, also schedules a drain.
+   * Returns whether the group is quiescent (idle, with heartbeats paused), or was a moment ago, so that no
+   * staleness bound can be proven yet. If so, also schedules a run of the replica's event loop.
    */
   wakeIfQuiescent(): boolean {
     const isUnproven = this.#running !== null && isFreshnessSuspended(this.#running.state);
@@ -165,9 +172,9 @@ export class Replica implements ReplicaHandle {
     return isUnproven;
   }
 
-  // ---- boots
+  // ---- starting and stopping with the storage
 
-  /** Starts running a newly opened boot. */
+  /** Starts running the Raft core and the other components that were created for a newly opened storage. */
   attach(running: RunningBoot): void {
     const { instance, log } = running.boot;
     this.#running = running;
@@ -182,7 +189,10 @@ export class Replica implements ReplicaHandle {
     this.wake();
   }
 
-  /** Stops running the current boot, if there is one. */
+  /**
+   * Stops the Raft core and the other components that belong to the current opening of the storage, if it is
+   * open.
+   */
   detach(): void {
     const running = this.#running;
     this.#running = null;
@@ -194,7 +204,10 @@ export class Replica implements ReplicaHandle {
 
   // ---- inputs
 
-  /** Feeds one input to the core, and schedules a drain of its effects. */
+  /**
+   * Feeds one input to the Raft core, and schedules the resulting effects to be executed at the end of this
+   * event-loop turn.
+   */
   input(feed: (now: number, core: Raft) => void): void {
     if (this.#feedCore(feed)) this.wake();
   }
@@ -217,8 +230,8 @@ export class Replica implements ReplicaHandle {
   }
 
   /**
-   * The timer calls this at the end of an event-loop turn, so it drains immediately instead of waiting for
-   * another turn.
+   * Advances the Raft core's time when its deadline is due. The timer already calls this at the end of an
+   * event-loop turn, so the resulting effects are executed immediately instead of in another turn.
    */
   #tick(): void {
     if (this.#feedCore((now, core) => core.tick(now)) && !this.#drainScheduled) this.#drain();
@@ -257,9 +270,12 @@ export class Replica implements ReplicaHandle {
     this.input((now, core) => core.receive(now, envelope));
   }
 
-  // ---- the drain
+  // ---- executing the core's effects
 
-  /** Schedules a drain at the end of this event-loop turn. */
+  /**
+   * Schedules a drain, which executes all pending effects of the Raft core, at the end of this event-loop
+   * turn.
+   */
   wake(): void {
     if (this.#drainScheduled || this.stopped !== undefined) return;
     this.#drainScheduled = true;
@@ -289,8 +305,9 @@ export class Replica implements ReplicaHandle {
     const { core } = running.boot;
     try {
       this.#takeEffects(running);
-      // Most state machines apply synchronously, which gives the core new input, so take its effects once
-      // more. Any further effects wait for the next event-loop turn, so that other work is not starved.
+      // Most state machines apply synchronously, and reporting that to the Raft core produces new effects, so
+      // execute effects a second time. Any further effects wait for the next event-loop turn, so that other
+      // work is not starved.
       if (this.#drainScheduled && running === this.#running) {
         this.#drainScheduled = false;
         this.#takeEffects(running);
@@ -329,8 +346,8 @@ export class Replica implements ReplicaHandle {
     this.#parts.reads.flush();
     const effects = core.takeEffects();
     this.#parts.instruments.observe(core.state);
-    // Update peer addresses before sending messages, so that a server that just asked to join can be answered
-    // in this drain.
+    // Update the transport's peer addresses before sending messages, so that the answer to a server that just
+    // asked to join can be sent with this batch of effects.
     this.#followConfiguration(running);
     for (const effect of effects) this.#runEffect(running, effect);
   }

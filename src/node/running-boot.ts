@@ -10,7 +10,10 @@ import type { ProposalQueue } from './requests/proposal-queue.ts';
 import { LogRepair } from './storage/log-repair.ts';
 import type { StallLimits } from './storage/stall-watch.ts';
 
-/** The components that survive a reopening of the storage and are used by every boot. */
+/**
+ * The components that survive a reopening of the storage. The components created for each opening (boot) use
+ * them.
+ */
 export interface RunningBootParts extends EffectRunnerParts {
   readonly settings: ClusterStartupSettings & StallLimits;
   readonly queue: ProposalQueue<unknown, unknown>;
@@ -62,7 +65,9 @@ export class RunningBoot {
     );
   }
 
-  /** Lets each component react to the core's new state. Called after every drain of the core's effects. */
+  /**
+   * Lets each component react to the Raft core's new state. Called after each batch of the core's effects.
+   */
   afterDrain(): void {
     this.startup.afterDrain();
     this.repair.afterDrain();

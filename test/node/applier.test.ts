@@ -219,7 +219,7 @@ describe('Applier.restore', () => {
     await expect(other).rejects.toMatchObject({ reason: 'other-format' });
   });
 
-  it('marks the state as torn after a partial restore, until a restore succeeds', async () => {
+  it('marks the state as inconsistent (isTorn) after a partial restore, until a restore succeeds', async () => {
     const applier = restoring(async (chunks) => {
       for await (const _ of chunks);
     });

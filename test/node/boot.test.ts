@@ -94,7 +94,7 @@ describe('reopening the storage after an incomplete snapshot restore', () => {
     await (await storage.open({ id: 'n1' })).close();
   });
 
-  it('throws Retired if the incarnation that the state belongs to is being wiped', async () => {
+  it('throws Retired if the storage is being wiped, because the state machine still holds its old state', async () => {
     const { applier } = await tornAfter(0);
     const storage = await storageWithSnapshotAt(3);
     const instance = await storage.open({ id: 'n1' });
@@ -250,7 +250,7 @@ describe('opening a damaged log', () => {
     expect(await opened(storage, others)).toMatch(new RegExp(`^${outcome}`));
   });
 
-  it('succeeds if a snapshot supersedes the log and lists other voters', async () => {
+  it('succeeds if the log lists only this voter but a snapshot that supersedes it lists others', async () => {
     const storage = await damaged({ first: ['n1'], second: ['n1'] }, { from: 5, to: 5 });
     const instance = await storage.open({ id: 'n1' });
     const { incarnation } = instance.identity;

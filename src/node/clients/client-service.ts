@@ -57,8 +57,8 @@ interface TopologyKey {
 }
 
 /**
- * Compares by object identity, which is enough because the core replaces these objects and never mutates
- * them.
+ * Whether the term, leader and configuration are still those last sent to the clients. Comparing by object
+ * identity is enough, because the Raft core replaces these objects and never mutates them.
  */
 function isUnchanged(lastSent: TopologyKey | null, state: RaftState): boolean {
   return (

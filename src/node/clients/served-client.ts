@@ -34,7 +34,8 @@ type RequestOf<Kind extends ClientRequest['kind']> = Extract<ClientRequest, { re
 type Finish = (outcome: RequestOutcome) => void;
 
 /**
- * The server side of one client connection. The limits above bound the resources that a client can consume.
+ * The server side of one client connection. It limits the number and size of in-flight requests and the size
+ * of queued answers, which bounds the resources that a client can consume.
  */
 export class ServedClient implements ChannelOwner {
   readonly #node: ServingNode;
@@ -48,8 +49,9 @@ export class ServedClient implements ChannelOwner {
   constructor(node: ServingNode, channel: ClientChannel) {
     this.#node = node;
     this.#channel = channel;
-    // Register this watcher first, so that the flag is set before any request is aborted. It also keeps the
-    // signal's listener installed, instead of adding and removing it with each request.
+    // Register this watcher first, so that `#isDisconnected` is set before any request is aborted. The
+    // watcher also keeps the abort signal's listener installed, which would otherwise be added and removed
+    // with each request.
     SignalWatchers.of(this.#signal).add({
       onAborted: () => {
         this.#isDisconnected = true;
@@ -210,7 +212,7 @@ class ServedCommand implements Caller<SessionOutcome> {
   }
 
   /**
-   * Reports a failed attempt. A client treats `ProposalDropped` as a final verdict on the command, but
+   * Reports a failed proposal to the client. A client gives up on a command after `ProposalDropped`, but
    * retries after `NotLeader`. So `ProposalDropped` is reserved for commands that this node cannot accept at
    * all, and a proposal that was merely lost is reported as `NotLeader`.
    */

@@ -40,16 +40,20 @@ export class AddressAnnouncer {
   readonly #addressAtStart: string | null;
   #configuration: Configuration | null = null;
   #hasMoved = false;
-  /** True while a probe of the configured address is running or the next one is scheduled. */
+  /**
+   * True while this replica is testing whether its address in the configuration still reaches it, or the next
+   * such test is scheduled.
+   */
   #isProbing = false;
   /**
-   * A configured address at which a probe reached this replica. It is not corrected during this boot, because
-   * a later probe may fail on a brief DNS outage.
+   * An address from the cluster configuration at which this replica succeeded in connecting to itself. Until
+   * the storage is reopened, this address is never treated as outdated, because a later attempt may fail
+   * merely on a brief DNS outage.
    */
   #confirmedAddress: string | null = null;
   /**
-   * A configured address at which a probe failed to reach this replica, while the address from the startup
-   * options worked.
+   * An address from the cluster configuration that is outdated: when this replica tried to connect to itself,
+   * the address from the startup options worked better.
    */
   #staleAddress: string | null = null;
   #timer: TimerHandle | null = null;
@@ -63,7 +67,10 @@ export class AddressAnnouncer {
     this.#addressAtStart = configuredAddress(state);
   }
 
-  /** Schedules an announcement if one is needed. Called after every drain of the core's effects. */
+  /**
+   * Schedules an announcement of this replica's address if peers need one. Called after each batch of the
+   * Raft core's effects.
+   */
   afterDrain(): void {
     const configuration = currentConfiguration(this.#state);
     if (configuration !== this.#configuration) {

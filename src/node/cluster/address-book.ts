@@ -9,8 +9,9 @@ import type { Peer, Transport } from '../../transport/contract.ts';
 /**
  * Keeps the transport's peer list up to date. The list holds the members of the current configuration, those
  * of the previous one while they are still needed, the nodes that ask to join, and the nodes that this
- * replica sends requests to. It is checked after every drain of the core's effects, so objects are compared
- * by identity first: the core replaces them when they change and never mutates them.
+ * replica sends requests to. The inputs are checked after each batch of the Raft core's effects, so the check
+ * must be cheap. It compares them by object identity first, because the core replaces them when they change
+ * and never mutates them.
  */
 export class AddressBook {
   readonly #transport: Pick<Transport, 'setPeers'>;
@@ -42,8 +43,8 @@ export class AddressBook {
   }
 
   /**
-   * Starts a new boot (an opening of the storage), so that the next `follow` reports its configuration as
-   * new.
+   * Resets the address book after the storage was opened, so that the next `follow` call reports the
+   * configuration as changed.
    *
    * @param lastKnown - The members from which a damaged log can be repaired while the core has no
    *   configuration.
@@ -76,8 +77,8 @@ export class AddressBook {
     const local = { id: state.self.id, address: this.#ownAddress(state) };
     const others = [this.#previous, configuration.voters.length === 0 ? this.#lastKnown : null];
     const listed = [configuration, ...others.filter((one) => one !== null)].flatMap(members);
-    // A peer with this replica's id is another server only if it has another address. At this replica's own
-    // address it is this replica or a predecessor.
+    // Leave out a peer that has both this replica's id and its address: that is this replica or an earlier
+    // incarnation of it. A peer with the same id at another address is a different server, and stays.
     const peers = peersOf(state, listed, this.#hints, this.#seeds).filter(
       ({ id, address }) => id !== local.id || address !== local.address,
     );

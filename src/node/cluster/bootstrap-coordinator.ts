@@ -7,8 +7,8 @@ import type { KnownBy } from './existing-cluster-detector.ts';
 
 const QUERY_INTERVAL_MS = 200;
 /**
- * How long a member's report of an empty log stays valid. A member with a cluster id and an empty log sends
- * several join requests in this time.
+ * How long the bootstrap coordinator trusts a member's report that its log is empty. A member that has a
+ * cluster id and an empty log repeats the report, in its join requests, several times within this period.
  */
 const EMPTY_LOG_REPORT_VALID_MS = 1_000;
 
@@ -110,8 +110,9 @@ export class BootstrapCoordinator {
   }
 
   /**
-   * Records a member's metadata, which arrives just before its `BootstrapAnswer`. If the message is lost,
-   * `MetadataAnnouncer` supplies the metadata once there is a leader.
+   * Records the metadata that a member sends to the bootstrap coordinator just before its `BootstrapAnswer`,
+   * for use in the first configuration. If the message is lost, `MetadataAnnouncer` supplies the metadata
+   * once there is a leader.
    */
   onMetadata({ from, message }: Envelope): void {
     if (message.kind !== 'JoinRequest' || !this.#others().some(({ id }) => id === from.id)) return;
@@ -165,13 +166,16 @@ export interface BootstrapCoordinatorActions {
   send(to: NodeId, message: Message): void;
   bootstrap(configuration: Configuration): void;
   /**
-   * False while any member has a different list, and until it is certain that no existing cluster lists this
-   * replica.
+   * Whether the cluster may be created. False while any member has a different bootstrap list, and until it
+   * is certain that no existing cluster already has this replica as a member.
    */
   mayBootstrap(): boolean;
-  /** Instructs a replica with an empty log to give up the cluster id that it adopted. */
+  /**
+   * Instructs a replica with an empty log to give up the id of a cluster that never started, so that it can
+   * take part in a new bootstrap.
+   */
   release(replica: ReplicaId): void;
-  /** Called when the reasons for waiting may have changed. */
+  /** Called when the reasons why the bootstrap is still waiting may have changed. */
   changed(): void;
 }
 

@@ -88,7 +88,8 @@ export class Bootstrapping {
       send: (to, message) => this.#actions.send({ id: to, incarnation: null }, message),
       bootstrap: (configuration) => this.#actions.bootstrap(configuration),
       mayBootstrap: () => this.#differing.length === 0 && this.#detector.isUnknown(),
-      // Every release takes this answer as an instruction to give up its incarnation.
+      // Reuse the `boot-went-back` answer, because every version of Kontiki reacts to it by wiping its
+      // storage and taking a new incarnation, which drops the cluster id.
       release: (replica) =>
         this.#actions.send(replica, {
           kind: 'JoinAnswer',
@@ -115,11 +116,11 @@ export class Bootstrapping {
     const differs = !this.#stopped && listed !== null && !sameList(listed, members);
     if (differs) this.#recordList({ id: from.id, members });
     else this.#removeList(from.id);
-    // A replica that coordinates a bootstrap is not available for another. Two lists with different first
-    // members therefore both wait.
+    // A replica that coordinates its own bootstrap does not take part in another. So if two bootstrap lists
+    // start with different members, both coordinators wait and neither creates a cluster.
     const isFree = this.#actions.mayParticipate() && this.#coordinator === null;
-    // The coordinator repeats its query. This replica responds once it is sure that no existing cluster lists
-    // it.
+    // Do not answer until it is certain that no existing cluster has this replica as a member. The bootstrap
+    // coordinator repeats its query.
     if (isFree && !differs && !this.#detector.isUnknown()) return;
     if (isFree) this.#sendMetadata(from, members);
     this.#actions.send(from, {
@@ -147,7 +148,10 @@ export class Bootstrapping {
     this.#coordinator?.onAnswer(envelope, answer);
   }
 
-  /** Inspects a message whose sender may belong to an existing cluster. */
+  /**
+   * Inspects an incoming message for what matters to the bootstrap: whether its sender belongs to an existing
+   * cluster, has an empty log, or supplies its metadata.
+   */
   observe(envelope: Envelope): void {
     if (this.#stopped) return;
     this.#detector.observe(envelope);

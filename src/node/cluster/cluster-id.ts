@@ -2,11 +2,14 @@ import type { Random } from '../../platform/random.ts';
 import type { ClusterId, Incarnation } from '../../raft/identity.ts';
 
 /**
- * Creates a cluster id that identifies the node that bootstrapped it: the second half is the first half XORed
- * with the creator's incarnation. Nothing else in the storage distinguishes a creator that was killed after
- * persisting the id, but before the first entry, from a replica that was killed while being admitted. The
- * creator may bootstrap again under that id. If the other replica did, it would lead a second cluster with
- * the id of the first, and their logs could not be kept apart.
+ * Creates a cluster id from which its creator can be recognized: the second half is the first half XORed with
+ * the creator's incarnation.
+ *
+ * A replica that restarts with a cluster id but an empty log needs this. Either it created the cluster and
+ * was killed before writing the first entry, or it was killed while being admitted, and nothing else in the
+ * storage distinguishes the two. The creator may bootstrap again under that id. A replica that was being
+ * admitted must not: it would lead a second cluster with the id of the first, and their logs could not be
+ * kept apart.
  *
  * Incarnations are random, so ids from two creators are no more likely to collide than fully random ids.
  */

@@ -57,10 +57,10 @@ export interface LastJoinAnswer {
 const CONTACTS_MAX = 32;
 
 /**
- * Gets a replica into a cluster in one of three ways: it bootstraps one as the first member of its list,
- * adopts the cluster that contacts it, or asks to join. The replica bootstraps or adopts at most once. From
- * the moment it starts to, it no longer reports itself as empty; otherwise two bootstrapping nodes could each
- * count the other as a member.
+ * Gets a replica into a cluster in one of three ways: it bootstraps one as the first member of the bootstrap
+ * list, adopts the id of a cluster that contacts it, or asks to join. The replica bootstraps or adopts at
+ * most once. As soon as it begins either, it stops answering bootstrap queries as an empty, available server;
+ * otherwise two bootstrapping nodes could each count the other as a member.
  */
 export class ClusterStartup {
   readonly #boot: Boot;
@@ -74,8 +74,8 @@ export class ClusterStartup {
   #lastWaitingJson = '';
   /**
    * Peers that sent their own address and must get responses there, although no local configuration lists
-   * that address. Before the first configuration these are bootstrap coordinators, at the addresses in their
-   * own lists. After that, only the leader is kept.
+   * that address. Until this replica has a configuration, these are the nodes that sent it a bootstrap query,
+   * at the addresses in their own bootstrap lists. After that, only the leader is kept.
    */
   #contacts: readonly Peer[] = [];
   #hints: readonly Peer[] = [];
@@ -151,7 +151,10 @@ export class ClusterStartup {
     return this.#answer;
   }
 
-  /** The latest peer that sent a message for another group, or null if there is none. */
+  /**
+   * The latest peer that sent a message for a Raft group other than this replica's, which suggests a
+   * misconfigured `group` option. Null if there is none.
+   */
   get otherGroup(): OtherGroup | null {
     return this.#otherGroup;
   }
@@ -176,19 +179,25 @@ export class ClusterStartup {
 
   start(): void {
     this.#joining.afterDrain();
-    // The cluster id may be durable although the first entry is not.
+    // Test for an empty log, not for a missing cluster id: an interrupted bootstrap may have persisted the id
+    // but not the first entry.
     const mayBootstrap = this.#settings.join === null && !this.#isReplacement() && this.#logIsEmpty();
-    // A replica that adopted a cluster's id needs the other members to confirm that the cluster never got
-    // started. If it is alone in the list, there are none to ask.
+    // A replica that stored the id of a cluster created by another node may bootstrap only after the other
+    // members confirm that this cluster never started. If it is alone in the bootstrap list, there are none
+    // to ask.
     const canVerify = !this.#wasInvited() || (this.#settings.bootstrap ?? []).length > 1;
     if (mayBootstrap && canVerify) this.#bootstrapping.start();
     else if (!this.#hasNoCluster()) this.#bootstrapping.stop();
   }
 
-  /** Advances bootstrap, joining and announcements. Called after every drain of the core's effects. */
+  /**
+   * Advances bootstrap, joining, and the announcements of this replica's address and metadata. Called after
+   * each batch of the Raft core's effects.
+   */
   afterDrain(): void {
     if (!this.#quarantineReported) this.#reportQuarantine();
-    // The replica was admitted after all, to the cluster whose id it had stored before the restart.
+    // Entries have arrived, so the cluster whose id this replica stored before its restart does exist and has
+    // admitted it. Stop trying to bootstrap a new one.
     if (this.#bootstrapping.isCoordinating && !this.#logIsEmpty()) this.#bootstrapping.stop();
     this.#trackInvitation();
     this.#reportWaitingIfChanged();
@@ -199,8 +208,8 @@ export class ClusterStartup {
   }
 
   /**
-   * Stops all activity when the storage closes. Unfinished steps are abandoned and resume after the next
-   * open.
+   * Stops bootstrapping, joining and announcing when the storage closes. Unfinished steps are abandoned and
+   * resume after the next open.
    */
   stop(): void {
     this.#stopped = true;
@@ -241,7 +250,10 @@ export class ClusterStartup {
     }
   }
 
-  /** Reports a quarantine of the previous storage, unless the replica has been readmitted since. */
+  /**
+   * Emits the quarantine event if this replica's previous storage was quarantined (set aside as
+   * untrustworthy), unless the cluster has readmitted the replica since.
+   */
   #reportQuarantine(): void {
     const { putAside } = this.#boot.instance.identity;
     if (putAside !== undefined && this.#logIsEmpty()) this.#actions.emit('storage-put-aside', putAside);
@@ -261,7 +273,12 @@ export class ClusterStartup {
     this.#bootstrapping.onQuery(envelope, query);
   }
 
-  /** @returns True if the request was handled here, false if the core must decide on it. */
+  /**
+   * Handles another node's join request if this replica has no data, or if the request is only the leader
+   * announcing its address.
+   *
+   * @returns True if the request was handled here, false if the Raft core must decide on it.
+   */
   #onJoinRequest(envelope: Envelope, { address, lastLogIndex }: JoinRequest): boolean {
     const { from, clusterId } = envelope;
     const { state } = this.#boot.core;
@@ -273,9 +290,9 @@ export class ClusterStartup {
       if (clusterId !== null && lastLogIndex > 0) this.#joining.addSeed(contact);
       return true;
     }
-    // The current leader announces its address when it gets no responses. Only the known boot of that leader
-    // is trusted: any other sender with a member's identity may be a copy, and a copy that gets responses
-    // could win votes.
+    // A leader that gets no responses announces its address in a join request. Accept the address only from
+    // the current leader, with the boot number already known for it. Any other sender with a member's
+    // identity may run on a copy of that member's disk, and a copy that gets responses could win votes.
     const isLeader = state.leader !== null && sameMember(state.leader, from) && clusterId === state.clusterId;
     if (!isLeader || bootOf(state, from) !== from.boot) return false;
     this.#recordContact(contact);
@@ -293,8 +310,8 @@ export class ClusterStartup {
   }
 
   /**
-   * Whether the stored cluster id was created by another node, or by this one under the first release, whose
-   * ids do not identify their creator.
+   * Whether this replica has stored a cluster id that it did not create. Also true for an id that it created
+   * under Kontiki's first release, whose ids do not identify their creator.
    */
   #wasInvited(): boolean {
     const { clusterId, self } = this.#boot.core.state;
@@ -325,8 +342,9 @@ export class ClusterStartup {
     this.#begun = true;
     this.#bootstrapping.stop();
     if (this.#wasInvited()) {
-      // A cluster may exist under the adopted id after all. The replica therefore takes a new incarnation,
-      // which has no cluster id, and bootstraps as that server.
+      // This replica stored the id of a cluster that another node created, and that cluster may still exist.
+      // To avoid reusing the id, wipe the storage and bootstrap as a new incarnation, which has no cluster
+      // id.
       this.#actions.wipeAndReopen();
       return;
     }
@@ -394,8 +412,8 @@ export class ClusterStartup {
   }
 
   /**
-   * Reports the bootstrap's waiting state if it has changed. Call this only from the replica's loop, which
-   * first runs after the caller of `open` could attach listeners.
+   * Emits `bootstrap-waiting` if the reasons for waiting have changed. Call this only from the replica's
+   * event loop, which first runs after the caller of `open` has had a chance to attach listeners.
    */
   #reportWaitingIfChanged(): void {
     const { waiting } = this;

@@ -58,8 +58,8 @@ export class ExistingClusterDetector {
   }
 
   /**
-   * The cluster members found so far that list this replica. Incoming connections count as of the last
-   * `isUnknown()` call.
+   * The peers found so far whose cluster already has this replica's id as a member. Peers that have only
+   * opened a connection are included as of the last `isUnknown()` call.
    */
   get knownBy(): readonly KnownBy[] {
     return [...this.#known].map(([id, { clusterId }]) => ({ id, clusterId }));
@@ -77,8 +77,9 @@ export class ExistingClusterDetector {
   }
 
   /**
-   * Records what a message reveals about its sender. A sender with a cluster id but an empty log does not
-   * count, because it knows this replica only from its operator's list.
+   * Records whether a message shows that its sender's cluster already has this replica as a member. A sender
+   * with a cluster id but an empty log is no evidence, because it knows this replica only from its startup
+   * options.
    */
   observe({ from, clusterId, message }: Envelope): void {
     if (clusterId === null) this.#removeCaller(from);

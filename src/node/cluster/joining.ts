@@ -8,8 +8,8 @@ import type { Peer } from '../../transport/contract.ts';
 
 const REQUEST_INTERVAL_MS = 300;
 /**
- * The time without a leader, in maximum election timeouts, after which an election is no longer a likely
- * explanation.
+ * How long a member goes without a leader before it sends join requests, as a multiple of the maximum
+ * election timeout. By then an ordinary election is no longer a likely explanation.
  */
 const LEADERLESS_AFTER = 2;
 const TARGETS_MAX = 32;
@@ -44,10 +44,10 @@ export interface JoiningActions {
 }
 
 /**
- * Sends join requests for a replica that has no data, or that has had no leader for a long time because it
- * was removed, has moved, or is not the boot of its identity that the others know. The requests go to every
- * known node and to the node that they name as leader, until the replica has contact with a leader that its
- * own log lists. The leader decides the outcome.
+ * Sends join requests for a replica that has no data, or that has had no leader for a long time. The latter
+ * happens if the replica was removed, has moved to another address, or runs on a copied or rolled-back disk.
+ * The requests go to every known node and to the node that they name as leader, until the replica has contact
+ * with a leader that its own configuration lists. The leader decides the outcome.
  */
 export class Joining {
   readonly #state: RaftState;
@@ -83,7 +83,7 @@ export class Joining {
     return this.#hints;
   }
 
-  /** Starts or stops sending join requests as needed. Called after every drain of the core's effects. */
+  /** Starts or stops sending join requests as needed. Called after each batch of the Raft core's effects. */
   afterDrain(): void {
     const dueAt = this.#dueAt();
     if (dueAt === null) {
@@ -120,11 +120,11 @@ export class Joining {
     const { self } = this.#state;
     if (envelope.to.incarnation !== self.incarnation || message.boot !== self.boot) return;
     if (this.#stopped || envelope.to.id !== self.id) return;
-    // Without a pending request only `boot-went-back` is accepted. A leader sends it unprompted in reply to a
-    // heartbeat response, when this replica has no reason to ask.
+    // Ignore answers while no join request is pending, except `boot-went-back` (this replica's disk was
+    // copied or rolled back). A leader sends that one unprompted, in reply to a heartbeat response.
     if (!this.#requesting && message.answer !== 'boot-went-back') return;
-    // A bootstrap coordinator, which has no cluster id, may release only replicas with an empty log from a
-    // cluster that never started (see `BootstrapCoordinator`).
+    // A sender without a cluster id is a bootstrap coordinator, which uses this answer to make replicas wipe
+    // the id of a cluster that never started (see `BootstrapCoordinator`). Obey it only if the log is empty.
     if (message.answer === 'boot-went-back' && envelope.clusterId === null && !hasEmptyLog(this.#state))
       return;
     this.#actions.answered(envelope.from.id, message);
@@ -151,12 +151,12 @@ export class Joining {
     this.#clusterId = state.clusterId;
     if (hasEmptyLog(state)) {
       if (this.#seeds().length === 0) return null;
-      // A replica that has adopted a cluster id is already known to the future leader, so it need not ask
-      // while the cluster is bootstrapping.
+      // Without a cluster id, ask soon. A replica that has adopted one is already known to the future leader,
+      // so it need not ask while the cluster is bootstrapping.
       if (state.clusterId === null) return this.#leaderlessSince + REQUEST_INTERVAL_MS;
     }
-    // The leader joined after the end of this log, so its address must be learned before it can get a
-    // response.
+    // A leader is known but missing from the local configuration, because it joined after the end of this
+    // log. Ask soon: this replica cannot respond to the leader until it learns the leader's address.
     if (state.leader !== null) return this.#leaderlessSince + REQUEST_INTERVAL_MS;
     if (selfIsSoleVoter(state)) return null;
     // A replica that appears to be removed asks for confirmation at once, because it has no election to wait
@@ -204,8 +204,8 @@ export class Joining {
     this.#timer = null;
     if (!this.#requesting && this.#hints === NO_HINTS) return;
     this.#requesting = false;
-    // Keep the hints until a configuration supplies addresses. They are the only way to respond to the leader
-    // that sends it.
+    // Keep the addresses of the seeds and the leader (`#hints`) until this replica has a configuration.
+    // Without them it could not respond to the leader that sends the configuration.
     if (!this.#stopped && currentConfiguration(this.#state).voters.length === 0) return;
     this.#leader = null;
     this.#hints = NO_HINTS;

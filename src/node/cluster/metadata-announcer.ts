@@ -10,7 +10,10 @@ import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type { JoinRequest } from '../../raft/message.ts';
 import type { RaftState } from '../../raft/state.ts';
 
-/** The interval between repeated announcements. A leader of an earlier release ignores them. */
+/**
+ * The interval at which a replica resends its metadata to the leader while the configuration lacks it. A
+ * leader of an earlier release ignores these messages.
+ */
 const RETRY_INTERVAL_MS = 10_000;
 
 export interface MetadataAnnouncerActions {
@@ -46,8 +49,8 @@ export class MetadataAnnouncer {
   }
 
   /**
-   * Schedules an announcement if the configuration lacks this replica's metadata. Called after every drain of
-   * the core's effects.
+   * Schedules sending this replica's metadata to the leader if the configuration lacks it. Called after each
+   * batch of the Raft core's effects.
    */
   afterDrain(): void {
     if (this.#stopped) return;
@@ -56,8 +59,8 @@ export class MetadataAnnouncer {
       this.#configuration = configuration;
       const local = members(configuration).find((member) => sameMember(member, this.#state.self));
       this.#memberWithoutMetadata = local !== undefined && local.metadata === undefined ? local : null;
-      // The leader makes one change at a time, so when several replicas announce together, all but one must
-      // retry. Each new configuration restarts the timer.
+      // Restart the timer on every new configuration. The leader makes one membership change at a time, so
+      // when several replicas send their metadata together, all but one must retry.
       this.#clearTimer();
     }
     if (this.#memberWithoutMetadata === null || this.#state.leader === null || this.#timer !== null) return;
@@ -84,8 +87,8 @@ export class MetadataAnnouncer {
   #announce(): void {
     const { role, leader, log } = this.#state;
     if (this.#memberWithoutMetadata === null || leader === null) return;
-    // Send the address that is already in the configuration, so that the leader does not take the request for
-    // an address change.
+    // The metadata travels in a join request. Put the address from the configuration in it, so that the
+    // leader does not mistake it for an address change.
     const { address } = this.#memberWithoutMetadata;
     const metadata = this.#metadata;
     if (role === 'leader') this.#actions.proposeMetadata();

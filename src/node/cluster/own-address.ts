@@ -58,8 +58,9 @@ export class OwnAddress {
   }
 
   /**
-   * Probes both the configured address and the one from the startup options. The configured address wins if
-   * it reaches this replica, unless the other is reachable more widely.
+   * Tests whether this replica can be reached at its address in the cluster configuration and at the one from
+   * its startup options. The configured address wins if it works, unless the startup address is reachable
+   * more widely (from other machines rather than only this one).
    */
   async probe(state: RaftState): Promise<ProbeResult> {
     const { transport } = this.#settings;
@@ -95,8 +96,8 @@ export function configuredAddress(state: RaftState): string | null {
 }
 
 /**
- * Returns this replica's address in the latest configuration that lists it. A replica that appears to be
- * removed is still at that address, and needs it to ask for confirmation.
+ * Returns this replica's address in the latest configuration that lists it. A replica that its log shows as
+ * removed still needs an address, to ask the other members whether it really was removed.
  */
 function lastAddress({ configurations, self }: RaftState): string | null {
   const addresses = configurations.map(({ configuration }) => addressIn(configuration, self));

@@ -13,7 +13,10 @@ import type { RepairAnswer, RepairRequest } from '../../raft/message.ts';
  * connection (`TcpOutbound.supportsForwarding`) until the other replicas notice the restart.
  */
 const PROBE_INDEX = Number.MAX_SAFE_INTEGER;
-/** A boot number that no replica ever has, so a probe cannot be confused with a real repair request. */
+/**
+ * The boot number in the request id of a probe for forwarding support. Probes are sent as repair requests,
+ * and no replica ever has this boot number, so they cannot be confused with real ones.
+ */
 const NO_BOOT = 0;
 
 export function forwardingProbe(term: number): RepairRequest {
@@ -28,8 +31,8 @@ export function forwardingProbe(term: number): RepairRequest {
 }
 
 /**
- * Answers that this replica accepts forwarded proposals. Returns null if the request is not a capability
- * probe.
+ * If this repair request is really a probe for forwarding support, returns the answer that means "this
+ * replica accepts forwarded proposals". Otherwise returns null.
  */
 export function answerForwardingProbe({ requestId, from }: RepairRequest): RepairAnswer | null {
   return requestId.boot === NO_BOOT && from === PROBE_INDEX
@@ -37,7 +40,10 @@ export function answerForwardingProbe({ requestId, from }: RepairRequest): Repai
     : null;
 }
 
-/** Parses the answer to a capability probe. Returns null for an ordinary repair answer. */
+/**
+ * Parses the leader's answer to a probe for forwarding support, which arrives as a repair answer. `takes` is
+ * true if it accepts forwarded proposals. Returns null for an ordinary repair answer.
+ */
 export function parseProbeAnswer(
   answer: RepairAnswer,
 ): { readonly term: number; readonly takes: boolean } | null {

@@ -51,8 +51,8 @@ export class ForwardedProposals {
   }
 
   /**
-   * Clears the cached answers when this replica becomes the leader of a new term. Called after every drain of
-   * the core's effects, so that no such term is missed.
+   * Clears the cached answers to forwarded proposals when this replica becomes the leader of a new term.
+   * Called after each batch of the Raft core's effects, so that no such term is missed.
    */
   trackTerm(): void {
     const { role, hardState } = this.#state;
@@ -91,8 +91,8 @@ export class ForwardedProposals {
 }
 
 /**
- * Returns true for a `not-received` answer, which must not be cached because the request itself may still
- * arrive.
+ * Returns true for a `not-received` answer, which tells a follower that its forwarded proposals have not
+ * arrived. The leader must not cache that answer, because they may still arrive.
  */
 function isProvisional(answer: ProposeAnswer): boolean {
   return !answer.accepted && answer.reason === 'not-received';

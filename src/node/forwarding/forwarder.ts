@@ -58,8 +58,8 @@ export class Forwarder {
   #inFlight: InFlightRequest | null = null;
   #lastSequence = 0;
   /**
-   * The known state of the leader of `term`. `takes` says whether it accepts forwarded proposals, and is null
-   * until it has answered the capability probe.
+   * The known state of the leader of `term`. `takes` says whether its release accepts forwarded proposals,
+   * and is null until it has answered the probe that asks this.
    */
   #leader: { readonly term: Term; readonly takes: boolean | null; readonly isDeposed: boolean } =
     unprobedLeader(0);
@@ -77,7 +77,8 @@ export class Forwarder {
   }
 
   /**
-   * Reacts to leader changes and forwards waiting proposals. Called after every drain of the core's effects.
+   * Reacts to leader changes and forwards waiting proposals. Called after each batch of the Raft core's
+   * effects.
    */
   afterDrain(): void {
     if (this.#inFlight === null && this.#outgoing.isEmpty) return;
@@ -119,7 +120,8 @@ export class Forwarder {
   }
 
   /**
-   * Handles the leader's answer to the capability probe, which arrives as a `RepairAnswer`.
+   * Handles the leader's answer to the probe that asks whether it accepts forwarded proposals. The answer
+   * arrives as a `RepairAnswer`.
    *
    * @returns false if the message is an ordinary repair answer.
    */
@@ -154,7 +156,8 @@ export class Forwarder {
     const to = owed.acknowledgement?.leader;
     if (to === undefined) return;
     if (stall.diskNearlyFull) {
-      // A forwarded command would be committed, but this replica could not store and apply it.
+      // Refuse instead of forwarding: the leader would commit the command, but with a nearly full disk this
+      // replica could not store and apply it to get the result.
       this.#outgoing.refuse(overloadedAt(null, 'disk-nearly-full'));
       return;
     }

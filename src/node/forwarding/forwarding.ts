@@ -46,8 +46,8 @@ export class Forwarding {
   }
 
   /**
-   * Lets both sides of forwarding react to the core's new state. Called after every drain of the core's
-   * effects.
+   * Lets the follower's and the leader's side of proposal forwarding react to the Raft core's new state.
+   * Called after each batch of the core's effects.
    */
   afterDrain(): void {
     this.#forwarded.trackTerm();
@@ -59,7 +59,8 @@ export class Forwarding {
   }
 
   /**
-   * Handles an incoming forwarding message or capability probe.
+   * Handles an incoming message that belongs to proposal forwarding, including the probe for whether a leader
+   * supports it.
    *
    * @returns true if the envelope was consumed.
    */

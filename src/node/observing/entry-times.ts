@@ -37,8 +37,8 @@ export class EntryTimes {
   }
 
   /**
-   * Starts timing a batch. Waiting batches that reach its first index or beyond have been overwritten, and
-   * are dropped.
+   * Starts timing a batch of entries. Batches still being timed that end at or after its first index were
+   * overwritten in the log, and are dropped.
    */
   begin(batch: Slot): void {
     while (this.#size > 0 && this.#at(this.#size - 1).to >= batch.from) this.#size -= 1;
@@ -48,7 +48,10 @@ export class EntryTimes {
     this.#size += 1;
   }
 
-  /** Whether `reach(index)` would complete any waiting batch. */
+  /**
+   * Whether any batch that is still being timed ends at or before `index`, so that `reach(index)` has work to
+   * do.
+   */
   hasReached(index: Index): boolean {
     return this.#size > 0 && this.#at(0).to <= index;
   }
@@ -69,7 +72,10 @@ export class EntryTimes {
     }
   }
 
-  /** Merges neighbouring slots of the same term in twos. If no slots can be merged, the oldest is dropped. */
+  /**
+   * Frees space in the full ring buffer by merging neighbouring batches of the same term in twos. If none can
+   * be merged, the oldest is dropped.
+   */
   #mergeSlots(): void {
     const merged: Slot[] = [];
     let lastIsMerged = true;

@@ -80,8 +80,8 @@ export interface RaftNodeEvents {
   /** The stalled storage or state machine is making progress again. */
   'stall-ended': [{ readonly what: Stalled }];
   /**
-   * This leader should transfer leadership for the reason in `stalled`, but no voter is fit to take over, so
-   * it remains the leader.
+   * This leader should transfer leadership because its disk or state machine is impaired (see `stalled`), but
+   * no voter is fit to take over, so it remains the leader.
    */
   'no-transfer-target': [CoreEventPayload<'no-transfer-target'>];
   /** A write, sync or read failed; the storage is being reopened. */

@@ -108,8 +108,8 @@ export class Instruments {
   }
 
   /**
-   * Records which entries have become durable or committed. Called once per drain, before any of the core's
-   * effects are executed.
+   * Records which entries have become durable or committed. Called once per batch of the Raft core's effects,
+   * before any of them is executed.
    */
   observe(state: ObservedState): void {
     const { commitIndex, durable, log } = state;
@@ -125,8 +125,8 @@ export class Instruments {
     const term = (index: Index): Term | null => termAt(log, index);
     this.#appending.reach(durable.index, now, term);
     this.#committing.reach(commitIndex, now, term);
-    // Entries still waiting at or below the floor (compaction point) were replaced by a snapshot and will
-    // never be applied, so they are dropped unmeasured.
+    // Entries at or below the compaction point that are still waiting to be applied were replaced by a
+    // snapshot. They will never be applied, so no apply latency is recorded for them.
     this.#applying.reach(log.floorIndex, now, () => null);
     if (durable.index > observed.durableIndex)
       this.#publish('persist', state, observed.durableIndex + 1, durable.index);
@@ -148,8 +148,8 @@ export class Instruments {
   }
 
   /**
-   * Returns the number of dropped messages by reason, summed over the current core and those of earlier
-   * boots.
+   * Returns the number of dropped messages by reason, summed over the current Raft core and those that ran
+   * before the storage was reopened.
    */
   drops(): Drops {
     const drops = { ...this.#dropsBefore };

@@ -8,8 +8,9 @@ import type { RaftState } from '../../raft/state.ts';
 import type { RecoveredLog, StorageIdentity } from '../../storage/contract.ts';
 
 /**
- * One action of a replica, reported as it happens so that the lab can check it from outside. The objects are
- * live: read them and copy what you need to keep, but never modify them.
+ * One action of a replica, reported as it happens so that the fault-injection lab can check the replica's
+ * behaviour from outside. The objects are live: read them and copy what you need to keep, but never modify
+ * them.
  */
 export type Observation =
   /**
@@ -37,7 +38,7 @@ export type Observation =
   /** The state machine was restored and now contains exactly this snapshot's state. */
   | { readonly kind: 'restored'; readonly meta: SnapshotMeta }
   | { readonly kind: 'raft-event'; readonly event: RaftEvent }
-  /** Reported after each drain of the core's effects. */
+  /** The Raft core's state, reported after each batch of its effects has been executed. */
   | { readonly kind: 'step'; readonly state: RaftState }
   | { readonly kind: 'stopped'; readonly error: unknown };
 

@@ -27,7 +27,7 @@ export class ObservedStorage implements Storage {
   readonly #storage: Storage;
   readonly #instruments: Instruments;
   #instance: StorageInstance | null = null;
-  /** The accumulated statistics of earlier instances. */
+  /** The accumulated statistics from earlier openings of the storage. */
   #before: StorageStats | null = null;
 
   constructor(storage: Storage, instruments: Instruments) {
@@ -43,7 +43,7 @@ export class ObservedStorage implements Storage {
   }
 
   /**
-   * Returns the statistics summed over all instances since the node was opened.
+   * Returns the statistics summed over all openings of the storage since the node was opened.
    *
    * @throws Error if the storage was never opened.
    */

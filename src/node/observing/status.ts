@@ -70,8 +70,8 @@ export interface NodeStatus {
   /** The disk space at the last check, which was at most a second before the last write. Null if unknown. */
   readonly disk: StorageSpace | null;
   /**
-   * The reason why this replica cannot yet cover for another one that is stopped, or null if it is ready (see
-   * `ready`).
+   * The reason why this replica is not ready, or null if it is. Ready means a caught-up member, so that
+   * another replica can safely be stopped (see `RaftNode.ready`).
    */
   readonly notReady: string | null;
   /**
@@ -97,7 +97,7 @@ export interface NewcomerStatus {
   readonly incarnation: Incarnation;
   readonly address: string;
   readonly metadata: Metadata;
-  /** The answer that the newcomer received to its join request. */
+  /** The answer that this non-member received to its request to join the cluster. */
   readonly answer: JoinOutcome;
   readonly askedMsAgo: number;
 }
@@ -189,8 +189,9 @@ function whyNotReady({ running, stopped }: Replica, stalenessMs: number | null):
   const isReplacing = members(configuration).some((one) => one.id === self.id && !sameMember(one, self));
   if (isReplacing) return 'the replica has not yet replaced its previous incarnation, whose disk was wiped';
   if (running.repair.damage !== null) return 'the log is being repaired';
-  // Freshness is not proven while a group is quiescent or has just woken, but the other replicas confirmed
-  // moments ago that there are no new entries.
+  // An idle group that has paused its heartbeats (quiesced), or has just resumed them, has no staleness
+  // bound. It still counts as ready, because the other replicas confirmed moments ago that there are no new
+  // entries.
   if (isFreshnessSuspended(state)) return null;
   const stalenessMaxMs = 2 * state.options.electionTimeoutMaxMs;
   if (stalenessMs !== null && stalenessMs <= stalenessMaxMs) return null;

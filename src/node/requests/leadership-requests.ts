@@ -108,7 +108,8 @@ export class LeadershipRequests {
         this.#transfers = this.#transfers.filter((one) => one !== transfer);
       }),
     };
-    // The core has started the transfer, so a timeout or abort now leaves the outcome unknown.
+    // The Raft core has started the leadership transfer, so a timeout or abort from now on leaves its outcome
+    // unknown.
     transfer.request.inLog = true;
     this.#transfers.push(transfer);
     return transfer.request.promise;

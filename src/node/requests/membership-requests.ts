@@ -171,8 +171,8 @@ export class MembershipRequests {
       const { state } = core;
       const configuration = currentConfiguration(state);
       const resolved = resolveChange(pending.change, state);
-      // If this replica is not the leader, or the expected configuration does not match, let the core refuse
-      // for that reason before the change itself is examined.
+      // Examine the requested change only on the leader, and only if `expected` matches the current
+      // configuration. Otherwise pass it on, so that the Raft core refuses it for that more basic reason.
       if (state.role === 'leader' && (expected === null || expected === configuration.id)) {
         if ('refused' in resolved) return new MembershipRefused(resolved.refused, resolved.why);
         if ('missing' in resolved) {
@@ -268,8 +268,8 @@ export class MembershipRequests {
       return state.role === 'leader' && hasChanged ? currentConfiguration(state) : null;
     });
     if (configuration === null) return false;
-    // The expected id matched when the change started, and only this change and its abort have been applied
-    // since.
+    // Update the caller's compare-and-set configuration id for the restart. This is safe: the id matched when
+    // the membership change started, and only that change and its abort have altered the configuration since.
     if (pending.expected !== null) pending.expected = configuration.id;
     pending.request.inLog = false;
     this.#propose(pending);

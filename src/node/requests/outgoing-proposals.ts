@@ -43,11 +43,10 @@ export class OutgoingProposals {
   }
 
   /**
-   * Takes the batch for the next message to the leader. The batch is empty if all waiting proposals have
-   * already settled.
-   *
-   * From this point it is unknown whether the leader appends the batch. So the outcomes of applied entries
-   * are cached until the leader has answered and `settled` is called.
+   * Takes the batch of proposals for the next message to the leader. The batch is empty if all waiting
+   * proposals have already settled. The leader may append the batch, and this replica may apply it, before
+   * the leader's answer says at which index. So the outcomes of applied entries are cached until that answer
+   * arrives and `settled` is called.
    */
   next(): readonly QueuedProposal[] {
     this.#proposals = this.#proposals.filter(({ request }) => !request.settled);
@@ -58,7 +57,10 @@ export class OutgoingProposals {
     return batch;
   }
 
-  /** Stops caching the outcomes of applied entries. Called once no batch is in flight. */
+  /**
+   * Stops caching the outcomes of applied entries. Called once no forwarded batch is awaiting the leader's
+   * answer.
+   */
   settled(): void {
     this.#pending.stopCachingOutcomes();
   }

@@ -23,8 +23,8 @@ interface AppliedOutcome {
 }
 
 /**
- * The maximum number of cached outcomes. The oldest are evicted, because results are user values and may be
- * large.
+ * The maximum number of apply outcomes cached for forwarded proposals whose log index is not known yet. The
+ * oldest are evicted, because results are user values and may be large.
  */
 const CACHED_OUTCOMES_MAX = 10_000;
 
@@ -35,18 +35,22 @@ const CACHED_OUTCOMES_MAX = 10_000;
  */
 export class PendingRequests {
   readonly #byIndex = new RenewedMap<Index, Registered>();
-  /** Waiters whose index was reused by a proposal in a later term. Nearly always empty. */
+  /**
+   * Callers still waiting for an entry at an index where this replica has since proposed another entry, in a
+   * later term. Nearly always empty.
+   */
   #displaced: Registered[] = [];
   #lastAppliedTerm: Term = 0;
   #lastAppliedIndex: Index = 0;
   /**
-   * The outcomes of recently applied entries, for `registerLate`. Null while no forwarded batch is in flight.
+   * The outcomes of recently applied entries, kept for forwarded proposals whose log index the leader has not
+   * reported yet (see `registerLate`). Null while no forwarded batch is in flight.
    */
   #recent: RenewedMap<Index, AppliedOutcome> | null = null;
 
   /**
-   * The number of registered waiters. Includes those that timed out or were aborted, because their entries
-   * may still be applied.
+   * The number of proposals waiting for their entry to be applied. Includes those that timed out or were
+   * aborted, because their entries may still be applied.
    */
   get size(): number {
     return this.#byIndex.size + this.#displaced.length;
@@ -58,20 +62,26 @@ export class PendingRequests {
     this.#byIndex.set(index, { index, term, waiter });
   }
 
-  /** Starts caching the outcomes of applied entries, for waiters that register late. */
+  /**
+   * Starts caching the outcomes of applied entries, because a forwarded proposal may be applied here before
+   * the leader reports its log index.
+   */
   startCachingOutcomes(): void {
     this.#recent ??= new RenewedMap();
   }
 
-  /** Drops the cached outcomes. Called once no waiter can register late any more. */
+  /**
+   * Drops the cached outcomes of applied entries. Called once no forwarded proposal is waiting to learn its
+   * log index.
+   */
   stopCachingOutcomes(): void {
     this.#recent = null;
   }
 
   /**
-   * Registers a waiter for an entry that the leader appended on this replica's behalf. The leader's answer
-   * may arrive after the entry, or a conflicting one, was applied here. In that case the waiter is settled
-   * immediately, with the outcome that it would have received.
+   * Registers a caller to wait for a forwarded proposal, once the leader has reported the entry's index and
+   * term. That report may arrive after the entry, or a conflicting one, was applied here. In that case the
+   * caller is settled immediately, with the outcome that it would have received.
    */
   registerLate(index: Index, term: Term, waiter: Waiter): void {
     const last = { index: this.#lastAppliedIndex, term: this.#lastAppliedTerm };
@@ -123,9 +133,9 @@ export class PendingRequests {
   }
 
   /**
-   * Settles waiters after the state machine was restored from a snapshot that ends at `last`. Each entry that
-   * the snapshot covers was either applied elsewhere or overwritten, and its result is not known on this
-   * replica.
+   * Settles the callers that wait for entries, after the state machine was restored from a snapshot that ends
+   * at `last`. Each entry that the snapshot covers was either applied elsewhere or overwritten, and its
+   * result is not known on this replica.
    */
   onRestored(last: Position): void {
     this.#lastAppliedIndex = last.index;
@@ -137,7 +147,10 @@ export class PendingRequests {
     this.#failAsUnknown((registered) => registered.index <= last.index, why);
   }
 
-  /** Rejects all waiters with `OutcomeUnknown`. Called when this replica will apply no more entries. */
+  /**
+   * Rejects all callers that wait for an entry with `OutcomeUnknown`. Called when this replica will apply no
+   * more entries.
+   */
   failAll(why: string, cause?: unknown): void {
     this.#failAsUnknown(() => true, why, cause);
   }

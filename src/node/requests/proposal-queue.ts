@@ -132,8 +132,8 @@ export class ProposalQueue<Command, Result> {
   }
 
   /**
-   * Queues an internal entry that advances session time. No caller waits for it, so it is neither traced nor
-   * counted in the request metrics.
+   * Queues an internal entry that carries only a timestamp, to advance the clock by which sessions expire. No
+   * caller waits for it, so it is neither traced nor counted in the request metrics.
    */
   proposeStamp(payload: Uint8Array): void {
     if (this.#refusal({}) === null && this.#refuseBytes(payload.length) === null) {
@@ -232,8 +232,8 @@ export class ProposalQueue<Command, Result> {
       try {
         result = propose(batch.map(({ kind, payload }) => ({ kind, payload })));
       } catch (error) {
-        // The core failed part way. Any entries that it had appended may still be committed by other
-        // replicas.
+        // The Raft core threw while proposing, so the outcome is unknown: any entries that it had appended
+        // may still be committed by other replicas.
         for (const { request } of proposals) {
           request.fail(
             new OutcomeUnknown('the replica stopped while proposing the command', { cause: error }),

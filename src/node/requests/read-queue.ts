@@ -70,7 +70,10 @@ export class ReadQueue<Query, Answer> {
   readonly #requested = new RenewedMap<number, Batch<Query, Answer>>();
   readonly #unrequested = new RenewedSet<Batch<Query, Answer>>();
   readonly #granted = new RenewedSet<Batch<Query, Answer>>();
-  /** A lower bound on the read indexes of the granted batches. */
+  /**
+   * A lower bound on the read indexes of the batches of reads that are waiting for the state machine to catch
+   * up.
+   */
   #lowestGranted = Number.POSITIVE_INFINITY;
   /** The reads whose `query` returned a promise that is still pending. */
   readonly #answering = new RenewedSet<QueuedRead<Query, Answer>>();
@@ -166,8 +169,8 @@ export class ReadQueue<Query, Answer> {
   }
 
   /**
-   * Fails a batch that could wait for a long time on this replica, so that its callers can try another
-   * replica.
+   * Fails a batch of reads that could wait for a long time on this replica, so that its callers can try
+   * another replica.
    */
   refuse(readId: RequestId, why: string): void {
     const reads = this.#takeRequested(readId)?.reads ?? [];
@@ -300,7 +303,8 @@ export class ReadQueue<Query, Answer> {
     if (request.settled) return;
     const provenMs = maxStalenessMs === null ? null : this.#replica.staleness();
     if (maxStalenessMs !== null && (provenMs === null || provenMs > maxStalenessMs)) {
-      // A quiescent group cannot prove a staleness bound, so fall back to a lease read, which is never stale.
+      // A quiescent group (idle, with heartbeats paused) cannot prove a staleness bound, so fall back to a
+      // lease read, which is never stale.
       if (this.#replica.wakeIfQuiescent()) this.#queued.lease.push(read);
       else request.fail(new TooStale(maxStalenessMs, provenMs));
     } else this.#answer(read);

@@ -73,7 +73,8 @@ export function resolveChange(requested: RequestedChange, state: RaftState): Res
   const added: AddedMember[] = [];
   for (const { role, ...member } of add ?? []) {
     const listed = membersWithId(configuration, member.id);
-    // A learner left behind by an interrupted change can still be added as a voter.
+    // Adding an existing learner as a voter is allowed, so that an interrupted membership change that left
+    // the learner behind can be repeated.
     const isDone = role === 'learner' || listed.some((one) => isVoter(configuration, one));
     if (member.incarnation === undefined && listed.length > 0 && isDone) {
       return { refused: 'already-member', why: `${member.id} is already a member` };

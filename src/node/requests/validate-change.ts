@@ -87,9 +87,9 @@ function isMetadata(value: unknown): boolean {
 const MEMBER_FIELDS = ['id', 'incarnation', 'address', 'metadata', 'role'];
 
 /**
- * Reports unknown fields that are probably typos. Other unknown fields are allowed, because member objects
- * often come from `status()` or an inventory. A field is reported if its name is close to that of a known
- * field, or if it holds a member while `by` is missing.
+ * Reports unknown fields of an item in a membership change that are probably typos. Other unknown fields are
+ * allowed, because member objects often come from `status()` or an inventory. A field is reported if its name
+ * is close to that of a known field, or if it holds a member in a `replace` item that lacks `by`.
  */
 function findMisspelledFields(item: unknown, at: string, known: readonly string[]): string[] {
   if (!isOptions(item)) return [];

@@ -42,7 +42,10 @@ export function whyNotAnswered({ stall, log }: RaftState, index: Index): string 
   return `its disk is nearly full, so it accepts no entries and lacks those after ${log.lastIndex}; try another replica`;
 }
 
-/** The parts of a running boot that explain why a request waits. */
+/**
+ * The Raft state and the bootstrap or join state from which error messages explain why a request is still
+ * waiting.
+ */
 export interface WaitingBoot {
   readonly state: RaftState;
   readonly startup: Pick<
@@ -64,8 +67,9 @@ export function whyNoLeader(running: WaitingBoot | null): string {
   const listed = members(currentConfiguration(state));
   if (listed.length === 0) return whyNotAdmitted(running);
   const { missing, reachable } = quorumOf(state);
-  // Suggest recovery only if every missing member is running as another incarnation. While one of them could
-  // still be started, starting it is the right fix.
+  // Suggest `kontiki recover` only if every unreachable member is running as another incarnation, that is,
+  // without its old data. While one of them could still be started with its data, starting it is the right
+  // fix.
   if (!reachable && missing.every(({ id }) => runsAsOtherIncarnation(state, id)))
     return describeLoneSurvivor(state);
   const silent = missing.map(({ id }) => {
@@ -87,8 +91,9 @@ function runsAsOtherIncarnation(state: RaftState, id: NodeId): boolean {
 }
 
 /**
- * Describes a replica whose missing peers all run without its cluster's data. Its storage may be the last
- * copy of the cluster, or a leftover from an old one; only an operator can know which.
+ * Returns advice for a replica whose unreachable members are all running, but without this cluster's data.
+ * The replica's storage may be the last copy of the cluster, or a leftover from an old one; only an operator
+ * can know which.
  */
 function describeLoneSurvivor(state: RaftState): string {
   const { clusterId, self } = state;
@@ -105,7 +110,8 @@ function whyNotAdmitted({ state, startup }: WaitingBoot): string {
   const { waiting, answer, otherGroup, bootstrapNode, invitedForMs } = startup;
   if (otherGroup !== null) {
     const differs = `${otherGroup.by} serves group ${otherGroup.name}, but this replica serves ${group}: give all members the same \`group\``;
-    // The group name may be correct, and the addresses may point to a different cluster instead.
+    // Also report the bootstrap's state, because the group name may be correct and the addresses may point to
+    // a different cluster instead.
     return waiting === null
       ? differs
       : `${differs}. If the groups are meant to differ: ${describeWaiting(waiting)}`;

@@ -39,9 +39,10 @@ export class ClientSession<Command, Result> {
   readonly #id: SessionId;
   readonly #port: SessionPort<Command, Result>;
   /**
-   * 1 for a resumed session, to account for attempts that this object does not know of. The previous holder
-   * may have sent commands after saving the token, under sequence numbers that look unused here. A refusal
-   * therefore never proves that the command was not applied.
+   * The number of unseen earlier attempts to assume for each command: 1 for a resumed session, otherwise 0.
+   * The session's previous holder may have sent commands after saving the token, under sequence numbers that
+   * look unused here. In a resumed session, a refusal therefore never proves that the command was not
+   * applied.
    */
   readonly #earlierAttempts: 0 | 1;
   #nextSequence: number;
@@ -85,7 +86,10 @@ export class ClientSession<Command, Result> {
     return [...this.#unanswered.keys()];
   }
 
-  /** The number of further commands that can be proposed before the session's window is full. */
+  /**
+   * The number of further commands that can be proposed before the session's window (its limit on commands in
+   * flight) is full.
+   */
   get room(): number {
     return this.#lowestUnanswered + this.window - this.#nextSequence;
   }
@@ -188,8 +192,8 @@ export class ClientSession<Command, Result> {
       throw new SessionExpired('session-gone', 'the session was closed', isOnlyAttempt);
     }
     this.#adjustAttempts(sequence, 1);
-    // An attempt must never carry a `lowestUnanswered` above its own sequence number, even if the command has
-    // been given up.
+    // `lowestUnanswered` acknowledges all lower sequence numbers. Cap it at this command's own number, so
+    // that the command does not acknowledge itself even if the caller has given it up.
     const lowestUnanswered = Math.min(this.#lowestUnanswered, sequence);
     const record = { kind: 'command', id: this.#id, sequence, lowestUnanswered, command } as const;
     return this.#port

@@ -7,8 +7,8 @@ import { cachedEntry } from '../../raft/log/log.ts';
 import type { ReplicaHandle } from '../replica-handle.ts';
 
 /**
- * The timeout for reading the first attempt from a disk that may hang. If the read times out, the retry is
- * assumed to be the same command.
+ * The timeout for reading a session command's first attempt from the log, to compare it with a retry. The
+ * disk may hang; if the read times out, the retry is assumed to be the same command.
  */
 const READ_TIMEOUT_MS = 1_000;
 

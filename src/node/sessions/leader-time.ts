@@ -11,13 +11,14 @@ export interface LeaderTerm {
 }
 
 /**
- * The leader's estimate of replicated time, by which sessions expire. It is the session table's time at the
- * start of the leader's term plus the monotonic time since the election. Time without a leader is not
- * counted, so it never shortens a session's life.
+ * The leader's estimate of the session clock, which is replicated through timestamps in the log and by which
+ * sessions expire. The estimate is the session table's time at the start of the leader's term plus the
+ * monotonic time since the election. Time without a leader is not counted, so it never shortens a session's
+ * life.
  *
  * The monotonic clock is not fully trusted. The time between two samples counts for at most `timeStepMaxMs`,
- * and for nothing if the clock ran backwards. After a clock jump the leader continues from there instead of
- * catching up entry by entry. A leader samples at every heartbeat, so a correct clock loses no time.
+ * and for nothing if the clock ran backwards. The rest of a larger jump is discarded, not added to later
+ * entries. A leader samples at every heartbeat, so a correct clock loses no time.
  */
 export class LeaderTime {
   #term: Term = 0;
@@ -26,8 +27,9 @@ export class LeaderTime {
   #baseMs: number | null = null;
 
   /**
-   * Returns the timestamp for an entry proposed now. Until the leader has applied its predecessors' entries,
-   * it returns the table's current time, which does not advance replicated time.
+   * Returns the timestamp for a session entry proposed now. Until the leader has applied the entries of
+   * earlier leaders, it returns the session table's current time, so that the clock by which sessions expire
+   * does not advance.
    *
    * @param now - The current monotonic time.
    */

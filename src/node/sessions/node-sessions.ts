@@ -119,8 +119,9 @@ export class NodeSessions<Command, Result> {
   }
 
   /**
-   * Checks an outcome that refers to an earlier entry. It is valid for this command only if that entry
-   * executed the same command; otherwise it becomes an `other-command` refusal.
+   * Checks that a command answered as a retry really is one. If the outcome refers to an earlier entry with
+   * the same sequence number, that entry must have executed the same command; otherwise the outcome becomes
+   * an `other-command` refusal.
    */
   checkRetry(record: Unstamped, outcome: SessionOutcome): SessionOutcome | Promise<SessionOutcome> {
     const index = outcome.kind === 'repeated' || outcome.kind === 'refused' ? outcome.index : undefined;

@@ -4,8 +4,8 @@ import type { Clock } from '../../platform/clock.ts';
 
 /**
  * Repeats an attempt whenever its outcome is unknown, until the call times out. Use it only for session
- * entries, which are applied once however often they are sent. No backoff is needed: an outcome is lost when
- * the leader goes away, so each retry meets a new situation.
+ * entries, which are applied once however often they are sent. No backoff is needed: an outcome becomes
+ * unknown only after an event such as a leader change, so retries cannot run in a tight loop.
  *
  * @param onLost - Called for each attempt that may have taken effect and is followed by another.
  * @throws The last attempt's error, or OutcomeUnknown if that attempt had no effect but an earlier one may

@@ -21,9 +21,10 @@ export interface SessionSettings {
    */
   readonly sessionResultBytesMax?: number | undefined;
   /**
-   * The most that one log entry can advance the replicated time by which sessions expire, in milliseconds. It
-   * must not exceed a quarter of `sessionTimeoutMs`. While sessions exist but are idle, the leader appends a
-   * small entry at half this interval. Default 10,000, or a quarter of `sessionTimeoutMs` if that is less.
+   * The most that one log entry can advance the session clock, in milliseconds. That clock is kept in the log
+   * and decides when sessions expire. The value must not exceed a quarter of `sessionTimeoutMs`. While
+   * sessions exist but are idle, the leader appends a small entry at half this interval. Default 10,000, or a
+   * quarter of `sessionTimeoutMs` if that is less.
    */
   readonly sessionTimeStepMaxMs?: number | undefined;
 }
@@ -58,7 +59,8 @@ export function validateSessionSettings(settings: SessionSettings): string[] {
   const { timeoutMs, window, timeStepMaxMs } = resolveSessionLimits(settings);
   const problems: string[] = [];
   if (window > WINDOW_MAX) problems.push(`sessionWindow: ${window} is more than ${WINDOW_MAX}`);
-  // The time step is limited so that no single entry can expire a session that was active shortly before it.
+  // One entry may advance the session clock by at most a quarter of the timeout, so that no single entry can
+  // expire a recently active session. That step must be at least 1 ms.
   if (timeoutMs < 4) problems.push(`sessionTimeoutMs: ${timeoutMs} is less than 4`);
   else if (timeStepMaxMs * 4 > timeoutMs) {
     problems.push(

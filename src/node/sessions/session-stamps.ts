@@ -7,9 +7,9 @@ import type { SessionTable } from './session-table.ts';
 export type LeaderState = Pick<RaftState, 'role' | 'hardState' | 'appliedIndex' | 'termStartIndex'>;
 
 /**
- * Timestamps the session entries that this replica proposes, and keeps replicated time advancing while
- * sessions are idle. An idle leader proposes a timestamp-only entry every `timeStepMaxMs / 2`. It proposes
- * nothing while there are no sessions.
+ * Timestamps the session entries that this replica proposes. These timestamps drive the clock by which
+ * sessions expire, so an idle leader keeps it advancing by proposing a timestamp-only entry every
+ * `timeStepMaxMs / 2`. It proposes nothing while there are no sessions.
  */
 export class SessionStamps {
   readonly #clock: Clock;
@@ -31,7 +31,10 @@ export class SessionStamps {
     this.#propose = propose;
   }
 
-  /** Called after every drain of the core's effects, and with null when the core has stopped. */
+  /**
+   * Updates the timer for timestamp-only entries from the Raft core's state. Called after each batch of the
+   * core's effects, and with null when the core has stopped.
+   */
   afterDrain(state: LeaderState | null): void {
     this.#leaderTerm = state === null ? null : leaderTermOf(state);
     if (this.#leaderTerm === null || this.#table().size === 0) {
@@ -43,8 +46,8 @@ export class SessionStamps {
   }
 
   /**
-   * Returns the timestamp for an entry proposed now. If this replica is not the leader it returns 0, which
-   * does not advance replicated time.
+   * Returns the timestamp for a session entry proposed now. If this replica is not the leader it returns 0,
+   * which does not advance the clock by which sessions expire.
    */
   stamp(): number {
     this.#stampedAt = this.#clock.now();

@@ -10,8 +10,8 @@ import type {
 import type { Index } from '../../raft/log/entry.ts';
 
 /**
- * Either the final outcome of an entry, or a command to execute now. After executing it, call `keep` with its
- * result.
+ * The session table's decision on an entry: either its final outcome, or a command to execute now. After
+ * executing the command, call `keep` with its result.
  */
 export type SessionVerdict =
   | SettledOutcome
@@ -84,7 +84,10 @@ interface Session {
 interface HeldResult extends KeptResult {
   bytes: Uint8Array | null;
   isRefusal: boolean;
-  /** This result's node in the list of results that still have bytes, or null if it has none. */
+  /**
+   * This result's node in the table's eviction list, which holds the results whose encoded bytes are still
+   * stored. Null once the bytes are dropped.
+   */
   listNode: ListNode<HeldResult> | null;
 }
 
@@ -115,7 +118,10 @@ export class SessionTable {
   readonly #sessions = new RenewedMap<Index, Session>();
   /** The most recently active session. Its next command needs no reordering of `#sessions`. */
   #latest: Session | null = null;
-  /** The results that still have bytes, in the order of the entries that executed them. */
+  /**
+   * The results whose encoded bytes are still stored, in log order. The oldest are dropped first when the
+   * byte limit is exceeded.
+   */
   readonly #kept = new LinkedList<HeldResult>();
   #resultBytes = 0;
   #timeMs = 0;
@@ -155,14 +161,17 @@ export class SessionTable {
     return this.#sessions.size;
   }
 
-  /** The replicated time in milliseconds. It is not tied to any real clock. */
+  /**
+   * The session clock in milliseconds, by which sessions expire. It advances only through timestamps in log
+   * entries, and is not tied to any real clock.
+   */
   get timeMs(): number {
     return this.#timeMs;
   }
 
   /**
-   * The smallest `timeStepMaxMs` of any session opened since the table was last empty, or 0 before the first
-   * session.
+   * The most that one entry can advance the session clock: the smallest `timeStepMaxMs` of any session opened
+   * since the table was last empty, or 0 before the first session.
    */
   get timeStepMaxMs(): number {
     return this.#timeStepMaxMs;
@@ -225,8 +234,9 @@ export class SessionTable {
   }
 
   /**
-   * Opens a session. It is the most recently active, so its own opening never evicts it. If sessions have
-   * different time steps, the smallest applies, because it was chosen for the shortest timeout.
+   * Opens a session, and evicts the least recently active ones if there are too many, but never the new one.
+   * If sessions differ in `timeStepMaxMs` (the most that one entry advances the session clock), the smallest
+   * applies, because it was chosen for the shortest timeout.
    */
   #open(index: Index, record: Extract<SessionRecord, { kind: 'open' }>): SettledOutcome {
     const { salt, timeoutMs, window, sessionsMax, resultBytesMax, timeStepMaxMs } = record;
@@ -295,7 +305,8 @@ export class SessionTable {
   }
 
   /**
-   * Looks up a session. The salt must match, because a session of another cluster can have the same index.
+   * Looks up a session by the log index that opened it. The random salt in the id must match too, because a
+   * session of another cluster can have the same index.
    */
   #find({ index, salt }: SessionId): Session | undefined {
     const session = this.#sessions.get(index);
@@ -380,7 +391,7 @@ export class SessionTable {
   }
 }
 
-/** Returns the last moment of replicated time at which the session is still alive. */
+/** Returns the last time on the session clock (`timeMs`) at which the session has not yet expired. */
 function expiryOf({ lastActiveMs, timeoutMs }: Session): number {
   return lastActiveMs + timeoutMs;
 }

@@ -37,8 +37,8 @@ export function withSnapshotHead(
   content: SessionTableContent,
   chunks: Chunks | Promise<Chunks> | undefined,
 ): AsyncGenerator<Uint8Array> {
-  // The reader sees a rejection when it reaches the chunks. Until then it would be an unhandled rejection and
-  // end the process.
+  // If `chunks` rejects, the consumer gets the error only after it has read the header. Attach a handler now,
+  // or the rejection would count as unhandled in the meantime and end the process.
   if (isPromiseLike(chunks)) chunks.then(undefined, () => {});
   return headAndChunks(content, chunks);
 }

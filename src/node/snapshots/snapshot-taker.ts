@@ -24,7 +24,7 @@ interface SnapshotWaiter {
 interface Writing {
   readonly index: Index;
   readonly source: SnapshotSource;
-  /** True if the policy requested this snapshot, false if only the waiters did. */
+  /** True if the snapshot policy requested this snapshot, false if only callers of `take()` did. */
   readonly isDue: boolean;
   readonly waiters: readonly SnapshotWaiter[];
 }
@@ -139,7 +139,10 @@ export class SnapshotTaker {
     return { isNew, isPossible: this.#snapshot !== null };
   }
 
-  /** Takes a pending snapshot if it is no longer blocked. Called after every drain of the core's effects. */
+  /**
+   * Takes a requested snapshot that had to be postponed, if it is now possible. Called after each batch of
+   * the Raft core's effects.
+   */
   afterDrain(): void {
     this.#takeIfPossible();
   }
@@ -190,7 +193,7 @@ export class SnapshotTaker {
     const { state } = boot.core;
     const { snapshot } = state;
     if (snapshot !== null && index <= snapshot.index && !(this.#replaces && index === snapshot.index)) {
-      // A damaged snapshot cannot satisfy the waiting callers.
+      // The stored snapshot is up to date, so resolve the callers of `take()` with it, unless it is damaged.
       if (!this.#replaces) this.onRestored(snapshot);
       return;
     }
@@ -238,13 +241,13 @@ export class SnapshotTaker {
       this.#onFailed(writing, source.failure.error);
       this.#takeIfPossible();
     } else if (!(error instanceof SnapshotMismatch)) {
-      // Leave the write marked as in progress. Closing the storage calls `end`, which preserves its trigger
-      // and waiters.
+      // The storage failed. Leave `#writing` set: closing the storage calls `end`, which requeues this
+      // snapshot and its waiting callers for after the reopening.
       if (this.#writing === writing) boot.storageFailed(error);
     } else if (this.#finishIfCurrent(writing)) {
-      // The storage already has a later snapshot, or another at this index, which satisfies the waiters. If
-      // it reports this twice in a row for the same index, the report cannot be right and counts as a
-      // failure.
+      // `SnapshotMismatch` means that the storage already has a later snapshot, or another at this index.
+      // Requeue the waiting callers so that they get that one. A second mismatch in a row at the same index
+      // means that no such snapshot turned up, so it counts as a failure.
       if (this.#supersededAt === index) this.#onFailed(writing, error);
       else this.#waiters.unshift(...writing.waiters);
       this.#supersededAt = index;
@@ -253,8 +256,8 @@ export class SnapshotTaker {
   }
 
   /**
-   * Rejects the waiting callers, who may try again. A snapshot that the policy requested is retried
-   * automatically.
+   * Handles a failed snapshot. The callers of `take()` are rejected, and may try again. A snapshot that the
+   * policy requested is retried automatically.
    */
   #onFailed({ index, isDue, waiters }: Omit<Writing, 'source'>, error: unknown): void {
     if (isDue) {

@@ -29,8 +29,8 @@ export class DiskSpace {
   }
 
   /**
-   * Records a report of the free space. It may arrive while the storage is being opened, and then applies to
-   * the boot that is starting.
+   * Records the storage's report of its free space. A report that arrives while the storage is being opened
+   * is passed to the Raft core once that core starts.
    */
   update(space: StorageSpace): void {
     const before = this.#last;
@@ -43,8 +43,9 @@ export class DiskSpace {
   }
 
   /**
-   * Emits an event if the nearly-full state differs from the last one emitted. Also called on every drain, so
-   * that the first drain emits a change that was reported while the node was opening.
+   * Emits `disk-nearly-full` or `disk-has-space` if the state differs from the last one emitted. Also called
+   * after each batch of the Raft core's effects, so that a change reported while the node was still opening
+   * is emitted once it runs.
    */
   emitIfChanged(): void {
     const space = this.#last;
@@ -57,7 +58,8 @@ export class DiskSpace {
   }
 
   /**
-   * Passes the latest report to the running core. Also called for each new core after the storage is opened.
+   * Tells the Raft core whether the disk is nearly full, according to the storage's latest report. Also
+   * called for each new core after the storage is opened.
    */
   notifyCore(): void {
     const space = this.#last;
@@ -80,10 +82,10 @@ function describeShortage({ directory, freeBytes, reserveBytes, enoughBytes }: S
 }
 
 /**
- * Returns the bytes that a nearly full disk may still spend on entries that a new leader needs. This is a
- * quarter of the reserve, because the rest is for writes that cannot be avoided. If less than the reserve is
- * free, it is a quarter of the free space, because the allowance starts again each time the storage is
- * opened.
+ * Returns how many bytes of entries a replica with a nearly full disk may still write, so that a new leader
+ * can commit. The allowance is a quarter of the reserved disk space, because the rest is for writes that
+ * cannot be avoided. Every opening of the storage grants a new allowance, so it is also capped at a quarter
+ * of the free space; otherwise repeated restarts could fill the disk.
  */
 export function spareBytesOf({ freeBytes, reserveBytes }: StorageSpace): number {
   return Math.floor(Math.min(freeBytes, reserveBytes) / 4);

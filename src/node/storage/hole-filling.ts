@@ -3,17 +3,20 @@ import type { Entry, Term } from '../../raft/log/entry.ts';
 import type { LogHole } from '../../storage/contract.ts';
 import { validateRepair } from '../../storage/validate-write.ts';
 
-/** The facts from the surrounding log against which entries for a hole are validated. */
+/**
+ * The facts used to validate the entries that a peer supplies for a hole (a range of entries lost from the
+ * log).
+ */
 export interface HoleContext {
-  /** The term of the entry before the hole, or 0 if there is none. */
+  /** The term of the entry before the missing range, or 0 if there is none. */
   readonly termBefore: Term;
   readonly clusterId: ClusterId | null;
 }
 
 /**
- * Whether the entries that a peer supplied are valid as the end of the hole. The repairer uses this to avoid
- * submitting entries that the storage would refuse. It cannot prove that they are the original entries; that
- * relies on the peer being honest.
+ * Whether the entries that a peer supplied are valid as the last part of a hole (a range of entries lost from
+ * the log). The repairer uses this to avoid submitting entries that the storage would refuse. It cannot prove
+ * that they are the original entries; that relies on the peer being honest.
  */
 export function fillsEnd(
   hole: LogHole,

@@ -111,8 +111,8 @@ export class LogRepair {
   }
 
   /**
-   * Called after every drain of the core's effects. The first call starts the repair, because by then the
-   * transport has the peers' addresses.
+   * Emits `damage-repaired` once the log is complete again. Called after each batch of the Raft core's
+   * effects. The first call starts the repair, because by then the transport has the peers' addresses.
    */
   afterDrain(): void {
     if (!this.#begun) this.#begin();
@@ -155,8 +155,9 @@ export class LogRepair {
   }
 
   /**
-   * Whether the envelope is addressed to this replica. The sender need not name an incarnation: by Log
-   * Matching, any replica that has the anchor entry has the same entries before it.
+   * Whether a repair message is addressed to this replica. It need not name an incarnation, because any
+   * replica may answer. A request gives the index and term of an entry at or after the missing range, and by
+   * Log Matching every log with that entry has the same entries before it.
    */
   #isAddressedToSelf({ clusterId, group, from, to }: Envelope): boolean {
     const { self, core } = this.#boot;
@@ -173,7 +174,8 @@ export class LogRepair {
 
   #peers(hints: readonly Peer[]): NodeId[] {
     const { leader, configurations } = this.#boot.core.state;
-    // Include the previous configuration, because only this replica may know the latest one.
+    // Also ask the members of the previous configuration, because the latest one may not have reached any
+    // other replica.
     const listed = configurations.slice(-2).flatMap(({ configuration }) => members(configuration));
     // The remaining log may contain no configuration, so also use the last known one.
     const { damage } = this.#boot.log.recovered;

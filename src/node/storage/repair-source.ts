@@ -5,9 +5,9 @@ import type { RaftState } from '../../raft/state.ts';
 import type { LogStorage } from '../../storage/contract.ts';
 import { EntriesGone } from '../../storage/errors.ts';
 
-/** The most entries that are considered for one response, however small they are. */
+/** The most entries that are considered for one response to a repair request, however small they are. */
 const ENTRIES_MAX = 4096;
-/** The most responses that may be in progress at once, across all peers. */
+/** The most repair requests that are served at once, across all peers. */
 const INFLIGHT_MAX = 8;
 
 export interface RepairSourceActions {
@@ -104,7 +104,10 @@ export class RepairSource {
     return [];
   }
 
-  /** Counts the consecutive entries ending at `to` that this log has, since it may have holes too. */
+  /**
+   * Counts the consecutive entries ending at `to` that this log has. The local log may itself have lost some
+   * of the requested range.
+   */
   #heldBefore({ from, to }: { readonly from: number; readonly to: number }): number {
     const lowest = Math.max(from, this.#state.log.floorIndex + 1, to - ENTRIES_MAX + 1);
     let first = to;

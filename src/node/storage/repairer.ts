@@ -12,7 +12,8 @@ import { fillsEnd } from './hole-filling.ts';
 export type RepairFailure = RepairRefusal | 'no-answer' | 'wrong-answer';
 
 /**
- * The most requests whose responses are still accepted. It allows for several rounds over many slow peers.
+ * How many of the latest repair requests are remembered, so that late responses to them are still accepted.
+ * This is enough to ask many slow peers several times each.
  */
 const PENDING_MAX = 256;
 
@@ -30,9 +31,12 @@ export interface RepairerActions {
   send(to: NodeId, request: RepairRequest): void;
   /** Called when entries from a peer have become durable in the local log. */
   entriesRepaired(from: NodeId, count: number): void;
-  /** Called when the last hole has been filled and the log is intact. */
+  /** Called when the last missing range has been filled and the log is intact. */
   repaired(log: RecoveredLog): void;
-  /** Called when no peer that responded has the entries, and the leader is one of those peers. */
+  /**
+   * Called when the repair from peers is given up, because the leader and every other peer that responded
+   * lack the missing entries.
+   */
   abandoned(): void;
   storageFailed(error: unknown): void;
 }
@@ -51,19 +55,26 @@ export class Repairer {
   readonly #settings: RepairerSettings;
   readonly #actions: RepairerActions;
   #holes: readonly LogHole[];
-  /** The peers that have not been asked yet in this round. */
+  /**
+   * The peers that have not been asked for the missing entries yet in this round (one pass over all peers).
+   */
   #remainingPeers: NodeId[] = [];
   /**
-   * The peer that each recent request for the current end of the hole went to, by sequence number. Late
-   * responses are accepted, even from an earlier round; otherwise a peer with a slow disk could never
-   * succeed.
+   * The peer that each recent request for the currently missing entries went to, keyed by the request's
+   * sequence number. Late responses are accepted, even after other peers have been asked; otherwise a peer
+   * with a slow disk could never succeed.
    */
   readonly #pending = new Map<number, NodeId>();
-  /** The peers that responded in this round that they do not have the entries. */
+  /**
+   * The peers that responded, in the current pass over all peers, that they do not have the missing entries.
+   */
   readonly #peersLackingEntries = new Set<NodeId>();
   readonly #failures = new Map<NodeId, RepairFailure>();
   #lastSequence = 0;
-  /** The sequence number of the request whose response or timeout advances the round. Null between rounds. */
+  /**
+   * The sequence number of the current repair request. When it is refused or times out, the next peer is
+   * asked. Null during the pause between two passes over the peers.
+   */
   #awaited: number | null = null;
   #lastSupplier: NodeId | null = null;
   /** The bytes of entries written since the disk became nearly full. */
@@ -120,7 +131,8 @@ export class Repairer {
   #beginRound(): void {
     this.#peersLackingEntries.clear();
     const peers = this.#settings.peers();
-    // Without a previous supplier, start at a random peer so that replicas do not all ask the same one first.
+    // Start with the peer that last supplied entries. If there is none, start at a random peer so that
+    // replicas do not all ask the same one first.
     const first =
       this.#lastSupplier !== null && peers.includes(this.#lastSupplier)
         ? peers.indexOf(this.#lastSupplier)
@@ -210,8 +222,10 @@ export class Repairer {
   }
 
   /**
-   * @param log - The state of the log after the write, or null if the core overwrote the hole in the
-   *   meantime.
+   * Continues or finishes the repair after entries from a peer were written.
+   *
+   * @param log - The state of the log after the write, or null if the Raft core overwrote the missing range
+   *   in the meantime.
    */
   #onWritten(from: NodeId, count: number, log: RecoveredLog | null): void {
     this.#holes = log?.damage?.holes ?? [];

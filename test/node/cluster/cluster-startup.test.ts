@@ -209,7 +209,7 @@ describe('the answer to a join request', () => {
     await transport.close();
   });
 
-  it('`boot-went-back` wipes the storage, and the replica asks again as a new incarnation', async () => {
+  it('`boot-went-back` (the disk was rolled back) wipes the storage, and the replica asks again as a new incarnation', async () => {
     const asked: string[] = [];
     const transport = await fakeSeed({ id: 'n1' }, ({ from }) => {
       asked.push(`${from.incarnation} ${from.boot}`);
@@ -227,7 +227,7 @@ describe('the answer to a join request', () => {
     await transport.close();
   });
 
-  it('`boot-went-back` wipes the storage and stops a replica whose state machine already has state', async () => {
+  it('`boot-went-back` (the disk was rolled back) wipes the storage, and stops a replica that has already applied entries', async () => {
     const members = [...list('n1', 'n2'), { id: 'seed', address: 'seed' }];
     const storage = memoryStorage();
     const { leader, followers } = await nodes.bootstrap(['n1', 'n2'], (id) =>
@@ -254,7 +254,7 @@ describe('the answer to a join request', () => {
     expect(again.status().incarnation).not.toBe(incarnation);
   });
 
-  it('is ignored if it is unsolicited or meant for another boot or incarnation', async () => {
+  it('is ignored if it is unsolicited, or addressed to another boot number or incarnation', async () => {
     const transport = await fakeSeed({ id: 'n1' }, () => null);
     const node = await nodes.open({ id: 'n1', join });
     const answers: unknown[] = [];

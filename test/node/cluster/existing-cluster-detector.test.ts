@@ -57,7 +57,7 @@ describe('detecting whether an existing cluster lists an empty replica', () => {
     expect(detector.isUnknown()).toBe(false);
   });
 
-  it('drops a peer that only connected, once a new incarnation without a cluster has its id', () => {
+  it('forgets a cluster member that connected but sent no message, once it comes back wiped and without a cluster', () => {
     const callers: TransportIdentity[] = [{ ...from, clusterId: 'c' }];
     const detector = new ExistingClusterDetector(
       { callers: () => callers },

@@ -136,7 +136,7 @@ describe('join requests', () => {
     }
   });
 
-  it('answered with `waiting-for-operator` mean removal only for a former member', () => {
+  it('that are answered with `waiting-for-operator` make a replica consider itself removed only if it was a member', () => {
     const stranger = joiningOf(null);
     const member = joiningOf(listing('n1', 'n2'));
     member.state.wasMember = true;
@@ -170,7 +170,7 @@ describe('join requests', () => {
     expect(calls).toContain('removed');
   });
 
-  it('must be pending for an answer to be accepted', () => {
+  it('have their answers ignored before the first one is sent and after stop()', () => {
     const { calls, clock, joining, answer } = joiningOf(null);
     joining.afterDrain();
     answer('retired');

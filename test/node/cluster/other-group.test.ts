@@ -35,7 +35,7 @@ it('a replica with a misspelled group reports the group of its peers, and joins 
   await right.ready();
 });
 
-it('a bootstrap node with a misspelled group is no longer reported once corrected, and bootstraps with the same directory', async () => {
+it('once the misspelled group of the bootstrap node is corrected, its peer stops reporting the mismatch and it bootstraps with the same directory', async () => {
   const storage = fileStorage({ directory });
   const [wrong, second] = await Promise.all([open('n1', 'countres', { storage }), open('n2', 'counters')]);
   const isBlamed = () => /n1 serves group countres/.test(second.status().notReady ?? '');

@@ -27,11 +27,14 @@ describe('the address that a replica advertises', () => {
     [everywhere, '0.0.0.0:7001', listed, 'old:7001', 'n1.example:7001'],
     [everywhere, null, null, 'old:7001', 'old:7001'],
     [everywhere, '0.0.0.0:7001', null, null, null],
-  ])('with the transport %j, the option %j, the list %j and the configuration %j is %j', (...row) => {
-    const [transport, address, bootstrap, configured, advertised] = row;
-    const own = new OwnAddress({ id: 'n1', address, bootstrap, join: null, transport });
-    expect(own.in(configuredAt(configured))).toBe(advertised);
-  });
+  ])(
+    'given the transport %j, the `address` option %j, the bootstrap list %j and the configured address %j, is %j',
+    (...row) => {
+      const [transport, address, bootstrap, configured, advertised] = row;
+      const own = new OwnAddress({ id: 'n1', address, bootstrap, join: null, transport });
+      expect(own.in(configuredAt(configured))).toBe(advertised);
+    },
+  );
 
   it('is the one in the previous configuration if the replica was removed', () => {
     const own = new OwnAddress({

@@ -163,7 +163,7 @@ describe('a forwarding request', () => {
   );
 
   it(
-    'whose answer is lost is queried again, and resolves with the result cached on the follower',
+    'whose answer from the leader is lost makes the follower ask again, and resolves with the result that it cached on applying the entry',
     withCluster(async ({ cluster, leader, follower }) => {
       interceptOnce(cluster, isAcceptance, 0);
       const proposal = follower.propose(5);
@@ -175,7 +175,7 @@ describe('a forwarding request', () => {
   );
 
   it(
-    'whose answer is late resolves with the result cached on the follower',
+    'whose answer arrives after the follower applied the entry resolves with the cached result',
     withCluster(async ({ cluster, leader, follower }) => {
       const { opens, open } = gate();
       cluster.fate = (message) => (isAcceptance(message) ? opens : undefined);

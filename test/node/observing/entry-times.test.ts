@@ -25,7 +25,7 @@ function setUp() {
 const always = (term: number) => (): number => term;
 
 describe('entries timed by EntryTimes', () => {
-  it('are measured as a batch, when its last entry is reached', () => {
+  it('have their latency recorded per batch, once the last entry of the batch completes', () => {
     const { times, measured } = setUp();
     times.begin(batch(1, 4, 1, 1000));
     times.reach(3, 2000, always(1));
@@ -36,7 +36,7 @@ describe('entries timed by EntryTimes', () => {
     expect(measured()).toEqual([4, 8]);
   });
 
-  it('are weighted by the count of their batch', () => {
+  it('add as many samples to the histogram as the `count` of their batch', () => {
     const { times, measured } = setUp();
     times.begin({ ...batch(1, 4, 1, 0), count: 3 });
     times.reach(4, 1000, always(1));
@@ -71,7 +71,7 @@ describe('entries timed by EntryTimes', () => {
     expect(measured()).toEqual([3, 2 * 2 + 1]);
   });
 
-  it('use bounded memory in any number, and keep an exact count and sum', () => {
+  it('use bounded memory however many are waiting, and keep the histogram count and sum exact', () => {
     const { times, histogram } = setUp();
     const many = 100_000;
     let sum = 0;
@@ -91,7 +91,7 @@ describe('entries timed by EntryTimes', () => {
     expect(histogram.value().sum).toBeCloseTo(sum, 3);
   });
 
-  it('lose the oldest batch when every slot has a different term', () => {
+  it('lose their oldest batch when the buffer is full and no batches share a term to be merged', () => {
     const { times, measured } = setUp();
     for (let index = 1; index <= 257; index += 1) times.begin(batch(index, index, index, 0));
     expect(times.waiting).toBe(256);

@@ -85,7 +85,7 @@ describe('entry latencies', () => {
     ]);
   });
 
-  it('for apply start when an entry is known to be committed, even if it was proposed elsewhere', () => {
+  it('until apply are measured from when an entry is known to be committed, even if it was proposed elsewhere', () => {
     const { clock, instruments, log, advanceTo, measured } = setUp();
     for (const index of [1, 2, 3]) append(log, { kind: 'noop', index, term: 1 });
     advanceTo({ commit: 2 });
@@ -99,7 +99,7 @@ describe('entry latencies', () => {
     expect(measured('apply')).toEqual([3, 7 + 7 + 1]);
   });
 
-  it('for apply exclude entries that a snapshot replaced', () => {
+  it('until apply are not recorded for entries that a snapshot replaced', () => {
     const { clock, instruments, log, advanceTo, measured } = setUp();
     for (const index of [1, 2]) append(log, { kind: 'noop', index, term: 1 });
     advanceTo({ commit: 2 });
@@ -112,7 +112,7 @@ describe('entry latencies', () => {
     expect(measured('apply')).toEqual([1, 5]);
   });
 
-  it('for apply include entries that are compacted after being applied', () => {
+  it('until apply are recorded for entries that are compacted after being applied', () => {
     const { clock, instruments, log, advanceTo, measured } = setUp();
     for (const index of [1, 2, 3]) append(log, { kind: 'noop', index, term: 1 });
     advanceTo({ commit: 3 });
@@ -123,7 +123,7 @@ describe('entry latencies', () => {
     expect(measured('apply')).toEqual([3, 6]);
   });
 
-  it('continue with a new core, counting from the commit index that it starts with', () => {
+  it('are still measured after the Raft core is replaced, except for applying entries that the new core starts with as committed', () => {
     const { clock, instruments, propose, state, advanceTo, measured } = setUp();
     propose(2, 1);
     advanceTo({ durable: 2 });

@@ -56,7 +56,7 @@ describe.each([
   [['storage-quarantined']],
   [['storage-put-aside']],
   [['storage-put-aside', 'storage-quarantined']],
-] as const)('a quarantine with listeners for %j', (names) => {
+] as const)('a storage quarantine event with listeners for %j', (names) => {
   it('reaches each listener once, and causes no process warning', async () => {
     const emitWarning = vi.spyOn(process, 'emitWarning');
     const received: unknown[] = [];
@@ -67,7 +67,7 @@ describe.each([
     expect(emitWarning).not.toHaveBeenCalled();
   });
 
-  it('is logged once, and published once under its old name', async () => {
+  it('is logged once, and published once on the diagnostics channel under its old name, storage-put-aside', async () => {
     const lines: string[] = [];
     const logger = pino({ level: 'info' }, { write: (line) => lines.push(line) });
     await run(

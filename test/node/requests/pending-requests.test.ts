@@ -14,7 +14,7 @@ function waiter() {
   };
 }
 
-describe('a waiter registered for a log entry', () => {
+describe('a caller that waits for its log entry to be applied', () => {
   it('receives the result when exactly that entry is applied', () => {
     const pending = new PendingRequests();
     const w = waiter();
@@ -42,7 +42,7 @@ describe('a waiter registered for a log entry', () => {
     expect(w.seen[0]).toBeInstanceOf(ProposalDropped);
   });
 
-  it('is dropped, like all waiters at its index, when an entry of a lower term is committed there', () => {
+  it('is dropped, like all callers waiting at its index, when an entry of a lower term is committed there', () => {
     const pending = new PendingRequests();
     const [first, second, above] = [waiter(), waiter(), waiter()];
     pending.register(5, 4, first);
@@ -68,7 +68,7 @@ describe('a waiter registered for a log entry', () => {
     expect(w.seen).toEqual(['mine']);
   });
 
-  it('is distinguished from a waiter with the same index and a different term', () => {
+  it('is distinguished from a caller that waits for the same index in a different term', () => {
     const pending = new PendingRequests();
     const [first, second] = [waiter(), waiter()];
     pending.register(5, 2, first);
@@ -120,7 +120,7 @@ describe('a waiter registered for a log entry', () => {
   });
 });
 
-describe('a waiter that registers late, for a forwarded proposal', () => {
+describe('a caller whose forwarded proposal is registered only when the leader reports its index', () => {
   const late = (pending: PendingRequests, index: number, term: number): unknown[] => {
     const w = waiter();
     pending.registerLate(index, term, w);

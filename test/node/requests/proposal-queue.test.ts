@@ -118,7 +118,7 @@ describe('the proposals of one event-loop turn', () => {
     expect(await patient).toBe('one');
   });
 
-  it('with whenNoLeader: wait fail with the address of another leader, or are dropped on timeout', async () => {
+  it('that wait for a leader fail with NotLeader once another replica leads, or are dropped on timeout', async () => {
     const { clock, queue, flush, leader } = setUp();
     const first = queue.propose(bytes(1), { whenNoLeader: 'wait' });
     flush('not-leader');

@@ -79,7 +79,7 @@ describe('linearizable reads', () => {
     expect(await second).toBe('second at 5');
   });
 
-  it('ignore a grant that carries a different boot number', () => {
+  it('ignore a read index that was granted for a different opening of the storage (boot number)', () => {
     const { queue } = setUp();
     const read = queue.read('x', linearizable, {});
     read.catch(() => {});
@@ -138,7 +138,7 @@ describe('linearizable reads', () => {
     expect(await read).toBe('x at 6');
   });
 
-  it('report what they waited for on timeout, and the last one cancels the read index request', async () => {
+  it('report what they waited for on timeout, and the last one to time out cancels the read index request', async () => {
     const { clock, queue, cancelled } = setUp();
     const first = queue.read('x', linearizable, {});
     const second = queue.read('y', linearizable, { timeoutMs: 200 });
@@ -292,7 +292,7 @@ describe('local reads', () => {
     expect(await outcome(1_000_000)).toBe('KONTIKI_TOO_STALE null');
   });
 
-  it('with maxStalenessMs fall back to a lease read when the group is quiescent', async () => {
+  it('with maxStalenessMs fall back to a lease read when the group is quiescent (heartbeats paused)', async () => {
     const { queue, core, requests } = setUp();
     core.isQuiescent = true;
     const read = queue.read('x', 'local', { maxStalenessMs: 39 });

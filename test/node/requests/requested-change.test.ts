@@ -26,7 +26,7 @@ const state = {
 const resolved = (change: RequestedChange): unknown => resolveChange(change, state);
 
 describe('repeating an interrupted membership change', () => {
-  it('reuses the learner that it left behind, which no longer sends join requests', () => {
+  it('reuses the learner that the first attempt left in the configuration, which no longer sends join requests', () => {
     expect(resolved({ add: [{ id: 'n4' }, { id: 'n5' }] })).toMatchObject({
       change: { add: [member('n4'), member('n5')] },
     });

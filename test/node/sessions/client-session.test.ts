@@ -102,7 +102,7 @@ describe('the sequence numbers of a session', () => {
   });
 });
 
-describe('the window of a session', () => {
+describe('the window of a session (its limit on commands in flight)', () => {
   it('is counted from the lowest unanswered command, even if later ones have been answered', async () => {
     const { session, sent } = setUp((record) =>
       record.kind === 'command' && record.sequence === 1 ? never() : executed('ok'),
@@ -189,7 +189,7 @@ describe('closing a session', () => {
     }
   });
 
-  it('leaves the outcome of an earlier attempt unknown', async () => {
+  it('makes a retry fail with an unknown outcome if its earlier attempt may have been applied', async () => {
     const { session } = setUp((record) =>
       record.kind === 'close' ? { kind: 'closed' } : new OutcomeUnknown('late'),
     );

@@ -23,7 +23,7 @@ function setUp(size = 1) {
 }
 
 describe('an idle leader', () => {
-  it('with sessions proposes a timestamp entry every half time step', () => {
+  it('with sessions proposes a timestamp-only entry every timeStepMaxMs / 2', () => {
     const { clock, proposed, stamps } = setUp();
     stamps.afterDrain(leader);
     clock.advance(49);
@@ -76,7 +76,7 @@ describe('a busy leader', () => {
   });
 });
 
-it('a follower uses the timestamp 0, which does not advance replicated time', () => {
+it('a follower stamps session entries with 0, which does not advance the session clock', () => {
   const { stamps } = setUp();
   expect(stamps.stamp()).toBe(0);
   stamps.afterDrain(follower);

@@ -152,7 +152,7 @@ describe('a retried session command', () => {
   });
 });
 
-describe('the window of a session', () => {
+describe('the window of a session (its limit on commands in flight)', () => {
   it('admits exactly `window` sequence numbers, starting at the lowest unanswered', () => {
     const driver = new TableDriver();
     driver.apply(open());
@@ -163,8 +163,8 @@ describe('the window of a session', () => {
   });
 });
 
-describe('replicated time', () => {
-  it('never goes backwards, and advances by at most one step per entry', () => {
+describe('the session clock kept in the log', () => {
+  it('never goes backwards, and advances by at most timeStepMaxMs per entry', () => {
     const driver = new TableDriver();
     driver.apply(open());
     for (const [stamp, expected] of [
@@ -207,7 +207,7 @@ describe('replicated time', () => {
     expect([driver.table.timeMs, driver.table.size]).toEqual([100, 1]);
   });
 
-  it('uses the smallest step that any session was opened with, until the table is empty', () => {
+  it('advances per entry by at most the smallest timeStepMaxMs that any session was opened with, until the table is empty', () => {
     const driver = new TableDriver();
     driver.apply(open());
     driver.apply(open(0, { timeStepMaxMs: 5 }));
@@ -230,7 +230,7 @@ describe('session eviction', () => {
     expect(driver.counts.evicted).toBe(1);
   });
 
-  it('uses the limit in the latest open entry, not that of earlier ones', () => {
+  it('uses the sessionsMax of the entry that opened the latest session, not that of earlier ones', () => {
     const driver = new TableDriver();
     for (let i = 0; i < 3; i += 1) driver.apply(open());
     driver.apply(open(0, { sessionsMax: 1 }));

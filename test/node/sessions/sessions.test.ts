@@ -356,27 +356,30 @@ describe('opening a node', () => {
     [4, 9, 'other-format', /session table has version 9/],
     [0, 0, 'other-format', /does not begin with a session table/],
     [12, 0xff, 'damaged', /its declared length is/],
-  ] as const)('refuses a snapshot whose byte %i is %i', async (at, to, reason, message) => {
-    const storage = memoryStorage();
-    const before = await nodes.open({ ...alone, storage });
-    await before.waitForLeader();
-    await before.propose(5);
-    const meta = await before.snapshot();
-    await before.close();
-    if (meta === null) throw new Error('no snapshot');
-    const instance = await storage.open({ id: 'n1' });
-    const bytes = Buffer.from(
-      await instance.snapshots('default').read(meta, { offset: 0, length: meta.size }),
-    );
-    bytes[at] = to;
-    // Store the bytes as a later snapshot, so that its digest matches the modified content.
-    await instance.snapshots('default').write({ ...meta, index: meta.index + 1 }, [bytes]);
-    await instance.close();
-    await expect(nodes.open({ ...alone, storage })).rejects.toMatchObject({
-      reason,
-      message: expect.stringMatching(message),
-    });
-  });
+  ] as const)(
+    'refuses a snapshot whose session table header has byte %i changed to %i',
+    async (at, to, reason, message) => {
+      const storage = memoryStorage();
+      const before = await nodes.open({ ...alone, storage });
+      await before.waitForLeader();
+      await before.propose(5);
+      const meta = await before.snapshot();
+      await before.close();
+      if (meta === null) throw new Error('no snapshot');
+      const instance = await storage.open({ id: 'n1' });
+      const bytes = Buffer.from(
+        await instance.snapshots('default').read(meta, { offset: 0, length: meta.size }),
+      );
+      bytes[at] = to;
+      // Store the bytes as a later snapshot, so that its digest matches the modified content.
+      await instance.snapshots('default').write({ ...meta, index: meta.index + 1 }, [bytes]);
+      await instance.close();
+      await expect(nodes.open({ ...alone, storage })).rejects.toMatchObject({
+        reason,
+        message: expect.stringMatching(message),
+      });
+    },
+  );
 });
 
 describe('snapshots', () => {

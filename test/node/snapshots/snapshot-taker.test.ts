@@ -103,7 +103,7 @@ describe('a snapshot of the local state machine', () => {
     expect(calls).toEqual(['taken 5, keep from 6', 'taken 10, keep from 11']);
   });
 
-  it('is taken once afterwards if any become due while another is being written', async () => {
+  it('is taken only once, after the current write, however many become due during that write', async () => {
     const gate = gated();
     const { taker, calls, apply, boot } = await takerOf({
       entries: 10,
@@ -244,7 +244,7 @@ describe('a snapshot of the local state machine', () => {
     ]);
   });
 
-  it('is not retried if it was requested on demand, and its failure does not cancel the retry of a due one', async () => {
+  it('is not retried if it was requested on demand, and its failure does not cancel the retry of one that the policy requested', async () => {
     const { taker, calls, apply, boot } = await takerOf({
       entries: 10,
       chunks: () => {
@@ -260,7 +260,7 @@ describe('a snapshot of the local state machine', () => {
     expect(calls).toEqual([5, 10, 10, 12].map((index) => `failed ${index}: no`));
   });
 
-  it('is taken again for its callers if it was superseded, and fails if that happens twice, without failing the storage', async () => {
+  it('is taken again if the storage rejects it as superseded, and fails on a second rejection without failing the storage', async () => {
     const { taker, calls, apply, snapshots, boot } = await takerOf({ entries: 1_000 });
     let mismatches = 1;
     const write: typeof snapshots.write = (at, chunks) => {

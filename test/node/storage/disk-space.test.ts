@@ -176,7 +176,7 @@ describe('a leader on a nearly full disk', () => {
   });
 });
 
-describe('the spare bytes for entries that a new leader needs', () => {
+describe('the bytes of entries that a nearly full disk may still accept for a new leader', () => {
   it.each([
     [999, 249],
     [400, 100],

@@ -19,7 +19,7 @@ const entriesOf = (text: string): Entry[] =>
       return { kind: 'noop', index: index ?? 0, term: term ?? 0 };
     });
 
-describe('validating entries for the end of a hole in the log', () => {
+describe('validating the entries that a peer supplies for the end of a missing log range', () => {
   test.each<[string, LogHole, string, boolean]>([
     ['all the missing entries', hole, '5/2 6/3 7/3 8/5', true],
     ['the last two missing entries', hole, '7/3 8/4', true],

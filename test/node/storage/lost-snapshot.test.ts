@@ -145,7 +145,7 @@ describe('a replica whose snapshot is damaged', () => {
     await eventually(() => truth(watched.machine.total === 20));
   });
 
-  it('and a second such replica elect the intact third one, and are repaired by it', async () => {
+  it('is repaired by the only intact replica, which becomes the leader, when two of three snapshots are damaged', async () => {
     await prepareDirectories(20, () => compacting);
     rot('n1');
     rot('n2');

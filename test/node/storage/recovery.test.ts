@@ -71,7 +71,7 @@ it.each([
   },
 );
 
-it('a session continues in a recovered or restored cluster, as far as that cluster has its history', async () => {
+it('a session can be resumed in a recovered or restored cluster if the recovered log or the backup contains it', async () => {
   const { leader, nodes: old } = await nodes.bootstrap(['n1', 'n2', 'n3'], (id) => {
     return { storage: fileStorage({ directory: join(directory, id) }) };
   });

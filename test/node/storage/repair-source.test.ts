@@ -141,7 +141,7 @@ describe('entries requested from RepairSource', () => {
     expect(Math.min(...reads)).toBeGreaterThan(990_000);
   });
 
-  it('may include the anchor entry itself', async () => {
+  it('may include the anchor, the entry whose index and term the request gives to identify the log', async () => {
     expect(held(await sourceOver(log).ask(request(100, 100, { anchor: { index: 100, term: 2 } })))).toEqual([
       100,
     ]);
@@ -149,7 +149,7 @@ describe('entries requested from RepairSource', () => {
 });
 
 describe('the refusal of a repair request', () => {
-  it('is `not-held` if the anchor entry is missing or has another term', async () => {
+  it('is `not-held` if this log lacks the entry that the request names as its anchor, or has it with another term', async () => {
     const { ask } = sourceOver(log);
     expect(held(await ask(request(40, 70, { anchor: { index: 71, term: 3 } })))).toBe('not-held');
     expect(held(await ask(request(40, 100, { anchor: { index: 101, term: 2 } })))).toBe('not-held');
@@ -163,7 +163,7 @@ describe('the refusal of a repair request', () => {
     expect(held(await ask(request(40, 53)))).toEqual([51, 52, 53]);
   });
 
-  it('is `not-held` if this log lost the entries too, while intact entries are returned without reading a hole', async () => {
+  it('is `not-held` if this log lost the entries too, while intact entries are returned without reading the lost range', async () => {
     await instance.close();
     const storage = new DamagedStorage();
     await (await logWith(entries, storage)).instance.close();
@@ -195,7 +195,7 @@ describe('the refusal of a repair request', () => {
     expect(held(await sourceOver(raced).ask(request(40, 60)))).toBe('not-held');
   });
 
-  it('is `not-held` if the entries read were from an overwritten branch, even though the anchor matches again', async () => {
+  it('is `not-held` if the read returned entries that were since overwritten, even though the log matches the request again', async () => {
     // The read returns entries of a branch that was overwritten. The log has the anchor and its real
     // predecessors again.
     const branch = span(50, 60).map((index) => command(index, 2));

@@ -112,8 +112,8 @@ beforeEach(async () => {
   r = new RepairerHarness(log);
 });
 
-describe('a hole in the log', () => {
-  it('is filled backwards from one peer, with a new anchor for each request', async () => {
+describe('a range of entries missing from the log', () => {
+  it('is filled backwards from one peer, with each request anchored on the entries received last', async () => {
     expect(r.takeCalls()).toEqual(['ask n2 10..15 at 16/1']);
     expect(r.asked().request).toMatchObject({
       requestId: { boot: 2, sequence: 1 },
@@ -136,7 +136,7 @@ describe('a hole in the log', () => {
     expect(await log.read({ from: 1, to: 30, bytesMax: 1e6 })).toEqual(entries);
   });
 
-  it('is filled after later holes, including holes at the start and the end of the log', async () => {
+  it('is filled only after later missing ranges, also at the start and the end of the log', async () => {
     r = new RepairerHarness(await damagedLog({ from: 1, to: 2 }, { from: 10, to: 15 }, { from: 30, to: 30 }));
     await r.give(span(30, 30));
     await r.give(span(10, 15));
@@ -167,7 +167,7 @@ describe('a hole in the log', () => {
     ]);
   });
 
-  it('is not searched for in an intact log, which sends no requests', async () => {
+  it('is the only cause of repair requests: with an intact log, the repairer sends none and sets no timer', async () => {
     r = new RepairerHarness(await damagedLog());
     expect([r.takeCalls(), r.clock.timersSet]).toEqual([[], 0]);
   });
@@ -176,7 +176,7 @@ describe('a hole in the log', () => {
 describe('a repair on a nearly full disk', () => {
   const three = span(13, 15).reduce((sum, entry) => sum + entryBytes(entry), 0);
 
-  it('requests no more than the spare bytes until there is space again', async () => {
+  it('requests no more than the small write allowance (spareBytes) until there is space again', async () => {
     r.state.stall = { ...noStall, diskNearlyFull: true, spareBytes: three };
     r.clock.advance(timeoutMs);
     expect(r.takeCalls()).toEqual(['ask n2 10..15 at 16/1', 'ask n3 10..15 at 16/1']);
@@ -241,7 +241,7 @@ describe('the repairer moves on to the next peer', () => {
     expect(r.takeCalls()).toEqual(['3 of n3', 'repaired']);
   });
 
-  it('in repeated rounds until one has the entries, pausing after each round', async () => {
+  it('in repeated passes over all peers until one has the entries, pausing after each pass', async () => {
     for (let round = 0; round < 3; round += 1) {
       expect(r.takeCalls()).toEqual(['ask n2 10..15 at 16/1']);
       r.refuse();
@@ -256,7 +256,7 @@ describe('the repairer moves on to the next peer', () => {
     expect(r.takeCalls()).toEqual(['ask n2 10..15 at 16/1', '6 of n2', 'repaired']);
   });
 
-  it('from an up-to-date peer list at the start of each round', () => {
+  it('from a peer list that it refreshes before each pass over the peers', () => {
     r.peers = [];
     r.refuse();
     r.refuse();
@@ -277,14 +277,14 @@ describe('a repair response', () => {
     expect(r.takeCalls()).toEqual(['6 of n2', 'repaired']);
   });
 
-  it('is accepted from an earlier round', async () => {
+  it('is accepted even if its request was sent in an earlier pass over the peers', async () => {
     for (let wait = 0; wait < 3; wait += 1) r.clock.advance(timeoutMs);
     expect(r.takeCalls().map((line) => line.slice(0, 6))).toEqual(['ask n2', 'ask n3', 'ask n2']);
     await r.give(span(10, 15), 2);
     expect(r.takeCalls()).toEqual(['6 of n2', 'repaired']);
   });
 
-  it('is ignored if it is for an outdated range, another boot or request, or from another peer', async () => {
+  it('is ignored if it is for an outdated range, another boot number or request, or from another peer', async () => {
     const { to, request } = r.asked();
     const answer = answerWith(request, span(10, 15));
     r.repairer.onAnswer('n3', answer);
@@ -308,7 +308,7 @@ describe('a repair response', () => {
   });
 });
 
-describe('leaving missing entries to replication from the leader', () => {
+describe('giving up the repair from peers and leaving the missing entries to normal replication', () => {
   it('happens once the leader reports that it lacks them and every other peer has been asked', () => {
     r.state.leader = { id: 'n2', incarnation: 'i' };
     r.refuse('compacted');
@@ -335,7 +335,7 @@ describe('leaving missing entries to replication from the leader', () => {
     expect(r.takeCalls()).toEqual(['abandoned']);
   });
 
-  it('needs a known leader, and one that appears is asked in the next round', () => {
+  it('needs a known leader, and a newly elected one is asked in the next pass over the peers', () => {
     r.refuse();
     r.refuse();
     r.state.leader = { id: 'n3', incarnation: 'i' };
@@ -355,7 +355,7 @@ describe('leaving missing entries to replication from the leader', () => {
     expect(r.takeCalls()).toEqual(['ask n2 10..15 at 16/1']);
   });
 
-  it('also happens after part of the hole has been filled', async () => {
+  it('also happens after part of the missing range has been filled', async () => {
     r.state.leader = { id: 'n3', incarnation: 'i' };
     await r.give(span(14, 15));
     r.refuse('compacted');
@@ -379,14 +379,14 @@ describe('a repair ends', () => {
     expect([r.takeCalls(), r.recoveredLog]).toEqual([['ask n2 10..15 at 16/1'], null]);
   });
 
-  it('when the core no longer waits for it', async () => {
+  it('when the Raft core is no longer in repair mode, without writing the response', async () => {
     r.state.repairing = false;
     await r.give(span(10, 15));
     expect([r.takeCalls(), r.clock.timersSet]).toEqual([['ask n2 10..15 at 16/1'], 0]);
     expect(log.termAt(12)).toBeNull();
   });
 
-  it('when the hole has been overwritten in the meantime', async () => {
+  it('when the missing range has been overwritten in the meantime', async () => {
     await log.write({
       writeId: { boot: 2, sequence: 1 },
       cutFrom: 8,

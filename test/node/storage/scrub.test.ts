@@ -10,7 +10,7 @@ beforeEach(() => {
 });
 afterEach(() => nodes.close());
 
-it('a scrub finds corruption on an idle replica, which is then repaired without any client reads or writes', async () => {
+it('a background check of stored data (scrub) finds corruption on an idle replica, which is then repaired without any client reads or writes', async () => {
   const ids = ['n1', 'n2', 'n3'];
   const disks = new Map(ids.map((id) => [id, new MemoryDisk()]));
   const { leader, nodes: all } = await nodes.bootstrap(ids, (id) => ({
