@@ -9,8 +9,8 @@ const SSTABLE_LINE = /^ (\d+):(\d+)\['(.*)' @ \d+ : \d+ \.\. '(.*)' @ \d+ : \d+\
 const TABLE_NAME = /^\d+\.(?:ldb|sst)$/;
 const READ_CHUNK_BYTES = 1024 * 1024;
 /**
- * How long a table that was just read is assumed to stay in the page cache, where LevelDB can access it
- * safely.
+ * How long a LevelDB table file that was just read is assumed to stay in the page cache. While it is cached,
+ * LevelDB can access its memory mapping without a disk error crashing the process.
  */
 const FRESH_MS = 1_000;
 

@@ -19,9 +19,10 @@ const { O_CREAT, O_EXCL, O_RDONLY, O_RDWR } = fs.constants;
 const IO_BYTES_MAX = 1024 * 1024 * 1024;
 
 /**
- * Chooses a random preallocation size. A write that preallocates zeros takes several times longer than
- * others. All replicas write the same bytes, so with a fixed size they would all be slow on the same write,
- * and no quorum could avoid the delay. Sizes above 1 MiB gave no further benefit.
+ * Chooses at random how many zero bytes to preallocate at the end of a growing file. A write that
+ * preallocates zeros takes several times longer than others. All replicas write the same bytes, so with a
+ * fixed size they would all be slow on the same write, and no quorum could avoid the delay. Sizes above 1 MiB
+ * gave no further benefit.
  */
 const randomZerosAheadBytes = (): number => randomInt(640, 1025) * 1024;
 

@@ -43,8 +43,9 @@ export async function lock(
 }
 
 /**
- * Takes the lock by opening the lock database. Only its `LOCK` file matters, so if the other files are
- * damaged they are recreated, which does not affect a current holder.
+ * Locks the directory by opening an empty LevelDB database in its `lock` subdirectory. Only that database's
+ * `LOCK` file matters, so if its other files are damaged they are recreated, which does not affect a process
+ * that holds the lock.
  */
 async function lockByDatabase(directory: string): Promise<DirectoryLock> {
   const folder = join(directory, 'lock');
@@ -94,7 +95,10 @@ async function lockUnchanged(directory: string): Promise<DirectoryLock> {
   });
 }
 
-/** Acquires the socket lock and then LevelDB's lock. They are released in reverse order. */
+/**
+ * Acquires both locks on a directory: first the abstract Unix socket that is named after its `LOCK` file, and
+ * then LevelDB's file lock, by calling `acquire`. They are released in reverse order.
+ */
 async function withSocketLock(
   directory: string,
   acquire: () => Promise<DirectoryLock>,
@@ -115,9 +119,9 @@ function lockFileOf(directory: string): string {
 }
 
 /**
- * Creates the `LOCK` file before LevelDB would, because the socket lock is named after it and is acquired
- * first. An existing file is not opened, since closing it could release a POSIX lock. Errors are ignored
- * because LevelDB will report the same problem.
+ * Creates the `LOCK` file before LevelDB would, because the abstract Unix socket that serves as a second lock
+ * is named after this file and is acquired first. An existing file is not opened, since closing it could
+ * release this process's POSIX lock on it. Errors are ignored because LevelDB will report the same problem.
  */
 async function makeLockFile(folder: string): Promise<void> {
   try {

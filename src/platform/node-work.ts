@@ -3,8 +3,8 @@ import * as zlib from 'node:zlib';
 import type { Compressor, Work } from './work.ts';
 
 /**
- * The largest input that is processed on the calling thread, which takes about 0.1 ms. A round trip to the
- * thread pool takes as long, and competes with disk syncs for the same threads.
+ * The largest input that is compressed or decompressed synchronously, which takes about 0.1 ms. A round trip
+ * to the thread pool takes as long, and competes with disk syncs for the same threads.
  */
 const SYNC_BYTES_MAX = 32 * 1024;
 /**

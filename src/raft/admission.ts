@@ -51,8 +51,9 @@ export function isRaftMessage(message: Message): message is RaftMessage {
 }
 
 /**
- * Like `dropReason`, but for a JoinRequest. Its sender may belong to no cluster yet, and may not know the
- * receiver's incarnation.
+ * Returns the reason to drop a JoinRequest, or null to handle it. Unlike other messages, a JoinRequest may
+ * come from a sender that belongs to no cluster yet and does not know the receiver's incarnation (storage
+ * id).
  */
 export function joinDropReason(
   state: RaftState,
@@ -133,7 +134,8 @@ function isWellFormedChunk({ term, snapshot, offset, data }: InstallSnapshot): b
     isCount(snapshot.size) &&
     isCount(offset) &&
     offset + data.length <= snapshot.size &&
-    // The only valid empty chunk is the leader's progress query, whose offset is the snapshot size.
+    // The only valid empty chunk is the one with which the leader asks how much of the snapshot the follower
+    // has. Its offset is the snapshot size.
     (data.length > 0 || offset === snapshot.size)
   );
 }
@@ -173,8 +175,9 @@ function isLogPosition(index: number, term: number): boolean {
 }
 
 /**
- * Returns whether the value is a finite, non-negative number of milliseconds; fractions are allowed. An
- * infinite value would give the leader a lease that never expires.
+ * Returns whether a time value in a peer's message is a finite, non-negative number of milliseconds;
+ * fractions are allowed. A follower that promised not to vote for an infinite time would give the leader a
+ * lease that never expires.
  */
 function isValidMs(value: number): boolean {
   return Number.isFinite(value) && value >= 0;

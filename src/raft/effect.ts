@@ -32,14 +32,14 @@ export interface HardState {
 }
 
 /**
- * The last log position that a replica with a damaged log may have acknowledged. The replica lacks some of
- * the entries up to this position; see replication/damage.ts.
+ * The last log position that a replica may have acknowledged before its disk lost some of the entries up to
+ * that position; see replication/damage.ts.
  */
 export interface MissingEntries {
   readonly term: Term;
   /**
-   * The index of that position. Null if it is unknown; even then, nothing was acknowledged in a term after
-   * `term`.
+   * The index of the last entry that the replica may have acknowledged before its log was damaged. Null if it
+   * is unknown; even then, nothing was acknowledged in a term after `term`.
    */
   readonly index: Index | null;
 }

@@ -5,7 +5,7 @@ import type { JoinOutcome } from './message.ts';
 
 export type Role = 'follower' | 'pre-candidate' | 'candidate' | 'leader';
 
-/** An event emitted by the core, for logging, metrics and the lab. */
+/** An event emitted by the Raft core, for logging, metrics and the fault-injection lab. */
 export type RaftEvent =
   | { readonly kind: 'role-changed'; readonly term: Term; readonly role: Role; readonly reason: string }
   /** The known leader changed. `leader` is null if no leader is known. */
@@ -115,7 +115,10 @@ export type MembershipProgress =
   | { readonly phase: 'joint'; readonly index: Index }
   /** The new configuration has been appended but is not committed yet. */
   | { readonly phase: 'leaving-joint'; readonly index: Index }
-  /** The old configuration has been appended again but is not committed yet. */
+  /**
+   * The membership change is being aborted: the old configuration has been appended again but is not
+   * committed yet.
+   */
   | { readonly phase: 'aborting'; readonly index: Index };
 
 export type DropReason =

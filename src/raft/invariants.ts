@@ -16,7 +16,8 @@ import type { RaftState } from './state.ts';
  */
 export function checkInvariants(state: RaftState): string[] {
   const findings: string[] = [];
-  // A rest parameter would allocate an array for each of about a hundred checks, nearly all of which pass.
+  // The values to report are three fixed parameters. A rest parameter would allocate an array for each of
+  // about a hundred checks, nearly all of which pass.
   const check: Check = (condition, name, one, two, three) => {
     if (condition) return;
     const values = [one, two, three].filter((value) => value !== undefined);

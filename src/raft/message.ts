@@ -11,8 +11,8 @@ export interface Envelope {
   readonly group: GroupId;
   readonly from: ReplicaId;
   /**
-   * The recipient. `incarnation` is null if the sender does not know it, which happens only during bootstrap
-   * and joining.
+   * The recipient. `incarnation`, the id of its storage, is null if the sender does not know it, which
+   * happens only during bootstrap and joining.
    */
   readonly to: { readonly id: NodeId; readonly incarnation: string | null };
   readonly message: Message;
@@ -145,23 +145,27 @@ export interface Heartbeat {
   /** The number of the heartbeat round, starting at 1 in each term. Responses echo it. */
   readonly round: number;
   /**
-   * min(commitIndex, the receiver's matchIndex), so that it never covers entries that the receiver is not
-   * known to have.
+   * The commit index for the receiver: min(the leader's commitIndex, the receiver's matchIndex), so that it
+   * never covers entries that the receiver is not known to have.
    */
   readonly leaderCommit: Index;
-  /** The leader's latest proof of how fresh the receiver's state is, or null if there is none. */
+  /**
+   * The leader's latest proof of how up to date the receiver is, which lets the receiver bound the staleness
+   * of its local reads. Null if there is none.
+   */
   readonly freshness: ProvenFreshness | null;
 }
 
 /**
- * A proof that lets a follower bound the staleness of its local reads: every entry that was reported as
- * committed when the follower sent the heartbeat response with `stamp` is at or below `index`. It holds
- * because a quorum confirmed the leader in a round that began after the leader received that response.
+ * A proof that lets a follower bound the staleness of its local reads. `stamp` is a timestamp that the
+ * follower put in a heartbeat response. Every entry that had been reported as committed at that time is at or
+ * below `index`. This holds because a quorum confirmed the leader in a heartbeat round that began after the
+ * leader received that response.
  */
 export interface ProvenFreshness {
   /**
-   * The follower's boot number when it issued the stamp. A stamp is meaningless on the clock of another
-   * process run.
+   * The follower's boot number (restart count) when it took the timestamp `stamp`. The timestamp comes from a
+   * monotonic clock, so it is meaningless after a restart.
    */
   readonly boot: number;
   readonly stamp: number;
@@ -286,7 +290,10 @@ export interface JoinRequest {
 export interface JoinAnswer {
   readonly kind: 'JoinAnswer';
   readonly answer: JoinOutcome;
-  /** The boot number of the requester. The answer does not apply to any other run of the same member. */
+  /**
+   * The requester's boot number (restart count), copied from its join request. The answer does not apply to
+   * any other run of the same member.
+   */
   readonly boot: number;
   /** The leader to ask instead, or to expect heartbeats from. Null if the responder knows no leader. */
   readonly leader: { readonly id: NodeId; readonly address: string } | null;
@@ -298,13 +305,13 @@ export type JoinOutcome =
   /** The requester is already a member, and the leader will contact it. */
   | 'listed'
   /**
-   * The requester has the id of a member whose old incarnation is gone, and is now replacing that
-   * incarnation.
+   * The requester is a member that lost its storage. Its old identity (incarnation) has gone silent, and a
+   * membership change is now replacing that with the new one.
    */
   | 'replacing'
   /**
-   * The request was recorded. An operator must add the node, or approve it as the replacement of its old
-   * incarnation.
+   * The join request was recorded. An operator must add the node or, if it is a member that lost its storage,
+   * approve it as the replacement of its old identity.
    */
   | 'waiting-for-operator'
   /**
@@ -312,13 +319,19 @@ export type JoinOutcome =
    * finish first.
    */
   | 'waiting-for-change'
-  /** Refused: another incarnation or run of this id is a member and is still in contact with the leader. */
+  /**
+   * The join request is refused: a member with the same node id, but another storage or process run, is still
+   * in contact with the leader.
+   */
   | 'member-is-alive'
-  /** Refused permanently: this incarnation has been replaced. */
+  /**
+   * The join request is refused permanently: the requester's storage (incarnation) has been replaced by a
+   * newer one of the same node.
+   */
   | 'retired'
   /**
-   * Refused permanently: the requester's data directory was copied or rolled back. The leader has seen a
-   * higher boot number or a longer log from it.
+   * The join request is refused permanently: the requester's data directory was copied or rolled back. The
+   * leader has previously seen a higher boot number (restart count) or a longer log from it.
    */
   | 'boot-went-back'
   /** Refused: the requester belongs to another cluster. */
@@ -344,8 +357,8 @@ export interface BootstrapMember {
 export interface BootstrapAnswer {
   readonly kind: 'BootstrapAnswer';
   /**
-   * Whether the responder has no cluster id, entries or term, and so has never been part of a cluster. Its
-   * incarnation is in the envelope.
+   * Whether the responder has no cluster id, entries or term, and so has never been part of a cluster. The
+   * responder's incarnation (storage id) is not a field here, because the envelope carries it.
    */
   readonly empty: boolean;
   /**
@@ -397,7 +410,8 @@ export type RepairRefusal =
   /** The responder has compacted the requested entries into a snapshot. */
   | 'compacted'
   /**
-   * The responder's log does not contain the anchor, or the responder has also lost the requested entries.
+   * The responder cannot supply the requested entries. Either its log lacks the anchor (the entry whose index
+   * and term the requester gave to prove that the logs match), or it has lost those entries too.
    */
   | 'not-held';
 
@@ -415,7 +429,10 @@ export interface ProposeRequest {
    * term.
    */
   readonly leaderTerm: Term;
-  /** The proposals to append. An empty list only queries the outcome of the request. */
+  /**
+   * The proposals to append. An empty list only asks for the outcome of an earlier request with the same
+   * `requestId`.
+   */
   readonly proposals: readonly CommandProposal[];
 }
 
@@ -446,18 +463,22 @@ export type ProposeRefusal =
   /** A leadership transfer is in progress. If it fails, the same leader soon accepts proposals again. */
   | 'transferring-leadership'
   | ProposalBound
-  /** The leader has received the outcome query, but not yet the request with the proposals. */
+  /**
+   * The sender asked for the outcome of its forwarded proposals, but the leader has not received those
+   * proposals yet.
+   */
   | 'not-received';
 
 /**
  * A host heartbeat, exchanged between two processes that each host several Raft groups. It reports which
- * groups are quiescent (host/quiescence-coordinator.ts). It is not addressed to any group, and only the hosts interpret its
- * body.
+ * groups are quiescent, that is, idle with their own heartbeats suspended (host/quiescence-coordinator.ts).
+ * It is not addressed to any group, and only the hosts interpret its body.
  */
 export interface HostWord {
   readonly kind: 'HostWord';
   /**
-   * The sequence number. A higher number from the same boot of the sender supersedes all earlier messages.
+   * The sequence number of this host heartbeat. It supersedes all those with lower numbers that the sender
+   * has sent since it last started.
    */
   readonly sequence: number;
   readonly body: Uint8Array;

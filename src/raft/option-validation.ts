@@ -22,7 +22,10 @@ export function unknownOptions(given: object, known: readonly string[], prefix =
     .map((name) => `${prefix}${name}: no such option; valid options are ${documented}`);
 }
 
-/** Returns the name under which the platform interfaces were given: `platform`, or its deprecated alias. */
+/**
+ * Returns the name of the option in which the user passed the platform interfaces (clock, disk and so on):
+ * `platform`, or its deprecated alias `doors`.
+ */
 export function platformKey(options: { readonly platform?: unknown }): 'platform' | 'doors' {
   return options.platform === undefined ? 'doors' : 'platform';
 }

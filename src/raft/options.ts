@@ -34,8 +34,8 @@ export interface RaftOptions {
    */
   readonly electionPriority: number;
   /**
-   * The threshold for clock anomalies, in milliseconds. An input that arrives this much later than the core's
-   * deadline counts as one.
+   * The threshold for clock anomalies, in milliseconds. If the core runs more than this long after a timer
+   * was due, it assumes that the process was paused or the clock jumped.
    */
   readonly clockGapMs: number;
   /**
@@ -88,8 +88,9 @@ export interface RaftOptions {
    */
   readonly catchUpTimeoutMs: number;
   /**
-   * How a member that restarts with a wiped disk is readmitted. With `automatic`, it replaces its old
-   * incarnation without intervention. With `approved`, an operator must request the replacement.
+   * How a member that restarts with a wiped disk is readmitted. With `automatic`, the leader replaces the
+   * member's old identity (incarnation) with the new one without intervention. With `approved`, an operator
+   * must request the replacement.
    */
   readonly replacement: 'automatic' | 'approved';
 }

@@ -34,7 +34,10 @@ export interface IdleState {
   readonly index: Index;
 }
 
-/** Returns the position at which the replica is idle, or null if it has work to do or knows no leader. */
+/**
+ * Returns the term and last log index of an idle replica, or null if the replica has work to do or knows no
+ * leader.
+ */
 export function idleStateOf(state: RaftState): IdleState | null {
   const { log, commitIndex, appliedIndex, durable, hardState, role } = state;
   const { lastIndex: index } = log;
@@ -58,9 +61,10 @@ export function isSameIdleState(one: IdleState | null | undefined, other: IdleSt
 }
 
 /**
- * Returns whether freshness proofs are lacking only because of quiescence. None are produced while a group is
- * quiescent, or for a few heartbeats after it wakes, although the host confirmed until recently that the
- * group was idle.
+ * Returns whether the replica lacks a current bound on the staleness of its reads only because of quiescence
+ * (an idle group suspends its heartbeats). The bound comes from heartbeats, so it is not renewed while the
+ * group is quiescent, or for a few heartbeats after it wakes, although the host process confirmed until
+ * recently that the group was idle.
  */
 export function isFreshnessSuspended({ rests, wokeAt, now, freshness, options }: RaftState): boolean {
   if (rests || wokeAt === null) return rests;
@@ -74,11 +78,12 @@ function isLeaderIdle(state: RaftState): boolean {
   const isBusy =
     change !== null ||
     leadershipTransfer !== null ||
-    // Heartbeats are needed to notify removed peers and then stop tracking them.
+    // A leader that is still tracking a removed peer is not idle: it needs heartbeats to notify that peer of
+    // its removal and then stop tracking it.
     state.progress.some(({ departing }) => departing !== null) ||
     isJoint(configuration) ||
-    // A member whose disk was wiped is waiting to replace its old incarnation, once that has been silent long
-    // enough (newcomers.ts).
+    // A leader is not idle while a learner shares its id with another member. That learner is a server whose
+    // disk was wiped, and it replaces its old identity once that has been silent long enough (newcomers.ts).
     configuration.learners.some(({ id }) => membersWithId(configuration, id).length > 1) ||
     newcomers.some(({ isSilent, member }) => !isSilent && !isMember(configuration, member));
   if (isBusy) return false;
@@ -93,8 +98,9 @@ function isLeaderIdle(state: RaftState): boolean {
 }
 
 /**
- * Returns the peers that are in recent contact with the leader. A peer that is unreachable when the group
- * quiesces campaigns when it returns, which wakes the leader.
+ * Returns the peers that are in recent contact with the leader. Only these must be idle before the group
+ * suspends its heartbeats (quiesces). An unreachable peer campaigns when it returns, which makes the leader
+ * resume heartbeats.
  */
 export function peersInContact(state: RaftState): Progress[] {
   const since = state.now - state.options.electionTimeoutMinMs;
@@ -102,8 +108,8 @@ export function peersInContact(state: RaftState): Progress[] {
 }
 
 /**
- * Stops the heartbeat, quorum and election timers if the replica is idle. A leader calls this once all
- * reachable peers are quiescent.
+ * Makes an idle replica quiescent by stopping its heartbeat, quorum and election timers. A leader calls this
+ * once all reachable peers are quiescent.
  */
 export function quiesce(state: RaftState): void {
   if (state.rests || idleStateOf(state) === null) return;
@@ -114,7 +120,8 @@ export function quiesce(state: RaftState): void {
 }
 
 /**
- * Makes a follower quiescent if it follows `leader` and is idle at the same log position.
+ * Makes a follower quiescent (stops its election timer) if it follows `leader` and is idle at the same term
+ * and log index as that leader.
  *
  * @returns Whether the follower is now quiescent.
  */
@@ -125,14 +132,18 @@ export function quiesceUnder(state: RaftState, leader: NodeId, leaderState: Idle
   return true;
 }
 
-/** Wakes a quiescent replica that has work to do. Runs in every `takeEffects()` call. */
+/**
+ * Restarts the timers of a quiescent replica (one that stopped them while idle) if it now has work to do.
+ * Runs in every `takeEffects()` call.
+ */
 export function wakeIfBusy(context: Context): void {
   if (context.state.rests && idleStateOf(context.state) === null) wake(context, 0);
 }
 
 /**
- * Ends quiescence and restarts the timers. The host was confirming that the other replicas are alive, so the
- * quiescent period does not count as lost contact.
+ * Ends quiescence, the idle state without heartbeats, and restarts the timers. During quiescence the hosting
+ * process kept confirming that the other replicas' processes were alive, so that period does not count as
+ * lost contact.
  *
  * @param noContactMs - The time since the last confirmation, which does count as lost contact.
  */
@@ -149,11 +160,11 @@ export function wake(context: Context, noContactMs: number): void {
   }
   armElectionTimer(context);
   if (state.leader === null) return;
-  // Never move this time backwards: the follower may have given a vote hold-off in response to a later
-  // heartbeat.
+  // Never move `leaderHeardAt` backwards. The follower may have answered a more recent heartbeat, and so
+  // promised not to vote for a period that is measured from this time.
   state.leaderHeardAt = Math.max(state.leaderHeardAt ?? Number.NEGATIVE_INFINITY, now - noContactMs);
-  // Wait at least one heartbeat interval. The other followers wake within that time, and refuse to vote until
-  // they have.
+  // Wait at least one heartbeat interval before campaigning. The other followers of this idle group resume
+  // their timers within that time, and refuse to vote until they have.
   const soonest = now + options.heartbeatIntervalMs;
   if (timers.election !== null)
     timers.election = Math.max(soonest, timers.election - (now - state.leaderHeardAt));

@@ -134,8 +134,8 @@ export class Raft {
 
   receive(now: number, envelope: Envelope): void {
     const { kind } = envelope.message;
-    // Wake a quiescent group for a peer that is looking for a leader: it was disconnected, and needs a
-    // heartbeat to find one.
+    // Resume an idle group's suspended heartbeats if a peer is looking for a leader. That peer was
+    // disconnected, and needs a heartbeat to find the leader.
     const campaigns = kind === 'RequestPreVote' || kind === 'RequestVote';
     const seeksLeader = kind === 'JoinRequest' || (campaigns && this.state.role === 'leader');
     if (seeksLeader ? this.#beginAwake(now) : this.#begin(now)) receive(this.#context, envelope);
@@ -246,7 +246,8 @@ export class Raft {
   }
 
   /**
-   * Reports that the free disk space has fallen below the reserve.
+   * Reports that the free disk space has fallen below the configured reserve, so that the replica stops
+   * accepting ordinary entries.
    *
    * @param spareBytes - The bytes of entries that may still be written until space is freed, for example to
    *   commit a new leader's no-op.
@@ -356,15 +357,16 @@ export class Raft {
   }
 
   /**
-   * Makes the leader of an idle group stop sending heartbeats. Call it once its followers are quiescent
-   * (quiescence.ts).
+   * Makes the leader of an idle group stop sending heartbeats. Call it once its followers have stopped their
+   * election timers (`quiesceUnder`; see quiescence.ts).
    */
   quiesce(now: number): void {
     if (this.#begin(now)) quiesce(this.state);
   }
 
   /**
-   * Makes a follower stop expecting heartbeats, if it follows `leader` and has the same idle state.
+   * Makes an idle follower stop expecting heartbeats (quiesce), if it follows `leader` and is at the term and
+   * log index given in `idleState`.
    *
    * @returns Whether the follower is now quiescent.
    */
@@ -373,7 +375,8 @@ export class Raft {
   }
 
   /**
-   * Ends quiescence because host heartbeats no longer confirm that the other replicas are alive and idle.
+   * Restarts the timers that an idle group had stopped. Called when the heartbeats between the hosting
+   * processes no longer confirm that the other replicas are alive and idle.
    *
    * @param noContactMs - The time since the last such confirmation.
    */
@@ -424,8 +427,8 @@ export class Raft {
   }
 
   /**
-   * Like `#begin`, but also ends quiescence. Used for inputs that need current knowledge of which peers are
-   * reachable.
+   * Advances the time for a new input like `#begin`, and also resumes heartbeats if the group had suspended
+   * them while idle. Used for inputs that need current knowledge of which peers are reachable.
    */
   #beginAwake(now: number): boolean {
     if (!this.#begin(now)) return false;

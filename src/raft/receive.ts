@@ -48,9 +48,9 @@ export function receive(context: Context, envelope: Envelope): void {
 }
 
 /**
- * Passes a message to its handler, applying the term rule (paper 5.1) first, with two exceptions. Pre-votes
- * refer to a term that has not started, so they skip the rule. A vote request is checked against the vote
- * hold-off before its term is adopted.
+ * Passes a message to its handler after applying the term rule (paper 5.1: adopt a higher term, refuse a
+ * lower one), with two exceptions. Pre-votes refer to a term that has not started, so they skip the rule. A
+ * vote request's term is not adopted if this replica has promised a leader not to vote yet.
  */
 function dispatch(context: Context, from: ReplicaId, message: RaftMessage): void {
   switch (message.kind) {

@@ -111,7 +111,8 @@ export function initialState(start: RaftStart, random: RandomSource): RaftState 
     silentUntil: now,
     headStartMs: fullHeadStartMs(options),
     lostEntries: hardState.missing !== undefined,
-    // If a snapshot has replaced the log, the log's holes no longer need repair.
+    // Repair holes (entries lost from the middle of the log) only if the log was kept. If a snapshot has
+    // replaced it, they no longer matter.
     repairing: recovered === start.recovered && (recovered.damage?.holes.length ?? 0) > 0,
     endAsked: null,
     leaderHeardAt: null,
@@ -153,8 +154,8 @@ export function initialState(start: RaftStart, random: RandomSource): RaftState 
 }
 
 /**
- * Adds the position of any lost entries to the hard state. It must be durable before the damaged log is
- * overwritten.
+ * Adds to the hard state the last log position that may have been acknowledged, if the disk has lost entries.
+ * That record must be durable before the damaged log is overwritten.
  */
 function hardStateAtStart(found: RaftStart['recovered'], hardState: HardState): HardState {
   const missing = missingAtStart(found.hardState, found.damage ?? null);
@@ -163,12 +164,12 @@ function hardStateAtStart(found: RaftStart['recovered'], hardState: HardState): 
 }
 
 /**
- * Returns whether the replica may have given a leader a vote hold-off just before it restarted (dissertation
- * 6.4.1, and CheckQuorum). Hold-offs are not persisted, so the replica honours a possible one by neither
- * voting nor campaigning for `electionTimeoutMinMs` after it starts.
+ * Returns whether the replica may have promised a leader, just before it restarted, not to vote for a while
+ * (dissertation 6.4.1, and CheckQuorum). That promise is not persisted, so the replica honours a possible one
+ * by neither voting nor campaigning for `electionTimeoutMinMs` after it starts.
  *
  * There are two exceptions. A replica in term 0 has never responded to a leader, because a response requires
- * a durable term. A replica that can lead alone has no other leader relying on it.
+ * a durable term. A sole voter for which `canLeadAlone` is true has no other leader relying on it.
  */
 function mayOweVoteHoldOff(state: RaftState): boolean {
   return state.hardState.term > 0 && !canLeadAlone(state);

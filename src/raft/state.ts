@@ -22,9 +22,14 @@ export interface RaftState {
   clusterId: ClusterId | null;
   readonly options: RaftOptions;
 
-  /** The core's time in milliseconds: the embedder's `now` plus `clockOffsetMs`. It never decreases. */
+  /**
+   * The core's time in milliseconds: the `now` of the latest input plus `clockOffsetMs`. It never decreases.
+   */
   now: number;
-  /** The sum of all backward steps of the embedder's clock. */
+  /**
+   * The sum of all backward steps of the clock that supplies `now`. It is added to every reading, so that the
+   * core's time never decreases.
+   */
   clockOffsetMs: number;
   clockAnomalies: number;
   timers: Timers;
@@ -67,7 +72,7 @@ export interface RaftState {
    */
   snapshot: SnapshotMeta | null;
   /**
-   * The first index that the embedder wants to keep in the log. Compaction may keep more; see
+   * The first index that the code embedding the core wants to keep in the log. Compaction may keep more; see
    * log/compaction.ts.
    */
   keepFrom: Index;
@@ -94,7 +99,7 @@ export interface RaftState {
   persistedBytes: number;
   /** The changes to include in the next write effect, or null if there is nothing to write. */
   unissued: UnissuedWrite | null;
-  /** The sequence number of the last request id issued in this boot. */
+  /** The sequence number of the last request id issued since this replica started. */
   lastSequence: number;
 
   /**
@@ -121,8 +126,8 @@ export interface RaftState {
    */
   repairing: boolean;
   /**
-   * The id of the pending read that determines how far a log with a lost tail must be recovered, or null; see
-   * replication/damage.ts.
+   * The id of the pending ReadIndex request made by a replica whose disk lost a log tail of unknown length,
+   * or null. The leader's response determines how far the log must be recovered; see replication/damage.ts.
    */
   endAsked: RequestId | null;
 
@@ -179,13 +184,13 @@ export interface RaftState {
    */
   newcomers: Newcomer[];
   /**
-   * Whether a committed configuration has ever listed this replica, other than as the pending replacement of
-   * its old incarnation.
+   * Whether a committed configuration has ever listed this replica. Being listed only as a learner that is
+   * waiting to replace its old identity, after a disk wipe, does not count.
    */
   wasMember: boolean;
   /** Whether this replica, as leader, committed a configuration that removes it. */
   removed: boolean;
-  /** The highest boot number seen from each member. */
+  /** The highest boot number (restart count) seen from each member. */
   boots: KnownBoot[];
   /** The number of dropped messages, by reason. */
   drops: Partial<Record<DropReason, number>>;

@@ -39,11 +39,11 @@ export function advanceTime(context: Context, now: number): void {
 
 /**
  * Handles the wall clock advancing `byMs` more than the monotonic clock. The monotonic clock stops while a
- * machine is suspended, so the lease and all other time-based proofs are aged by `byMs`. Vote hold-offs and
- * timeouts stay on the monotonic clock, which only makes them last longer.
+ * machine is suspended, so the lease, peer contact times and staleness bounds are all aged by `byMs`.
+ * Timeouts and promises not to vote stay on the monotonic clock, which only makes them last longer.
  *
- * A difference above `clockGapMs`, in either direction, is far more than normal drift. It is treated as an
- * anomaly, which invalidates all time-based proofs.
+ * A difference above `clockGapMs`, in either direction, is far more than normal drift. It is treated as a
+ * clock anomaly, which discards the lease, contact times and staleness bounds.
  */
 export function onClocksDiverged(context: Context, byMs: number): void {
   const { state } = context;
@@ -52,13 +52,14 @@ export function onClocksDiverged(context: Context, byMs: number): void {
 }
 
 /**
- * Handles a clock anomaly conservatively. The replica abandons any campaign and restarts its vote hold-off. A
- * leader must confirm its leadership again, but does not step down because of the anomaly alone.
+ * Handles a clock anomaly conservatively. The replica abandons any campaign and does not vote for
+ * `electionTimeoutMinMs`. A leader must confirm its leadership again, but does not step down because of the
+ * anomaly alone.
  *
  * After a backward step or a wall clock divergence, the elapsed time is unknown, so the lease and other
- * time-based proofs are discarded. After a gap they are kept. Either the process was paused while its clock
- * ran, or the clock jumped forward. In both cases the clock does not underestimate the elapsed time, so a
- * lease that still appears valid is valid.
+ * time-based proofs are discarded. After a gap (an input long after a timer was due) they are kept. Either
+ * the process was paused while its clock ran, or the clock jumped forward. In both cases the clock does not
+ * underestimate the elapsed time, so a lease that still appears valid is valid.
  */
 function onClockAnomaly(context: Context, anomaly: ClockAnomaly, byMs: number): void {
   const { state } = context;
@@ -80,8 +81,8 @@ function onClockAnomaly(context: Context, anomaly: ClockAnomaly, byMs: number): 
 }
 
 /**
- * Discards every proof that depends on elapsed time: the lease, peer contact times, freshness, and the send
- * times of rounds whose responses may still arrive.
+ * Discards all evidence that depends on measuring elapsed time: the lease, peer contact times, staleness
+ * bounds, and the send times of heartbeat rounds whose responses may still arrive.
  */
 function invalidateTimeProofs(state: RaftState): void {
   state.rounds = [];
@@ -92,8 +93,8 @@ function invalidateTimeProofs(state: RaftState): void {
 }
 
 /**
- * Excludes time spent quiescent from timeouts and peer contact times, since no heartbeats were expected. The
- * lease still expires on time.
+ * Excludes the time that the group spent quiescent (idle, with heartbeats suspended) from timeouts and peer
+ * contact times. The lease still expires on time.
  */
 function skipQuiescentTime(state: RaftState, quiescentMs: number): void {
   extendTimeouts(state, quiescentMs);

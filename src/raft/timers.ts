@@ -19,7 +19,10 @@ export interface Timers {
   leadershipTransfer: number | null;
   /** When a stalled leader next tries to transfer leadership. */
   stall: number | null;
-  /** When the next newcomer (a node that asked to join) is marked as silent for having stopped asking. */
+  /**
+   * When the next node that asked to join is considered to have stopped asking, unless it sends another
+   * request first.
+   */
   newcomers: number | null;
 }
 

@@ -123,7 +123,7 @@ describe('a directory lock', () => {
     await (await disk.lock(directory)).release();
   });
 
-  it('can be acquired when all other files of its LevelDB database are damaged', async () => {
+  it('can be acquired when every file of the LevelDB database behind it, except LOCK, is damaged', async () => {
     await (await disk.lock(directory)).release();
     for (const name of await disk.list(at('lock'))) {
       if (name !== 'LOCK') await writeFile(at('lock', name), 'no database at all');
@@ -133,13 +133,13 @@ describe('a directory lock', () => {
     await lock.release();
   });
 
-  it('can be acquired when its CURRENT file names a missing manifest', async () => {
+  it('can be acquired when the CURRENT file of the LevelDB database behind it names a missing manifest', async () => {
     await (await disk.lock(directory)).release();
     await writeFile(at('lock', 'CURRENT'), 'MANIFEST-999999\n');
     await (await disk.lock(directory)).release();
   });
 
-  it('with `unchanged` modifies no file, and still excludes this and other processes', async () => {
+  it('taken with the `unchanged` option modifies no file, and still excludes this and other processes', async () => {
     await (await disk.lock(directory)).release();
     const before = await contents(at('lock'));
     const lock = await disk.lock(directory, { unchanged: true });
@@ -154,7 +154,7 @@ describe('a directory lock', () => {
     await (await disk.lock(directory)).release();
   });
 
-  it('with `unchanged` is refused, without modifying any file, while another process or this one holds the lock', async () => {
+  it('requested with the `unchanged` option is refused, without modifying any file, while this or another process holds the lock', async () => {
     const other = await lockInChildProcess();
     expect(other.output).toBe('holds');
     const before = await contents(at('lock'));
@@ -170,7 +170,7 @@ describe('a directory lock', () => {
     await lock.release();
   });
 
-  it('with `unchanged` creates no file in a never-locked directory, and release rejects if another process locked it meanwhile', async () => {
+  it('taken with the `unchanged` option creates no file in a never-locked directory, and release rejects if another process locked it meanwhile', async () => {
     const lock = await disk.lock(directory, { unchanged: true });
     expect(await disk.list(directory)).toEqual([]);
     await lock.release();

@@ -94,7 +94,7 @@ describe('the core drops an envelope', () => {
     expect(n1.takeSent()).toEqual([]);
   });
 
-  test('whose boot number is lower than one already received from that sender', () => {
+  test('whose boot number (restart count) is lower than one already received from that sender', () => {
     const n1 = new Single();
     n1.receiveEnvelope(validEnvelope).receiveEnvelope({ ...validEnvelope, from: replica('n2', 2) });
     expect(n1.state.drops).toEqual({ 'stale-boot': 1 });

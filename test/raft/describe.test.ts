@@ -229,7 +229,7 @@ describe('describeState during a snapshot transfer', () => {
   });
 });
 
-describe("the canonical form of a core's state", () => {
+describe('the canonical form used to compare states of the Raft core', () => {
   const followerAt = (now: number, writes: number) => {
     const n1 = new Single();
     n1.now = now;

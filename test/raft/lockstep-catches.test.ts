@@ -725,7 +725,7 @@ describe('the reference model reports which rule an injected bug breaks', () => 
     expect([...new Set(bugs.map(({ rule }) => rule))].sort()).toEqual(Object.keys(rules).sort());
   });
 
-  test('the same kinds of steps pass when no bug is injected', () => {
+  test('no rule is broken by elections, membership changes, compaction and reads when no bug is injected', () => {
     for (const options of [{}, withoutVoteHoldOff]) {
       const story = new Sabotage(options);
       story.change('a', { add: [memberOf('d')] });

@@ -25,8 +25,8 @@ function quiescentCluster(options: Partial<RaftOptions> = {}): Cluster {
   return cluster;
 }
 
-describe('after an hour of quiescence', () => {
-  test("the leader detects a crashed follower within the usual time, even if that follower's last read woke it", () => {
+describe('after an hour of quiescence (an idle group with heartbeats suspended)', () => {
+  test("the leader detects a crashed follower within the usual time, even if it was woken by that follower's last read", () => {
     const cluster = quiescentCluster();
     cluster.read('n3');
     cluster.crash('n3');
@@ -48,7 +48,7 @@ describe('after an hour of quiescence', () => {
   });
 });
 
-test('a follower that wakes from quiescence keeps the vote hold-off from the last heartbeat', () => {
+test('a follower that wakes still refuses to vote for the full period after its last heartbeat', () => {
   const n1 = new Single({ appliedIndex: 1, options: { clockGapMs: 1_000_000 } });
   const heartbeat = (round: number) =>
     ({ kind: 'Heartbeat', term: 1, round, leaderCommit: 1, freshness: null }) as const;
@@ -77,7 +77,7 @@ test('a follower that wakes from quiescence keeps the vote hold-off from the las
   expect(n1.state.hardState.term).toBe(2);
 });
 
-test('a leader does not quiesce while a wiped member has yet to replace its old incarnation', () => {
+test('a leader does not quiesce while a member with a wiped disk has yet to replace its old identity', () => {
   const leaderOf = (learners: readonly ReturnType<typeof memberOf>[]): Single => {
     const configuration = { ...votersOf('n1', 'n2', 'n3'), learners };
     const n1 = new Single({ entries: [configurationEntry(configuration)] }).lead();

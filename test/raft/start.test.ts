@@ -158,7 +158,7 @@ describe('starting with a snapshot and a log left by a crash', () => {
   };
   const floor = { index: 7, term: 3, configuration: voters };
 
-  test('a snapshot ahead of the log replaces it, and the first write stores the new floor', () => {
+  test('a snapshot ahead of the log replaces it, and the first write stores the new compaction point', () => {
     const { state, writes } = open(
       { hardState, lastIndex: 6, runs: [{ term: 1, firstIndex: 1 }] },
       snapshotAt7,
@@ -292,7 +292,7 @@ describe('an AppendEntries that overlaps the floor (compaction point)', () => {
   });
 });
 
-describe('wasMember after a start', () => {
+describe('wasMember (whether the replica was ever a committed member) after a start', () => {
   const others = votersOf('n2', 'n3');
   const withN1 = { ...others, learners: [memberOf('n1')] };
   const withOldIncarnation = {

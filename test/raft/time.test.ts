@@ -50,7 +50,7 @@ describe('deadlines', () => {
     expect(n1.core.deadline).toBe(elected + 200);
   });
 
-  test('fractional times and a clock offset never produce a deadline that cannot be reached', () => {
+  test('fractional times after a backward clock step never produce a deadline at which no timer fires', () => {
     const n1 = new Single();
     n1.now = 1000.1;
     n1.receive('n2', heartbeat);
@@ -85,7 +85,7 @@ describe('a clock that steps back', () => {
     expect(n1.core.deadline).toBeLessThan(100 + 1000);
   });
 
-  test('restarts the vote hold-off', () => {
+  test('restarts the period in which the replica refuses to vote', () => {
     const n1 = new Single();
     n1.at(400);
     n1.at(100);
@@ -189,7 +189,7 @@ describe('a divergence between the wall clock and the monotonic clock', () => {
     expect(n1.state.quorumConfirmedAt).toBe(n1.now);
   });
 
-  test("below clockGapMs ages the leader's contact times, lease and staleness bound by that amount", () => {
+  test("below clockGapMs makes the leader's contact times, lease and staleness bound older by that amount", () => {
     const n1 = new Single({ options: { clockDriftMaxRatio: 0.1 } }).lead();
     n1.receive('n2', heartbeatResponse(1, 2));
     for (const index of [1, 2]) {
@@ -209,7 +209,7 @@ describe('a divergence between the wall clock and the monotonic clock', () => {
     expect(n1.state.progress[1]).toMatchObject({ contactAt: now - 250 });
   });
 
-  test("ages the follower's timestamps that the leader echoes afterwards", () => {
+  test("increases a follower's staleness bound by that amount, also for timestamps that the leader echoes afterwards", () => {
     const n1 = new Single();
     n1.now = 1000;
     n1.receive('n2', heartbeat);

@@ -13,7 +13,7 @@ function play(file: string, text: string): string {
   return printTrace(replay(file, parseTrace(file, text), (command) => driver.execute(command)));
 }
 
-describe('traces', () => {
+describe('the scripted Raft scenarios (traces)', () => {
   const files = readdirSync(folder).filter((name) => name.endsWith('.txt'));
 
   test('the folder contains at least 25 traces', () => {
@@ -31,7 +31,7 @@ describe('traces', () => {
 describe('the trace runner', () => {
   const playLines = (...lines: string[]): string => play('example.txt', lines.join('\n'));
 
-  test('replaces the old output below the divider with what changed', () => {
+  test('replaces the old output below each `----` divider with the state changes and messages that the command caused', () => {
     const output = playLines(
       '# No votes are cast.',
       'cluster S1 S2 S3',

@@ -15,8 +15,8 @@ export function armElectionTimer(context: Context): void {
   const { electionTimeoutMinMs, electionTimeoutMaxMs } = state.options;
   if (state.role === 'leader' || state.rests) state.timers.election = null;
   else if (!mayCampaign(state)) {
-    // The replica must still notice when its leader is gone, because it redirects clients to that leader and
-    // may have to send a join request.
+    // A replica that may not campaign must still notice when its leader is gone, because it redirects clients
+    // to that leader and may have to ask to rejoin the cluster.
     state.timers.election = state.leader === null ? null : state.now + electionTimeoutMaxMs;
   } else if (selfIsSoleVoter(state) && state.role !== 'follower') state.timers.election = null;
   else if (canLeadAlone(state)) state.timers.election = state.now;

@@ -28,9 +28,9 @@ export function onElectionTimeout(context: Context): void {
   halveHeadStart(state);
   if (!mayCampaign(state) || isStorageStalled(state)) clearLeader(context);
   else if (canLeadAlone(state)) campaign(context, 'the only voter');
-  // Keep waiting during a vote hold-off, or if the candidate's own vote is still not durable. In the second
-  // case the disk is slower than the election timeout: a new term would need the same slow write, and each
-  // new term deposes other leaders.
+  // Do not campaign yet if the replica has just started or seen a clock anomaly (`silentUntil`), or if it is
+  // a candidate whose own vote is still not durable. In the second case the disk is slower than the election
+  // timeout: a new term would need the same slow write, and each new term deposes other leaders.
   else if (state.now < state.silentUntil || ownVoteIsMissing(state)) armElectionTimer(context);
   else if (state.options.preVote) requestPreVotes(context);
   else campaign(context, 'no contact with a leader');
@@ -120,8 +120,9 @@ export function handlePreVoteResponse(context: Context, from: ReplicaId, message
 /** Handles a vote request. The caller has checked that its term is not lower than the current term. */
 export function handleRequestVote(context: Context, from: ReplicaId, message: RequestVote): void {
   const { state } = context;
-  // During a vote hold-off the replica ignores the request. It does not even adopt the term, because a higher
-  // term alone would depose the leader that relies on the hold-off (dissertation 4.2.3, 6.4.1).
+  // During a vote hold-off (the period in which this replica has promised a leader not to vote), the replica
+  // ignores the request. It does not even adopt the term, because a higher term alone would depose the leader
+  // that relies on the hold-off (dissertation 4.2.3, 6.4.1).
   //
   // A leadership transfer is the exception. A candidate of term T that sets `leadershipTransfer` was asked to
   // campaign by L, the leader of term T - 1. Every hold-off that this replica gave in a term up to T - 1 can
@@ -233,17 +234,19 @@ function isCandidateUpToDate(
 }
 
 /**
- * Returns whether the replica must not vote because it has just started or seen a clock anomaly. A vote
- * hold-off that it gave a leader before then may still be in effect.
+ * Returns whether the replica must not vote because it has just started or seen a clock anomaly. Before that
+ * event it may have promised a leader not to vote for a while, and it can no longer tell whether that promise
+ * has expired.
  */
 function isHoldingOffVotes(state: RaftState): boolean {
   return state.now < state.silentUntil;
 }
 
 /**
- * Returns whether this replica is the leader, is quiescent, or had contact with a leader within
- * `electionTimeoutMinMs`. That leader may be relying on this replica not to vote. The hold-off lasts its full
- * time even if that leader is no longer the known leader.
+ * Returns whether a leader may be relying on this replica not to vote. That is so if this replica is itself
+ * the leader, if it is quiescent (idle, with heartbeats suspended), or if it had contact with a leader within
+ * `electionTimeoutMinMs`. That period runs to its end even if the replica has since stopped following that
+ * leader.
  */
 function hasRecentLeader(state: RaftState): boolean {
   if (state.role === 'leader' || state.rests) return true;

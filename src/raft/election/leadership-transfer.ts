@@ -34,7 +34,8 @@ export type TransferRefusal =
   /** The target is not a voter in the current configuration. */
   | 'not-a-voter'
   /**
-   * No other voter with free disk space is in recent contact, or the requested target's disk is nearly full.
+   * There is no suitable target for the leadership transfer: no other voter with free disk space is in recent
+   * contact, or the requested target's disk is nearly full.
    */
   | 'nobody-fit'
   | 'transfer-in-progress';
@@ -66,8 +67,8 @@ export function transferLeadership(context: Context, to: NodeId | null): Transfe
   }
   const target = state.progress.find((progress) => progress.member.id === to && mayTakeOver(state, progress));
   if (target === undefined) return refused('not-a-voter', `${to} is not a voter in this cluster`);
-  // The target would ignore TimeoutNow (see handleTimeoutNow), and the leader would give up its lease for
-  // nothing.
+  // A target with a nearly full disk would ignore TimeoutNow (see handleTimeoutNow). Sending TimeoutNow
+  // forfeits the leader's lease, so the leader would lose it for nothing.
   if (target.nearlyFull) return refused('nobody-fit', `the disk of ${to} is nearly full`);
   return beginLeadershipTransfer(context, target, { thenStepDown: false, reason: 'requested' });
 }
@@ -132,8 +133,8 @@ export function sendTimeoutNow(context: Context): void {
 export function handleTimeoutNow(context: Context, from: ReplicaId): void {
   const { state } = context;
   onLeaderContact(context, from);
-  // Vote hold-offs, including the one after a restart, do not apply here: they protect the leader that sent
-  // this request.
+  // The replica may campaign even if it recently promised not to vote, or has just restarted. Those waiting
+  // periods protect the current leader, and that leader itself sent this TimeoutNow.
   if (isStalled(state) || state.restoring !== null || !mayCampaign(state))
     drop(context, from.id, 'not-fit-to-lead');
   else campaignByTransfer(context, `leadership transfer from ${from.id}`);

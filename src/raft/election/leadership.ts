@@ -20,8 +20,9 @@ export function becomeLeader(context: Context): void {
   state.votes = [];
   state.timers.election = null;
   state.settledIndex = state.commitIndex;
-  // Set this first. Reads and freshness proofs must wait until an entry of this term is committed, and a sole
-  // voter confirms a heartbeat round at the moment it sends it, which can happen below.
+  // Set `termStartIndex` first, because reads and staleness bounds use it to wait until an entry of this term
+  // is committed. The calls below can send a heartbeat round, which a sole voter confirms at the moment it
+  // sends it.
   state.termStartIndex = log.lastIndex + 1;
   setRole(context, 'leader', 'elected by a quorum');
   setLeader(context, state.self);

@@ -44,8 +44,8 @@ export function becomeFollower(context: Context, term: Term, reason: string): vo
 }
 
 /**
- * Moves to a new term. The known leader, the pending responses and the verified index belong to the old term,
- * so they are cleared.
+ * Moves to a new term. The known leader, the unsent responses and `verifiedIndex` (how far the log is known
+ * to match that leader's) belong to the old term, so they are cleared.
  */
 export function enterTerm(context: Context, term: Term, votedFor: MemberId | null): void {
   const { state } = context;
@@ -57,7 +57,8 @@ export function enterTerm(context: Context, term: Term, votedFor: MemberId | nul
 
 export function setRole(context: Context, role: Role, reason: string): void {
   context.state.role = role;
-  // `campaignByTransfer` sets this flag again after the replica has become a candidate.
+  // Every role change clears this flag. For a campaign started by a leadership transfer, `campaignByTransfer`
+  // sets it after the replica has become a candidate.
   context.state.campaignsByTransfer = false;
   emit(context, { kind: 'role-changed', term: context.state.hardState.term, role, reason });
 }

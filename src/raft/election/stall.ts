@@ -10,8 +10,8 @@ import type { RaftState } from '../state.ts';
  */
 
 /**
- * The transfer backoff is reset once this many backoff periods have passed since the last leadership
- * transfer.
+ * A stalled leader waits longer (backs off) before each successive leadership transfer. The backoff is reset
+ * once this many times its current length has passed since the last transfer.
  */
 const BACKOFF_RESET_FACTOR = 16;
 
@@ -67,7 +67,8 @@ export function watchStall(state: RaftState): void {
   const { transferredAt } = stall;
   if (transferredAt !== null && now - transferredAt > BACKOFF_RESET_FACTOR * stall.patienceMs)
     stall.patienceMs = 0;
-  // Right after an election or a clock jump, the leader does not know yet which peers are reachable.
+  // Right after an election or a clock jump, the leader does not know yet which peers are reachable, so it
+  // waits one election timeout before it chooses a peer to transfer leadership to.
   const untilContactMs = state.quorumConfirmedAt === null ? state.options.electionTimeoutMaxMs : 0;
   timers.stall ??= now + Math.max(stall.patienceMs, untilContactMs);
 }

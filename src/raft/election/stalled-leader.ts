@@ -33,7 +33,10 @@ import type { StallState } from './state.ts';
  * time that it waits before the next one. This backoff is reset after a long period without a transfer.
  */
 
-/** The maximum transfer backoff, as a multiple of `electionTimeoutMaxMs`. */
+/**
+ * The longest time that a stalled leader backs off between leadership transfers, as a multiple of
+ * `electionTimeoutMaxMs`.
+ */
 const BACKOFF_MAX = 64;
 
 /** Handles the stall timer: a leader that is still stalled tries to transfer leadership. */
@@ -53,7 +56,8 @@ export function onStallTimeout(context: Context): void {
     return;
   }
   if (to === null) {
-    // A newly elected leader has no heartbeat responses yet, so the lack of a target is not worth reporting.
+    // Report once per stall that no peer can take over leadership. Do not report it before a quorum has
+    // answered a heartbeat, because a newly elected leader does not know yet which peers are reachable.
     if (!stall.told && state.quorumConfirmedAt !== null) {
       emit(context, { kind: 'no-transfer-target', stalled: cause });
       stall.told = true;
@@ -61,7 +65,8 @@ export function onStallTimeout(context: Context): void {
     return;
   }
   increaseBackoff(state);
-  // If the transfer fails and this replica remains leader, the backoff starts when the transfer times out.
+  // The timer already covers the leadership transfer's timeout. Add the backoff to it, so that if the
+  // transfer fails, this leader waits the full backoff before it tries again.
   timers.stall += stall.patienceMs;
   beginLeadershipTransfer(context, to, { thenStepDown: true, reason: describeImpairment(cause) });
 }
@@ -96,9 +101,11 @@ function othersCanContinue(state: RaftState, cause: Impairment): boolean {
 }
 
 /**
- * Returns whether the peer is known not to share the leader's disk problem. A leader with a nearly full disk
- * appends no entries and may have no pending write to compare, so in that case free space alone decides,
- * provided that a quorum of peers has it.
+ * Returns whether a stalled leader may transfer leadership to this peer, because the peer is known not to
+ * share the leader's disk problem. A leader with stalled storage requires that the peer has persisted an
+ * entry that the leader is still writing. A leader with a nearly full disk appends no entries and may have no
+ * such write. For it, a peer that reports free space is enough, provided that a quorum of peers has free
+ * space.
  */
 function isHealthyTarget(state: RaftState, progress: Progress): boolean {
   const { storageStalled, diskNearlyFull } = state.stall;

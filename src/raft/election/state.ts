@@ -33,7 +33,10 @@ export interface StallState {
   /** How long a stalled leader waits before it tries to transfer leadership. */
   patienceMs: number;
   transferredAt: number | null;
-  /** Whether `no-transfer-target` has already been emitted for the current stall. */
+  /**
+   * Whether the leader has already reported, during the current stall, that no peer can take over leadership
+   * (the `no-transfer-target` event).
+   */
   told: boolean;
 }
 

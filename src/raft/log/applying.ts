@@ -38,7 +38,8 @@ export function issueApply(context: Context): void {
   let to = from + options.applyEntriesMax - 1;
   if (to > commitIndex) to = commitIndex;
   const firstCached = firstCachedIndex(log);
-  // The size of uncached entries is unknown here, so the embedder reads them in batches of `applyBytesMax`.
+  // Limit a cached range to `applyBytesMax`. The core does not know the size of uncached entries, so the code
+  // that reads those from the storage applies the limit instead.
   if (from >= firstCached) to = lastWithin(log, { from, to, bytesMax: options.applyBytesMax });
   else if (to >= firstCached) to = firstCached - 1;
   state.applyingIndex = to;

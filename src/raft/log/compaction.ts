@@ -19,14 +19,14 @@ export function snapshotTaken(context: Context, meta: SnapshotMeta, keepFrom: In
   const known = state.snapshot?.index ?? 0;
   // A newer snapshot arrived from the leader in the meantime, so ignore this one.
   if (meta.index < known) return;
-  // A snapshot at the same index replaces a damaged one. It holds the same state, though its bytes may
-  // differ.
+  // The snapshot may have the same index as the known one, if it was taken to replace a damaged snapshot. It
+  // then holds the same state, though its bytes may differ.
   if (state.snapshot === null || !sameSnapshot(meta, state.snapshot)) {
     checkTakenSnapshot(state, meta);
     state.snapshot = meta;
   }
-  // The embedder also reports the snapshot that it found at startup, because a crash may have occurred
-  // between storing that snapshot and compacting the log.
+  // Update `keepFrom` even if the snapshot is already known. The snapshot found at startup is reported here
+  // too, because a crash may have occurred between storing that snapshot and compacting the log.
   if (keepFrom > state.keepFrom) state.keepFrom = keepFrom;
 }
 
@@ -35,8 +35,9 @@ export function compact(context: Context): void {
   const { state } = context;
   const { snapshot, keepFrom, log, appliedIndex, settledIndex, commitIndex } = state;
   if (snapshot === null || keepFrom - 1 <= log.floorIndex) return;
-  // Above settledIndex the log may differ from the entries that the snapshot covers. Entries above
-  // appliedIndex must still be applied.
+  // Do not compact past settledIndex, the last index at which the log is known to hold the committed entry:
+  // above it, the log may differ from the entries that the snapshot covers. Do not compact past appliedIndex
+  // either, because later entries must still be applied.
   const wanted = Math.min(keepFrom - 1, snapshot.index, appliedIndex, settledIndex);
   const index = limitForLaggingPeers(state, wanted, snapshot.index - state.options.snapshotPinnedEntriesMax);
   if (index <= log.floorIndex) return;

@@ -17,8 +17,8 @@ export interface CommandEntry {
 }
 
 /**
- * An entry for client sessions (dissertation 6.3), encoded by the embedder. The core replicates it like a
- * command and never inspects its payload.
+ * An entry for client sessions (dissertation 6.3), encoded by the code that embeds the Raft core. The core
+ * replicates it like a command and never inspects its payload.
  */
 export interface SessionEntry {
   readonly kind: 'session';

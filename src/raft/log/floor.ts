@@ -25,7 +25,8 @@ export function moveFloor(
   const { log } = state;
   const { index, term, configuration } = floor;
   const before = currentConfiguration(state);
-  // Issue pending entries before the write that moves the floor, because they could not be appended after it.
+  // Issue the write for any unwritten entries first. Once the compaction point has moved past them in the
+  // storage, they could no longer be appended.
   issueWrite(context);
   const logMatches = termAt(log, index) === term;
   if (logMatches) {

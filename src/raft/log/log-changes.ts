@@ -38,8 +38,8 @@ export function saveHardState(state: RaftState, term: number, votedFor: MemberId
 }
 
 /**
- * Records in the hard state how far the entries lost by the disk may reach. Pass null once no entries are
- * missing.
+ * Records in the hard state the last log position that this replica may have acknowledged before its disk
+ * lost entries. Pass null once no entries are missing.
  */
 export function setMissing(state: RaftState, missing: MissingEntries | null): void {
   const { term, votedFor } = state.hardState;
@@ -84,8 +84,8 @@ export function truncateFrom(context: Context, index: Index): void {
 
   const unissued = unissuedWrite(state);
   const { appendFrom } = unissued;
-  // Entries from `appendFrom` on have not been issued yet, so removing only those needs no truncation in the
-  // storage.
+  // Entries from `appendFrom` on have not been submitted to the storage yet, so removing only those needs no
+  // truncation in the storage.
   if (appendFrom === null || index < appendFrom) {
     if (unissued.cutFrom === null || index < unissued.cutFrom) unissued.cutFrom = index;
   }
@@ -174,7 +174,7 @@ function issue(
 
 /**
  * Records that write `writeId` and all earlier writes are durable. Returns false if no such write is pending,
- * because it was already reported or belongs to another boot.
+ * because it was already reported or was issued before the replica last restarted.
  */
 export function markPersisted(state: RaftState, writeId: RequestId): boolean {
   if (writeId.boot !== state.self.boot) return false;

@@ -81,14 +81,16 @@ export function proposeMembership(
 }
 
 /**
- * Returns whether the member has gone silent while a new incarnation with the same id is asking to join,
- * which means that its disk was wiped. The old incarnation will never catch up. Readmitting the server is
- * also a membership change, so a change that waits for the old incarnation must not block it.
+ * Returns whether the member's disk was wiped: the member has gone silent while a new incarnation (the same
+ * node id with a new storage) is asking to join. The old incarnation will never catch up. Only one membership
+ * change runs at a time, and readmitting the server is itself a change, so a change that waits for the old
+ * incarnation would block the readmission.
  */
 function isRejoiningAfterWipe(state: RaftState, member: Member): boolean {
   if (!isSilent(state, member)) return false;
-  // Count the member's own join requests as contact too, so that an older incarnation that asked earlier is
-  // not mistaken for its successor.
+  // Find when this member was last heard from, counting its own join requests too. Only a join request that
+  // came later can be from a storage that replaced it; an earlier one may be from an older storage of the
+  // same node.
   const ownRequest = state.newcomers.find((one) => sameMember(one.member, member));
   const heardAt = Math.max(
     knownBoot(state, member)?.heardAt ?? Number.NEGATIVE_INFINITY,
@@ -141,9 +143,9 @@ export function abortMembership(context: Context): MembershipResult {
 }
 
 /**
- * Aborts a joint change when its quorum has stopped responding but a majority of the old voters still
- * responds. Only this leader can return to C_old, and if it stepped down instead, no leader could be elected
- * under the joint configuration.
+ * Aborts a membership change when the joint configuration's quorum has stopped responding but a majority of
+ * the old voters still responds. Only the leader that started the change may return to C_old. If it stepped
+ * down instead, no leader could be elected under the joint configuration.
  *
  * @returns Whether the change was aborted.
  */
@@ -156,7 +158,8 @@ export function revertJointToOldVoters(context: Context): boolean {
   const due = (confirmedAt ?? Number.NEGATIVE_INFINITY) + state.options.electionTimeoutMinMs;
   if (due <= state.now) return false;
   abort(context, change, 'a majority of the new voters is not responding');
-  // The timer is null if this leader is the only old voter, because it then needs no responses.
+  // Restart the CheckQuorum timer from the old voters' last response. The timer is null if this leader is the
+  // only old voter, because it then needs no responses.
   if (state.timers.quorum !== null) state.timers.quorum = due;
   return true;
 }
@@ -172,8 +175,8 @@ export function advanceMembership(context: Context): void {
   // an entry of its own term (Ongaro's single-server membership bug, raft-dev, 2015).
   const latest = state.configurations[state.configurations.length - 1];
   if (latest === undefined || latest.index > state.commitIndex || !ownTermIsCommitted(state)) return;
-  // Append nothing while a leadership transfer target is campaigning. A change that is already committed can
-  // still end.
+  // Append no configuration while the target of a leadership transfer is campaigning, because a new entry
+  // could make it lose. A membership change whose last entry is already committed can still end.
   const mayAppend = !hasSentTimeoutNow(state);
   if (change === null) {
     if (!isJoint(latest.configuration)) stepDownUnlessVoter(context, latest.configuration);
@@ -301,8 +304,8 @@ function advanceCatchUp(context: Context, change: ActiveChange): void {
 }
 
 /**
- * Returns the member that an automatic change is replacing if it is in contact again, or null. The
- * replacement was started because that member was silent, so it is then unnecessary.
+ * For an automatic replacement, which the leader started because a member was silent, returns that member if
+ * it is in contact again. The replacement is then unnecessary. Returns null otherwise.
  */
 function reachablePredecessor(state: RaftState, { automatic, before, plan }: ActiveChange): Member | null {
   if (!automatic) return null;
@@ -356,8 +359,9 @@ function abort(context: Context, change: ActiveChange, reason: string): void {
 }
 
 /**
- * Returns the learners to keep after an abort: those from before the change, except any that was waiting to
- * replace its own earlier incarnation. If that learner stayed, the next leader would resume the replacement.
+ * Returns the learners to keep when a membership change is aborted: those from before the change, except any
+ * that was catching up to replace a voter with the same id (a server that rejoined with a wiped disk). If
+ * that learner stayed, the next leader would resume the aborted replacement.
  */
 function learnersAfterAbort({ before, plan }: ActiveChange): readonly Member[] {
   const isStandbyReplacement = (learner: Member): boolean =>

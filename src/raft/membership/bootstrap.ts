@@ -9,8 +9,8 @@ import { isVoter } from './configuration.ts';
 /**
  * Bootstraps a cluster by appending its configuration as entry 1, as if this replica had elected itself in
  * term 1. It also votes for itself in term 1, so that no other replica leads that term. It then campaigns
- * normally, without delay: an empty replica has never followed a leader, so it has no vote hold-off to wait
- * out.
+ * normally, without delay: an empty replica has never followed a leader, so no leader is relying on it not to
+ * vote.
  */
 export function bootstrapCluster(context: Context, clusterId: ClusterId, configuration: Configuration): void {
   const { state } = context;

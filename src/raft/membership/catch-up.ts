@@ -23,7 +23,10 @@ export function newCatchUp({ log, now, options }: RaftState, member: Member): Ca
   };
 }
 
-/** Updates the catch-up round of each new member. Returns whether there is progress to report. */
+/**
+ * Updates the catch-up state of each learner that is to become a voter (dissertation 4.2.1). Returns whether
+ * any of them changed in a way that is worth a progress event.
+ */
 export function updateCatchUpRounds(state: RaftState, catchUp: readonly CatchUp[]): boolean {
   let hasChanged = false;
   for (const one of catchUp) {
@@ -60,8 +63,8 @@ export function extendCatchUpDeadlines(catchUp: readonly CatchUp[], byMs: number
 function updateCatchUpRound(state: RaftState, one: CatchUp, progress: Progress): boolean {
   const { now, options, log, commitIndex } = state;
   if (recordProgress(one, progress)) one.giveUpAt = now + options.catchUpTimeoutMs;
-  // A learner is sent only committed entries, so its round is not timed until the round's target is
-  // committed.
+  // A catch-up round times how long the learner takes to reach the log index `roundTarget`. A learner is sent
+  // only committed entries, so the timing starts only once that index is committed.
   if (commitIndex < one.roundTarget) one.roundStartedAt = now;
   const isInTime = now - one.roundStartedAt <= options.electionTimeoutMinMs;
   const wasCaughtUp = one.caughtUp;
@@ -78,8 +81,9 @@ function updateCatchUpRound(state: RaftState, one: CatchUp, progress: Progress):
 }
 
 /**
- * Records the member's progress, and returns whether it got beyond its previous best. Restarting a transfer
- * does not count, so the leader does not wait forever for a snapshot that keeps failing verification.
+ * Records how far a catching-up member has got, in the log or in a snapshot transfer, and returns whether
+ * that is further than ever before. Resending the same snapshot bytes does not count, so the leader does not
+ * wait forever for a snapshot that keeps failing verification.
  */
 function recordProgress(one: CatchUp, { matchIndex, transfer }: Progress): boolean {
   const { reached } = one;

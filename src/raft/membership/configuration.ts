@@ -35,7 +35,10 @@ export interface Configuration {
   readonly voters: readonly Member[];
   readonly outgoing: readonly Member[];
   readonly learners: readonly Member[];
-  /** The incarnations that have been replaced. They can never be admitted again. */
+  /**
+   * The former members that were replaced by a new incarnation (the same node id with a new storage). They
+   * can never be admitted again.
+   */
   readonly retired: readonly MemberId[];
 }
 

@@ -2,8 +2,8 @@ import type { Incarnation, NodeId } from '../identity.ts';
 import type { Member, Metadata } from './configuration.ts';
 
 /**
- * A membership change in which the incarnation of every new member is known. It is applied completely or not
- * at all.
+ * A membership change in which every new member is fully identified, by node id and incarnation (the id of
+ * its storage). It is applied completely or not at all.
  */
 export interface MembershipChange {
   /**
@@ -17,16 +17,16 @@ export interface MembershipChange {
   readonly demote?: readonly NodeId[];
   readonly remove?: readonly NodeId[];
   /**
-   * The members to replace. `by` takes over the role of `id` once it has caught up. If both have the same id,
-   * the old incarnation is retired.
+   * The members to replace. `by` takes over the role of `id` once it has caught up. If both have the same
+   * node id, as after a disk wipe, the old incarnation is retired and can never rejoin.
    */
   readonly replace?: readonly { readonly id: NodeId; readonly by: Member }[];
   /** New addresses or metadata for existing members. */
   readonly update?: readonly {
     readonly id: NodeId;
     /**
-     * Selects one of two members that share the id. The default is the voter, or the only member with that
-     * id.
+     * Selects the member to update when two share the id, as they do while a server with a wiped disk is
+     * replacing its old incarnation. The default is the voter, or the only member with that id.
      */
     readonly incarnation?: Incarnation;
     readonly address?: string;
@@ -42,7 +42,8 @@ export interface AddedMember extends Member {
 export type MembershipRefusal =
   | 'not-leader'
   /**
-   * The leader has not committed an entry in its term yet (see Ongaro's 2015 membership bug). Retry shortly.
+   * The leader has not committed an entry in its term yet, and changing the membership before that is unsafe
+   * (see Ongaro's 2015 membership bug). Retry shortly.
    */
   | 'term-not-committed'
   /** Another membership change or a leadership transfer is in progress. */
@@ -56,7 +57,10 @@ export type MembershipRefusal =
   /** The change names the same id more than once. */
   | 'contradiction'
   | 'no-voters-left'
-  /** The incarnation has been replaced and cannot rejoin. */
+  /**
+   * The member to add was already replaced by a newer incarnation (storage) of the same node, and cannot
+   * rejoin.
+   */
   | 'retired'
   /**
    * A member's address and metadata, the number of members, or the entire configuration exceeds its limit.

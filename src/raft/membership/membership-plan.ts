@@ -108,11 +108,11 @@ class Draft {
   }
 
   /**
-   * Promotes a learner, unless a voter has the same id: a rejoining incarnation becomes a voter only by
-   * replacing that voter.
+   * Promotes a learner to voter, unless a voter has the same id. Such a learner is that server rejoining with
+   * a wiped disk (a new incarnation), and becomes a voter only by replacing the old one.
    *
-   * If two learners share the id, the first in the list is the newer incarnation, which rejoined before the
-   * older one was demoted and appended after it. The newer one is promoted and the older one is retired.
+   * Two learners share the id if the old incarnation was demoted while the new one was rejoining. The demoted
+   * one is then later in the list. So the first is promoted, and the other is retired.
    */
   promote(id: NodeId): void {
     const [member, ...earlier] = this.#sets.learners.filter((one) => one.id === id);
@@ -129,7 +129,10 @@ class Draft {
     this.#sets.learners.push(member);
   }
 
-  /** Adds a member. If an interrupted change left it as a learner, it takes the requested role. */
+  /**
+   * Adds a member. If it is already a learner, because an earlier attempt to add it was interrupted, it takes
+   * the requested role.
+   */
   add(member: Member, role: 'voter' | 'learner'): void {
     if (this.#sets.voters.some((one) => sameMember(one, member))) return;
     this.remove(member.id);
@@ -137,13 +140,15 @@ class Draft {
   }
 
   /**
-   * Gives `by` the position and role of the member `id`. If `by` has the same id, all other incarnations of
-   * that id are retired. There can be two of them if the server was wiped again while it was rejoining.
+   * Gives `by` the position and role of the member `id`. If `by` has the same id, it is that server with a
+   * new storage (incarnation), and all its other incarnations are retired. There can be two of them if the
+   * server's disk was wiped again while it was rejoining.
    */
   replace(id: NodeId, by: Member): void {
     const leaves = (one: Member): boolean => one.id === id && !sameMember(one, by);
     const leaving = [...this.#sets.voters, ...this.#sets.learners].filter(leaves);
-    // Voters are listed first, so a voter's role takes precedence. `by` may already be a learner that is
+    // The replacement `by` inherits the role of the first leaving member. Voters are listed first, so if both
+    // a voter and a learner leave, `by` becomes a voter. `by` may already be listed as a learner that is
     // waiting to take over.
     const [predecessor] = leaving;
     const withReplacement = (set: readonly Member[]): Member[] =>

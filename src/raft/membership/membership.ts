@@ -52,10 +52,10 @@ export function selfIsSoleVoter(state: RaftState): boolean {
 }
 
 /**
- * Returns whether this replica is the only voter and no other leader can still be relying on its vote
- * hold-off. That is true if none of its configurations lists another voter, or if the latest one is
- * committed, because a leader that removed itself steps down at that point. Before the commit, this situation
- * is possible:
+ * Returns whether this replica is the only voter and may campaign at once, because no other leader can still
+ * be relying on its vote hold-off (its promise not to vote for a while after a heartbeat). That is true if
+ * none of its configurations lists another voter, or if the latest one is committed, because a leader that
+ * removed itself steps down at that point. Before the commit, this situation is possible:
  *
  *     a  C_old,new  C_new = {b}    is no longer a voter, but still leads and relies on b's hold-off
  *     b  C_old,new  C_new = {b}    is the only voter, but must still honour the hold-off
@@ -95,10 +95,10 @@ export function onConfigurationsCommitted(state: RaftState, from: Index): void {
 }
 
 /**
- * Returns whether `self` is a member in its own right. Two kinds of member are still provisional: a learner
- * that is waiting to replace its earlier incarnation, and a member that a joint configuration adds, since
- * that change can be aborted. If a provisional member is dropped, it does not count as removed, and asks to
- * join again.
+ * Returns whether `self` is a full member of the configuration, and not a provisional one. Two kinds of
+ * member are provisional: a learner that rejoined with a wiped disk and is waiting to replace its old
+ * identity, and a member that a joint configuration adds, since that change can be aborted. If a provisional
+ * member is dropped, it does not count as removed, and asks to join again.
  */
 export function isEstablishedMember(configuration: Configuration, self: MemberId): boolean {
   if (isJoint(configuration)) return configuration.outgoing.some((one) => sameMember(one, self));

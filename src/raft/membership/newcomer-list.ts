@@ -5,15 +5,15 @@ import { members } from './configuration.ts';
 import type { Newcomer } from './state.ts';
 
 /**
- * The list of newcomers: nodes that have asked to join. A newcomer that stops asking is marked as silent. An
- * operator can still add it using the details it sent, but replicas stop connecting to it. Otherwise they
- * would dial departed members forever, even after their addresses were reused.
+ * The maximum length of the list of newcomers: nodes that have asked to join. A newcomer that stops asking is
+ * marked as silent. An operator can still add it using the details it sent, but replicas stop connecting to
+ * it. Otherwise they would dial departed members forever, even after their addresses were reused.
  */
 
 const NEWCOMERS_MAX = 32;
 /**
- * The time without a join request after which a newcomer is marked as silent, as a multiple of
- * `electionTimeoutMaxMs`.
+ * The time without a join request after which a node that asked to join is considered to have stopped asking,
+ * as a multiple of `electionTimeoutMaxMs`.
  */
 const SILENT_AFTER = 20;
 
@@ -29,8 +29,8 @@ export function onNewcomersTimeout(state: RaftState): void {
 }
 
 /**
- * Marks as silent the newcomers that a committed configuration lists at their requested address, since they
- * have been admitted.
+ * Marks the nodes that asked to join as no longer asking (`isSilent`) if this committed configuration lists
+ * them at the address they requested, since they have been admitted.
  */
 export function markAdmitted(state: RaftState, configuration: Configuration): void {
   if (state.timers.newcomers === null) return;
@@ -49,7 +49,8 @@ function markSilent(state: RaftState, isSilent: (newcomer: Newcomer) => boolean)
 
 function replaceAll(state: RaftState, newcomers: Newcomer[]): void {
   state.newcomers = newcomers;
-  // The list is ordered by last request, so the first active newcomer is the next to expire.
+  // The nodes that asked to join are ordered by the time of their last request, so the first one that is
+  // still asking is the next to time out.
   const next = newcomers.find(({ isSilent }) => !isSilent);
   state.timers.newcomers = next === undefined ? null : silentAt(state, next);
 }

@@ -34,21 +34,24 @@ export function handleJoinRequest(context: Context, envelope: Envelope, request:
 }
 
 /**
- * Resumes a replacement that a leader change interrupted during catch-up. The new incarnation is then a
- * learner alongside its silent predecessor. It receives heartbeats and so sends no more join requests, which
- * means that the new leader must restart the replacement itself.
+ * Resumes the readmission of a server whose disk was wiped, if a leader change interrupted it during
+ * catch-up. The configuration then lists the server twice: its new incarnation as a learner, and its old,
+ * silent one. The learner receives heartbeats and so sends no more join requests, which means that the new
+ * leader must restart the replacement itself.
  */
 export function resumeReplacement(context: Context): void {
   const { state } = context;
   if (state.change !== null) return;
   const { voters, learners } = currentConfiguration(state);
   for (const learner of learners) {
-    // The predecessor can also be a learner, if it was demoted in the meantime.
+    // Find the member that this learner is to replace: the one with the same node id and a different storage.
+    // It can also be a learner, if it was demoted in the meantime.
     const predecessor = [...voters, ...learners].find(
       (one) => one.id === learner.id && !sameMember(one, learner),
     );
     if (predecessor === undefined || !isSilent(state, predecessor)) continue;
-    // Skip a learner that is not in contact: it may be another incarnation that has since been wiped too.
+    // Do not make a learner the replacement unless it is in contact: its own disk may have been wiped since
+    // it joined.
     if (!isInContact(state, learner)) continue;
     replace(context, learner);
     return;
@@ -124,8 +127,8 @@ function recordJoinRequest(
   const { state } = context;
   const { address, metadata } = request;
   const member = { id: from.id, incarnation: from.incarnation };
-  // A member that is in contact at its listed address is only supplying its metadata, so it is not recorded
-  // as a newcomer.
+  // Do not list the sender among the nodes that are waiting to join if it is a member in contact at its
+  // listed address. Such a member sends a join request only to supply its metadata.
   const isMetadataUpdate =
     Object.keys(metadata).length > 0 && isInContact(state, from) && isListedAt(state, from, address);
   if (answer === 'listed' && isMetadataUpdate) return;

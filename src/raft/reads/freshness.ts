@@ -46,7 +46,10 @@ export function recordFreshness(state: RaftState, fresh: FreshAsOf): void {
   else if (freshness.proven === null || fresh.at > freshness.proven.at) freshness.proven = fresh;
 }
 
-/** Activates the pending freshness proof once the state machine has applied its index. */
+/**
+ * A freshness proof says that the log up to some index was current at some time. This function starts using
+ * the pending proof to bound the staleness of reads, once the state machine has applied its index.
+ */
 export function promoteFreshness(state: RaftState): void {
   const { freshness, appliedIndex } = state;
   const { applying } = freshness;
@@ -55,14 +58,18 @@ export function promoteFreshness(state: RaftState): void {
   recordFreshness(state, applying);
 }
 
-/** Discards all freshness proofs after a clock anomaly, because their age can no longer be measured. */
+/**
+ * Discards the freshness proofs (the timestamps that bound the staleness of local reads) after a clock
+ * anomaly, because their age can no longer be measured.
+ */
 export function invalidateFreshness(state: RaftState): void {
   state.freshness = { ...noFreshness, sleptMs: state.freshness.sleptMs, anomalyAt: state.now };
 }
 
 /**
- * Accounts for the monotonic clock having stopped for `byMs`: all freshness proofs and in-flight stamps are
- * that much older.
+ * Accounts for the monotonic clock having stopped for `byMs` while the machine was suspended. Every timestamp
+ * that bounds the staleness of local reads becomes that much older, including those that the leader has yet
+ * to return.
  */
 export function ageFreshness({ freshness }: RaftState, byMs: number): void {
   const aged = (fresh: FreshAsOf | null): FreshAsOf | null =>
@@ -82,17 +89,19 @@ export function stampNow({ now, freshness }: RaftState): number {
 }
 
 /**
- * Records the proof for a stamp that this follower issued in the current boot and the leader has now returned
- * with a commit index.
+ * Updates a follower's staleness bound. The leader has returned `stamp`, a timestamp from one of this
+ * process's heartbeat responses, with an `index` that covers every entry reported as committed by that time.
  */
 export function onStampProven(state: RaftState, { stamp, index }: ProvenFreshness): void {
   recordFreshness(state, { at: stamp - state.freshness.sleptMs, index });
 }
 
 /**
- * Records a follower's stamp on the leader, to be proven by the next heartbeat round. Only one stamp per peer
- * is pending at a time; newer ones are ignored meanwhile. A leader records none until it has committed an
- * entry of its own term, because its commit index may be out of date before then (paper 8).
+ * Records on the leader the timestamp from a follower's heartbeat response. Once a quorum has acknowledged
+ * the next heartbeat round, the leader returns the timestamp with its commit index, which lets the follower
+ * bound its staleness. Only one timestamp per peer is pending at a time; newer ones are ignored meanwhile. A
+ * leader records none until it has committed an entry of its own term, because its commit index may be out of
+ * date before then (paper 8).
  */
 export function recordStamp(
   { commitIndex, termStartIndex, lastRound }: RaftState,
@@ -104,8 +113,9 @@ export function recordStamp(
 }
 
 /**
- * Turns pending stamps into freshness proofs on the leader, after a quorum has acknowledged `confirmedRound`
- * and so all earlier rounds.
+ * Called on the leader after a quorum has acknowledged heartbeat round `confirmedRound`. Each follower
+ * timestamp that arrived before that round was sent is paired with the current commit index. The next
+ * heartbeat returns the pair, which lets the follower bound the staleness of its reads.
  */
 export function proveStamps(state: RaftState, confirmedRound: number): void {
   for (const progress of state.progress) {

@@ -46,8 +46,8 @@ export function holdOffEnd({ options }: RaftState, sentAt: number, holdOffMs: nu
 }
 
 /**
- * Ends the lease after a clock anomaly, because the leader can no longer tell when the followers' vote
- * hold-offs expire.
+ * Ends the leader's lease after a clock anomaly, because the leader can no longer tell when the followers'
+ * promises not to vote expire.
  */
 export function dropLease(state: RaftState): void {
   for (const progress of state.progress) progress.promisedUntil = null;

@@ -1,7 +1,7 @@
 import type { MemberId, ReplicaId, RequestId } from '../identity.ts';
 import type { Index } from '../log/entry.ts';
 
-/** The core's state for pending reads and freshness proofs. */
+/** The core's state for pending linearizable reads, and for bounding the staleness of local reads. */
 
 /** A linearizable read that has not been granted yet; see read-index.ts. */
 export interface PendingRead {
@@ -31,19 +31,25 @@ export interface InflightReadIndex {
 
 /** The proofs that bound the staleness of local reads; see freshness.ts. */
 export interface Freshness {
-  /** The latest proof whose index the state machine has applied, or null if there is none. */
+  /**
+   * The latest freshness proof (a log index that was current at a known time) whose index the state machine
+   * has applied. It determines the staleness bound. Null if there is none.
+   */
   proven: FreshAsOf | null;
-  /** A proof whose index the state machine has not applied yet, or null if there is none. */
+  /**
+   * A freshness proof (a log index that was current at a known time) that cannot bound staleness yet, because
+   * the state machine has not applied its index. Null if there is none.
+   */
   applying: FreshAsOf | null;
   /**
-   * The time of the last clock anomaly, or null if there was none. Stamps from this time or earlier are
-   * invalid. That includes stamps from exactly this time, because the core's time does not advance across a
-   * backward clock step, so such a stamp may predate the step.
+   * The time of the last clock anomaly, or null if there was none. Timestamps from this time or earlier
+   * cannot be used to bound the staleness of reads. That includes timestamps from exactly this time, because
+   * the core's time does not advance across a backward clock step, so such a timestamp may predate the step.
    */
   anomalyAt: number | null;
   /**
-   * The total time that the monotonic clock was stopped while the machine was suspended. Stamps include this
-   * time.
+   * The total time that the monotonic clock was stopped while the machine was suspended. It is added to the
+   * timestamps in heartbeat responses, so that staleness bounds include it.
    */
   sleptMs: number;
 }

@@ -86,7 +86,8 @@ export function refuseStaleAppend(context: Context, from: ReplicaId, message: Ap
 }
 
 /**
- * Like `refuseStaleAppend`, for a heartbeat. The response acknowledges no round and gives no vote hold-off.
+ * Rejects a heartbeat from an older term. The response carries the current term, which makes the old leader
+ * step down. It acknowledges no heartbeat round and makes no promise to withhold votes.
  */
 export function refuseStaleHeartbeat(context: Context, from: ReplicaId): void {
   send(context, from, {
@@ -136,8 +137,10 @@ function checkOnlyLeader({ role, self, owed, hardState: { term } }: RaftState, f
 }
 
 /**
- * Returns whether the message would extend the log past its current end. That is not allowed during a repair,
- * because appending there would discard the entries stored after the hole, which were also acknowledged.
+ * Returns whether an AppendEntries would extend the log past its current end. That is not allowed while a
+ * hole (entries lost from the middle of the stored log) is being repaired. The in-memory log then ends before
+ * the hole, and appending there would discard the entries stored after the hole, which were also
+ * acknowledged.
  *
  * The follower drops such a message without a response, so the leader does not retry before the next
  * heartbeat. A message that conflicts with the log at or before its end is handled normally, because the
@@ -149,9 +152,10 @@ function goesPastEnd({ log }: RaftState, { prevLogIndex, entries }: AppendEntrie
 }
 
 /**
- * Returns the `incomplete` flag for a rejection. A replica that started with lost entries sets it for the
- * entire boot, even after recovering, so that the leader does not mistake it for a rolled-back disk (see
- * `hasLostAcknowledgedEntries`).
+ * Returns the `incomplete` flag for an AppendEntries rejection, which tells the leader that this replica
+ * knows its disk lost entries. The flag stays set until the next restart, even after the entries are
+ * recovered. Without it, the leader would conclude that the data directory was restored from an older copy
+ * (see `hasLostAcknowledgedEntries`).
  */
 function incompleteFlag({ lostEntries }: RaftState): { incomplete?: true } {
   return lostEntries ? { incomplete: true } : {};
@@ -208,7 +212,8 @@ function truncateConflict(context: Context, index: Index): void {
     );
   }
   truncateFrom(context, index);
-  // The missing entries came after the conflict, so they are not in the leader's log and need no repair.
+  // End any repair of entries that the disk lost. Those entries came after the conflict, so they are not in
+  // the leader's log and are no longer needed.
   state.repairing = false;
 }
 
@@ -224,8 +229,9 @@ function throwCommittedConflict(state: RaftState, index: Index): never {
 }
 
 /**
- * Advances the follower's commit index, but not beyond the verified index. Later entries may be left over
- * from an older leader, and may differ from those that the current leader committed at the same indexes.
+ * Advances the follower's commit index, but not beyond `verifiedIndex`, up to which its log is known to match
+ * the current leader's. Later entries may be left over from an older leader, and may differ from those that
+ * the current leader committed at the same indexes.
  */
 export function followCommit(context: Context, leaderCommit: Index): void {
   const { verifiedIndex } = context.state;

@@ -7,10 +7,16 @@ import type { RaftState } from '../state.ts';
 import { restartProgress } from './progress.ts';
 import type { KnownBoot } from './state.ts';
 
-/** The number of tracked boot numbers at which those of former members start to be evicted. */
+/**
+ * A replica remembers the boot number (restart count) of every sender. Once it remembers this many, it evicts
+ * a non-member's record before it adds another.
+ */
 const KNOWN_MAX = 128;
 
-/** Returns the highest boot number seen from a member, or null if no message from it has been seen. */
+/**
+ * Returns the highest boot number (restart count) seen from a member, or null if no message from it has been
+ * seen.
+ */
 export function bootOf(state: RaftState, member: MemberId): number | null {
   return knownBoot(state, member)?.boot ?? null;
 }

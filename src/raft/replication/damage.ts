@@ -45,8 +45,8 @@ export interface FoundDamage {
 export function missingAtStart(hardState: HardState, damage: FoundDamage | null): MissingEntries | null {
   const known = hardState.missing ?? null;
   if (damage === null) return known;
-  // If the end is unknown, the stored term bounds it: a replica acknowledges nothing in a term until that
-  // term is durable.
+  // If the damage hides where the log ended, use the stored term as the bound on what may have been
+  // acknowledged: a replica acknowledges nothing in a term until that term is durable.
   const found = damage.end ?? { term: hardState.term, index: null };
   if (known === null || reachesFurther(found, known)) return { term: found.term, index: found.index };
   return known;
@@ -64,9 +64,12 @@ export function isPastMissing(
 }
 
 /**
- * Clears the damaged state once the durable log has caught up with `hardState.missing`. If the missing index
- * is unknown, it requests a read index from the leader to bound it. Runs in every `takeEffects()` call,
- * except during the repair of a hole: the entries after the hole do not count yet, and must not be discarded.
+ * Marks a damaged log as recovered once its durable part has caught up with `hardState.missing`, the last
+ * position that the replica may have acknowledged. If the index of that position is unknown, this function
+ * sends a ReadIndex request, and the leader's commit index is used instead.
+ *
+ * Runs in every `takeEffects()` call, but does nothing while a hole in the middle of the log is being
+ * repaired: the entries stored after the hole do not count yet, and must not be discarded.
  */
 export function advanceRecovery(context: Context): void {
   const { state } = context;
@@ -81,13 +84,14 @@ export function advanceRecovery(context: Context): void {
 }
 
 /**
- * Uses the response to a ReadIndex request to bound a lost log tail of unknown length.
+ * Determines how far a log that lost a tail of unknown length must be recovered, from the leader's response
+ * to a ReadIndex request.
  *
- * The request was made in this boot, and the current leader responded that an entry of its own term is
- * committed at `index`. Since it first saw this boot, the leader has counted no acknowledgement from an
- * earlier one (boots.ts). So any entry whose commitment depends on a lost acknowledgement was either
- * committed by this leader before it responded, or committed in an earlier term. In both cases it is at or
- * below `index` in the leader's log, so recovering that log up to `index` is enough.
+ * The request was made after this replica restarted, and the current leader responded that an entry of its
+ * own term is committed at `index`. Since the leader first noticed the restart, it has counted no
+ * acknowledgement from before it (boots.ts). So any entry whose commitment depends on an acknowledgement of a
+ * lost entry was either committed by this leader before it responded, or committed in an earlier term. In
+ * both cases it is at or below `index` in the leader's log, so recovering that log up to `index` is enough.
  *
  * @returns False if `readId` is an ordinary read.
  */
@@ -122,8 +126,8 @@ export function onRepaired(
   }
   extendUncached(state.log, recovered.runs, recovered.lastIndex);
   state.durable.index = recovered.lastIndex;
-  // Writes in flight during a repair neither append nor truncate, so the repaired log stays durable when they
-  // complete.
+  // Writes that were issued while the missing entries were being fetched neither append nor truncate. So when
+  // they complete, the log is still durable up to its repaired end.
   for (const write of state.writes) write.endIndex = recovered.lastIndex;
   const later = recovered.configurations.filter(({ index }) => index > lastIndex);
   for (const { index, configuration } of later) state.configurations.push({ index, configuration });
@@ -132,9 +136,10 @@ export function onRepaired(
 }
 
 /**
- * Abandons the repair when no peer can supply the missing entries; the leader will replicate the rest of the
- * log instead. The stored entries after the hole are truncated immediately, so that the log on disk ends
- * where the in-memory log does before anything else is written.
+ * Abandons the repair of a hole (entries lost from the middle of the log) when no peer can supply those
+ * entries; the leader will replicate the rest of the log instead. The stored entries after the hole are
+ * truncated immediately, so that the log on disk ends where the in-memory log does before anything else is
+ * written.
  */
 export function abandonRepair(context: Context): void {
   const { state } = context;

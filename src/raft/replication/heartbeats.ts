@@ -37,8 +37,9 @@ export function sendHeartbeats(context: Context): void {
     });
     if (departing !== null && leaderCommit >= departing.index) departing.toldRound ??= state.lastRound;
   }
-  // Do not reset a running timer. Rounds for reads are sent in addition to the periodic ones; otherwise a
-  // steady stream of reads would postpone the timer's other work forever.
+  // Do not reset a running heartbeat timer. Heartbeat rounds for reads are sent in addition to the periodic
+  // ones. Otherwise a steady stream of reads would keep the timer from firing, and it also drives other work,
+  // such as resending TimeoutNow.
   if (state.progress.length === 0) state.timers.heartbeat = null;
   else state.timers.heartbeat ??= state.now + state.options.heartbeatIntervalMs;
   confirmQuorum(context);
@@ -118,8 +119,8 @@ function roundSentAt({ rounds }: RaftState, round: number): number | null {
 }
 
 /**
- * Discards rounds older than `electionTimeoutMaxMs`, which no longer prove anything. They are removed in
- * batches because reads can create many rounds.
+ * Discards the send times of heartbeat rounds older than `electionTimeoutMaxMs`, because a response to such a
+ * round no longer proves recent contact. They are removed in batches because reads can create many rounds.
  */
 function pruneOldRounds({ rounds, now, options }: RaftState): void {
   const before = now - options.electionTimeoutMaxMs;

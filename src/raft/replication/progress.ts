@@ -7,14 +7,16 @@ import type { ProvenFreshness } from '../message.ts';
 import type { RaftOptions } from '../options.ts';
 
 /**
- * The leader's replication state for one peer. It applies to one incarnation and boot of the peer, and is
- * reset when the peer restarts.
+ * The leader's replication state for one peer. It applies to one storage (incarnation) and one process run
+ * (boot) of the peer, and is reset when the peer restarts.
  * Invariant: matchIndex < nextIndex.
  */
 export interface Progress {
   /** The peer as it is listed in the current configuration. */
   member: Member;
-  /** The peer's boot number, or null until a message from it has arrived. */
+  /**
+   * The peer's boot number, which increases at each restart. Null until a message from the peer has arrived.
+   */
   boot: number | null;
   /**
    * How the leader replicates to the peer.
@@ -30,7 +32,7 @@ export interface Progress {
    */
   matchIndex: Index;
   /**
-   * The highest matchIndex this peer reached in its earlier boots. If it holds fewer entries in a later boot,
+   * The highest matchIndex that this peer reached before its latest restart. If it now holds fewer entries,
    * its disk was rolled back.
    */
   earlierMatchIndex: Index;
@@ -67,11 +69,15 @@ export interface Progress {
    */
   promisedUntil: number | null;
   /**
-   * The timestamp from one of the peer's heartbeat responses, kept until a quorum confirms a later round. If
-   * null, the next timestamp is recorded.
+   * A timestamp from one of the peer's heartbeat responses. Once a quorum has acknowledged a later heartbeat
+   * round, the leader returns it to the peer, which uses it to bound the staleness of its reads. If null, the
+   * next timestamp is recorded.
    */
   stamped: PendingStamp | null;
-  /** The freshness proof to include in the next heartbeat to the peer. */
+  /**
+   * The timestamp and commit index to include in the next heartbeat to the peer, with which the peer bounds
+   * the staleness of its local reads.
+   */
   provenFreshness: ProvenFreshness | null;
   /**
    * Whether the peer's latest heartbeat response reported a nearly full disk. The leader then stops sending
@@ -97,7 +103,11 @@ export interface Progress {
   awaited: { readonly from: Index; readonly to: Index } | null;
 }
 
-/** A follower's timestamp, and the first heartbeat round that the leader starts after receiving it. */
+/**
+ * A timestamp from a follower's heartbeat response, and the first heartbeat round that the leader starts
+ * after receiving it. Once a quorum acknowledges that round, the leader has proved that it still led at that
+ * time.
+ */
 export interface PendingStamp {
   readonly boot: number;
   readonly stamp: number;
@@ -127,8 +137,8 @@ export interface SnapshotTransfer {
   /** Set after a chunk was lost. The leader then sends one chunk at a time until one is acknowledged. */
   cautious: boolean;
   /**
-   * The latest heartbeat round at the time the peer's offset was last queried, or null if a query may be
-   * sent.
+   * The latest heartbeat round at the time the leader last asked the peer how much of the snapshot it has.
+   * The leader asks again only after the peer has acknowledged a later round. Null if it may ask now.
    */
   askedRound: number | null;
   /** The chunk that is being read from the leader's storage, or null. */
@@ -240,8 +250,8 @@ export function recordVerified(leader: WindowOwner, progress: Progress, verified
     lastSent + 1 < firstCachedIndex(log)
       ? Math.max(0, options.inflightBytesMax - progress.inflightBytes)
       : bytesBetween(log, lastSent, verifiedIndex);
-  // The peer has received everything in the window, so extend the last record instead of adding one that
-  // would count against the message limit.
+  // The peer has received every in-flight append, so merge the newly confirmed entries into the last one. A
+  // separate record would count against `inflightMessagesMax`.
   const last = progress.inflight.pop();
   progress.inflightBytes -= last?.bytes ?? 0;
   recordSent(progress, { lastIndex: verifiedIndex, bytes: bytes + (last?.bytes ?? 0), round: lastRound });

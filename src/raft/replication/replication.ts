@@ -51,7 +51,8 @@ export function replicate(context: Context): void {
 }
 
 /**
- * Sends the commit index to a peer as soon as entries that it forwarded are committed.
+ * Sends the commit index to a peer as soon as the proposals that it forwarded to this leader are committed,
+ * so that its callers need not wait for the next heartbeat.
  *
  * @param hasSentAppend - Whether an append with the current commit index has just been sent to the peer.
  */
@@ -131,8 +132,8 @@ export function onLoaded(context: Context, loadId: RequestId, entries: readonly 
   if (progress === undefined) return;
   progress.loading = null;
   if (entries === null || !matchesLog(state, progress.nextIndex, entries)) {
-    // Retry after the peer's next heartbeat response instead of immediately, because the disk may keep
-    // failing for a while.
+    // The entries could not be read from the storage. Retry after the peer's next heartbeat response instead
+    // of immediately, because the disk may keep failing for a while.
     becomeProbe(progress, progress.nextIndex);
     progress.probeRound = state.lastRound;
     return;
@@ -165,8 +166,8 @@ function onRejected(context: Context, from: ReplicaId, progress: Progress, messa
 function sendProbe(context: Context, progress: Progress): void {
   const { log, options, lastRound } = context.state;
   if (progress.probeRound !== null || progress.nextIndex <= log.floorIndex) return;
-  // A probe can carry cached entries. None are loaded from the storage for it, because it may well be
-  // rejected.
+  // A probe (an append that tests where the logs match) can carry cached entries. None are loaded from the
+  // storage for it, because it may well be rejected.
   const endIndex = lastIndexToSend(context.state, progress);
   const batch = progress.inDoubt
     ? null

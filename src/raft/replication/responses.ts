@@ -57,7 +57,10 @@ function acknowledge(context: Context): void {
   if (matchIndex === verifiedIndex) acknowledgement.appendOwed = false;
 }
 
-/** Returns the remaining vote hold-off: how much longer `handleRequestVote` will ignore other candidates. */
+/**
+ * Returns how many more milliseconds this follower will ignore vote requests because of its last contact with
+ * the leader. The leader bases its lease on this value.
+ */
 function promiseMs(state: RaftState): number {
   if (!state.options.checkQuorum || state.leaderHeardAt === null) return 0;
   const left = state.leaderHeardAt + state.options.electionTimeoutMinMs - state.now;

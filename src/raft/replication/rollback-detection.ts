@@ -15,9 +15,10 @@ import type { Progress } from './progress.ts';
  */
 
 /**
- * Returns whether the sender's boot number has gone backwards. A message with an older boot number proves
- * nothing by itself, because it may have been delayed. A response to a heartbeat that was sent after the
- * newer boot was seen does: the older boot is running now, so its data directory was copied or rolled back.
+ * Returns whether the sender's boot number, which increases at each restart, has gone backwards. A message
+ * with an older boot number proves nothing by itself, because it may have been delayed. But a response to a
+ * heartbeat that was sent after the newer number was seen shows that a process with the older number is
+ * running now. Its data directory was therefore copied or rolled back.
  */
 export function isBootRolledBack(state: RaftState, from: ReplicaId, message: RaftMessage): boolean {
   if (state.role !== 'leader' || message.kind !== 'HeartbeatResponse') return false;

@@ -93,8 +93,9 @@ export function finishReceiving(context: Context): void {
   const { receiving } = state;
   if (receiving === null) return;
   if (receiving.stored) {
-    // Wait until the range being applied has finished. It is read from the log that the snapshot is about to
-    // replace, and its completion must not be reported after the restore.
+    // Before installing the snapshot, wait until the state machine has finished the entries that it is
+    // applying. They are read from the log that the snapshot is about to replace, and their completion must
+    // not be reported after the restore.
     const isBusy = state.applyingIndex > state.appliedIndex;
     if (isBusy && !isObsolete(state, receiving)) return;
     state.receiving = null;
@@ -175,8 +176,8 @@ function findOrStartTransfer(
 }
 
 /**
- * Returns whether the chunk contains bytes not yet submitted to the storage. For an empty snapshot, the
- * leader's offset query serves as the only chunk.
+ * Returns whether the chunk contains bytes not yet submitted to the storage. A snapshot of zero bytes has no
+ * data chunks, so the empty chunk with which the leader asks for the follower's progress counts as its data.
  */
 function hasNewData(receiving: ReceivingSnapshot, { offset, data, snapshot }: InstallSnapshot): boolean {
   if (receiving.complete) return false;
@@ -220,8 +221,8 @@ function submitNextChunk(context: Context, receiving: ReceivingSnapshot): void {
 }
 
 /**
- * Reports the written offset to the leader that is sending the snapshot. A leader of a later term must query
- * it first.
+ * Tells the leader how many bytes of the incoming snapshot have been written. After a term change, nothing is
+ * sent until the new leader has sent a message about the same snapshot.
  */
 function sendOffset(context: Context, { snapshot, writtenOffset, term }: ReceivingSnapshot): void {
   const { hardState, owed } = context.state;

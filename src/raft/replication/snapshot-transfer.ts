@@ -27,8 +27,8 @@ export function beginTransfer(state: RaftState, progress: Progress): void {
 }
 
 /**
- * Sends offset queries and loads chunks as far as flow control and the rate limit allow. Runs on the leader
- * in every `takeEffects()` call.
+ * For each peer that needs a snapshot, asks how much of it the peer has when necessary, and loads the next
+ * chunks as far as flow control and the rate limit allow. Runs on the leader in every `takeEffects()` call.
  */
 export function sendSnapshots(context: Context): void {
   const { state } = context;
@@ -61,8 +61,8 @@ export function onSnapshotLoaded(context: Context, loadId: RequestId, data: Uint
   const loading = transfer?.loading;
   if (progress === undefined || transfer == null || loading == null) return;
   if (data === null || data.length !== loading.length) {
-    // A newer snapshot may have replaced the file, or the disk may be failing temporarily. Restart with the
-    // latest snapshot after the peer's next heartbeat response.
+    // The chunk could not be read: a newer snapshot may have replaced the file, or the disk may be failing
+    // temporarily. Restart with the latest snapshot after the peer's next heartbeat response.
     emitTransferEvent(context, progress, transfer, 'failed');
     restart(state, progress);
     return;
@@ -128,8 +128,8 @@ export function endTransferAt(
   const { floorIndex } = context.state.log;
   if (transfer === null) return;
   if (matchIndex >= transfer.snapshot.index) emitTransferEvent(context, progress, transfer, 'completed');
-  // The peer may also have the log up to the compaction point already, if a delayed rejection started an
-  // unnecessary transfer.
+  // Continue the snapshot transfer only if the peer still needs compacted entries. It may not, if a delayed
+  // AppendEntries rejection started the transfer unnecessarily.
   else if (matchIndex < floorIndex) return;
   becomeReplicate(context.state, progress, verifiedIndex);
   progress.recoveringAt = matchIndex < context.state.commitIndex ? context.state.now : null;
@@ -157,7 +157,8 @@ function onOffset(context: Context, progress: Progress, transfer: SnapshotTransf
     transfer.inflight = transfer.inflight.filter(({ endOffset }) => endOffset > offset);
     if (offset > transfer.nextOffset) resumeAt(transfer, offset);
   } else if (offset === acknowledgedOffset && transfer.inDoubt) {
-    // The query was sent after the chunks and the offset has not moved, so the chunks were lost.
+    // The leader asked for the peer's offset after sending the unacknowledged chunks, and the offset has not
+    // moved, so those chunks were lost.
     resumeAt(transfer, offset);
     transfer.cautious = true;
   } else if (offset < acknowledgedOffset && (mayHaveLostChunks || acknowledgedOffset === snapshot.size)) {
@@ -198,8 +199,8 @@ function restart(state: RaftState, progress: Progress): void {
 }
 
 /**
- * Queries the peer's offset at the start of a transfer, after a suspected loss, and once all bytes have been
- * written.
+ * Asks the peer how many bytes of the snapshot it has written. The leader does so at the start of a transfer,
+ * when chunks may have been lost, and once the peer has written all bytes.
  */
 function queryOffset(context: Context, progress: Progress, transfer: SnapshotTransfer): void {
   const { state } = context;

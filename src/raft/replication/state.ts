@@ -7,14 +7,18 @@ import type { SnapshotMeta } from '../log/snapshot.ts';
 /** The latest known boot (process run) of one member. */
 export interface KnownBoot {
   readonly member: MemberId;
-  /** The highest boot number seen from the member. */
+  /** The highest boot number (restart count) seen from the member. */
   boot: number;
   /**
-   * The time of the last message from that boot, on the core's clock. It is moved forward by any time that
-   * this process was paused, which must not count as the member's silence.
+   * The time of the last message from the member's latest process run, on the core's clock. It is moved
+   * forward by any time that this process was paused, which must not count as the member's silence.
    */
   heardAt: number;
-  /** On a leader, the latest heartbeat round at the time this boot was first seen. */
+  /**
+   * On a leader, the latest heartbeat round at the time the member's current boot number (restart count) was
+   * first seen. A response to a later round with a lower boot number reveals a copied or rolled-back data
+   * directory.
+   */
   sinceRound: number;
 }
 

@@ -22,7 +22,7 @@ const heartbeatResponse = (round: number, term = 2): HeartbeatResponse => ({
   stamp: 0,
 });
 
-describe('vote hold-off after contact with a leader (dissertation 4.2.3)', () => {
+describe('the hold-off in which a follower does not vote after contact with a leader (dissertation 4.2.3)', () => {
   test('a follower ignores RequestVote and its term for the minimum election timeout after a heartbeat', () => {
     const n1 = new Single();
     n1.now = 700;
@@ -74,7 +74,7 @@ describe('vote hold-off after contact with a leader (dissertation 4.2.3)', () =>
   });
 });
 
-describe('vote hold-off after startup', () => {
+describe('the hold-off in which a replica does not vote after startup', () => {
   test("a replica grants no vote or pre-vote, and ignores the request's term, for the minimum election timeout", () => {
     const n1 = new Single();
     n1.now = 499;

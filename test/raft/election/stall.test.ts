@@ -25,7 +25,7 @@ function stallWhileOthersWrite(cluster: Cluster, id: string, forMs: number): voi
 }
 
 describe('a leader whose disk or state machine stalls (ZOO S12)', () => {
-  test('emits no-transfer-target once per stall when no follower can take over', () => {
+  test('reports once per stall (no-transfer-target) that no follower can take over leadership', () => {
     const cluster = clusterWithLeader();
     cluster.stall('n1', 'storage');
     cluster.run(20_000);
@@ -140,7 +140,7 @@ describe('a leader whose disk or state machine stalls (ZOO S12)', () => {
     expect(cluster.leaders.map(({ id }) => id)).toEqual(['n2']);
   });
 
-  test('doubles its wait before each further transfer, and resets the wait after a long time without stalls', () => {
+  test('doubles its wait before each further leadership transfer, and resets the wait after a long time without stalls', () => {
     const cluster = clusterWithLeader();
     const patience: number[] = [];
     for (let time = 0; time < 4; time += 1) {
@@ -160,7 +160,7 @@ describe('a leader whose disk or state machine stalls (ZOO S12)', () => {
     expect(cluster.core('n1').state.stall.patienceMs).toBe(1000);
   });
 
-  test('stays leader if the stall ends before its wait is over', () => {
+  test('stays leader if the stall ends while it is still waiting to transfer leadership', () => {
     const cluster = clusterWithLeader();
     stallWhileOthersWrite(cluster, 'n1', 100);
     expect(cluster.leaders.map(({ id }) => id)).toEqual(['n2']);

@@ -6,7 +6,7 @@ import { clusterWithLeader } from '../cluster-with-leader.ts';
 const transfersBegun = (cluster: Cluster, id: string): number =>
   cluster.replica(id).events.filter(({ kind }) => kind === 'leadership-transfer-begun').length;
 
-describe('a leader with a stalled disk whose transfer target does not catch up', () => {
+describe('a leader with a stalled disk that tries to transfer leadership to a follower that does not catch up', () => {
   test('accepts proposals between transfer attempts, for a longer period each time', () => {
     const cluster = clusterWithLeader({}, ['a', 'b', 'c']);
     cluster.replica('a').disk.persistsAtOnce = false;

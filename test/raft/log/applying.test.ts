@@ -10,7 +10,7 @@ const alone = votersOf('n1');
 const bytes = (size: number) => ({ kind: 'command', payload: new Uint8Array(size) }) as const;
 
 describe('applying committed entries', () => {
-  test('the core emits the next range only after the previous one is fully applied', () => {
+  test('the core emits the next range of entries only after the previous one is fully applied', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 1, 1, 1, 1, 1]), options: { applyEntriesMax: 3 } });
     n1.receive('n2', {
       kind: 'AppendEntries',
@@ -70,7 +70,7 @@ describe('applying committed entries', () => {
     expect(n1.core.cachedEntries(2, 2)?.length).toBe(1);
   });
 
-  test('each range is either entirely on disk or entirely in the cache', () => {
+  test('each range of entries to apply is either entirely on disk or entirely in the cache', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 1]), options: { cacheBytesMax: 0 } });
     const entries = [command(4, 1), command(5, 1)];
     n1.receive('n2', {

@@ -38,7 +38,7 @@ function append(from: number, to: number, term = 1, prevLogTerm = 1): AppendEntr
 }
 
 describe('a follower whose disk hangs', () => {
-  test('accepts entries only up to its backlog limit, and reports the verified index', () => {
+  test('accepts entries only up to its write backlog limit, and tells the leader how many it received (verifiedIndex)', () => {
     const n1 = followerWithHungDisk();
     n1.receive('n2', append(2, 4)).receive('n2', append(5, 9));
     expect(n1.state.log.lastIndex).toBe(6);
@@ -101,7 +101,7 @@ describe('a follower whose disk hangs', () => {
 });
 
 describe('a leader whose disk is slower than those of a quorum', () => {
-  test('refuses proposals while its write backlog is full, even if all is committed, until the disk catches up', () => {
+  test('refuses proposals while its write backlog is full, even if every entry is committed, until the disk catches up', () => {
     const n1 = new Single({ options: { ...small, uncommittedBytesMax: 5 * 548 } }).lead();
     const propose = () => n1.core.propose(n1.now, [{ kind: 'command', payload: new Uint8Array(84) }]);
     const commit = () => {

@@ -57,7 +57,7 @@ describe('the floor (compaction point) of the log', () => {
     expect(n1.events.filter(({ kind }) => kind === 'log-compacted').length).toBe(floor === 0 ? 0 : 1);
   });
 
-  test('advances to the snapshot index once the range that contains it has been applied', () => {
+  test('advances to the snapshot index only once the state machine has reported applying that index', () => {
     const n1 = follower(5, 9);
     n1.core.snapshotTaken(0, snapshot(7), 8);
     n1.drain();
@@ -175,7 +175,7 @@ describe('the configuration at the floor (compaction point)', () => {
     expect(n1.core.configurationAt(8)).toEqual(third);
   });
 
-  test('causes a snapshot with a different configuration to be rejected', () => {
+  test('must match a snapshot taken at that index, or snapshotTaken throws', () => {
     const n1 = changing();
     expect(() => n1.core.snapshotTaken(0, snapshot(5, 1, { configuration: third }), 1)).toThrow(
       'the snapshot is at 5/1 with configuration 6.1, but the log holds 5/1 with configuration 3.1',
@@ -259,7 +259,7 @@ describe('entries covered by a stored snapshot count as durable', () => {
   });
 });
 
-describe('compaction stores the snapshot, then writes the floor, then deletes entries', () => {
+describe('compaction stores the snapshot, then writes the new compaction point, then deletes entries', () => {
   test.each([
     ['before the snapshot is stored', 0, 0],
     ['between storing the snapshot and writing the floor', 1, 0],
@@ -307,7 +307,7 @@ describe('stale AppendEntries after a compaction', () => {
     );
   });
 
-  test('throw an InvariantViolation if they contradict the term at the floor', () => {
+  test('throw an InvariantViolation if they contradict the term at the compaction point', () => {
     const n1 = follower(9);
     n1.core.snapshotTaken(0, snapshot(8), 9);
     n1.drain();

@@ -85,7 +85,7 @@ describe('term lookup in a log', () => {
     );
   });
 
-  test('is unaffected when the cache was evicted beyond the new floor, and starts afresh after a reset', () => {
+  test('stays correct when compacting entries that already left the cache, and starts afresh after a reset', () => {
     const log = logOfTerms([1, 1, 2, 2, 3]);
     evict(log, 4, 0);
     dropPrefix(log, 2);
@@ -105,7 +105,7 @@ describe('term lookup in a log', () => {
     expect(log.runs).toEqual([{ term: 4, firstIndex: 10 }]);
   });
 
-  test('returns the term at the floor, and null below it', () => {
+  test('returns the term at the compaction point, and null below it', () => {
     const log: LogState = {
       ...emptyLog(),
       floorIndex: 5,
@@ -143,7 +143,7 @@ describe("isUpToDate compares a candidate's log with the local log", () => {
   });
 });
 
-describe('countHeld counts the leading entries of a message that the log already has', () => {
+describe('countMatching counts the leading entries of a message that the log already has', () => {
   // Columns: local terms, first index sent, terms sent, expected count.
   test.each([
     [[1, 1, 1], 4, [1, 1], 0],

@@ -119,7 +119,7 @@ describe("a replica's responses depend on what is durable", () => {
     expect(n1.takeSent()).toEqual([accepted(1, 4)]);
   });
 
-  test('a heartbeat response reports the durable index and the verified index separately', () => {
+  test("a heartbeat response reports separately how far the log matches the leader's and how far it is durable", () => {
     const n1 = follower();
     append(n1, 'n2', 1, [1, 1], [command(2, 1)]);
     heartbeat(n1, 'n2', 1, 7);
@@ -153,7 +153,7 @@ describe("a replica's responses depend on what is durable", () => {
     expect(n1.takeSent()).toMatchObject([{ matchIndex: 2, verifiedIndex: 2 }]);
   });
 
-  test('the verified index resets to 0 in a new term', () => {
+  test("the index up to which the log is known to match the leader's (verifiedIndex) resets to 0 in a new term", () => {
     const n1 = new Single();
     append(n1, 'n2', 1, [1, 1], [command(2, 1)]).persistAll();
     n1.takeSent();
@@ -187,7 +187,7 @@ describe("a replica's responses depend on what is durable", () => {
     expect(n1.state.durable.index).toBe(2);
   });
 
-  test('a duplicate, unknown or earlier-boot write completion is ignored', () => {
+  test('a write completion is ignored if it is a duplicate, is unknown, or is from before a restart', () => {
     const n1 = follower(2);
     append(n1, 'n2', 1, [1, 1], [command(2, 1)]);
     append(n1, 'n2', 1, [2, 1], [command(3, 1)]);

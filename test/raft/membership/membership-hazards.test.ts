@@ -121,7 +121,7 @@ describe('when the new voters become unreachable in the joint configuration', ()
   });
 });
 
-describe('a member that is removed and added again with the same incarnation', () => {
+describe('a member that is removed and added again with the same storage (incarnation)', () => {
   test('does not consider itself removed when it replays its removal while catching up', () => {
     const cluster = new ChangingCluster('abc', '', { messageBytesMax: 64 });
     cluster.elect('a');
@@ -162,7 +162,7 @@ describe('a member that is removed and added again with the same incarnation', (
 });
 
 describe('adding voters when one of them cannot catch up', () => {
-  test('is aborted after catchUpTimeoutMs, even if the other keeps receiving new entries', () => {
+  test('is aborted after catchUpTimeoutMs, even if another new voter keeps receiving entries', () => {
     const cluster = new ChangingCluster('abc', 'de');
     cluster.elect('a');
     cluster.run(500);
@@ -212,7 +212,7 @@ describe('adding voters when one of them cannot catch up', () => {
   });
 });
 
-describe('automatic replacement of an unresponsive member', () => {
+describe('automatic replacement of an unresponsive member by the same node with a new storage (incarnation)', () => {
   const silentFor600Ms = (): ChangingCluster => {
     const cluster = new ChangingCluster('abc');
     cluster.elect('a');
@@ -230,7 +230,7 @@ describe('automatic replacement of an unresponsive member', () => {
     expect(cluster.configurationOf('a').retired).toEqual([]);
   });
 
-  test('does not report the old incarnation as retired before the change is committed', () => {
+  test("does not refuse the old incarnation's JoinRequest as retired before the change is committed", () => {
     const cluster = silentFor600Ms();
     cluster.run(200, among('ac'));
     for (let round = 0; round < 3; round += 1) catchUp(cluster, 'a', 'b');
@@ -302,7 +302,7 @@ test('a wiped member that is demoted while it rejoins is replaced as a learner',
   ]);
 });
 
-test('a change that is waiting for a wiped member is aborted so that the member can rejoin', () => {
+test('a membership change that is waiting for a wiped member to catch up is aborted so that the member can rejoin', () => {
   const cluster = new ChangingCluster('abc', 'd');
   cluster.elect('a');
   cluster.run(2000);
@@ -321,7 +321,7 @@ test('a change that is waiting for a wiped member is aborted so that the member 
   expect(requestJoin(cluster, 'a', { id: 'd', generation: 2 })).toBe('replacing');
 });
 
-test('a change is refused if it would have to wait for a wiped member', () => {
+test('a membership change is refused if it would have to wait for a wiped member to catch up', () => {
   const cluster = new ChangingCluster('ab', 'd', { replacement: 'approved' });
   cluster.elect('a');
   cluster.run(2000);
@@ -376,7 +376,7 @@ describe('a leader that was paused briefly', () => {
     );
   });
 
-  test("detects that a wiped member's old incarnation is gone, despite repeated pauses", () => {
+  test('detects that a member whose disk was wiped no longer responds under its old identity, despite repeated pauses', () => {
     const cluster = new ChangingCluster('abc', '', { clockGapMs: 250 });
     cluster.elect('a');
     cluster.run(2000);
@@ -431,7 +431,7 @@ describe('a leader that was paused briefly', () => {
 });
 
 describe('answers to a JoinRequest', () => {
-  test('a leader without recent contact with a quorum only asks the newcomer to wait', () => {
+  test('a leader without recent contact with a quorum only tells the requester to wait', () => {
     const cluster = new ChangingCluster('abc', '', { clockGapMs: 250 });
     cluster.elect('a');
     cluster.run(3000);
@@ -442,7 +442,7 @@ describe('answers to a JoinRequest', () => {
 });
 
 describe('a data directory restored from an older copy', () => {
-  test('is answered with boot-went-back by a leader to which it had acknowledged more entries', () => {
+  test('is detected, and answered with boot-went-back, by a leader to which it had acknowledged more entries', () => {
     const cluster = new ChangingCluster('abc');
     cluster.elect('a');
     cluster.run(500);
@@ -460,7 +460,7 @@ describe('a data directory restored from an older copy', () => {
     expect(answers).toContain('boot-went-back');
   });
 
-  test('is not reported when a restart loses only unacknowledged entries', () => {
+  test('is not suspected when an ordinary restart loses only unacknowledged entries', () => {
     const cluster = new ChangingCluster('abc');
     cluster.elect('a');
     cluster.run(500);
@@ -477,7 +477,7 @@ describe('a data directory restored from an older copy', () => {
     expect(answers).toEqual([]);
   });
 
-  test("does not make the leader drop the original's messages when it runs as a clone, even without pre-vote", () => {
+  test("does not make the leader drop the original's messages when it runs alongside the original, even without pre-vote", () => {
     const cluster = new ChangingCluster('abc', '', { preVote: false });
     cluster.elect('a');
     cluster.run(1000);

@@ -109,7 +109,7 @@ describe('a membership change', () => {
 });
 
 describe('a member that restarts with a wiped disk', () => {
-  test('automatically replaces its old incarnation, but only after that has stopped responding', () => {
+  test('automatically replaces its old identity (incarnation) in the configuration, but only after that has stopped responding', () => {
     const cluster = new ChangingCluster('abc');
     cluster.elect('a');
     cluster.run(2000);
@@ -127,7 +127,7 @@ describe('a member that restarts with a wiped disk', () => {
     expect(requestJoin(cluster, 'a', { id: 'c', incarnation: 'c-incarnation', boot: 9 })).toBe('retired');
   });
 
-  test('does not consider itself removed when its replacement is aborted, and can ask to join again', () => {
+  test('does not consider itself removed when the change that readmits it is aborted, and can ask to join again', () => {
     const cluster = new ChangingCluster('abc');
     cluster.elect('a');
     cluster.run(2000);
@@ -149,7 +149,7 @@ describe('a member that restarts with a wiped disk', () => {
     expect(cluster.core('c').state.wasMember).toBe(true);
   });
 
-  test('completes its replacement after a leader change', () => {
+  test('is readmitted even if the leader changes in the meantime', () => {
     const cluster = new ChangingCluster('abc');
     cluster.elect('a');
     cluster.run(2000);

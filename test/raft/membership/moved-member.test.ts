@@ -22,7 +22,7 @@ function requestJoin(cluster: ChangingCluster, id: string, address: string): voi
   cluster.drain(cluster.replica('a'));
 }
 
-test('a newcomer that was added with a wrong address catches up once it reports the right one', () => {
+test('a new member that was added with a wrong address catches up once it reports the right one', () => {
   const cluster = clusterWithLeaderA();
   const addressOfB = (): string | undefined => {
     const { voters, learners } = cluster.configurationOf('a');

@@ -7,8 +7,8 @@ const joinRequest = (address: string) =>
   ({ kind: 'JoinRequest', address, metadata: {}, lastLogIndex: 0 }) as const;
 const silentAfterMs = 20 * defaultRaftOptions.electionTimeoutMaxMs;
 
-describe('a newcomer that sent a JoinRequest', () => {
-  test('is marked silent a fixed time after its own last request', () => {
+describe('a node that sent a JoinRequest', () => {
+  test('is marked as no longer asking to join (isSilent) a fixed time after its own last request', () => {
     const n1 = new Single();
     const activeNewcomers = () =>
       n1.state.newcomers.filter(({ isSilent }) => !isSilent).map(({ member }) => member.id);
@@ -27,7 +27,7 @@ describe('a newcomer that sent a JoinRequest', () => {
     expect(n1.state.timers.newcomers).toBeNull();
   });
 
-  test('is marked silent once it becomes a member at the address that it reported', () => {
+  test('is marked as no longer asking to join (isSilent) once it becomes a member at the address that it reported', () => {
     const n1 = new Single({ configuration: votersOf('n1', 'n2') });
     for (const id of ['x', 'y'])
       n1.receive(id, joinRequest(id === 'x' ? memberOf('x').address : 'corrected:1'));

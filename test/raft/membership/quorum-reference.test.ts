@@ -85,7 +85,7 @@ describe('quorum properties that the dissertation relies on', () => {
     expect(apart).toBe(true);
   });
 
-  test('a quorum plus one member is still a quorum, and a quorum minus one is judged as by the reference', () => {
+  test('a quorum plus one member is still a quorum, and for a quorum minus one, isQuorum agrees with a naive implementation', () => {
     fc.assert(
       fc.property(anyConfiguration, fc.constantFrom(...allMembers), (configuration, member) => {
         for (const quorum of quorumsOf(configuration)) {
@@ -100,7 +100,7 @@ describe('quorum properties that the dissertation relies on', () => {
     );
   });
 
-  test('learners and other incarnations of a voter never count towards a quorum', () => {
+  test("learners, and nodes with a voter's id but another storage (incarnation), never count towards a quorum", () => {
     fc.assert(
       fc.property(anyConfiguration, (configuration) => {
         const counted = new Set([...configuration.voters, ...configuration.outgoing].map(identityKey));

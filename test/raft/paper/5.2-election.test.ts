@@ -76,7 +76,7 @@ describe('leader election (paper 5.2)', () => {
     expect(n1.state.drops['stale-term']).toBe(1);
   });
 
-  test('a vote counts only if both its id and its incarnation belong to a voter', () => {
+  test("a vote counts only if both the sender's node id and its storage id (incarnation) belong to a voter", () => {
     const n1 = new Single({ options: noPreVote });
     n1.at(n1.core.deadline ?? 0).persistAll();
     const vote = { kind: 'VoteResponse', term: 2, granted: true } as const;

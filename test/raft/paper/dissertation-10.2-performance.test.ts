@@ -51,7 +51,7 @@ describe("writing to the leader's disk in parallel (dissertation 10.2.1)", () =>
     ]);
   });
 
-  test('a candidate, in contrast, persists its own vote before it requests votes (5.2)', () => {
+  test('a candidate, unlike a leader sending entries, persists its own vote before it requests votes (5.2)', () => {
     const cluster = new Cluster(['n1', 'n2', 'n3']);
     cluster.replica('n1').disk.persistsAtOnce = false;
     cluster.fireTimer('n1');
@@ -64,7 +64,7 @@ describe("writing to the leader's disk in parallel (dissertation 10.2.1)", () =>
 });
 
 describe('batching and pipelining (dissertation 10.2.2)', () => {
-  test('proposals made between two drains share one message per follower and one write', () => {
+  test('proposals made between two takeEffects() calls share one message per follower and one write', () => {
     const cluster = clusterWithLeader();
     const target = cluster.replica('n1');
     target.disk.persistsAtOnce = false;

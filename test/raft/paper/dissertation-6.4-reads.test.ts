@@ -68,7 +68,7 @@ describe('read-only queries without the log (dissertation 6.4)', () => {
     expect(cluster.grantedAt('n1', readId)).not.toBe(null);
   });
 
-  test('4. the grant carries the index that the replica must apply before it reads', () => {
+  test('4. a granted read carries the index that the replica must apply before it reads', () => {
     const cluster = clusterWithLeader({}, ids);
     cluster.replica('n2').appliesAtOnce = false;
     cluster.propose('n1', 'x');

@@ -35,7 +35,7 @@ function leaderWithHoldOff(promiseMs: number, options = {}): Single {
 const dropAll = (): boolean => false;
 
 describe('using clocks to reduce messaging for read-only queries (dissertation 6.4.1)', () => {
-  test('the lease starts when the heartbeat round is sent, and lasts for promiseMs minus the clock drift', () => {
+  test('the lease starts when the heartbeat round is sent, and lasts as long as followers promise not to vote, minus clock drift', () => {
     const n1 = leaderWithHoldOff(500);
     const sentAt = n1.state.rounds[0]?.sentAt ?? 0;
     for (const [at, holds] of [
@@ -65,12 +65,12 @@ describe('using clocks to reduce messaging for read-only queries (dissertation 6
     expect(holdsLease(n1.state)).toBe(false);
   });
 
-  test('a response with no remaining hold-off time (promiseMs 0) grants no lease', () => {
+  test('a heartbeat response that promises no time without voting (promiseMs 0) grants no lease', () => {
     expect(holdsLease(leaderWithHoldOff(0).state)).toBe(false);
     expect(holdsLease(leaderWithHoldOff(1).state)).toBe(true);
   });
 
-  test('a response with an infinite promiseMs is dropped as malformed', () => {
+  test('a heartbeat response that promises never to vote (infinite promiseMs) is dropped as malformed', () => {
     const n1 = leaderWithHoldOff(Number.POSITIVE_INFINITY);
     expect(n1.state.drops).toEqual({ malformed: 1 });
     expect(holdsLease(n1.state)).toBe(false);
@@ -149,7 +149,7 @@ describe('using clocks to reduce messaging for read-only queries (dissertation 6
     expect(isLeased(cluster)).toBe(true);
   });
 
-  test('a clock jump on a follower restarts its vote hold-off instead of ending it', () => {
+  test('a clock jump on a follower restarts the period in which it refuses to vote, instead of ending it', () => {
     const n1 = new Single({ options: { clockGapMs: 250 } });
     n1.at(600);
     n1.receive('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null }).takeSent();
@@ -181,7 +181,7 @@ describe('using clocks to reduce messaging for read-only queries (dissertation 6
     expect(isLeased(cluster)).toBe(false);
   });
 
-  test('the lease stays valid while the transfer target is still catching up', () => {
+  test('the lease stays valid while the target of a leadership transfer is still catching up', () => {
     const cluster = leased();
     cluster.propose('n1', 'x');
     cluster.settle(({ from, to }) => from.id !== 'n2' && to.id !== 'n2');
@@ -190,7 +190,7 @@ describe('using clocks to reduce messaging for read-only queries (dissertation 6
     expect(isLeased(cluster)).toBe(true);
   });
 
-  test('after a transfer, the new leader acquires a lease in its own term', () => {
+  test('after a leadership transfer, the new leader acquires a lease in its own term', () => {
     const cluster = leased();
     cluster.transfer('n1', 'n2');
     cluster.settle();

@@ -18,7 +18,7 @@ describe('the staleness bound of a follower', () => {
     return n1;
   }
 
-  test("is the age, by the follower's clock, of the timestamp that the leader echoed", () => {
+  test("is the age, by the follower's clock, of its own timestamp that the leader echoed in a heartbeat", () => {
     const n1 = stamped();
     n1.now = 1200;
     n1.receive('n2', heartbeat(2, { boot: 1, stamp: 1000, index: 0 }));
@@ -38,14 +38,14 @@ describe('the staleness bound of a follower', () => {
     expect(n1.core.staleness(520)).toBe(20);
   });
 
-  test('is not proven by a timestamp from another boot or from the future', () => {
+  test('is not established by an echoed timestamp from before a restart or from the future', () => {
     const n1 = stamped();
     n1.receive('n2', heartbeat(2, { boot: 2, stamp: 900, index: 0 }));
     n1.receive('n2', heartbeat(3, { boot: 1, stamp: 1001, index: 0 }));
     expect(n1.core.staleness(1100)).toBe(null);
   });
 
-  test('is proven only once the index that came with the timestamp is applied', () => {
+  test('is established only once the follower has applied the commit index that the leader sent with the echoed timestamp', () => {
     const n1 = stamped();
     n1.now = 1100;
     n1.receive('n2', heartbeat(2, { boot: 1, stamp: 1000, index: 1 }));
@@ -88,7 +88,7 @@ describe('the staleness bound of a leader', () => {
     expect(cluster.staleness('n1')).toBe(0);
   });
 
-  test('is unknown for a sole voter that has just started, although its first round needs no response', () => {
+  test('is unknown for a sole voter that has just started, although its first heartbeat round needs no response', () => {
     const configuration = { ...votersOf('n1'), learners: [memberOf('n2')] };
     const n1 = new Single({ entries: logOf(configuration, [1, 1, 1]) }).persistAll();
     expect(n1.state).toMatchObject({ role: 'leader', appliedIndex: 0 });

@@ -12,8 +12,8 @@ const notTo =
   ({ to }: Envelope): boolean =>
     !ids.includes(to.id);
 
-describe('a read', () => {
-  test('that does not allow the lease is not granted along with a later lease read', () => {
+describe('a linearizable read', () => {
+  test("that may not use the leader's lease is not granted along with a later read that may", () => {
     const cluster = clusterWithLeader(leases);
     const linearizable = cluster.read('n1');
     const byLease = cluster.read('n1', { lease: true });
@@ -84,7 +84,7 @@ describe('a read', () => {
     expect(n1.state.reads.map(({ readId }) => readId.sequence)).toEqual([50]);
   });
 
-  test('from a later boot replaces one from an earlier boot, even with a lower sequence number', () => {
+  test("from a restarted peer replaces that peer's request from before the restart, even with a lower sequence number", () => {
     const n1 = new Single().lead();
     n1.receive('n2', { kind: 'ReadIndexRequest', term: 2, readId: { boot: 1, sequence: 90 }, lease: false });
     n1.receive(
@@ -95,7 +95,7 @@ describe('a read', () => {
     expect(n1.state.reads.map(({ readId }) => readId)).toEqual([{ boot: 2, sequence: 1 }]);
   });
 
-  test('is not granted by a response addressed to an earlier boot', () => {
+  test('is not granted by a response to a request from before the replica restarted', () => {
     const n1 = new Single({ boot: 2 });
     n1.receive('n2', { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null });
     n1.core.requestRead(0, false);

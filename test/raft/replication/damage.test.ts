@@ -35,7 +35,7 @@ function requestVote(cluster: Cluster, id: string, lastLogIndex: number, lastLog
   return sent.flatMap((message) => (message.kind === 'VoteResponse' ? [message.granted] : []));
 }
 
-describe('the record of missing entries', () => {
+describe('the recorded position of the last entry that a damaged log may have acknowledged', () => {
   test.each([
     // `known` is from the hard state, `end` is the log end found by recovery, and `missing` is the expected
     // result.
@@ -53,10 +53,13 @@ describe('the record of missing entries', () => {
     },
     { known: { index: null, term: 3 }, end: { index: 4, term: 4 }, term: 5, missing: { index: 4, term: 4 } },
     { known: { index: 7, term: 3 }, end: null, term: 5, missing: { index: null, term: 5 } },
-  ])('keeps the later position: $known and $end give $missing', ({ known, end, term, missing }) => {
-    const hardState = { term, votedFor: null, ...(known === null ? {} : { missing: known }) };
-    expect(missingAtStart(hardState, end === undefined ? null : { holes: [], end })).toEqual(missing);
-  });
+  ])(
+    'is the later of the stored position $known and the log end $end found at startup: $missing',
+    ({ known, end, term, missing }) => {
+      const hardState = { term, votedFor: null, ...(known === null ? {} : { missing: known }) };
+      expect(missingAtStart(hardState, end === undefined ? null : { holes: [], end })).toEqual(missing);
+    },
+  );
 
   test.each([
     { missing: undefined, index: 1, term: 1, past: true },
@@ -66,9 +69,12 @@ describe('the record of missing entries', () => {
     { missing: { index: 7, term: 3 }, index: 99, term: 2, past: false },
     { missing: { index: null, term: 3 }, index: 99, term: 3, past: false },
     { missing: { index: null, term: 3 }, index: 1, term: 4, past: true },
-  ])('$missing is covered by a log that ends at $index/$term: $past', ({ missing, index, term, past }) => {
-    expect(isPastMissing(missing, { index, term })).toBe(past);
-  });
+  ])(
+    '$missing is reached by a log that ends at index $index in term $term: $past',
+    ({ missing, index, term, past }) => {
+      expect(isPastMissing(missing, { index, term })).toBe(past);
+    },
+  );
 });
 
 /**
@@ -97,15 +103,15 @@ function repairedWithoutAppends(): { cluster: Cluster; joinAnswers: string[] } {
   return { cluster, joinAnswers };
 }
 
-describe('a damaged replica that cleared its record of missing entries', () => {
-  test('keeps reporting the loss to its leader, and does not receive boot-went-back', () => {
+describe('a replica that lost acknowledged but uncommitted entries, and already counts as recovered', () => {
+  test('keeps reporting the loss to its leader, so it is not mistaken for a restored backup', () => {
     const { cluster, joinAnswers } = repairedWithoutAppends();
     cluster.run(300);
     expect(cluster.core('n2').state.durable.index).toBe(12);
     expect(joinAnswers).toEqual([]);
   });
 
-  test('can restart before it has regained the entries that it had acknowledged', () => {
+  test('can restart before it has regained those entries without being mistaken for a restored backup', () => {
     const { cluster, joinAnswers } = repairedWithoutAppends();
     // The leader's probes reach n2, but the missing entries do not.
     cluster.run(300, ({ message, to }) => {
@@ -132,7 +138,7 @@ describe('a replica whose disk lost entries', () => {
     expect(requestVote(cluster, 'n2', 8, 2)).toEqual([true]);
   });
 
-  test('votes only for a log from a later term if the end of its own log is unknown', () => {
+  test('votes only for a candidate whose log ends in a later term if it does not know where its own log ended', () => {
     const cluster = threeWithEntries();
     cluster.crash('n2');
     cluster.damage('n2', 7, 8, true);
@@ -168,7 +174,7 @@ describe('a replica whose disk lost entries', () => {
     });
   });
 
-  test('remembers the loss across restarts, even after the hole is overwritten', () => {
+  test('remembers the loss across restarts, even after the damaged part of the log is overwritten', () => {
     const cluster = threeWithEntries();
     cluster.crash('n2');
     cluster.damage('n2', 4, 6);
@@ -185,7 +191,7 @@ describe('a replica whose disk lost entries', () => {
     expect(cluster.replica('n2').disk.hardState).not.toHaveProperty('missing');
   });
 
-  test('accepts no entries while it repairs a hole from its peers, but responds to heartbeats', () => {
+  test('accepts no new entries while it fetches the lost ones from its peers, but responds to heartbeats', () => {
     const cluster = threeWithEntries();
     cluster.crash('n2');
     cluster.damage('n2', 4, 6);
@@ -208,7 +214,7 @@ describe('a replica whose disk lost entries', () => {
     ]);
   });
 
-  test('repairs its log from peers that have different holes, after which a leader is elected', () => {
+  test('repairs its log from peers that lost different entries, after which a leader is elected', () => {
     const cluster = threeWithEntries();
     for (const [position, id] of ['n1', 'n2', 'n3'].entries()) {
       cluster.crash(id);
@@ -274,7 +280,7 @@ describe('a replica whose disk lost entries', () => {
     expect(disk.hardState).not.toHaveProperty('missing');
   });
 
-  test('does not receive boot-went-back, because it reports the loss itself', () => {
+  test('is not mistaken for a restored backup (boot-went-back), because it reports the loss itself', () => {
     const cluster = threeWithEntries();
     const joinAnswers: string[] = [];
     cluster.onSend = (_replica, { message }) => {
@@ -308,7 +314,7 @@ describe('a replica whose disk lost entries', () => {
     expect(cluster.core('n2').deadline).toBeNull();
   });
 
-  test('with both a lost tail and a hole keeps its record of the loss until the hole is resolved', () => {
+  test('at both the end and the middle of its log keeps its record of the loss until the gap in the middle is resolved', () => {
     const cluster = threeWithEntries();
     cluster.crash('n2');
     cluster.damage('n2', 8, 8, true);

@@ -29,7 +29,7 @@ describe('a follower whose disk is nearly full', () => {
     expect(lastOf(cluster, 'n3')).toBe(before + 5);
   });
 
-  test('drops and counts the entries sent before its leader knows, and acknowledges only what it has', () => {
+  test('drops and counts the entries that arrive before its leader knows of the full disk, and acknowledges only what it has', () => {
     const cluster = clusterWithLeader();
     cluster.diskSpace('n3', 0);
     const before = lastOf(cluster, 'n3');
@@ -75,7 +75,7 @@ describe('a follower whose disk is nearly full', () => {
     expect(lastOf(cluster, 'n3')).toBe(lastOf(cluster, 'n1'));
   });
 
-  test('still votes, but campaigns only after healthy voters have had time to', () => {
+  test('still votes, but delays its own campaign so that healthy voters campaign first', () => {
     const cluster = clusterWithLeader();
     for (const id of ['n2', 'n3']) cluster.diskSpace(id, 0);
     cluster.run(200);
@@ -115,7 +115,7 @@ describe('a leader whose disk is nearly full', () => {
     expect([commitOf(cluster, 'n3'), lastOf(cluster, 'n1')]).toEqual([lastOf(cluster, 'n2'), before]);
   });
 
-  test('stays leader, and emits no-transfer-target once, if the voters with space are not a quorum', () => {
+  test('stays leader, and reports once that no peer can take over, if the voters with space are not a quorum', () => {
     const cluster = clusterWithLeader();
     cluster.diskSpace('n3', 0);
     cluster.run(200);
@@ -145,7 +145,7 @@ describe('a leader whose disk is nearly full', () => {
     expect(leaderIds(cluster)).not.toEqual(['n1']);
   });
 
-  test('does not emit no-transfer-target before the followers have had time to respond', () => {
+  test('does not report that no peer can take over before the followers have had time to respond', () => {
     const cluster = clusterWithLeader();
     cluster.diskSpace('n3', 1_000);
     cluster.run(200);
@@ -198,7 +198,7 @@ describe('a leader whose voters with free disk space are not a quorum', () => {
     expect(cluster.propose('n1', 'x')).toMatchObject({ accepted: true });
   });
 
-  test("can change the membership using the followers' spare bytes", () => {
+  test('can change the membership using the space that nearly full followers keep in reserve', () => {
     const cluster = clusterWithLeader();
     for (const id of ['n2', 'n3']) cluster.diskSpace(id, 1_000);
     cluster.run(200);
@@ -215,7 +215,7 @@ describe('a leader whose voters with free disk space are not a quorum', () => {
     ).toEqual(['n1', 'n2']);
   });
 
-  test("commits its no-op using the followers' spare bytes, but accepts no commands", () => {
+  test('commits its no-op using the space that nearly full followers keep in reserve, but accepts no commands', () => {
     const cluster = clusterWithLeader();
     for (const id of ['n1', 'n2', 'n3']) cluster.diskSpace(id, 1_000);
     cluster.run(200);
@@ -229,7 +229,7 @@ describe('a leader whose voters with free disk space are not a quorum', () => {
     expect(cluster.propose(leader, 'x')).toMatchObject({ accepted: false, bound: 'disk-nearly-full' });
   });
 
-  test('commits nothing if the followers have too few spare bytes', () => {
+  test('commits nothing if the nearly full followers have too little space in reserve', () => {
     const cluster = clusterWithLeader();
     for (const id of ['n1', 'n2', 'n3']) cluster.diskSpace(id, 10);
     cluster.run(200);

@@ -124,7 +124,7 @@ describe('the window of in-flight appends', () => {
     expect(progressOf(n1)).toMatchObject({ mode: 'replicate', matchIndex: 5, nextIndex: 6 });
   });
 
-  test("treats a response beyond the leader's log or last round as malformed", () => {
+  test("ignores, as malformed, a response beyond the leader's last entry or last heartbeat round", () => {
     const n1 = leading();
     n1.receive('n2', accept(7))
       .receive('n2', heartbeatResponse(1, 7))
@@ -242,7 +242,7 @@ describe('a peer that restarted', () => {
     expect(n1.state.commitIndex).toBe(2);
   });
 
-  test('has its messages from an earlier boot dropped', () => {
+  test('has its messages from before the restart dropped', () => {
     const n1 = leading();
     propose(n1, 1);
     n1.receive('n2', heartbeatResponse(1, 0), 2);
@@ -326,7 +326,7 @@ describe("a peer that needs entries that are not in the leader's cache", () => {
     { name: 'returned entries of another term', entries: [command(5, 2)] },
     { name: 'returned the wrong range', entries: [command(6, 1)] },
     { name: 'skipped an entry', entries: [command(5, 1), command(7, 1)] },
-  ])('is sent nothing from a load that $name, and the load is retried later', ({ entries }) => {
+  ])('is sent nothing from a disk read that $name, and the read is retried later', ({ entries }) => {
     const n1 = behind();
     n1.receive('n2', accept(4));
     appends(n1);
@@ -340,7 +340,7 @@ describe("a peer that needs entries that are not in the leader's cache", () => {
     expect(n1.loads).toMatchObject([{ from: 5 }]);
   });
 
-  test('is sent nothing from a load that belongs to another boot, or that completes after the leader stepped down', () => {
+  test('is sent nothing from a disk read that began before a restart, or that completes after the leader stepped down', () => {
     const n1 = behind();
     n1.receive('n2', accept(4));
     const [load] = n1.loads;

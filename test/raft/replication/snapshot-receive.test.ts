@@ -119,7 +119,7 @@ describe('snapshot chunks on a follower', () => {
     expect(submittedOffsets(n1)).toEqual([0]);
   });
 
-  test('without data query the offset, and start a transfer if there is none', () => {
+  test("that carry no data ask for the follower's offset, and start a transfer if there is none", () => {
     const n1 = follower(1, 1);
     n1.receive('n2', offsetQuery(2, meta(20, 2)));
     expect(offsets(n1.takeSent())).toEqual([0]);
@@ -129,7 +129,7 @@ describe('snapshot chunks on a follower', () => {
     expect(offsets(n1.takeSent())).toEqual([10]);
   });
 
-  test('without data are enough to install an empty snapshot', () => {
+  test('that carry no data are enough to install a snapshot of zero bytes', () => {
     const n1 = follower(1, 1);
     const empty = meta(20, 2, { size: 0 });
     n1.receive('n2', offsetQuery(2, empty)).receive('n2', offsetQuery(2, empty));

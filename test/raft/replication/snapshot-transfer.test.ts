@@ -87,7 +87,7 @@ const phases = ({ events }: Pick<FakeReplica, 'events'>): string[] =>
   );
 
 describe("a peer whose log ends below the leader's floor (compaction point)", () => {
-  test('is asked for its snapshot offset, and sent no data before it responds', () => {
+  test('is asked how much of the snapshot it already has, and is sent no data before it responds', () => {
     const n1 = leader();
     expect(progressOf(n1)).toMatchObject({ mode: 'snapshot', nextIndex: 9 });
     expect(chunks(n1.takeSent())).toEqual([
@@ -139,7 +139,7 @@ describe("a peer whose log ends below the leader's floor (compaction point)", ()
     expect(phases(n1)).toEqual(['n3 8 begun', 'n3 8 completed']);
   });
 
-  test('needs no snapshot if it later acknowledges the log up to the floor', () => {
+  test('needs no snapshot if it later acknowledges the log up to the compaction point', () => {
     const n1 = leader();
     n1.core.snapshotTaken(n1.now, { ...snapshot, index: 8 }, 9);
     acknowledgeOffset(n1, 0);
@@ -160,7 +160,7 @@ describe("a peer whose log ends below the leader's floor (compaction point)", ()
     expect(progressOf(n1)).toMatchObject({ mode: 'probe', nextIndex: 10, boot: 2 });
   });
 
-  test('receives an empty snapshot through the offset query alone', () => {
+  test("receives a snapshot of zero bytes through the leader's progress query alone, without data chunks", () => {
     const n1 = new Single({
       entries: [],
       floor: { index: 8, term: 1, configuration: voters },
@@ -198,7 +198,7 @@ describe("a peer whose log ends below the leader's floor (compaction point)", ()
 });
 
 describe('lost snapshot messages', () => {
-  test('the offset query is repeated after the response to a later heartbeat round', () => {
+  test("an unanswered query for the peer's offset is repeated after it responds to a later heartbeat round", () => {
     const n1 = leader();
     n1.takeSent();
     round(n1);
@@ -398,20 +398,23 @@ describe('a snapshot that the leader cannot read', () => {
   test.each<[string, Uint8Array | null]>([
     ['is missing', null],
     ['is shorter than expected', new Uint8Array(9)],
-  ])('because it %s is sent again after the next heartbeat response', (_name, data) => {
-    const n1 = leader();
-    acknowledgeOffset(n1, 0).takeSent();
-    n1.core.snapshotLoaded(n1.now, n1.snapshotLoads.shift()?.loadId ?? { boot: 0, sequence: 0 }, data);
-    n1.drain();
-    expect(n1.takeSent()).toEqual([]);
-    round(n1);
-    expect(offsets(n1.takeSent())).toEqual([45]);
-    load(acknowledgeOffset(n1, 10));
-    expect(offsets(n1.takeSent())).toEqual([10, 20, 30]);
-    expect(phases(n1)).toEqual(['n3 8 begun', 'n3 8 failed', 'n3 8 resumed']);
-  });
+  ])(
+    'is sent again after the next heartbeat response, if the read failed because the snapshot %s',
+    (_name, data) => {
+      const n1 = leader();
+      acknowledgeOffset(n1, 0).takeSent();
+      n1.core.snapshotLoaded(n1.now, n1.snapshotLoads.shift()?.loadId ?? { boot: 0, sequence: 0 }, data);
+      n1.drain();
+      expect(n1.takeSent()).toEqual([]);
+      round(n1);
+      expect(offsets(n1.takeSent())).toEqual([45]);
+      load(acknowledgeOffset(n1, 10));
+      expect(offsets(n1.takeSent())).toEqual([10, 20, 30]);
+      expect(phases(n1)).toEqual(['n3 8 begun', 'n3 8 failed', 'n3 8 resumed']);
+    },
+  );
 
-  test('is replaced by the latest snapshot', () => {
+  test('is replaced by the latest snapshot when the transfer restarts', () => {
     const n1 = leader();
     n1.receive('n2', {
       kind: 'AppendEntriesResponse',
@@ -431,7 +434,7 @@ describe('a snapshot that the leader cannot read', () => {
     expect(phases(n1)).toEqual(['n3 8 begun', 'n3 8 failed', 'n3 9 restarted']);
   });
 
-  test('sends nothing when a stale read completes late', () => {
+  test('has no chunk sent when an outdated disk read completes late', () => {
     const n1 = leader();
     acknowledgeOffset(n1, 0);
     const [stale] = n1.snapshotLoads;
