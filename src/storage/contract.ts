@@ -11,7 +11,7 @@ export type { SnapshotMeta } from '../raft/log/snapshot.ts';
 
 /**
  * The storage that is passed to `RaftNode.open`. It opens (and reopens) one directory or an equivalent data
- * store. Each open returns a new instance whose boot number is one higher than the last.
+ * store. Each open returns a new instance and increments the boot number, a durable count of the opens.
  */
 export interface Storage {
   /**
@@ -26,9 +26,10 @@ export interface StorageOpenRequest {
   /** If set, a storage that belongs to a different cluster is refused. */
   readonly clusterId?: ClusterId;
   /**
-   * An incarnation that the cluster no longer accepts as a member, because its disk was copied or rolled
-   * back. If the storage has this incarnation, it is wiped and gets a new incarnation with boot number 1. A
-   * storage with any other incarnation is left unchanged.
+   * Requests a wipe, by naming an incarnation (the id that a storage gets when it is created) that the
+   * cluster no longer accepts as a member because its disk was copied or rolled back. If the storage has this
+   * incarnation, it is wiped and gets a new incarnation with boot number 1. A storage with any other
+   * incarnation is left unchanged.
    */
   readonly forget?: Incarnation;
   /**
@@ -37,9 +38,9 @@ export interface StorageOpenRequest {
    */
   readonly onSpace?: (space: StorageSpace) => void;
   /**
-   * Enables quarantine. If the storage would be refused because its identity, vote or compaction point is
-   * lost (see `LostPromises`), its data is moved away and kept, and it starts empty with a new incarnation.
-   * In all other cases this option has no effect.
+   * Enables quarantine. If opening would be refused because the storage has lost its identity, vote or
+   * compaction point (see `LostPromises`), its data is instead moved away and kept, and it starts empty with
+   * a new incarnation id. In all other cases this option has no effect.
    */
   readonly putAside?: true;
   /**
@@ -57,8 +58,8 @@ export interface StorageSpace {
   /** The amount of space that should stay free, in bytes. */
   readonly reserveBytes: number;
   /**
-   * The free space at which `nearlyFull` is cleared again. From the time free space drops below
-   * `reserveBytes` until it reaches this value, the storage should be given no entries.
+   * The free space at which `nearlyFull` becomes false again. After free space has dropped below
+   * `reserveBytes`, no new entries should be written until it is back at this value.
    */
   readonly enoughBytes: number;
   readonly nearlyFull: boolean;
@@ -68,8 +69,9 @@ export interface StorageSpace {
 export interface StorageInstance {
   readonly identity: StorageIdentity;
   /**
-   * The groups for which the storage holds any data. A node does not wipe (`forget`) a storage that holds
-   * groups other than its own. If absent, the storage is assumed to hold no other groups.
+   * The Raft groups for which the storage holds any data. A node checks this before it wipes the storage
+   * (`forget`), and does not wipe one that also holds other groups. If absent, the storage is assumed to hold
+   * no other groups.
    */
   readonly groups?: readonly GroupId[] | undefined;
   /**
@@ -84,34 +86,38 @@ export interface StorageInstance {
   openLog(group: GroupId, options?: OpenLogOptions): Promise<LogStorage>;
   /**
    * Releases a group's log that is no longer in use. Once its pending writes have settled, `openLog` can open
-   * it again. Reopening increments the boot number in `identity`. If this method is absent, each log can be
-   * opened only once per instance.
+   * it again, which counts as a restart and increments `identity.boot`. If this method is absent, each log
+   * can be opened only once per instance.
    */
   closeLog?(group: GroupId): Promise<void>;
   snapshots(group: GroupId): SnapshotStorage;
   stats(): StorageStats;
   /**
-   * Resolves when the instance fails in background work that no caller awaits, such as a scrub. It may also
-   * resolve when a write fails. It never resolves for a storage that does no background work.
+   * Resolves when the instance fails in background work that no caller awaits, such as a periodic check for
+   * corruption (scrub). It may also resolve when a write fails. It never resolves for a storage that does no
+   * background work.
    */
   readonly failed: Promise<StorageFailed>;
   /**
-   * Finishes pending operations, syncs the durability watermark, and releases the directory. Idempotent. It
-   * may never resolve if the disk hangs; a node stops waiting for it after 10 s.
+   * Finishes pending operations, syncs the record of how far each log is durable (the durability watermark),
+   * and releases the directory. Idempotent. It may never resolve if the disk hangs; a node stops waiting for
+   * it after 10 s.
    */
   close(): Promise<void>;
 }
 
 export interface OpenLogOptions {
   /**
-   * The group's latest snapshot, or null if there is none. If the log's floor (compaction point) lies beyond
-   * this snapshot, the entries between the two are missing (docs/decisions/0010): the log then starts after
-   * the snapshot and reports damage. If omitted, the floor is trusted without this check.
+   * The group's latest snapshot, or null if there is none. The storage uses it to detect a lost snapshot: if
+   * the log was compacted beyond this snapshot, the entries between it and the compaction point are missing
+   * (docs/decisions/0010). The log then starts after the snapshot and reports damage. If omitted, this check
+   * is skipped.
    */
   readonly snapshot?: SnapshotMeta | null;
   /**
-   * Set if no vote was ever cast with this log. An unreadable hard state that cannot be attributed to any
-   * group is then known to belong to another log. Default false.
+   * Set if the caller knows that no vote was ever cast with this log. If the storage holds a hard state that
+   * is too damaged to tell which group it belongs to, it can then rule out this log and open it normally.
+   * Default false.
    */
   readonly isNew?: boolean;
 }
@@ -120,7 +126,7 @@ export interface StorageIdentity {
   readonly id: NodeId;
   readonly incarnation: Incarnation;
   readonly boot: number;
-  /** null until `adoptCluster` is called. */
+  /** The id of the cluster that the storage belongs to, or null until `adoptCluster` is called. */
   readonly clusterId: ClusterId | null;
   /**
    * Present, permanently, if this storage was started empty after its damaged predecessor was quarantined.
@@ -158,8 +164,8 @@ export interface RecoveredLog {
   /** The detected damage, or null if the log appears intact. */
   readonly damage: LogDamage | null;
   /**
-   * Entries that are missing but harmless, because a snapshot includes them and the log starts after that
-   * snapshot. Absent if there are none.
+   * Entries that the disk lost but that are no longer needed, because a snapshot includes them and the log
+   * now starts after that snapshot. Absent if there are none.
    */
   readonly covered?: CoveredDamage;
 }
@@ -168,16 +174,16 @@ export interface RecoveredLog {
 export interface CoveredDamage {
   /** The missing ranges in index order; `from` and `to` are both inclusive. */
   readonly holes: readonly { readonly from: Index; readonly to: Index }[];
-  /** A description for an operator, naming the shard and the indexes. */
+  /** A description of the lost entries for an operator, naming the storage shard and the log indexes. */
   readonly report: string;
 }
 
 /** Describes entries that are missing from a log and may have been acknowledged (docs/decisions/0010). */
 export interface LogDamage {
   /**
-   * The ranges missing from the middle of the log, in order; the first starts right after `lastIndex`.
-   * Entries between and after the holes are still stored and readable, until a write starts at or before
-   * them. Empty if the end of the log is missing.
+   * The holes: ranges of entries missing from the middle of the log, in order. The first starts right after
+   * the recovered log's `lastIndex`. Entries between and after the holes are still stored and readable, until
+   * a write starts at or before them. Empty if the end of the log is missing.
    */
   readonly holes: readonly LogHole[];
   /**
@@ -185,12 +191,14 @@ export interface LogDamage {
    * unknown.
    */
   readonly end: LogPosition | null;
-  /** A description of the damage for an operator, naming the shard, blocks and indexes. */
+  /**
+   * A description of the damage for an operator, naming the storage shard, the blocks and the log indexes.
+   */
   readonly report: string;
   /**
-   * Present only if the snapshot that precedes the log is lost: the latest configuration that is still known.
-   * The replica requests the missing entries from its members, since the readable part of the log may no
-   * longer name any.
+   * The latest cluster configuration that is still known. Present only if the snapshot that precedes the log
+   * is lost. The replica requests the missing entries from the members listed here, since the readable part
+   * of the log may no longer contain any configuration.
    */
   readonly configuration?: Configuration;
 }
@@ -205,8 +213,9 @@ export interface LogHole {
   readonly from: Index;
   readonly to: Index;
   /**
-   * The position of the last missing entry, or of the entry right after the hole. Any replica that has an
-   * entry with this index and term also has exactly the missing entries (Log Matching, paper 5.3).
+   * Identifies the missing entries, so that another replica can supply them: the index and term of the last
+   * missing entry, or of the entry right after it. Any replica that has an entry with this index and term
+   * also has exactly the missing entries (Log Matching, paper 5.3).
    */
   readonly anchor: LogPosition;
 }
@@ -237,23 +246,25 @@ export interface LogStorage {
    */
   read(range: { from: Index; to: Index; bytesMax: number }): Promise<Entry[]>;
   /**
-   * Returns the term of a durable entry or of the floor (compaction point), or null if the log does not hold
-   * that index. In a damaged log it also covers the entries after the holes.
+   * Returns the term of a durable entry or of the compaction point, or null if the log does not hold that
+   * index. In a damaged log it also works for the stored entries that follow a missing range.
    */
   termAt(index: Index): Term | null;
   /**
-   * Fills a hole from its end: `entries` must be consecutive and end with the hole's last missing entry. The
-   * repair is ordered with writes, and durable when it resolves.
+   * Restores entries of a hole (a range lost from the middle of the log), working backwards from its end:
+   * `entries` must be consecutive and end with the hole's last missing entry. The repair is ordered with
+   * writes, and durable when it resolves.
    *
-   * @returns the state of the log afterwards. `damage` lists the remaining holes with their anchors, or is
-   *   null once the last hole is filled. Returns null if the log has no such hole, for example because a
-   *   write has since started at or before it.
+   * @returns the state of the log afterwards. `damage` lists the remaining holes, or is null once the last
+   *   hole is filled. Returns null if the log has no such hole, for example because a write has since started
+   *   at or before it.
    */
   repair(entries: readonly Entry[]): Promise<RecoveredLog | null>;
 }
 
 /**
- * The part of the Raft core's write effect that goes to storage. `floor` is the new compaction point, if any.
+ * One write to a group's log, as requested by the Raft core: any of a hard state, a truncation, new entries
+ * and a new compaction point (`floor`).
  */
 export interface WriteRequest {
   readonly writeId: RequestId;
@@ -287,9 +298,9 @@ export interface SnapshotStorage {
    */
   read(meta: SnapshotMeta, range: { offset: number; length: number }): Promise<Uint8Array>;
   /**
-   * Retains that exact snapshot, regardless of newer snapshots and compactions, until the returned function
-   * is called. That function is idempotent. Rejects with SnapshotMismatch if the snapshot is no longer
-   * retained.
+   * Protects that exact snapshot from deletion, regardless of newer snapshots and compactions, until the
+   * returned function is called. That function is idempotent. Rejects with SnapshotMismatch if the snapshot
+   * is no longer retained.
    */
   hold(meta: SnapshotMeta): Promise<() => void>;
   /**

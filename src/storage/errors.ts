@@ -18,8 +18,8 @@ export interface LostPromises {
   /** A description of what is lost, for an operator. */
   readonly what: string;
   /**
-   * For each group, the latest configuration that is still readable, or null if none is. Empty if not even
-   * the groups are known.
+   * For each group, the latest cluster configuration that is still readable in the damaged storage, or null
+   * if none is. Empty if not even the groups are known.
    */
   readonly configurations: readonly (Configuration | null)[];
 }
@@ -32,8 +32,9 @@ export class StorageRefused extends Error {
   readonly code = 'KONTIKI_STORAGE_REFUSED';
   readonly reason: StorageRefusal;
   /**
-   * Set if the replica's identity, vote or compaction point is lost, and null otherwise. In that case,
-   * opening with `putAside` quarantines the data and starts a new incarnation.
+   * Describes the loss if the replica's identity, vote or compaction point is lost, and is null otherwise.
+   * After such a loss, opening with `putAside` moves the data to quarantine and starts an empty storage with
+   * a new incarnation id.
    */
   readonly lostPromises: LostPromises | null;
   constructor(
@@ -87,7 +88,7 @@ export class InspectionRefused extends Error {
   }
 }
 
-/** A write, sync or read failed on an open storage. The instance is poisoned and must be reopened. */
+/** A write, sync or read failed on an open storage. The instance is no longer usable and must be reopened. */
 export class StorageFailed extends Error {
   readonly code = 'KONTIKI_STORAGE_FAILED';
   constructor(message: string, options?: { cause?: unknown }) {

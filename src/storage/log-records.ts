@@ -2,15 +2,18 @@ import type { ClusterId, GroupId, Incarnation } from '../raft/identity.ts';
 import type { Index } from '../raft/log/entry.ts';
 import type { LogStorage, SnapshotMeta, SnapshotStorage, StorageInstance } from './contract.ts';
 
-/** The name of the internal log that holds the group registry. No user group may have this name. */
+/**
+ * The name of the internal log that holds the group registry, which records which log of a shared storage
+ * belongs to which group. No user group may have this name.
+ */
 export const REGISTRY: GroupId = 'kontiki.groups';
 
 const NAME_MAX = 64;
 const READ_BYTES = 1024 * 1024;
 
 /**
- * A registry record for one log of a shared storage: its group and the identity of its replica. A group has
- * at most one `live` log, and its other logs are never used again.
+ * A record in the group registry of a storage shared by several groups. It gives one log's group and the
+ * identity of its replica. A group has at most one `live` log, and its other logs are never used again.
  */
 export interface LogRecord {
   /** The name of the log in the storage. */
@@ -22,14 +25,17 @@ export interface LogRecord {
    * deleted.
    */
   readonly use: 'live' | 'aside' | 'gone' | 'cleared';
-  /** The incarnation of the log's replica, or null if it uses the storage's own. */
+  /** The incarnation id of the replica that uses this log, or null if it is the same as the storage's. */
   readonly incarnation: Incarnation | null;
   readonly clusterId: ClusterId | null;
   /** Present if this log replaced a quarantined one: the name of that log, and the reason. */
   readonly putAside?: { readonly log: GroupId; readonly why: string };
 }
 
-/** The registry records of a shared storage. A later record for a log replaces the earlier one. */
+/**
+ * The records that say which log of a shared storage belongs to which group. A later record for a log
+ * replaces the earlier one.
+ */
 export class LogRecords {
   readonly #records = new Map<GroupId, LogRecord>();
   readonly #live = new Map<GroupId, LogRecord>();
@@ -70,12 +76,18 @@ export class LogRecords {
   }
 }
 
-/** Parses the registry records in one log entry or snapshot. */
+/**
+ * Parses the group registry's records (which log belongs to which group) from one of its log entries or
+ * snapshots.
+ */
 export function parseRecords(bytes: Uint8Array): readonly LogRecord[] {
   return JSON.parse(Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString());
 }
 
-/** The opened group registry of a storage. If it is damaged, `records` holds the readable part. */
+/**
+ * The opened group registry of a storage: the internal log that records which log belongs to which group. If
+ * it is damaged, `records` holds the readable part.
+ */
 export interface OpenedRegistry {
   readonly records: LogRecords;
   readonly log: LogStorage;

@@ -93,8 +93,8 @@ export class MemorySnapshots {
   }
 
   /**
-   * Applies the same retention as the file storage: keeps the newest snapshot, the oldest at or above the
-   * compaction point, the one read most recently, and any that are held.
+   * Deletes unneeded snapshots by the same rule as the file storage. It keeps the newest, the oldest at or
+   * above the compaction point, the one read most recently, and any that are pinned with `hold`.
    */
   #prune(): void {
     const newest = this.#kept.at(-1);

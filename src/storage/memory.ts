@@ -41,7 +41,7 @@ interface Group {
 /**
  * Creates an in-memory storage for tests and examples. Its data survives reopening a node within the same
  * process, but not the process itself. Otherwise it follows the storage contract: one open instance at a
- * time, increasing boot numbers, and ordered atomic writes.
+ * time, a boot number that increases with each open, and ordered atomic writes.
  */
 export function memoryStorage(platform: { readonly random?: Random } = {}): Storage {
   const random = platform.random ?? nodeRandom();
@@ -55,7 +55,7 @@ export function memoryStorage(platform: { readonly random?: Random } = {}): Stor
           'this memory storage is already open; close the open instance first',
         );
       state.identity = identityFor(request, state.identity, random);
-      // Boot number 1 means that the storage was just created or wiped.
+      // The boot number counts opens, so 1 means that the storage was just created or wiped.
       if (state.identity.boot === 1) state.groups.clear();
       state.open = true;
       return new MemoryInstance(state, state.identity);
@@ -245,7 +245,7 @@ class MemoryLog implements LogStorage {
     return termAt(this.#group, index);
   }
 
-  /** Does nothing, because a log in memory never has holes. */
+  /** Does nothing, because a log in memory never loses entries. */
   async repair(): Promise<null> {
     return null;
   }

@@ -78,8 +78,8 @@ function validateFloor(floor: LogPosition, ownTerm: Term, log: LogOutline): stri
 }
 
 /**
- * Validates entries that are meant to fill the end of a hole. Returns a description of the problem, or null
- * if they are valid. The last entry must lie within the hole.
+ * Validates entries that are meant to fill the end of a hole (a range lost from the middle of the log).
+ * Returns a description of the problem, or null if they are valid. The last entry must lie within the hole.
  *
  * @param termBefore - The term of the entry before the hole.
  */

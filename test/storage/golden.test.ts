@@ -35,7 +35,7 @@ async function copyOf(directory: string): Promise<string> {
   return join(folder, 'n1');
 }
 
-it('a golden directory exists for the current storage format', () => {
+it('a checked-in sample (golden) directory exists for the current storage format', () => {
   expect(formats).toContain(current);
 });
 
@@ -70,7 +70,7 @@ it.each(backends)(
   },
 );
 
-describe.each(formats)('the golden directory of %s', (format) => {
+describe.each(formats)('the checked-in sample (golden) directory of %s', (format) => {
   it.each(backends)(
     'opens with all its entries, terms, votes, compaction points and snapshots (%s)',
     async (backend) => {

@@ -11,7 +11,9 @@ export interface StorageFixture {
   dispose(): Promise<void>;
 }
 
-/** Registers one test case, which runs against a fresh fixture. */
+/**
+ * Registers one conformance test case, which runs against a new, empty storage location (a `StorageFixture`).
+ */
 export type InPlace = (name: string, body: (context: Place) => Promise<void>) => void;
 
 /** The context of one test case: its fixture, and the storage instances opened on it. */
@@ -33,7 +35,7 @@ export class Place {
     return instance;
   }
 
-  /** Closes all open instances, then opens a new one on the same data. */
+  /** Closes all open storage instances of this test case, then opens a new one on the same data. */
   async reopen(request: Partial<StorageOpenRequest> = {}): Promise<StorageInstance> {
     await this.#closeAll();
     return this.open(request);

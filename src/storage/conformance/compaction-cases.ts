@@ -3,7 +3,9 @@ import { EntriesGone } from '../errors.ts';
 import type { InPlace } from './case-context.ts';
 import { commands, contentOf, hardStateWithTerm, positionAt, sameEntries, Writer } from './requests.ts';
 
-/** Conformance cases for log compaction, in which a snapshot replaces the entries up to the floor. */
+/**
+ * Conformance cases for log compaction, in which a snapshot replaces the entries up to the compaction point.
+ */
 export function compactionCases(it: InPlace): void {
   it('drops entries up to the compaction point and keeps appending after it', async (context) => {
     const writer = new Writer(await (await context.open()).openLog('a'));

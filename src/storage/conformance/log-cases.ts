@@ -58,7 +58,7 @@ export function logCases(it: InPlace): void {
     sameEntries(await contentOf(third, 2), commands(1, 2, 7));
   });
 
-  it('persists the `missing` field of the hard state until a hard state without it is written', async (context) => {
+  it("persists the hard state's record of lost entries (`missing`) until a hard state without it is written", async (context) => {
     const states = [
       { term: 3, votedFor: null, missing: { term: 3, index: 17 } },
       { term: 4, votedFor: null, missing: { term: 4, index: null } },

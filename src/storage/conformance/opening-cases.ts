@@ -6,9 +6,12 @@ import { commands, contentOf, emptyLog, hardStateWithTerm, sameEntries, Writer }
 const isRefused = (reason: string) => (error: unknown) =>
   error instanceof StorageRefused && error.reason === reason;
 
-/** Conformance cases for opening and closing: identity, boot numbers, and which callers are refused. */
+/**
+ * Conformance cases for opening and closing a storage: its identity, its boot number (a count of how often it
+ * was opened), and which attempts to open it are refused.
+ */
 export function openingCases(it: InPlace): void {
-  it('creates its incarnation once, and increments the boot number on every open', async (context) => {
+  it('keeps the same incarnation id across reopenings, and increments the boot number on every open', async (context) => {
     const first = (await context.open()).identity;
     match(first.incarnation, /^[0-9a-f]{16}$/);
     deepStrictEqual([first.id, first.boot, first.clusterId], ['n1', 1, null]);

@@ -104,7 +104,7 @@ export function snapshotCases(it: InPlace): void {
     strictEqual((await bytesOf(reopened, meta)).toString(), 'state');
   });
 
-  it('keeps a held snapshot through newer snapshots and compactions until it is released', async (context) => {
+  it('keeps a snapshot pinned with `hold` through newer snapshots and compactions until it is released', async (context) => {
     const { instance, snapshots, writer } = await openGroup(context);
     await writer.write({ ...hardStateWithTerm(1), entries: commands(1, 9, 1) });
     const writeSnapshot = (index: number): Promise<SnapshotMeta> =>
@@ -115,7 +115,8 @@ export function snapshotCases(it: InPlace): void {
     const middle = await writeSnapshot(4);
     await bytesOf(snapshots, middle);
     for (const index of [5, 6]) await writeSnapshot(index);
-    // Reading a held snapshot does not count as the "last read", so `middle` is still retained.
+    // The storage retains the most recently read snapshot. Reading one that is pinned with `hold` does not
+    // count for that rule, so `middle` is still retained.
     await bytesOf(snapshots, held);
     strictEqual((await bytesOf(snapshots, middle)).toString(), 'state at 4');
     await floorAt(6);

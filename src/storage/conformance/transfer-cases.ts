@@ -36,7 +36,7 @@ export function transferCases(it: InPlace): void {
       const before = await snapshots.write(positionAt(2), [Buffer.from('before')]);
       const chunks = [Buffer.from(text.slice(0, 4)), Buffer.from(text.slice(4))];
       await rejects(snapshots.write(positionAt(3), chunks, expected), SnapshotMismatch);
-      // The bad content must not replace a good snapshot at the same index either.
+      // Content that fails the size or digest check must also not replace a good snapshot at the same index.
       await rejects(snapshots.write(positionAt(2), chunks, expected), SnapshotMismatch);
       deepStrictEqual(await snapshots.latest(), before);
       await writer.write({ ...hardStateWithTerm(1), entries: commands(1, 2, 1) });
@@ -182,8 +182,9 @@ export function transferCases(it: InPlace): void {
 const TRIES = 10_000;
 
 /**
- * Retries `check` until it passes. A storage may delete compacted data some time after the compaction point
- * is durable. Each attempt reads the storage, which lets that deletion make progress.
+ * Retries `check` until it passes, because a storage may delete compacted data some time after the compaction
+ * point is durable. No sleep is needed: each attempt awaits a read of the storage, which lets that deletion
+ * make progress.
  */
 async function eventually(check: () => Promise<void>): Promise<void> {
   for (let tries = 1; ; tries += 1) {

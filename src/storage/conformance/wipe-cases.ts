@@ -28,7 +28,10 @@ async function fill(context: Place): Promise<StorageIdentity> {
   return instance.identity;
 }
 
-/** Conformance cases for the `forget` option, which wipes a storage only if it has the given incarnation. */
+/**
+ * Conformance cases for the `forget` option of `open`, which wipes a storage only if it has the given
+ * incarnation (the id that a storage gets when it is created).
+ */
 export function wipeCases(it: InPlace): void {
   it('lists every group that has data, if it implements `groups`', async (context) => {
     await fill(context);

@@ -34,7 +34,10 @@ import { asRefusal, damagedLogError, lostIdentityError, refuseMissingCodec } fro
 import { SnapshotFiles } from './snapshots/snapshot-files.ts';
 import { SpaceWatch } from './space-watch.ts';
 
-/** An open file storage: the metadata files of its directory, its shards, and the logs in them. */
+/**
+ * An open file storage: the metadata files of its directory, its shards (independent sets of log files), and
+ * the group logs stored in them.
+ */
 export class FileStorageInstance implements StorageInstance, ShardHost {
   readonly #settings: FileStorageSettings;
   readonly #lock: DirectoryLock;
@@ -71,6 +74,8 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
   }
 
   /**
+   * Opens the storage in a directory that the caller has locked.
+   *
    * @throws StorageRefused if the stored data is damaged. In that case nothing is changed and all files are
    *   closed.
    */
@@ -105,7 +110,10 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     return { id, incarnation, boot, clusterId, putAside };
   }
 
-  /** The groups that have any data on disk, sorted. A group may be omitted once its log has been opened. */
+  /**
+   * The groups that have any data on disk, sorted. A group may be omitted once its log has been opened,
+   * because opening discards the group's scan results.
+   */
   get groups(): GroupId[] {
     return groupsIn(this.#files(), this.#shards);
   }
@@ -151,8 +159,9 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
       classification,
     );
     if (verdict.kind === 'clean') {
-      // A shared storage defers the open record until the log's first write, to avoid one sync each for
-      // hundreds of logs.
+      // Opening a log normally writes a marker block (the open record) at once. A storage shared by many
+      // groups defers it until the log's first write, so that opening hundreds of logs does not cost one sync
+      // each.
       if (!this.isShared) await shard.submitFill(() => shard.writeOpenRecords([log]));
       if (dead !== null) shard.compact(group, dead);
     }
@@ -215,8 +224,8 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
   }
 
   /**
-   * Poisons the instance: nothing more is written, and all queued writes are rejected. Only the first failure
-   * is kept.
+   * Marks the instance as permanently failed (poisons it): nothing more is written, and all queued writes are
+   * rejected. Only the first failure is kept.
    */
   fail(what: string, cause: unknown): StorageFailed {
     if (this.#failure === null) {
@@ -280,7 +289,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     const { group } = log;
     this.#opened.add(group);
     this.#closedLogs.delete(group);
-    // Wait for any move of the log's entries to newer files to finish.
+    // Wait for the log's pending work, such as background copying of its entries out of old segment files.
     await log.idle();
     await this.#changeIdentity('the new boot number', (identity) => ({
       ...identity,
@@ -315,8 +324,8 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     const { directory, platform, shards } = settings;
     const { disk, clock } = platform;
     const names = await disk.list(directory);
-    // The hard-state files are created before the identity file. Recreating lost ones would wrongly claim
-    // that the replica never voted.
+    // The hard-state files are created before the identity file, so an existing storage without them has lost
+    // them. Recreating them empty would wrongly claim that the replica never voted.
     this.#hasHardState = isNew || (await HardStateFiles.exist(disk, directory));
     this.#hardStates = this.#hasHardState
       ? await HardStateFiles.open(disk, directory, this.seed)
@@ -348,13 +357,14 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     for (const group of this.groups) {
       const { verdict } = await this.#classify(group);
       if (verdict.kind === 'tail-lost') this.#shardOf(group).lostNumbers.set(group, verdict.lost.to);
-      // In a shared storage the other groups keep working, so this group is refused only when its log is
-      // opened.
+      // Refuse the whole storage if a group has lost its vote or compaction point. In a storage shared by
+      // several groups, the others keep working, and only opening that group's log is refused.
       if (isRefused(verdict) && !(this.isShared && this.#hasHardState))
         throw this.#refusal(group, verdict, await this.#lostPromises(this.groups));
     }
     if (this.#hasHardState || this.#settings.logOnly === true) return;
-    // The replica may have voted even though it never had an entry.
+    // Both hard-state files are missing. Refuse even though no group has any data, because a replica can vote
+    // without ever storing an entry.
     throw damagedLogError(this.#settings.directory, bothFilesMissing, { configurations: [] });
   }
 
@@ -397,8 +407,10 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
   }
 
   /**
-   * @returns the classification, plus `dead`: the data that the durable compaction point made obsolete, or
-   *   null if there is no compaction point.
+   * Determines whether a group's log is intact or damaged, and where it starts.
+   *
+   * @returns that classification, plus `dead`: the log index and block number below which snapshots and
+   *   blocks can be deleted, or null if there is no compaction point.
    */
   async #classifyForOpen(
     group: GroupId,
@@ -437,7 +449,8 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     await this.#scrub.stop();
     for (const { shard } of this.#shards) await shard.idle();
     this.fail('the storage is closed', undefined);
-    // Writes submitted during a deletion, or while another shard was being awaited, may still be in flight.
+    // Wait for the storage shards again: writes submitted during the first wait (for a file deletion, or for
+    // another shard) may still be in flight.
     for (const { shard } of this.#shards) await shard.idle();
     for (const snapshots of this.#snapshots.values()) await snapshots.idle();
     await this.#closeFiles();

@@ -14,9 +14,9 @@ export interface FileStorageSettings {
   readonly reserveBytes: number | null;
   readonly platform: StoragePlatform;
   /**
-   * Set when only the log is needed, from a copy on which no replica will run. The log is verified in full
-   * when opened, because damage found later could not be repaired. It opens even if term and vote are lost,
-   * with no vote and the highest term in which a block was written.
+   * Set when a copy of a directory is opened only to read its log, and no replica will run on it. The log is
+   * verified in full when opened, because damage found later could not be repaired. If term and vote are lost
+   * it still opens, assuming no vote and the highest term recorded in its blocks.
    */
   readonly logOnly?: true;
   /** Whether several groups share the storage. See `StorageOpenRequest.isShared`. */

@@ -25,8 +25,8 @@ import { nodeStoragePlatform, type StoragePlatform } from './storage-platform.ts
 export const SEGMENT_BYTES = 64 * 1024 * 1024;
 const SEGMENT_BYTES_MIN = 512;
 /**
- * Segments are bounded because each is deleted as a unit, and is read in full if its index is missing or
- * suspect.
+ * The upper limit on the size of a segment file. A segment can only be deleted as a whole, and must be read
+ * in full at startup if its index file is missing or cannot be trusted.
  */
 const SEGMENT_BYTES_MAX = 1024 * 1024 * 1024;
 const SCRUB_INTERVAL_MS = 3_600_000;
@@ -65,7 +65,10 @@ export interface FileStorageOptions {
    * repaired from other replicas. 0 disables scrubbing. Default one hour.
    */
   readonly scrubIntervalMs?: number | undefined;
-  /** The read rate of a scrub, in bytes per second. Default 4 MiB, at least 1 KiB. */
+  /**
+   * The read rate of the background check for corruption (scrub), in bytes per second. Default 4 MiB, at
+   * least 1 KiB.
+   */
   readonly scrubBytesPerSecond?: number | undefined;
   /**
    * When free space on the directory's disk drops below this, the replica stops accepting entries until 1.5
@@ -120,7 +123,8 @@ export function fileStorageSettings(options: FileStorageOptions): FileStorageSet
 }
 
 /**
- * Locks the directory and opens the storage in it, quarantining it first if that is requested and necessary.
+ * Locks the directory and opens the storage in it. If the storage has lost its identity, vote or compaction
+ * point and the request sets `putAside`, the old data is first moved to a quarantine folder.
  *
  * @throws StorageRefused
  */
@@ -143,7 +147,8 @@ export async function openDirectory(
         const { lostPromises } = error;
         if (lostPromises === null) throw error;
         const clusterId = found.kind === 'found' ? found.identity.clusterId : null;
-        // Keep the cluster id, so that the new incarnation can only be admitted to the same cluster.
+        // The empty storage that replaces the quarantined one keeps the cluster id, so that it can only
+        // rejoin the same cluster.
         const fresh = { ...newIdentity(settings, request.id), clusterId };
         const identity = await quarantineStorage(settings, fresh, lostPromises.what);
         return FileStorageInstance.open(settings, identity, { isNew: true, lock });
@@ -187,7 +192,10 @@ async function openFound(
 }
 
 /**
- * @param putAside - The record of an earlier quarantine, which every later identity in the directory keeps.
+ * Creates the identity record of a new or emptied storage, with a new incarnation id.
+ *
+ * @param putAside - The record of an earlier quarantine of damaged data, which every later identity in the
+ *   directory keeps.
  */
 function newIdentity(
   { platform, shards, backend }: FileStorageSettings,
@@ -292,7 +300,10 @@ const INTEGER_OPTIONS = [
   ['scrubBytesPerSecond', 1024, null],
 ] as const;
 
-/** The settings with which the offline tools open a storage: no compression, scrubbing or space reserve. */
+/**
+ * The settings with which the offline tools open a storage: no compression, no background check for
+ * corruption, and no free-space reserve.
+ */
 export const offlineSettings = {
   codec: 'none',
   segmentBytes: SEGMENT_BYTES,

@@ -4,8 +4,8 @@ import { type LostPromises, StorageFailed, StorageRefused } from '../errors.ts';
 import type { ScannedBlock } from './backends/backend.ts';
 
 const NOT_WRITABLE: ReadonlySet<string> = new Set([
-  // LevelDB cannot open for a reason other than corruption, or a handle that is not closed yet still holds
-  // it.
+  // LevelDB cannot be opened for a reason other than corruption: an I/O error, or a handle that is not closed
+  // yet still holds its lock.
   'LEVEL_IO_ERROR',
   'LEVEL_LOCKED',
   // The file system does not support locks: the directory is not in use, but exclusive access cannot be
@@ -50,7 +50,10 @@ export function asRefusal(directory: string, error: unknown): unknown {
   return error;
 }
 
-/** Returns the error's code, or the code of its cause if abstract-level wrapped the original error. */
+/**
+ * Returns the error's code, or the code of its cause if the LevelDB library (abstract-level) wrapped the
+ * original error.
+ */
 function systemCode(error: unknown): string | undefined {
   const { code, cause } = error as { code?: unknown; cause?: { code?: unknown } };
   const inner = code === 'LEVEL_DATABASE_NOT_OPEN' ? cause?.code : code;

@@ -4,14 +4,17 @@ import type { StorageSpace } from '../contract.ts';
 import type { FileStorageSettings } from './file-storage-settings.ts';
 
 /**
- * The interval between free-space checks. While the disk is nearly full a timer drives them, since there may
- * be no writes.
+ * The interval between free-space checks. Writes normally trigger them, but while the disk is nearly full a
+ * timer does, since there may be no writes.
  */
 const POLL_INTERVAL_MS = 1_000;
-/** However little space is left, writes trigger a check at most once per 1/64 of the reserve written. */
+/**
+ * Limits how often written bytes trigger a free-space check: however little space is left, at least 1/64 of
+ * the free-space reserve must be written between two such checks.
+ */
 const POLLS_PER_RESERVE_MAX = 64;
 const RESERVE_BYTES = 128 * 1024 * 1024;
-/** The default reserve is at most the disk size divided by this. */
+/** The default amount of disk space to keep free is at most the disk size divided by this. */
 const RESERVE_DISK_DIVISOR = 20;
 
 /**
@@ -31,7 +34,7 @@ export class SpaceWatch {
   #isPolling = false;
   #isStopped = false;
   #timer: TimerHandle | null = null;
-  /** The time at which the last check finished. */
+  /** The time at which the last free-space check finished. */
   #polledAt: number;
   #bytesSince = 0;
   #pollAfterBytes = Number.POSITIVE_INFINITY;
@@ -49,7 +52,7 @@ export class SpaceWatch {
     this.#poll();
   }
 
-  /** Records that `bytes` were written to the disk, and starts a check if one is due. */
+  /** Records that `bytes` were written to the disk, and starts a free-space check if one is due. */
   written(bytes: number): void {
     this.#bytesSince += bytes;
     if (this.#isPolling || this.#isStopped) return;
@@ -66,11 +69,12 @@ export class SpaceWatch {
 
   #poll(): void {
     this.#isPolling = true;
-    // Bytes written from now on may be counted twice, which only makes the next check slightly early.
+    // Bytes written while free space is being measured may show up both in the measurement and in this
+    // counter, which only makes the next check slightly early.
     this.#bytesSince = 0;
     this.#disk.space(this.#directory).then(
       ({ freeBytes, totalBytes }) => this.#onMeasured(freeBytes, totalBytes),
-      // If the disk cannot report its free space, the previous state is kept.
+      // If the disk cannot report its free space, `#nearlyFull` keeps its previous value.
       () => this.#finishPoll(),
     );
   }
@@ -79,8 +83,8 @@ export class SpaceWatch {
     if (this.#isStopped) return;
     const reserveBytes =
       this.#reserveBytes ?? Math.min(RESERVE_BYTES, Math.floor(totalBytes / RESERVE_DISK_DIVISOR));
-    // Require 1.5 times the reserve to recover. Without this hysteresis the state would flip with every
-    // deleted file.
+    // A nearly full disk counts as such until 1.5 times the reserve is free. Without this hysteresis the
+    // state would flip with every deleted file.
     const enoughBytes = reserveBytes + Math.ceil(reserveBytes / 2);
     this.#nearlyFull = freeBytes < (this.#nearlyFull ? enoughBytes : reserveBytes);
     this.#pollAfterBytes = Math.max(freeBytes - reserveBytes, reserveBytes / POLLS_PER_RESERVE_MAX);

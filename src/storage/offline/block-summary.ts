@@ -40,7 +40,7 @@ export function summarizeBlocks({ group, shard }: ClassifiedGroup): BlockSummary
   };
 }
 
-/** Returns a finding for each of a group's blocks that is identifiable but torn or corrupt. */
+/** Returns an inspection finding for each of a group's blocks that is identifiable but torn or corrupt. */
 export function brokenBlocks({ group, shard, floor }: ClassifiedGroup): Finding[] {
   return shard.found.of(group).flatMap((block): Finding[] => {
     if (block.intact) return [];

@@ -5,12 +5,15 @@ import type { LogPosition } from '../contract.ts';
 export interface Choice {
   /** The position of the chosen log in the input list. */
   readonly chosen: number;
-  /** The entries of other logs that conflict with the chosen log or extend beyond it. */
+  /**
+   * The entries of the other surviving logs that conflict with the chosen log or extend beyond it, and so are
+   * not recovered.
+   */
   readonly leftOut: readonly LeftOut[];
 }
 
 export interface LeftOut {
-  /** The position, in the input list, of the log that holds these entries. */
+  /** The position, in the list passed to `chooseSurvivor`, of the log that holds these discarded entries. */
   readonly by: number;
   readonly from: Index;
   readonly to: LogPosition;

@@ -66,8 +66,8 @@ export async function* entriesIn(
 }
 
 /**
- * Returns the blocks to read entries from: the live blocks of a clean log, or all intact blocks of a damaged
- * log that are not void or obsolete.
+ * Returns the blocks to read entries from: those that make up an intact log, or for a damaged log all intact
+ * blocks that were neither discarded by an earlier recovery nor compacted away.
  */
 function blocksOf({ group, shard, verdict, floor }: ClassifiedGroup): LiveBlocks<StoredBlock> {
   if (verdict.kind === 'clean') return replay(shard.found.liveOf(group, verdict.live), floor).blocks;
@@ -77,7 +77,8 @@ function blocksOf({ group, shard, verdict, floor }: ClassifiedGroup): LiveBlocks
   for (const block of intactBlocks) {
     const { number, repairs } = block.header;
     if (number < (floor?.lowestNumber ?? 1) || isVoid(number)) continue;
-    // Missing blocks are deliberately not recorded, because that would hide the earlier entries as uncertain.
+    // Unlike normal recovery, do not call `noteLostBlocks` for missing blocks. That would hide the earlier
+    // entries, since a lost block may have truncated them, and this listing should show them.
     if (repairs) blocks.fill(block);
     else blocks.add(block);
   }

@@ -6,8 +6,8 @@ import { summarizeSnapshots } from './snapshot-summary.ts';
 import type { StoppedDirectory } from './stopped-directory.ts';
 
 /**
- * Reads the group registry that a `RaftHost` kept in a stopped directory, as far as it is readable. The
- * result is empty if there is no registry.
+ * Reads the group registry (which log belongs to which group) from the directory of a stopped `RaftHost`, as
+ * far as it is readable. The result is empty if there is no registry.
  */
 export async function recordsIn(stopped: StoppedDirectory): Promise<LogRecords> {
   const records = new LogRecords();

@@ -32,10 +32,10 @@ export interface Inspection {
 export interface GroupInspection {
   /** The name of the log. In the directory of a `RaftHost`, `record` gives the group that it belongs to. */
   readonly group: GroupId;
-  /** The log's record in the host's group registry, or null if it has none. */
+  /** The log's record in the registry that a `RaftHost` keeps of its groups, or null if it has none. */
   readonly record: LogRecord | null;
   readonly shard: number;
-  /** The verdict that opening the log would reach. */
+  /** What opening the log would find: `clean`, or the kind of damage. */
   readonly verdict: Verdict['kind'];
   /** The term and vote, or null if they are lost. */
   readonly hardState: HardState | null;
@@ -103,8 +103,8 @@ export function inspectDirectory(
 }
 
 /**
- * Downgrades a finding to a note. Damage in a log that is no longer used is either the reason it was retired,
- * or irrelevant.
+ * Downgrades a finding about a log that is no longer used from damage to a harmless note. Such damage is
+ * either the reason the log was retired, or irrelevant.
  */
 function asNote(finding: Finding): Finding {
   return { ...finding, kind: 'note', what: `${finding.what}; this log is no longer used` };

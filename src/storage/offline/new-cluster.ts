@@ -16,13 +16,16 @@ export interface InitialState {
   readonly term: Term;
   /** The snapshot after which the log starts, or null if the log starts at index 1. */
   readonly snapshot: InitialSnapshot | null;
-  /** Yields the entries after the snapshot in order, in batches. It is called once for each member. */
+  /**
+   * Yields the entries after the snapshot in order, in batches. It is called once for each member of the new
+   * cluster.
+   */
   entries(bootstrap: ClusterBootstrap): AsyncIterable<readonly Entry[]>;
 }
 
 export interface InitialSnapshot {
   readonly meta: Omit<SnapshotMeta, 'configuration'>;
-  /** Yields the snapshot's content. It is called once for each member. */
+  /** Yields the snapshot's content. It is called once for each member of the new cluster. */
   chunks(): AsyncIterable<Uint8Array>;
 }
 
@@ -88,8 +91,8 @@ export async function writeNewCluster(
 }
 
 /**
- * Builds the new cluster's configuration. Its id is derived from the entry that it replaces: entry 1, or the
- * snapshot's last entry.
+ * Builds the new cluster's configuration. A configuration's id is derived from its log position, which here
+ * is entry 1, or the snapshot's last entry if there is a snapshot.
  */
 function configurationOf(voters: NewCluster['members'], snapshot: InitialSnapshot | null): Configuration {
   const at = snapshot === null ? { index: 1, term: 1 } : snapshot.meta;

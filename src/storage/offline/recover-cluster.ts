@@ -25,11 +25,14 @@ export interface RecoverOptions {
   readonly out: string;
   /** The complete list of the new cluster's members. */
   readonly members: readonly NewMember[];
-  /** The group to recover, if the survivors hold several. The new cluster contains only this group. */
+  /**
+   * The group to recover, if the surviving directories hold several. The new cluster contains only this
+   * group.
+   */
   readonly group?: string | undefined;
   /**
-   * The confirmation phrase from the recovery report (`account.phrase`). If it is missing or different, only
-   * the report is returned.
+   * The confirmation phrase from the report (`account.phrase`) that an earlier call returned. If it is
+   * missing or different, nothing is recovered and only the report is returned.
    */
   readonly confirm?: string | undefined;
   /** Aborts the recovery, leaving nothing behind. */
@@ -101,8 +104,8 @@ export async function recoverCluster(options: RecoverOptions): Promise<Recovery>
 }
 
 /**
- * Refuses an output folder inside a survivor. Survivors must not be modified, and the output would be copied
- * into itself endlessly.
+ * Refuses an output folder inside a surviving replica's directory. That directory must not be modified, and
+ * copying it would copy the output into itself endlessly.
  */
 function refuseWithin(out: string, directory: string): void {
   const inner = `${resolve(out)}/`;
@@ -149,7 +152,7 @@ async function lock(platform: StoragePlatform, directory: string): Promise<Direc
 }
 
 /**
- * Returns the id of the one cluster to which all survivors belong.
+ * Returns the id of the one cluster to which all surviving replicas' directories belong.
  *
  * @throws RecoveryRefused (`other-cluster`, `nothing-to-recover`, `wrong-options`, `damaged`).
  */
@@ -157,7 +160,7 @@ function onlyCluster(survivors: readonly Survivor[]): ClusterId {
   let first: { readonly directory: string; readonly clusterId: ClusterId } | null = null;
   const known = new Map<string, string>();
   for (const { directory, identity } of survivors) {
-    // A survivor without a readable identity is reported as damaged.
+    // Skip a directory whose identity file is unreadable. The recovery report lists it as damaged.
     if (identity === null) continue;
     const { id, incarnation, clusterId } = identity;
     if (clusterId === null) {

@@ -7,7 +7,10 @@ import { chooseSurvivor, lastOf } from './choose-survivor.ts';
 import type { NewMember } from './new-members.ts';
 import type { Held, Survivor } from './survivor.ts';
 
-/** A survivor whose identity and log are readable, so that a cluster can be recovered from it. */
+/**
+ * A surviving replica's directory whose identity and log are readable, so that a cluster can be recovered
+ * from it.
+ */
 export type SoundSurvivor = Survivor & {
   readonly identity: NonNullable<Survivor['identity']>;
   readonly held: Held;
@@ -17,32 +20,37 @@ export type SoundSurvivor = Survivor & {
 export interface RecoveryAccount {
   readonly clusterId: ClusterId;
   readonly group: GroupId;
-  /** All survivors, in the order in which they were passed. */
+  /** All surviving replicas' directories, in the order in which they were passed to `recoverCluster`. */
   readonly survivors: readonly Survivor[];
-  /** The survivor whose log the new cluster starts with. */
+  /** The surviving replica whose log the new cluster starts with. */
   readonly chosen: SoundSurvivor;
   /** The position of the last entry that the new cluster will hold. */
   readonly last: LogPosition;
   /**
-   * The entries that other survivors hold but the chosen one does not. They will not be in the new cluster.
+   * The entries that other surviving replicas hold but the one chosen for recovery does not. They will not be
+   * in the new cluster.
    */
   readonly leftOut: readonly { readonly by: Survivor; readonly from: number; readonly to: LogPosition }[];
   /**
-   * True if the undamaged survivors form a quorum of the chosen survivor's configuration. They could then
-   * simply be restarted, with no data loss.
+   * True if the undamaged surviving replicas form a quorum of the configuration in the log chosen for
+   * recovery. They could then simply be restarted, with no data loss.
    */
   readonly isQuorum: boolean;
-  /** The number of voters in the chosen survivor's configuration, and how many of them survived undamaged. */
+  /**
+   * The number of voters in the configuration of the log chosen for recovery, and how many of them survived
+   * undamaged.
+   */
   readonly voters: { readonly all: number; readonly surviving: number };
   /**
-   * The phrase to pass as `confirm`, which proves that this exact report was read. It changes with the
-   * survivors and members.
+   * The phrase to pass to `recoverCluster` as `confirm`, which proves that this exact report was read. It
+   * changes with the surviving directories and the new members.
    */
   readonly phrase: string;
 }
 
 /**
- * Chooses a survivor and builds the recovery report.
+ * Chooses the surviving replica from whose log the cluster will be recovered, and builds the report on what
+ * may be lost.
  *
  * @throws RecoveryRefused (`damaged`, `several-groups`, `nothing-to-recover`).
  */

@@ -7,8 +7,9 @@ import { namesIn } from './folder-tree.ts';
 import type { StoppedDirectory } from './stopped-directory.ts';
 
 /**
- * Reports missing or damaged copies of the hard states and durability watermarks. Each is stored twice, so
- * losing one copy loses no data. A record fits in one sector, so a crash almost never tears one.
+ * Reports missing or damaged copies of the hard states and durability watermarks (each group's highest
+ * durable block). Each has two slots on disk, so losing one copy loses no hard state, and at most a
+ * watermark's latest update. A record fits in one sector, so a crash almost never tears one.
  */
 export async function findingsInSlots(stopped: StoppedDirectory): Promise<Finding[]> {
   const names = (await namesIn(stopped.disk, stopped.directory)) ?? [];
@@ -40,8 +41,8 @@ async function findingsInHardStates(stopped: StoppedDirectory): Promise<Finding[
 }
 
 /**
- * Whether a blank slot must once have held a record. Update 1 is written to both files before update 2 is
- * written to either.
+ * Whether a blank copy of a hard state was lost rather than never written. Update 1 is written to both files
+ * before update 2 is written to either, so it was lost if the other copy has a sequence number above 1.
  */
 function isGone(slot: DecodedRecord | undefined, other: DecodedRecord | undefined): boolean {
   if (slot !== undefined && slot.kind !== 'blank') return false;

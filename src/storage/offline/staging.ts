@@ -5,7 +5,7 @@ import { codeOf, namesIn, removeFolder } from './folder-tree.ts';
 
 const STAGING_SUFFIX = '.partial';
 
-/** The temporary folders in which a result is built before it is published. */
+/** The temporary folders in which an output folder is built before it is renamed into place. */
 export interface Staging {
   /** The folder that is renamed to the target on success. */
   readonly result: string;
@@ -14,8 +14,8 @@ export interface Staging {
 }
 
 /**
- * The result of `build`. If `publish` is false, the staged folder is discarded instead of becoming the
- * target.
+ * The result of the `build` callback of `buildStaged`. If `publish` is false, the temporary folder is
+ * discarded instead of being renamed to the target.
  */
 export interface Built<T> {
   readonly value: T;
@@ -50,8 +50,8 @@ export async function buildStaged<T>(
     if (built.publish) await publish(disk, result, out);
     return built.value;
   } finally {
-    // If the cleanup fails, either an earlier disk error is already being thrown or the next run reports the
-    // leftover.
+    // A failure to remove the temporary folder is ignored: either an earlier disk error is already being
+    // thrown, or the next run reports the leftover.
     await removeDurably(disk, staging).catch(() => {});
   }
 }
@@ -67,7 +67,8 @@ async function publish(disk: Disk, result: string, out: string): Promise<void> {
   try {
     await disk.syncDirectory(parentOf(out));
   } catch (error) {
-    // The rename may not survive power loss, so remove the result rather than let it be relied on.
+    // The folder sync failed, so the rename may not survive power loss. Remove the output folder rather than
+    // let it be relied on.
     await removeDurably(disk, out).catch(() => {});
     throw error;
   }

@@ -44,7 +44,7 @@ export interface ReadingOptions {
   readonly onProgress?: (progress: Progress) => void;
 }
 
-/** A scanned shard of a stopped replica's directory. */
+/** One storage shard of a stopped replica's directory, with the blocks found in it. */
 export interface StoppedShard {
   readonly number: number;
   readonly backend: Backend;
@@ -53,13 +53,13 @@ export interface StoppedShard {
   readonly broken: string | null;
 }
 
-/** One group's on-disk state, with the recovery verdict on it. */
+/** One group's on-disk state, and whether recovery finds its log intact or damaged. */
 export interface ClassifiedGroup {
   readonly group: GroupId;
   readonly shard: StoppedShard;
   /**
-   * The verdict based on the blocks and the compaction point only. A snapshot may still cover missing
-   * entries, or be missing itself.
+   * Whether the log is intact or damaged, judged by its blocks and compaction point only. A snapshot may
+   * still cover missing entries, or be missing itself.
    */
   readonly verdict: Verdict;
   readonly records: Records;
@@ -187,8 +187,8 @@ export class StoppedDirectory {
     const path = `${this.directory}/${name}`;
     const folderExists = (await namesIn(this.disk, path)) !== null;
     const { backend } = this.identity;
-    // A LevelDB opens as soon as it is constructed, so it must point into the scratch folder even if the
-    // shard is missing.
+    // A LevelDB opens, and so writes to its folder, as soon as it is constructed. To leave the inspected
+    // directory unchanged, point it at the temporary folder even if there was nothing to copy.
     const folder = backend === 'level' ? `${this.#options.scratch}/${name}` : path;
     if (backend === 'level' && folderExists) await this.#copy(name, folder);
     const platform = { ...this.#options.platform, disk: this.disk };
@@ -210,13 +210,13 @@ export class StoppedDirectory {
   }
 
   /**
-   * Returns the message of an error that shows the copied database to be damaged, or null for a disk or
-   * system error.
+   * Returns the error's message if it shows that the temporary copy of a LevelDB is damaged, or null for a
+   * problem of the machine, such as a full disk.
    */
   #whyBroken(error: unknown): string | null {
     const cause = rootCause(error);
-    // Every file of the shard was copied, so a file that LevelDB cannot find is missing from the original
-    // too.
+    // An I/O error counts as damage too: every file of the database was copied, so a file that LevelDB cannot
+    // find in the copy is missing from the original.
     const isDamage = cause.code === 'LEVEL_CORRUPTION' || cause.code === 'LEVEL_IO_ERROR';
     if (!isDamage || /no space left|too many open files/i.test(cause.message)) return null;
     return cause.message;
@@ -281,8 +281,8 @@ async function identityOf(
 }
 
 /**
- * Whether the hard-state or watermark files hold data. They stay empty until a new storage has written its
- * identity.
+ * Whether the hard-state files or the `mark` (durability watermark) file hold data. They stay empty until a
+ * new storage has written its identity file, so data in them shows that the directory once had one.
  */
 async function hasLog(disk: Disk, directory: string, names: readonly string[]): Promise<boolean> {
   for (const name of [...hardStateNames, 'mark']) {

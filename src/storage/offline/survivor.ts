@@ -15,7 +15,10 @@ import type { HeldLog } from './choose-survivor.ts';
 import { codeOf, copyFolder, namesIn, removeFolder, UnreadableFile } from './folder-tree.ts';
 import { liveGroups } from './hosted-groups.ts';
 
-/** A directory that was passed as a survivor, and its data for the group being recovered. */
+/**
+ * The directory of a replica that survived the loss of its cluster's quorum, and its data for the group being
+ * recovered.
+ */
 export interface Survivor {
   readonly directory: string;
   /**
@@ -31,28 +34,31 @@ export interface Survivor {
   readonly damage: string | null;
 }
 
-/** The data of one survivor from which a cluster can be recovered. */
+/** The data of one surviving replica from which a cluster can be recovered. */
 export interface Held {
   readonly group: GroupId;
   readonly hardState: HardState;
   readonly log: HeldLog;
   readonly snapshot: SnapshotMeta | null;
-  /** The latest configuration in the survivor's log, committed or not. */
+  /** The latest configuration in the surviving replica's log, committed or not. */
   readonly configuration: Configuration;
 }
 
-/** A survivor's log and snapshots, opened from a temporary copy. */
+/** A surviving replica's log and snapshots, opened from a temporary copy of its directory. */
 export interface OpenedCopy {
   readonly held: Held;
   readonly log: LogStorage;
   readonly snapshots: SnapshotStorage;
   /** Describes how the term and vote were lost, or null if they are intact. */
   readonly lost: string | null;
-  /** The replica's identity within this group. */
+  /**
+   * The replica's identity, with the cluster id and incarnation of the group being recovered if that group
+   * has its own.
+   */
   readonly identity: IdentityRecord;
 }
 
-/** The options for copying and opening a survivor's directory. */
+/** The options for copying and opening a surviving replica's directory. */
 export interface CopyOptions {
   readonly platform: StoragePlatform;
   readonly scratch: string;
@@ -85,8 +91,8 @@ export async function identityIn(platform: StoragePlatform, directory: string): 
 }
 
 /**
- * Opens a temporary copy of a survivor's directory, and deletes it afterwards. The original is only read,
- * because opening a storage writes a new boot number.
+ * Opens a temporary copy of a surviving replica's directory, and deletes it afterwards. A copy is needed
+ * because opening a storage rewrites its identity file, and the original must not change.
  *
  * @throws StorageRefused (`damaged`, `other-format`) if the copy cannot be opened; UnreadableFile;
  *   RecoveryRefused (`several-groups`, `nothing-to-recover`).
@@ -109,7 +115,7 @@ export async function withCopy<T>(
       platform,
       logOnly: true,
     } as const;
-    // Open it as shared, so that damage to another group's log does not matter.
+    // With `isShared`, damage to another group's log does not prevent opening the storage.
     const instance = await openDirectory(settings, { id, isShared: true });
     try {
       const { group, log: name, record } = await wantedGroup(directory, instance, options.group);
@@ -135,7 +141,10 @@ export async function withCopy<T>(
   }
 }
 
-/** Inspects one survivor. A storage on which a replica would refuse to start is reported as damaged. */
+/**
+ * Inspects one surviving replica's directory. A storage on which a replica would refuse to start is reported
+ * as damaged.
+ */
 export async function inspect(
   directory: string,
   found: FoundIdentity,
@@ -177,8 +186,8 @@ function describeMissingEntries({ term, index }: MissingEntries): string {
 }
 
 /**
- * Whether an error means that the survivor is damaged. Some damage only shows when a block is read or a file
- * is copied.
+ * Whether an error means that the surviving replica's data is damaged. Some damage only shows when a block is
+ * read or a file is copied.
  */
 function isDamage(error: unknown): error is Error {
   if (error instanceof UnreadableFile) return true;
@@ -220,7 +229,7 @@ async function wantedGroup(
 }
 
 /**
- * Combines a survivor's log and snapshot into its recoverable state.
+ * Combines a surviving replica's log and snapshot into the state from which a cluster can be recovered.
  *
  * @throws StorageRefused (`damaged`) if some entries are in neither the log nor the snapshot.
  */

@@ -97,7 +97,7 @@ describe('a process that has run out of file descriptors', () => {
 });
 
 describe('a machine whose clocks went backwards between two runs', () => {
-  it('opens its storage normally, and still advances the durability watermark', async () => {
+  it('opens its storage normally, and still updates its record of the highest durable block', async () => {
     const disk = await diskWithEntries(3);
     const early: Clock = { ...nodeClock(), now: () => 0.5, wall: () => 0 };
     const instance = await open(disk, early);

@@ -92,7 +92,7 @@ describe.each([
     }
   });
 
-  it('is refused while another process holds the directory, and the lock is released when the holder is killed', async () => {
+  it('keeps other processes from opening its directory, until it is killed', async () => {
     const instance = await fileStorage({ directory, backend, codec }).open({ id: 'n1' });
     await expectRefused(start(backend, codec));
     await instance.close();
@@ -111,7 +111,7 @@ describe.each([
 // POSIX releases a process's lock when it closes any descriptor of the file. Only Linux offers a way around
 // that.
 describe.runIf(process.platform === 'linux')('a directory stays locked', () => {
-  it('when the process that holds it copies it', async () => {
+  it('when the process that holds the lock copies the directory', async () => {
     const instance = await fileStorage({ directory }).open({ id: 'n1' });
     await cp(directory, `${directory}.copy`, { recursive: true });
     await expectRefused(start('files', 'none'));
@@ -120,7 +120,7 @@ describe.runIf(process.platform === 'linux')('a directory stays locked', () => {
     await instance.close();
   });
 
-  it('when another thread of the holding process tries to open it', async () => {
+  it('when another thread of the process that holds the lock tries to open it', async () => {
     const instance = await fileStorage({ directory }).open({ id: 'n1' });
     await expectRefused(new Worker(WRITER, { argv: [directory, 'files', 'none'], stdout: true }));
     await expectRefused(start('files', 'none'));

@@ -225,7 +225,7 @@ describe('the level backend', () => {
 });
 
 describe('a storage that replaced a quarantined one', () => {
-  it('keeps reporting `putAside` in its identity, even after it is wiped', async () => {
+  it('keeps reporting the quarantine (`putAside`) in its identity, even after it is wiped', async () => {
     await fill();
     for (const name of ['hard-state-1', 'hard-state-2']) await rm(join(directory, name));
     const second = await fileStorage({ directory }).open({ id: 'n1', putAside: true });
@@ -291,7 +291,7 @@ describe('a segment that cannot be read', () => {
     await instance.close();
   });
 
-  it('leaves a hole in the middle of the log, and is quarantined when the hole is repaired', async () => {
+  it('leaves entries missing from the middle of the log, and is moved to quarantine when they are repaired', async () => {
     const segments = await fillSegments();
     const second = segments[1] ?? '';
     const platform = failing(second, Number.POSITIVE_INFINITY);
@@ -314,7 +314,7 @@ describe('a segment that cannot be read', () => {
     await reopened.close();
   });
 
-  it('but has an index fails the first read of its entries, and is a hole at the next open', async () => {
+  it('but has an index file fails the first read of its entries, which are reported as lost at the next open', async () => {
     await fillSegments();
     await (await fileStorage({ directory }).open({ id: 'n1' })).close();
     const [, second = ''] = await blocksIn('shard-0');
@@ -331,7 +331,7 @@ describe('a segment that cannot be read', () => {
     await reopened.close();
   });
 
-  it('at the end of the log is a lost tail even without a durability watermark, and is never appended to', async () => {
+  it('at the end of the log is reported as a lost tail even without a record of the highest durable block, and is never appended to', async () => {
     const last = (await fillSegments()).at(-1) ?? '';
     await rm(join(directory, 'mark'));
     const before = await readFile(join(directory, 'shard-0', last));

@@ -75,7 +75,7 @@ describe("the free space on a storage's disk", () => {
     await close(instance);
   });
 
-  it('counts as nearly full below the reserve, until it reaches 1.5 times the reserve', async () => {
+  it('counts as nearly full from when it drops below `reserveBytes` until it reaches 1.5 times that amount', async () => {
     const { disk, clock, write, nearlyFull, instance } = await opened({ reserveBytes: 10 * MIB });
     for (const freeBytes of [10 * MIB, 10 * MIB - 1, 15 * MIB - 1, 15 * MIB, 10 * MIB]) {
       disk.freeBytes = freeBytes;
@@ -106,7 +106,7 @@ describe("the free space on a storage's disk", () => {
     await close(instance);
   });
 
-  it("is checked as soon as the storage's own writes may have used up the space above the reserve", async () => {
+  it("is checked as soon as the storage's own writes may have brought it down to `reserveBytes`", async () => {
     const reserveBytes = 64 * 1024;
     const { disk, write, nearlyFull, instance } = await opened({
       reserveBytes,
@@ -121,7 +121,7 @@ describe("the free space on a storage's disk", () => {
     await close(instance);
   });
 
-  it('is checked at most once per 1/64 of the reserve written, however little is left', async () => {
+  it('is checked again only after 1/64 of `reserveBytes` has been written, however little is left', async () => {
     const reserveBytes = 64 * 1024;
     const { disk, write, instance } = await opened({ reserveBytes, freeBytes: reserveBytes });
     for (let count = 0; count < 10; count += 1) await write(200);
@@ -163,7 +163,7 @@ describe("the free space on a storage's disk", () => {
     expect(other.clock.timersSet).toBe(0);
   });
 
-  it('keeps its previous state while the check fails', async () => {
+  it('keeps its last known nearly-full status while measuring it fails', async () => {
     const { disk, clock, nearlyFull, instance } = await opened({ reserveBytes: 10 * MIB, freeBytes: MIB });
     disk.fails = true;
     disk.freeBytes = 20 * MIB;

@@ -135,7 +135,7 @@ describe('chooseSurvivor on simulated cluster histories', () => {
     expect(chooseSurvivor([ofB, ofA])).toEqual({ chosen: 1, leftOut: [] });
   });
 
-  it('keeps everything that a snapshot proves committed, and reports the committed entries of survivors that it drops', () => {
+  it('keeps everything that a snapshot proves committed, and keeps or reports as left out every committed entry of a surviving log', () => {
     const seen = { divergences: 0, quorums: 0, lostCommitted: 0 };
     fc.assert(
       fc.property(histories, ({ size, cluster, left: survivorIds, logs }) => {

@@ -87,7 +87,7 @@ async function found(
 }
 
 describe('listing the entries of a repaired log offline', () => {
-  it('yields all of them, because a repair block does not truncate the log', async () => {
+  it('yields all of them, because a block that restores lost entries does not truncate the log', async () => {
     const disk = await repaired([[11, 20]]);
     expect(await found(disk, 1, 35)).toEqual({
       verdict: 'clean',

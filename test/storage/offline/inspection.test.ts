@@ -28,7 +28,7 @@ afterEach(async () => {
 const inspect = (options: Partial<ReadingOptions> = {}) =>
   inspectDirectory(directory, { platform: nodeStoragePlatform(), scratch, decode: true, ...options });
 
-describe('inspecting a stopped directory', () => {
+describe("inspecting a stopped replica's directory", () => {
   it.each(['files', 'level'] as const)(
     'reports progress, and leaves no temporary copy (%s)',
     async (backend) => {

@@ -66,7 +66,7 @@ const twoOfThree: Readonly<Record<string, ReplicaContent>> = {
   n2: { id: 'n2', entries: logOf([1, 1, 2, 2, 3]), term: 3 },
 };
 
-describe('recovering a cluster from survivors', () => {
+describe('recovering a cluster from the directories of its surviving replicas (survivors)', () => {
   it('changes nothing until confirmed, and reports what each survivor holds and which is chosen', async () => {
     const disk = await diskWith(twoOfThree);
     const before = oldFilesOf(disk);
@@ -93,7 +93,7 @@ describe('recovering a cluster from survivors', () => {
     expect((await recover(disk, ['n1', 'n2'])).account.phrase).toBe(account.phrase);
   });
 
-  it('is not confirmed by the phrase of a report for other survivors or members', async () => {
+  it('does not accept a confirmation phrase that was issued for other survivors or members', async () => {
     const disk = await diskWith(twoOfThree);
     const { phrase } = (await recover(disk, ['n1', 'n2'])).account;
     const others: [readonly string[], Options][] = [
@@ -109,7 +109,7 @@ describe('recovering a cluster from survivors', () => {
     expect((await recover(disk, ['n1', 'n2'], { confirm: phrase })).cluster).not.toBeNull();
   });
 
-  it('gives every member the same log, with the new configuration as its only one', async () => {
+  it('gives every member the same log, in which the new configuration is the only configuration', async () => {
     const entries: Entry[] = [
       ...logOf([1, 1]),
       { kind: 'noop', index: 3, term: 2 },
@@ -195,7 +195,7 @@ describe('recovering a cluster from survivors', () => {
     expect(cluster?.last).toEqual({ index: 5, term: 3 });
   });
 
-  it('detects corruption inside an indexed segment, and chooses another survivor', async () => {
+  it('detects corruption in a segment despite its valid index file, and chooses another survivor', async () => {
     const rotten = { id: 'n3', entries: logOf([1, 1, 2, 2, 3, 3, 3, 3]), segmentBytes: 512 };
     const disk = await diskWith({ ...twoOfThree, n3: rotten });
     expect(disk.files.has('/old/n3/shard-0/000000000002.index')).toBe(true);
@@ -228,7 +228,7 @@ describe('recovering a cluster from survivors', () => {
     expect(await leftOn(disk)).toEqual(['new']);
   });
 
-  it('skips a directory whose quarantine is unfinished, and says what to do', async () => {
+  it('skips a directory whose damaged data was only partly moved to quarantine, and says what to do', async () => {
     const disk = await diskWith({ ...twoOfThree, n3: { id: 'n3', entries: logOf([1, 1, 2, 2, 3, 3]) } });
     const found = await readIdentity(disk, '/old/n3');
     if (found.kind !== 'found') throw new Error('no identity');
@@ -331,7 +331,7 @@ function damageLog(disk: MemoryDisk, directory: string): void {
   bytes?.writeUInt8(bytes.readUInt8(bytes.length >> 1) ^ 1, bytes.length >> 1);
 }
 
-describe('a recovery is refused, and creates nothing,', () => {
+describe('recovering a cluster from surviving directories is refused, and creates nothing,', () => {
   const refusals: [string, Readonly<Record<string, ReplicaContent>>, string, string][] = [
     [
       'if the survivors belong to two clusters',
@@ -462,7 +462,7 @@ describe('a recovery is refused, and creates nothing,', () => {
   });
 });
 
-describe('an interrupted recovery', () => {
+describe('an interrupted recovery of a cluster from surviving directories', () => {
   it('leaves only the unchanged survivors when any one disk operation fails', async () => {
     const healthy = await diskWith(twoOfThree);
     const { phrase: confirm } = (await recover(healthy, ['n1', 'n2'])).account;

@@ -30,7 +30,7 @@ const leftOn = async (disk: MemoryDisk): Promise<string[]> =>
   (await disk.list('/data')).filter((name) => name !== 'backup');
 
 describe('a cluster restored from a backup', () => {
-  it('starts every member with only the snapshot, under a new cluster id and new incarnations', async () => {
+  it('starts every member with only the snapshot, under a new cluster id and new incarnation ids', async () => {
     const disk = await diskWith(backupOf(STATE));
     const before = Buffer.from(disk.files.get('/data/backup') ?? []);
     const cluster = await restore(disk, { out: '/data/new/' });
@@ -69,7 +69,7 @@ describe('a cluster restored from a backup', () => {
     expect((await openReplica(platformOn(disk), '/data/new/m2', as)).content).toBe('');
   });
 
-  it('gets a different cluster id and different incarnations each time', async () => {
+  it('gets a different cluster id and different incarnation ids each time the same backup is restored', async () => {
     const disk = await diskWith(backupOf(STATE));
     const [one, two] = [await restore(disk), await restore(disk, { out: '/data/other' })];
     expect(one.clusterId).not.toBe(two.clusterId);

@@ -6,7 +6,10 @@ import type { StrayBytes } from './stray-bytes.ts';
 /** The location of a block within a backend. Only the backend that created it may interpret it. */
 export type BlockLocation = { readonly backendLocation: unknown };
 
-/** A block found by a scan: either intact, or damaged but still identifiable by group and number. */
+/**
+ * A log block found while scanning the disk: either intact, or damaged but still identifiable by its group
+ * and block number.
+ */
 export type ScannedBlock =
   | { readonly intact: true; readonly header: BlockHeader; readonly location: BlockLocation }
   | { readonly intact: false; readonly group: GroupId; readonly number: number; readonly torn: boolean };
@@ -15,16 +18,16 @@ export interface Scan {
   readonly blocks: readonly ScannedBlock[];
   readonly stray: StrayBytes;
   /**
-   * Why some or all of the shard could not be read, in which case those blocks are missing. null if
-   * everything was read.
+   * Why some or all of the storage shard's data could not be read, or null if everything was read. The blocks
+   * in the unreadable part count as missing.
    */
   readonly unreadable: string | null;
 }
 
 export interface ScanOptions {
   /**
-   * If true, the scan reads every byte. Otherwise a backend may trust the indexes that it wrote earlier, and
-   * damage to a block is only detected when that block is read.
+   * If true, the scan reads every byte. Otherwise a backend may list blocks from the index files that it
+   * wrote earlier, and damage to a block is only detected when that block is read.
    */
   readonly isFullScan: boolean;
 }
@@ -39,7 +42,10 @@ export interface PinnedFile {
   readonly highest: ReadonlyMap<GroupId, number>;
 }
 
-/** Stores the blocks of one shard. At most one append is in flight at a time. */
+/**
+ * Stores the log blocks (batches of encoded entries) of one storage shard. At most one append is in flight at
+ * a time.
+ */
 export interface Backend {
   /**
    * True if the backend copies appended bytes, so that the caller may reuse the buffers once `append` has
@@ -49,8 +55,8 @@ export interface Backend {
   /** Lists all stored blocks without modifying anything. Call it once, before any other method. */
   scan(options: ScanOptions): Promise<Scan>;
   /**
-   * Makes the data read by the scan durable, even if an earlier process failed to sync it. Call it before any
-   * append.
+   * Makes the data that `scan` found durable, even if an earlier process wrote it without syncing it. Call it
+   * before any append.
    */
   settle(): Promise<void>;
   /**
@@ -61,18 +67,21 @@ export interface Backend {
   /** Reads the current bytes of one block, without verifying them. */
   read(location: BlockLocation): Promise<Buffer>;
   /**
-   * Reads as many of the given blocks, starting with the first, as a single read can fetch. May return none
-   * if that would be only one block. The blocks must belong to one group and be in log order.
+   * Fetches several blocks with a single read: as many as fit in one, starting with the first. May return an
+   * empty array if only one block would fit. The blocks must belong to one group and be in log order.
    */
   readTogether(locations: readonly BlockLocation[]): Promise<Buffer[]>;
   /**
    * Records that a block was found damaged, so that the next scan reads the actual data instead of trusting
-   * an index.
+   * an index file.
    */
   flagDamaged(location: BlockLocation): Promise<void>;
   /** Deletes the group's blocks with numbers below `number`, immediately or later. */
   dropBelow(group: GroupId, number: number): Promise<void>;
-  /** Returns the files that some of their groups no longer need but that others keep alive, oldest first. */
+  /**
+   * Returns, oldest first, the files that cannot be deleted because some groups still need blocks in them,
+   * although other groups no longer do.
+   */
   pinnedFiles(): readonly PinnedFile[];
   /**
    * Quarantines the data that the scan could not read by moving it to `folder`, which must not exist yet. If

@@ -23,21 +23,27 @@ import { retryOnIoError } from './unreadable.ts';
 interface Segment {
   readonly name: string;
   readonly file: DiskFile;
-  /** The length of the segment in bytes, excluding preallocated zeros at its end. */
+  /**
+   * The length of the segment file in bytes, excluding the zeros preallocated at its end for future writes.
+   */
   size: number;
-  /** The file offset up to which zeros were preallocated for future commits. */
+  /**
+   * The file offset up to which zeros were written in advance, so that later appends need not extend the
+   * file.
+   */
   zeroedTo: number;
-  /** True if the preallocated zeros were written by an earlier process. */
+  /** True if the zeros preallocated at the end of the segment file were left by an earlier process. */
   hasOldZeros: boolean;
   /** The highest block number of each group in this segment, counting damaged blocks too. */
   readonly highest: Map<GroupId, number>;
   /**
-   * The headers of all blocks, collected for the segment's future index. null if the index already exists or
-   * the segment contains damaged bytes.
+   * The headers of the segment's blocks, collected so that its index file can be written later. null if that
+   * file already exists or the segment contains damaged bytes.
    */
   headers: HeaderBuffer | null;
   /**
-   * True if the scan found an index for the segment. It was then fully synced, and is never written again.
+   * True if the scan found an index file for the segment. A segment is indexed only once it is fully synced,
+   * and is never written again afterwards.
    */
   isIndexed: boolean;
   /**
@@ -50,12 +56,13 @@ interface Segment {
 }
 
 /**
- * Zeros are preallocated only if at least this many commits of the current size fit. For fewer, they cost
- * more than they save.
+ * A segment file is extended with preallocated zeros only if at least this many commits (synced writes) of
+ * the current size fit in them. For fewer, writing the zeros costs more than it saves in later syncs.
  */
 const COMMITS_AHEAD = 8;
 /**
- * Commits larger than this get no preallocated zeros, because writing each byte twice would cancel the gain.
+ * The largest commit (synced write) for which file space is preallocated with zeros. Preallocation makes
+ * syncs cheaper but writes each byte twice, which for larger commits would cancel the gain.
  */
 const SMALL_COMMIT_BYTES = 32 * 1024;
 
@@ -81,18 +88,24 @@ export class FilesBackend implements Backend {
   readonly #segments: Segment[] = [];
   /** The names of the segment files that could not be read. They are never written to. */
   readonly #unreadable: string[] = [];
-  /** The names of the segments whose index was flagged as suspect, but which the scan found intact. */
+  /**
+   * The names of the segments that were flagged as possibly damaged, but which the scan read in full and
+   * found intact. `settle` clears their flags.
+   */
   readonly #reverified: string[] = [];
   readonly #lowest = new Map<GroupId, number>();
   /** The pending `close` calls of deleted segment files. */
   readonly #closing = new Set<Promise<void>>();
-  /** A reusable buffer for a commit followed by preallocated zeros. It holds only zeros between uses. */
+  /**
+   * A reusable buffer for writing new blocks together with the zeros preallocated after them. It holds only
+   * zeros between uses.
+   */
   #zeros = Buffer.alloc(0);
   #lastName = 0;
   #needsSegment = true;
   /**
-   * The byte range of the last commit found by the scan. null if there is none, or if it is known to be
-   * synced.
+   * The byte range of the last commit (one write and sync) found on disk, which an earlier process may have
+   * left unsynced. `settle` writes it again. null if there is none, or if it is known to be synced.
    */
   #lastCommit: { readonly segment: Segment; readonly from: number; readonly to: number } | null = null;
 
@@ -125,10 +138,13 @@ export class FilesBackend implements Backend {
       this.#segments.push(segment);
       this.#recordScan(segment, found, blocks);
       recordStrays(found, stray);
-      // An indexed segment once had a successor, even if that is now lost, so it must never be appended to.
+      // Appends need a new segment if this one ends in a torn write, is damaged or has an index file. An
+      // indexed segment was already followed by another, even if that is now lost, so it must never be
+      // appended to.
       this.#needsSegment = !found.endsClean || segment.headers === null;
     }
-    // Index files count too, so that the number of a lost segment is not reused.
+    // Find the highest segment number ever used. Index files count too, so that the number of a lost segment
+    // is not reused.
     this.#lastName = names.reduce((last, name) => Math.max(last, numberIn(name)), 0);
     return { blocks, stray, unreadable: reasons.length === 0 ? null : reasons.join('; ') };
   }
@@ -167,7 +183,8 @@ export class FilesBackend implements Backend {
     if (segment.hasOldZeros) await truncateZeros(segment);
     await this.#write(segment, bytes);
     const syncing = segment.file.sync();
-    // The blocks can be recorded before the sync completes, because nothing is appended after a failed sync.
+    // The blocks can be added to the segment's in-memory state before the sync completes: if the sync fails,
+    // nothing more is appended, so that state no longer matters.
     const locations = recordAppended(segment, blocks);
     whileSyncing?.();
     await syncing;
@@ -187,8 +204,8 @@ export class FilesBackend implements Backend {
   }
 
   /**
-   * Reads the leading blocks that lie close together in one segment with a single read, which also spans
-   * other groups' blocks between them.
+   * Fetches the first of the given blocks, and those that follow it closely in the same segment, with a
+   * single read. Other groups' blocks between them are read too, and discarded.
    */
   async readTogether(locations: readonly BlockLocation[]): Promise<Buffer[]> {
     const near = nearbyExtents(locations.map(({ backendLocation }) => backendLocation as BlockExtent));
@@ -202,8 +219,9 @@ export class FilesBackend implements Backend {
 
   async flagDamaged(location: BlockLocation): Promise<void> {
     const { segment } = location.backendLocation as BlockExtent;
-    // The last segment has no index to flag yet. Dropping its headers stops an in-flight append from creating
-    // one.
+    // The last segment has no index file yet that could be flagged as suspect. Dropping its collected block
+    // headers ensures that it gets none, even from an in-flight append, so the next open reads it in full and
+    // finds the damage.
     segment.headers = null;
     if (!segment.isDropped) await this.#indexes.flagSuspect(segment.name);
   }
@@ -226,7 +244,11 @@ export class FilesBackend implements Backend {
     if (dead.length > 0) await this.#disk.syncDirectory(this.#directory);
   }
 
-  /** Skips the last two segments, because an active group may be about to release the second to last. */
+  /**
+   * Returns the segment files that only some of their groups still need. The last two segments are skipped:
+   * the last is still being written, and an active group may be about to compact away its blocks in the one
+   * before.
+   */
   pinnedFiles(): PinnedFile[] {
     return this.#segments.slice(0, -2).flatMap((segment): PinnedFile[] => {
       const highest = new Map([...segment.highest].filter(([of]) => this.#mayNeed(of, segment)));
@@ -253,7 +275,10 @@ export class FilesBackend implements Backend {
     await this.#disk.syncDirectory(this.#directory);
   }
 
-  /** Lists a segment's blocks from its index if that can be trusted, and otherwise by reading the segment. */
+  /**
+   * Lists a segment's blocks from its index file if that can be trusted, and otherwise by reading the
+   * segment.
+   */
   async #scanOrUseIndex(segment: Segment, { isFullScan }: ScanOptions): Promise<SegmentScan> {
     const { name, file, size } = segment;
     const index = await this.#indexes.find(name, size);
@@ -266,7 +291,7 @@ export class FilesBackend implements Backend {
       segment.zeroedTo = size;
       segment.size = found.end;
       const isIntact = found.strays.length === 0 && found.blocks.every(({ intact }) => intact);
-      // A segment that contains damaged bytes gets no index, so it is read in full on every open.
+      // A segment that contains damaged bytes gets no index file, so it is read in full on every open.
       segment.headers = isIntact ? headers : null;
       return found;
     }
@@ -280,8 +305,8 @@ export class FilesBackend implements Backend {
   }
 
   /**
-   * Verifies the blocks that contain configuration entries. Opening a log reads them, before any repair is
-   * possible.
+   * Whether the blocks that contain configuration entries are intact. They are checked during the scan
+   * because opening a log reads them, and would fail on a damaged one before it could be repaired.
    */
   async #configurationsAreIntact({ file }: Segment, blocks: readonly IndexedBlock[]): Promise<boolean> {
     for (const { header, offset, length } of blocks) {
@@ -292,8 +317,8 @@ export class FilesBackend implements Backend {
   }
 
   /**
-   * Writes a commit at the end of the segment, preallocating zeros if worthwhile. The caller must sync
-   * afterwards.
+   * Writes the bytes at the end of the segment. A small write that extends the file also preallocates zeros
+   * after it, to make later syncs cheaper. The caller must sync afterwards.
    */
   #write(segment: Segment, bytes: Buffer): Promise<void> {
     const { file, size, zeroedTo } = segment;
@@ -311,7 +336,7 @@ export class FilesBackend implements Backend {
     try {
       await file.write(size, this.#zeros.subarray(0, zeroedTo - size));
     } catch (error) {
-      // The disk may have space for the commit even though it has none for the zeros.
+      // If the disk is full, retry without the preallocated zeros: the blocks alone may still fit.
       if (!isOutOfSpaceError(error)) throw error;
       await file.write(size, bytes);
     } finally {
@@ -324,8 +349,8 @@ export class FilesBackend implements Backend {
   }
 
   /**
-   * Truncates a segment's zeros and writes its index. Call it only once the segment is durable and has a
-   * successor.
+   * Removes the zeros preallocated at the end of a segment, and writes its index file. Call it only once the
+   * segment is durable and the next segment exists.
    */
   async #finishSegment(segment: Segment): Promise<void> {
     await truncateZeros(segment);
@@ -439,13 +464,16 @@ async function truncateZeros(segment: Segment): Promise<void> {
 }
 
 async function closeSegment(segment: Segment): Promise<void> {
-  // Zeros from an earlier process are kept, so that a read-only open changes nothing. A failure to truncate
-  // is harmless.
+  // Remove the zeros that this process preallocated at the end of the file; a failure to do so is harmless.
+  // Those of an earlier process are kept, so that a read-only open changes nothing.
   if (segment.zeroedTo > segment.size && !segment.hasOldZeros) await truncateZeros(segment).catch(() => {});
   await segment.file.close();
 }
 
-/** Feeds a segment's intact blocks and stray bytes to `stray`, in file order. */
+/**
+ * Reports to the tracker `stray`, in file order, a segment's intact blocks and the bytes that belong to no
+ * identifiable block.
+ */
 function recordStrays({ blocks, strays }: SegmentScan, stray: StrayBytes): void {
   const intactBlocks = blocks.filter((block) => block.intact);
   let next = 0;

@@ -13,8 +13,8 @@ import { StrayBytes } from './stray-bytes.ts';
 import { retryOnIoError, unreadableShard } from './unreadable.ts';
 
 /**
- * The options for a synced batch. They are frozen because abstract-level copies an unfrozen object for each
- * batch, at thirty times the cost.
+ * The options for a synced LevelDB batch. They are frozen because the abstract-level library copies an
+ * unfrozen options object for each batch, at thirty times the cost.
  */
 const synced: Readonly<AbstractBatchOptions<Uint8Array, Uint8Array> & { sync: boolean }> = Object.freeze({
   sync: true,
@@ -34,7 +34,10 @@ const COMPACT_EACH_BYTES = 32 * 1024 * 1024;
  * as corrupt.
  */
 export class LevelBackend implements Backend {
-  /** An in-memory database may keep a reference to the caller's buffer. */
+  /**
+   * False because an in-memory database may keep a reference to the appended buffer, so the caller must not
+   * reuse it.
+   */
   readonly copiesBlocks = false;
   readonly #directory: string;
   readonly #disk: Disk;
@@ -67,7 +70,10 @@ export class LevelBackend implements Backend {
     return { blocks, stray: new StrayBytes(), unreadable: null };
   }
 
-  /** Does nothing: LevelDB replays its log when it opens, and rewrites the recovered data itself. */
+  /**
+   * No action is needed to make the scanned data durable: LevelDB replays its write-ahead log when it opens,
+   * and rewrites the recovered data itself.
+   */
   async settle(): Promise<void> {}
 
   async append(blocks: readonly SealedBlock[], whileSyncing?: () => void): Promise<BlockLocation[]> {
@@ -99,7 +105,10 @@ export class LevelBackend implements Backend {
     return (await this.#database.getMany(keys)).map((value) => bufferOf(value ?? noBytes));
   }
 
-  /** Does nothing, because every scan of this backend reads all blocks. */
+  /**
+   * Does nothing. Damage need not be flagged for the next scan, because every scan of this backend reads and
+   * verifies all blocks.
+   */
   async flagDamaged(): Promise<void> {}
 
   async dropBelow(group: GroupId, number: number): Promise<void> {
@@ -112,7 +121,10 @@ export class LevelBackend implements Backend {
     }
   }
 
-  /** Always empty, because this backend deletes blocks individually. */
+  /**
+   * Always empty: this backend deletes blocks individually, so no group's blocks keep another group's
+   * obsolete data on disk.
+   */
   pinnedFiles(): readonly [] {
     return [];
   }
@@ -151,7 +163,8 @@ export class LevelBackend implements Backend {
       parsed.header.group === group &&
       parsed.header.number === number &&
       bodyIsIntact(parsed.header, value);
-    // LevelDB discards torn writes itself, so any value it returns was once written completely.
+    // Report the block as corrupt, not torn: LevelDB discards torn writes itself, so any value it returns was
+    // once written completely.
     if (!intact) return { intact: false, group, number, torn: false };
     return {
       intact: true,
@@ -162,8 +175,8 @@ export class LevelBackend implements Backend {
 }
 
 /**
- * The fields encoded in a database key. A block's header doubles as its location, because keeping a key per
- * block would double the memory use.
+ * The fields of a block header that make up the block's database key. The header itself therefore serves as
+ * the block's location; keeping a separate key per block would double the memory use.
  */
 type BlockKey = Pick<BlockHeader, 'group' | 'number'>;
 

@@ -4,7 +4,7 @@ import { FilesBackend } from './files.ts';
 import { LevelBackend } from './level.ts';
 
 /**
- * Creates the backend of one shard.
+ * Creates the block store of one storage shard: segment files or LevelDB, depending on the settings.
  *
  * @param seed - The initial value of the storage's block checksums.
  */

@@ -5,16 +5,17 @@ export interface FileExtent {
   readonly length: number;
 }
 
-/** The maximum size of one combined read. */
+/** The maximum size of a single read that fetches several nearby blocks. */
 const SPAN_BYTES_MAX = 1024 * 1024;
 /**
- * The largest gap between two blocks that a combined read spans. Reading more unneeded bytes takes longer
- * than a second read.
+ * The largest gap between two blocks that are still fetched with a single read. Reading through a larger gap
+ * takes longer than a second read.
  */
 const GAP_BYTES_MAX = 64 * 1024;
 
 /**
- * Returns the leading extents that lie close enough together in one segment to be fetched with a single read.
+ * Returns the longest prefix of the byte ranges that lie close enough together in one segment file to be
+ * fetched with a single read.
  */
 export function nearbyExtents<Extent extends FileExtent>(extents: readonly Extent[]): Extent[] {
   const [first] = extents;

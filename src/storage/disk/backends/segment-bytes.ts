@@ -20,7 +20,7 @@ export class SegmentBytes {
     this.#windowBytes = windowBytes;
   }
 
-  /** Creates the reader, with the window loaded at the start of the file. */
+  /** Creates a reader for the file, and loads the start of the file into its in-memory window. */
   static async open(
     file: Pick<DiskFile, 'read'>,
     size: number,
@@ -32,8 +32,8 @@ export class SegmentBytes {
   }
 
   /**
-   * Returns a byte range from the window, or null if the window does not cover it. The result is shorter than
-   * `length` only at the end of the file.
+   * Returns a byte range of the file if it is currently loaded in memory, and null otherwise. The result is
+   * shorter than `length` only at the end of the file.
    */
   cached(offset: number, length: number): Buffer | null {
     const end = Math.min(offset + length, this.size);
@@ -42,8 +42,8 @@ export class SegmentBytes {
   }
 
   /**
-   * Moves the window to `offset` and returns the range. Buffers returned earlier by `cached` and `load`
-   * remain valid.
+   * Loads the part of the file that starts at `offset` into memory, and returns the requested range. Buffers
+   * returned earlier by `cached` and `load` remain valid.
    */
   async load(offset: number, length: number): Promise<Buffer> {
     const wanted = Math.max(0, Math.min(Math.max(length, this.#windowBytes), this.size - offset));

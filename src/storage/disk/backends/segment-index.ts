@@ -8,8 +8,8 @@ import type { SegmentBytes } from './segment-bytes.ts';
 import type { SegmentBlock, SegmentScan } from './segment-scan.ts';
 
 /**
- * An index file consists of `KIDX`, the version, a checksum of all that follows, the segment's length, and
- * the block headers.
+ * The magic number of a segment's index file, `KIDX`. It is followed by the format version, a checksum of the
+ * rest, the segment's length, and the headers of the segment's blocks.
  */
 const MAGIC = 0x58_44_49_4b;
 const VERSION = 1;
@@ -30,7 +30,11 @@ export interface DecodedIndex {
   readonly isTruncated: boolean;
 }
 
-/** @param headers - The encoded headers of all blocks of the segment, concatenated in order. */
+/**
+ * Encodes the index file of a segment.
+ *
+ * @param headers - The encoded headers of all blocks of the segment, concatenated in order.
+ */
 export function encodeIndex(headers: Buffer, segmentSize: number, seed: number): Buffer {
   const bytes = Buffer.allocUnsafe(HEAD_BYTES + headers.length);
   bytes.writeUInt32LE(MAGIC, 0);
@@ -42,6 +46,8 @@ export function encodeIndex(headers: Buffer, segmentSize: number, seed: number):
 }
 
 /**
+ * Decodes the index file of a segment.
+ *
  * @param segmentSize - The segment's current size. If it has shrunk, the index shows which blocks were lost.
  * @returns null if the index is torn or damaged, belongs to another storage, or does not cover the whole
  *   segment.
@@ -66,7 +72,10 @@ export function decodeIndex(bytes: Buffer, segmentSize: number, seed: number): D
   return offset === indexedSize ? { blocks, isTruncated: segmentSize < indexedSize } : null;
 }
 
-/** Builds a scan result from the index alone, without reading the segment. */
+/**
+ * Builds a segment's scan result from its index file alone, without reading the segment. All blocks are
+ * assumed intact.
+ */
 export function asIndexed(blocks: readonly IndexedBlock[]): SegmentScan {
   return { blocks: blocks.map((block) => ({ intact: true, ...block })), strays: [], endsClean: true };
 }
@@ -104,7 +113,11 @@ export class HeaderBuffer {
   #buffer = Buffer.allocUnsafe(INITIAL_BYTES);
   #length = 0;
 
-  /** @param block - The encoded block, starting with its header. */
+  /**
+   * Appends a copy of a block's encoded header to the buffer.
+   *
+   * @param block - The encoded block, starting with its header.
+   */
   add({ group, runs }: BlockHeader, block: Buffer): void {
     const header = block.subarray(0, headerLength(group, runs.length));
     const end = this.#length + header.length;
@@ -122,9 +135,7 @@ export class HeaderBuffer {
   }
 }
 
-/**
- * Segment files and their index files are named with a 12-digit number and an extension for the kind of file.
- */
+/** Matches the name of a segment file. Its index file has the same 12-digit number with another extension. */
 export const SEGMENT_NAME = /^\d{12}\.blocks$/;
 const INDEX_NAME = /^\d{12}\.(?:index|doubted)$/;
 
@@ -188,14 +199,16 @@ export class SegmentIndexes {
   }
 
   /**
-   * Flags a segment's index as suspect because a block is corrupt, so that the next open reads the whole
-   * segment.
+   * Flags a segment's index file as suspect after a block of the segment was found corrupt, so that the next
+   * open reads the whole segment instead of trusting the index.
    */
   flagSuspect(segment: string): Promise<void> {
     return this.#enqueue(() => this.#rename(segment, { toSuspect: true }));
   }
 
-  /** Clears the suspect flag after the whole segment was read again and found intact. */
+  /**
+   * Marks a segment's index file as trustworthy again, after the whole segment was reread and found intact.
+   */
   clearSuspect(segment: string): void {
     this.#enqueue(() => this.#rename(segment, { toSuspect: false }));
   }
@@ -224,8 +237,8 @@ export class SegmentIndexes {
   }
 
   /**
-   * Queues a file operation and ignores its failure. The log loses nothing: at worst the next open reads a
-   * segment in full.
+   * Queues an operation on an index file and ignores its failure. Index files are only a cache, so at worst
+   * the next open reads a segment in full.
    */
   #enqueue(task: () => Promise<void>): Promise<void> {
     this.#work = this.#work.then(task).catch(() => {});

@@ -19,13 +19,16 @@ export interface SegmentScan {
   readonly blocks: readonly SegmentBlock[];
   /** The byte ranges that cannot be attributed to any identifiable block, in file order. */
   readonly strays: readonly { readonly offset: number; readonly stray: Stray }[];
-  /** True if the segment is empty or its last commit is intact, so that another commit may be appended. */
+  /** True if the segment is empty or its last write is intact, so that more blocks may be appended to it. */
   readonly endsClean: boolean;
 }
 
-/** The result of scanning a segment's actual bytes rather than its index. */
+/** The result of scanning a segment's actual bytes rather than its index file. */
 export interface ReadSegment extends SegmentScan {
-  /** The offset for the next commit, if the segment ends clean. Only preallocated zeros can follow it. */
+  /**
+   * The offset at which the next blocks are appended, provided the segment's last write is intact
+   * (`endsClean`). Only preallocated zeros can follow it.
+   */
   readonly end: number;
 }
 
@@ -39,7 +42,10 @@ interface Gap {
   readonly from: number;
   readonly to: number;
   readonly isLast: boolean;
-  /** The block whose header starts the gap, or null if no valid header is there. */
+  /**
+   * The damaged block whose header is at the start of this range of invalid bytes, or null if no valid header
+   * is there.
+   */
   readonly identified: { readonly header: BlockHeader; readonly end: number } | null;
 }
 
@@ -107,7 +113,8 @@ async function nextMagic(bytes: SegmentBytes, from: number): Promise<number> {
     const piece = bytes.cached(at, SEARCH_BYTES) ?? (await bytes.load(at, SEARCH_BYTES));
     const found = piece.indexOf(blockMagic);
     if (found !== -1) return at + found;
-    // Overlap the pieces, because the magic may straddle their boundary.
+    // Let consecutive search ranges overlap, because the magic bytes that start a block may straddle their
+    // boundary.
     at += Math.max(1, piece.length - blockMagic.length + 1);
   }
   return bytes.size;
@@ -126,8 +133,9 @@ async function endOfWritten(bytes: SegmentBytes, from: number): Promise<number> 
 }
 
 /**
- * Whether a gap starts inside a damaged block with a readable header. That happens when a command's bytes
- * contain the block magic.
+ * Whether a range of invalid bytes starts inside a damaged block whose header is readable, and so is just
+ * part of that block. That happens when a command's payload contains the magic bytes that mark the start of a
+ * block.
  */
 function isInsideIdentifiedBlock(gap: Gap, gaps: readonly Gap[]): boolean {
   return gaps.some(
@@ -157,8 +165,8 @@ async function hasUnwrittenSector(bytes: SegmentBytes, from: number, to: number)
 }
 
 /**
- * Whether the last `length` bytes of a segment start like a header but are too few to hold it. `rest` holds
- * the first of those bytes.
+ * Whether the last `length` bytes of a segment start like a block header but are too few to hold it. `rest`
+ * is the beginning of those bytes.
  */
 function headerIsTruncated(rest: Buffer, length: number): boolean {
   const start = rest.subarray(0, blockMagic.length);

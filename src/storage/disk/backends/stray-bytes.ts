@@ -14,17 +14,26 @@ export class StrayBytes {
     return this.#all;
   }
 
-  /** Returns the worst kind of stray bytes after the group's last intact block. */
+  /**
+   * Returns the worst state (`none`, `torn` or `damaged`) of the bytes that follow the group's last intact
+   * block and belong to no identifiable block.
+   */
   after(group: GroupId): Stray {
     return this.#afterLastIntact.get(group) ?? this.#all;
   }
 
-  /** Records that the next bytes of the shard are an intact block of this group. */
+  /**
+   * Records that the scan has reached an intact block of this group, so that unidentifiable bytes seen
+   * earlier no longer count for the group.
+   */
   addIntactBlock(group: GroupId): void {
     this.#afterLastIntact.set(group, 'none');
   }
 
-  /** Records that the next bytes of the shard belong to no identifiable block. */
+  /**
+   * Records that the scan has reached bytes that belong to no identifiable block. They count against every
+   * group.
+   */
   addStray(stray: Stray): void {
     this.#all = worse(this.#all, stray);
     for (const [group, known] of this.#afterLastIntact) this.#afterLastIntact.set(group, worse(known, stray));

@@ -23,16 +23,17 @@ export async function retryOnIoError<T>(read: () => Promise<T>): Promise<{ value
 }
 
 /**
- * Whether an error is EIO. The caller checks `cause` too, because abstract-level wraps the error of a failed
- * open.
+ * Whether an error is EIO. The caller checks `cause` too, because the abstract-level library wraps the error
+ * when a LevelDB fails to open.
  */
 function isIoError(error: unknown): error is Error {
   return error instanceof Error && 'code' in error && error.code === 'EIO';
 }
 
 /**
- * Returns the scan result for a shard that cannot be read at all. Any group may have had blocks there, so the
- * result reports unattributable damaged bytes, which affect every group.
+ * Returns the scan result for a storage shard that cannot be read at all. Any group may have had blocks
+ * there, so the result reports damaged bytes of unknown ownership, which makes every group treat its log as
+ * damaged.
  */
 export function unreadableShard(why: string): Scan {
   const stray = new StrayBytes();

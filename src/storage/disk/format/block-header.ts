@@ -36,21 +36,30 @@ export interface BlockHeader {
   readonly entryCount: number;
   /** The terms of the block's entries, run-length encoded. */
   readonly runs: readonly TermRun[];
-  /** The end of the log just before this block was written, before its truncation. */
+  /**
+   * Where the log ended just before this block was applied, that is, before any truncation by this block.
+   * Recovery uses it to detect lost blocks.
+   */
   readonly predecessor: LogEnd;
   /** The term of the durable hard state when the block was submitted. */
   readonly hardStateTerm: Term;
   /** The group's highest block number that was known to be durable when this block was submitted. */
   readonly durableNumber: number;
   /**
-   * Nonzero only in an open record, the first block written after opening a log. It declares that blocks
-   * `voidFrom` .. `number - 1` are not part of the log.
+   * Nonzero only in an open record, the first block written after opening a log. It declares that the blocks
+   * numbered `voidFrom` .. `number - 1` were discarded by recovery and are not part of the log.
    */
   readonly voidFrom: number;
-  /** True for a repair block, whose entries fill part of a hole and leave later entries in place. */
+  /**
+   * True for a repair block, which stores entries at their indexes without truncating the log after them, for
+   * example to restore lost entries.
+   */
   readonly repairs: boolean;
   readonly hasConfiguration: boolean;
-  /** The offset of this block within its commit, the buffer that was written with one sync. */
+  /**
+   * The byte offset of this block within its disk commit: the group of blocks that were written together with
+   * one sync.
+   */
   readonly commitOffset: number;
   readonly codec: CodecName;
   /** The length of the body as stored. `rawLength` is its length without compression. */
@@ -62,9 +71,9 @@ export interface BlockHeader {
 export const headerLengthMin = 104;
 const MAGIC = 0x4b_42_4c_4b;
 /**
- * Format version 2 is written only for repair blocks. A reader that knows only version 1 would mistake a
- * repair for a truncation, so the new version makes it treat the block as damage instead. All other blocks
- * use version 1. Both versions are read.
+ * The format version of ordinary blocks. Version 2 is written only for repair blocks, which fill in entries
+ * without truncating the log. A reader that knows only version 1 would mistake a repair for a truncation, so
+ * the new version makes it treat the block as damage instead. Both versions are read.
  */
 const VERSION = 1;
 const VERSION_REPAIRS = 2;
@@ -76,7 +85,10 @@ const RUN_BYTES = 16;
 /** The first four bytes of every block. */
 export const blockMagic: Uint8Array = Uint8Array.of(0x4b, 0x4c, 0x42, 0x4b);
 
-/** Returns the header length in bytes for a block of this group with `runCount` term runs. */
+/**
+ * Returns the length in bytes of the header of a block of this group, whose entries span `runCount` different
+ * terms.
+ */
 export function headerLength(group: GroupId, runCount: number): number {
   return headerLengthMin + runCount * RUN_BYTES + group.length;
 }

@@ -14,7 +14,8 @@ const kinds = ['command', 'noop', 'configuration', 'session'] as const;
 export type BlockContent = BlockPosition & { readonly entries: readonly Entry[] };
 
 /**
- * The header fields that are known only when a block is submitted, such as its number and its predecessor.
+ * The header fields that are known only when a block is submitted, such as its number and where the log ended
+ * before it.
  */
 export type BlockPosition = Omit<BlockHeader, keyof BodyInfo>;
 
@@ -52,7 +53,10 @@ export function packPlain(group: GroupId, entries: readonly Entry[], allocate?: 
   return toPackedBody(entries, 'none', encodeBody(group, entries, allocate));
 }
 
-/** Encodes entries and compresses them, unless `compress` declines. */
+/**
+ * Encodes entries into a block body and compresses it. The body stays uncompressed if `compress` resolves to
+ * null.
+ */
 export async function packCompressed(
   group: GroupId,
   entries: readonly Entry[],
@@ -69,8 +73,8 @@ export async function packCompressed(
 }
 
 /**
- * Turns a packed body into a complete block. Call it only once per body, because the header is written into
- * the body's buffer.
+ * Completes a block by writing its header in front of the already encoded entries. Call it only once per
+ * body, because the header is written into the body's buffer.
  */
 export function seal(blockPosition: BlockPosition, { info, bytes }: PackedBody, seed: number): SealedBlock {
   // Copy field by field: merging two objects with spread takes ten times as long and leaves the result in
@@ -181,8 +185,9 @@ function encodeBody(
 }
 
 /**
- * Returns the term runs in an array with no spare capacity (see `parseHeader` for why). Terms never decrease,
- * so entries whose first and last terms are equal form a single run.
+ * Returns the run-length encoded terms of the entries, in an array with no spare capacity, because an open
+ * log keeps one such array per block in memory. Terms never decrease, so entries whose first and last terms
+ * are equal form a single run.
  */
 function fittedRunsOf(entries: readonly Entry[]): TermRun[] {
   const first = entries[0];

@@ -3,11 +3,11 @@ import type { GroupId } from '../../../raft/identity.ts';
 import type { CompressBody } from './block.ts';
 import type { CodecName } from './block-header.ts';
 
-/** Bodies smaller than this are stored uncompressed. See docs/decisions/0011 for the measurements. */
+/** Block bodies smaller than this are stored uncompressed. See docs/decisions/0011 for the measurements. */
 const COMPRESS_FROM_BYTES = 1024;
 /**
- * After a body fails to shrink, compression is skipped for a multiple of its size: 4, then 16, then at most
- * 64 times.
+ * The limit of the compression backoff. After a block body compresses poorly, its group's next bytes are
+ * stored uncompressed: 4 times that body's size, then 16 times after another failure, and at most 64 times.
  */
 const SKIP_FACTOR_MAX = 64;
 const SKIP_FACTOR_STEP = 4;
@@ -17,9 +17,12 @@ const SKIP_FACTOR_STEP = 4;
  * similar.
  */
 interface Backoff {
-  /** The number of bytes still to store uncompressed before the next attempt. */
+  /** The number of bytes still to store uncompressed before compression is tried again. */
   skipBytes: number;
-  /** The backoff multiplier of the last attempt. Reset to 1 after a body compresses well. */
+  /**
+   * How many times the size of the last poorly compressing block body is stored uncompressed before the next
+   * attempt. It grows with each failure, and is reset to 1 after a body compresses well.
+   */
   skipFactor: number;
 }
 

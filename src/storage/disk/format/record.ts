@@ -26,8 +26,8 @@ export function encodeRecordWithin(size: number, value: unknown, seed: number): 
 
 function encode(text: string, seed: number, sizeMin: number): Buffer {
   const end = RECORD_HEAD_BYTES + Buffer.byteLength(text);
-  // Zero only the padding. `Buffer.alloc` would bypass the buffer pool, and slow down the watermark write of
-  // every commit.
+  // Zero only the padding. `Buffer.alloc` would bypass Node's buffer pool, and this is a hot path: a record
+  // is written after every log sync, to note how far the log is durable.
   const bytes = Buffer.allocUnsafe(Math.max(end, sizeMin)).fill(0, end);
   bytes.write(text, RECORD_HEAD_BYTES);
   bytes.writeUInt32LE(MAGIC, 0);
@@ -44,7 +44,7 @@ export type DecodedRecord =
 
 /**
  * Returns the total length that the record at the start of `bytes` declares. `bytes` must include the
- * record's head.
+ * record's fixed-size prefix.
  */
 export function recordLength(bytes: Buffer): number {
   return RECORD_HEAD_BYTES + bytes.readUInt32LE(4);

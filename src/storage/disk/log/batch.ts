@@ -6,7 +6,10 @@ import { type BlockAllocator, type PackedBody, packCompressed, packPlain } from 
 import type { Compression } from '../format/compression.ts';
 import type { GroupLog } from './group-log.ts';
 
-/** The approximate size limit of one commit, so that a long queue does not turn into one long sync. */
+/**
+ * The approximate limit on the bytes written with one sync, so that a long write queue does not turn into one
+ * long sync.
+ */
 const COMMIT_BYTES = 256 * 1024;
 
 export interface PendingWrite {
@@ -17,18 +20,19 @@ export interface PendingWrite {
 }
 
 /**
- * The writes of one group that will become one block. Writes that neither append nor truncate produce no
- * block.
+ * The writes of one Raft group within a batch, which will be stored together as one block. Writes that
+ * neither append nor truncate produce no block.
  */
 export interface Draft {
   readonly log: GroupLog;
   /**
-   * The index from which the block replaces the log. null while no write in the draft appends or truncates.
+   * The log index from which the future block replaces the log. null while none of the collected writes
+   * appends or truncates.
    */
   firstIndex: Index | null;
   readonly entries: Entry[];
   hardState: HardState | null;
-  /** The encoded entries, or null until the draft is packed. */
+  /** The entries in their on-disk encoding, or null until `Batch.pack` has encoded them. */
   body: PackedBody | null;
 }
 
@@ -38,10 +42,14 @@ export class Batch {
   readonly drafts: Draft[] = [];
   /** The new compaction point, if the batch's only write sets one. */
   floor: { readonly log: GroupLog; readonly to: LogFloor } | null = null;
-  /** Resolves when the asynchronous work started by `pack` is done. null if `pack` finished synchronously. */
+  /**
+   * Resolves when `pack` has finished encoding and compressing the batch's entries. null if `pack` finished
+   * synchronously.
+   */
   packing: Promise<unknown> | null = null;
   /**
-   * The drafts after the first, by log. Created lazily, because a storage with one log has only one draft.
+   * The collected writes (draft) of each log in the batch except the first, by log. The map is created
+   * lazily, so that a storage with a single log never allocates it.
    */
   #laterDrafts: Map<GroupLog, Draft> | null = null;
   #bytes = 0;
@@ -55,9 +63,10 @@ export class Batch {
   /**
    * Whether a write can join this batch, which must not be empty.
    *
-   * A truncation cannot follow entries of the same log, because they would form one block. A hard state
-   * cannot either: it is saved before the blocks of its commit, and recovery must not find it without the
-   * writes that preceded it. A write that sets a compaction point always gets its own batch.
+   * A batch stores each log's writes as one block, which can truncate only at its start, so a truncation
+   * cannot follow entries of the same log. A hard state cannot either: it is saved before the batch's blocks,
+   * and after a crash recovery must not find it without the writes that preceded it. A write that sets a
+   * compaction point always gets its own batch.
    */
   accepts({ log, request }: PendingWrite): boolean {
     const { hardState, cutFrom, floor } = request;
@@ -81,8 +90,8 @@ export class Batch {
   }
 
   /**
-   * Encodes and compresses the drafts, once. No write may be added afterwards. An error here fails the
-   * commit.
+   * Encodes and compresses each log's entries; later calls do nothing. No write may be added afterwards. An
+   * encoding error is not thrown here, but fails the batch when it is written.
    */
   pack(compression: Compression, allocate?: BlockAllocator): void {
     if (this.#isClosed) return;
@@ -95,7 +104,7 @@ export class Batch {
     }
   }
 
-  /** Resolves all writes of the batch. Call it once the commit is durable. */
+  /** Resolves the promises of all writes in the batch. Call it once the batch is durable. */
   readonly resolve = (): void => {
     for (const { resolve } of this.writes) resolve();
   };
@@ -105,7 +114,7 @@ export class Batch {
       draft.body = ready;
     });
     this.packing = Promise.all([this.packing, packed]);
-    // Avoid an unhandled rejection: if the commit never runs, nothing awaits this promise.
+    // Avoid an unhandled rejection: if the batch is never written, nothing awaits this promise.
     this.packing.catch(() => {});
   }
 
@@ -125,7 +134,10 @@ export class Batch {
   }
 }
 
-/** Encodes the entries of one block. Returns a promise if compression is enabled or encoding fails. */
+/**
+ * Encodes the entries of one block. The result is synchronous unless compression is enabled. An encoding
+ * error is returned as a rejected promise.
+ */
 export function pack(
   { log, entries }: { readonly log: GroupLog; readonly entries: readonly Entry[] },
   compression: Compression,

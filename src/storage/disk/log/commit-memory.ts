@@ -1,7 +1,7 @@
 /**
- * An arena for the blocks of one commit, reused by the next commit. V8 counts every new buffer towards a
- * major GC, however briefly it lives, so allocating one per commit would cost a busy replica several major
- * GCs a second.
+ * A memory arena for the blocks of one disk commit (a write and its sync), reused by the next commit. V8
+ * counts every new buffer towards a major GC, however briefly it lives, so allocating one per commit would
+ * cost a busy replica several major GCs a second.
  */
 export class CommitMemory {
   #buffer = new ArrayBuffer(0);
@@ -24,5 +24,8 @@ export class CommitMemory {
   }
 }
 
-/** The arena does not grow for commits larger than this, because they are rare. */
+/**
+ * The reusable buffer for encoding blocks does not grow to fit a disk write larger than this, because such
+ * writes are rare.
+ */
 const USED_BYTES_MAX = 256 * 1024;

@@ -20,39 +20,39 @@ export interface OpenRecord {
   readonly voidFrom: number;
 }
 
-/** The operations that a log needs from its shard. */
+/** The operations that a group's log needs from the storage shard that reads and writes its blocks. */
 export interface LogShard extends BlockReader {
   readonly host: LogHost;
   submit(log: GroupLog, request: WriteRequest): Promise<void>;
   submitRepair(log: GroupLog, entries: readonly Entry[]): Promise<RecoveredLog | null>;
 }
 
-/** The operations that a log needs from the storage instance that owns its shard. */
+/** The operations that a group's log needs from the open storage instance that it belongs to. */
 export interface LogHost {
   /** The initial value of the storage's block checksums. */
   readonly seed: number;
-  /** The error that poisoned the storage, or null while it is healthy. */
+  /** The error that made the whole storage unusable, or null while it is healthy. */
   readonly failure: StorageFailed | null;
   fail(what: string, cause: unknown): StorageFailed;
   /** True if several groups share the storage. A failed read then fails only the affected log. */
   readonly isShared: boolean;
-  /** Creates a `StorageFailed` error without poisoning the storage. */
+  /** Creates a `StorageFailed` error without marking the storage itself as failed. */
   failureOf(what: string, cause: unknown): StorageFailed;
 }
 
 /**
- * The log of one group in an open storage. The shard's writer updates its public fields as writes become
- * durable.
+ * The log of one Raft group in an open storage. The storage shard that writes its blocks updates its public
+ * fields as writes become durable.
  */
 export class GroupLog implements LogStorage {
   readonly group: GroupId;
   readonly recovered: RecoveredLog;
-  /** Names the shard and group in messages for an operator. */
+  /** Names the storage shard and the group, for use in error messages and damage reports. */
   readonly label: string;
   readonly blocks: LiveBlocks<StoredBlock>;
   /**
-   * False while the log starts at a snapshot instead of at the floor (compaction point) stored on disk.
-   * Writing the next floor makes it true again.
+   * Whether the log's compaction point (floor) is the one stored on disk. False if damage made the log start
+   * at a snapshot instead, until the next compaction point is written.
    */
   isFloorOnDisk: boolean;
   readonly #shard: LogShard;
@@ -62,11 +62,12 @@ export class GroupLog implements LogStorage {
    */
   #queued: TermRuns;
   #queuedHardState: HardState;
-  /** Whether entries will still be missing once all submitted writes are done. */
+  /** Whether the log will still have lost entries once all submitted writes are done. */
   #isQueuedDamaged: boolean;
   /**
-   * The open record that still has to be written, or null once it is. A damaged log is left unchanged on disk
-   * until its first write.
+   * The marker block (open record) that must be written before any other block of a newly opened log, or null
+   * once it is written. A damaged log defers it until its first write, so that opening changes nothing on
+   * disk.
    */
   openRecord: OpenRecord | null;
   /** The end of the log as of the last submitted block, even if that entry is missing. */
@@ -126,7 +127,8 @@ export class GroupLog implements LogStorage {
   }
 
   /**
-   * Whether the log's entries may be moved to newer files. A failed or damaged log is left as it was found.
+   * Whether the log's entries may be copied out of old segment files so that those can be deleted. False for
+   * a failed or damaged log, which is left as it was found.
    */
   get isMovable(): boolean {
     const isUntouchedDamage = this.openRecord !== null && this.recovered.damage !== null;
@@ -171,8 +173,8 @@ export class GroupLog implements LogStorage {
   }
 
   /**
-   * Updates the queued state after a repair has become durable. Writes submitted in the meantime are still
-   * pending.
+   * Updates the state against which new writes are validated, after a repair of lost entries has become
+   * durable. Writes submitted since the repair are still pending.
    */
   onRepaired(recovered: RecoveredLog): void {
     if (!this.#isQueuedDamaged) return;
@@ -182,8 +184,8 @@ export class GroupLog implements LogStorage {
   }
 
   /**
-   * Returns the holes in the log. A log whose tail was lost has none, because everything from its first
-   * missing entry on must be written again.
+   * Returns the holes: ranges of entries lost from the middle of the log, which can be repaired. A log whose
+   * tail was lost has none, because everything from its first missing entry on must be written again.
    */
   holes(): LogHole[] {
     if (this.openRecord !== null && this.openRecord.cutFrom <= this.end.index) return [];
@@ -230,13 +232,13 @@ export class GroupLog implements LogStorage {
   }
 
   /**
-   * Verifies a block for the scrub without decoding it.
+   * Verifies a block's checksums without decoding it, for the background check for corruption (scrub).
    *
    * @returns false if the log or storage has already failed, or fails now because the block is corrupt.
    */
   async check({ block, firstIndex, lastIndex }: LiveBlock<StoredBlock>): Promise<boolean> {
-    // The block's first entries may be compacted and its last ones truncated, so pick an index that should
-    // still be live.
+    // To test whether the block is still in use, pick the first of its entries that should still be in the
+    // log: earlier ones may be compacted, and later ones truncated.
     const index = Math.min(Math.max(firstIndex, this.floor.index + 1), lastIndex);
     if (this.#blockOf(index)?.block !== block) return this.failure === null;
     const { backend, host } = this.#shard;
@@ -247,8 +249,8 @@ export class GroupLog implements LogStorage {
   }
 
   /**
-   * Rejects a write to a damaged log unless the hard state records that entries are missing. That record must
-   * be durable before entries after the damage are overwritten.
+   * Returns an error message if the log has lost entries and the hard state does not record that (`missing`),
+   * and null otherwise. That record must be durable before entries after the damage are overwritten.
    */
   #validateDamageIsRecorded({ hardState }: WriteRequest): string | null {
     if (!this.#isQueuedDamaged || (hardState ?? this.#queuedHardState).missing !== undefined) return null;
@@ -256,13 +258,14 @@ export class GroupLog implements LogStorage {
   }
 
   /**
-   * Whether a write ends the damaged state, by starting at or before the first hole or by replacing the log.
-   * If the tail was lost, any write does.
+   * Whether a damaged log has no missing entries after this write, because the write starts at or before the
+   * first missing entry or replaces the whole log. If the log's tail was lost, this is true of any write.
    */
   #endsDamage({ cutFrom, entries, floor }: WriteRequest): boolean {
     if (this.recovered.damage?.end === null) return true;
     if (entries.length > 0 || cutFrom !== undefined) return true;
-    // A compaction point that the log does not contain replaces the whole log, including its holes.
+    // A compaction point that matches no entry of the log replaces the whole log, including its missing
+    // ranges.
     return floor !== undefined && this.#queued.termAt(floor.index) !== floor.term;
   }
 

@@ -15,11 +15,17 @@ export interface LiveBlock<B extends { readonly header: ReplayedHeader }> {
   readonly block: B;
   readonly firstIndex: Index;
   readonly lastIndex: Index;
-  /** The last epoch in which these entries were certainly part of the log. See `LiveBlocks`. */
+  /**
+   * The last epoch in which these entries were certainly part of the log. A new epoch starts wherever blocks
+   * are lost, since those may have truncated the log. See `LiveBlocks`.
+   */
   readonly epoch: number;
 }
 
-/** A range of entries that no block provides. `anchor` is null if no known term identifies them. */
+/**
+ * A range of log entries that no stored block holds. `anchor` is the index and term of its last entry or of
+ * the next one, which identifies the entries to other replicas. It is null if neither term is known.
+ */
 export interface Gap {
   readonly from: Index;
   readonly to: Index;
@@ -50,13 +56,16 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
   #pieces: LiveBlock<B>[] = [];
   #epoch = 0;
   /**
-   * The entries of the current epoch whose index and term are known although no block provides them, in
-   * order.
+   * The index and term, in order, of entries that are known to be in the log although no block holds them.
+   * Reset whenever more blocks turn out to be lost, since those may have truncated the log.
    */
   #knownPositions: LogPosition[] = [];
   /** An entry known to be committed, which is therefore in the log whatever happens to the blocks. */
   #committed: LogPosition | null;
-  /** True if some piece is uncertain and no entry above it is known. */
+  /**
+   * True if lost blocks may have truncated some stored entries, and no later entry is known yet whose term
+   * could confirm that they are still in the log.
+   */
   #isUnanchored = false;
   #hasUncertainPieces = false;
 
@@ -76,8 +85,8 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
   }
 
   /**
-   * Applies a repair block: its entries replace any pieces in their range, and the rest of the log is
-   * unchanged.
+   * Applies a repair block: its entries replace whatever the log holds at their indexes, and later entries
+   * are not truncated.
    */
   fill(block: B): void {
     const { firstIndex, entryCount } = block.header;
@@ -86,7 +95,8 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
     const to = this.#positionOf((piece) => piece.firstIndex > lastIndex);
     const [lowest, highest] = [this.#pieces[from], this.#pieces[to - 1]];
     const replacement: LiveBlock<B>[] = [{ block, firstIndex, lastIndex, epoch: this.#epoch }];
-    // Only the first and last overlapping pieces, which may be the same one, can extend beyond the repair.
+    // Keep the parts of existing blocks that lie outside the repaired index range. Only the first and last
+    // overlapping ones, which may be the same, can extend beyond it.
     if (lowest !== undefined && lowest.firstIndex < firstIndex) {
       replacement.unshift({ ...lowest, lastIndex: firstIndex - 1 });
     }
@@ -116,8 +126,8 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
   }
 
   /**
-   * Records that blocks are missing at this point of the replay. After them the log ended at `end`; term 0
-   * means that the term is unknown.
+   * Records, while the log is being rebuilt from its blocks, that some blocks are missing here. After them
+   * the log ended at `end`; term 0 means that the term is unknown.
    */
   noteLostBlocks(end: LogPosition): void {
     this.#epoch += 1;
@@ -133,7 +143,8 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
   }
 
   /**
-   * Removes a block that has become unreadable. Its entries become a hole, and the log still ends at `end`.
+   * Removes a block that has become unreadable. Its entries count as missing, and the log still ends at
+   * `end`.
    */
   drop(block: B, end: LogPosition): void {
     const isLast = this.#pieces.at(-1)?.block === block;
@@ -148,7 +159,10 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
     this.#committed = entry;
   }
 
-  /** Returns the piece that holds an entry, or null if there is none or it is uncertain. */
+  /**
+   * Returns the part of a block that holds the entry at `index`. Returns null if there is none, or if a lost
+   * block may have truncated that entry.
+   */
   find(index: Index): LiveBlock<B> | null {
     let low = 0;
     let high = this.#pieces.length - 1;
@@ -174,14 +188,14 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
     return this.termAt(index) ?? this.#known().find((position) => position.index === index)?.term ?? null;
   }
 
-  /** Returns the pieces that are certainly part of the log, in index order. */
+  /** Returns the parts of blocks whose entries are certainly in the log, in index order. */
   held(): LiveBlock<B>[] {
     return this.#pieces.filter(({ epoch }) => epoch === this.#epoch);
   }
 
   /**
-   * Returns the ranges missing between the compaction point and the log's last entry. Only the last range can
-   * lack an anchor.
+   * Returns the ranges of entries missing between the compaction point and the log's last entry. Only the
+   * last range can lack an anchor (the known index and term that identify its entries).
    */
   gaps({ floorIndex, lastIndex }: { readonly floorIndex: Index; readonly lastIndex: Index }): Gap[] {
     const gaps: Gap[] = [];
@@ -216,10 +230,10 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
   }
 
   /**
-   * Drops the pieces whose entries all lie at or below the compaction point.
+   * Stops tracking the parts of blocks whose entries all lie at or below the compaction point.
    *
-   * @returns the lowest block number still needed. It need not be that of the first piece, because a repair
-   *   block has a high number but low indexes.
+   * @returns the lowest block number still needed. It need not belong to the block with the lowest indexes,
+   *   because a block that restored lost entries has a high number but low indexes.
    */
   dropThrough(floorIndex: Index, nextNumber: number): number {
     this.#pieces = this.#pieces.filter(({ lastIndex }) => lastIndex > floorIndex);
@@ -235,7 +249,10 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
     this.#hasUncertainPieces = false;
   }
 
-  /** Returns the entries whose terms are known without a block, in order. */
+  /**
+   * Returns the index and term, in order, of the entries that are known to be in the log even if no block
+   * holds them.
+   */
   #known(): LogPosition[] {
     const committed = this.#committed;
     if (committed === null) return [...this.#knownPositions];
@@ -244,15 +261,16 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
     return [...this.#knownPositions.filter(isBefore), committed, ...this.#knownPositions.filter(isAfter)];
   }
 
-  /** Returns the position of the first piece that matches, or the number of pieces if none does. */
+  /** Returns the array index of the first block piece that matches, or the number of pieces if none does. */
   #positionOf(predicate: (piece: LiveBlock<B>) => boolean): number {
     const position = this.#pieces.findIndex(predicate);
     return position === -1 ? this.#pieces.length : position;
   }
 
   /**
-   * Confirms uncertain pieces, from the highest index down. Confirming one piece also confirms all lower
-   * pieces of its epoch.
+   * Decides which of the entries that lost blocks may have truncated are still in the log, working from the
+   * highest index down. An entry is confirmed if it has the term of the next known entry above it. That also
+   * confirms all lower entries of its epoch (the stretch between two losses of blocks).
    */
   #resolveUncertainPieces(): void {
     if (this.#epoch === 0) return;

@@ -3,15 +3,15 @@ import { type BlockContent, type BlockPosition, type SealedBlock, seal } from '.
 import type { Draft } from './batch.ts';
 import type { GroupLog, OpenRecord } from './group-log.ts';
 
-/** One block of a commit, together with the log it belongs to. */
+/** One block that is about to be written, together with the log it belongs to. */
 export interface NextBlock {
   readonly log: GroupLog;
   readonly block: SealedBlock;
 }
 
 /**
- * Seals each packed draft as the next block of its log, and advances the log's end. Only the shard's writer
- * may call this.
+ * Turns each log's encoded writes (its draft) into that log's next block by adding the header, and advances
+ * the log's end. Only the storage shard's write loop may call this.
  */
 export function sealDrafts(drafts: readonly Draft[], seed: number): NextBlock[] {
   const sealed: NextBlock[] = [];
@@ -31,7 +31,10 @@ export function sealDrafts(drafts: readonly Draft[], seed: number): NextBlock[] 
   return sealed;
 }
 
-/** Returns the header fields that position a log's next block. */
+/**
+ * Returns the header fields of a log's next block that depend on the log's current state, such as the block
+ * number and where the log ends.
+ */
 export function nextBlockPosition(
   log: GroupLog,
   { firstIndex, repairs, commitOffset }: Pick<BlockPosition, 'firstIndex' | 'repairs' | 'commitOffset'>,
@@ -54,9 +57,10 @@ export function termBefore(log: GroupLog, index: Index): Term {
 }
 
 /**
- * Builds a log's open record, the empty block that voids the blocks which recovery discarded.
+ * Builds a log's open record: the empty block, written first after opening, which declares that the blocks
+ * discarded by recovery are not part of the log.
  *
- * @param commitOffset - The offset of the block within its commit.
+ * @param commitOffset - The byte offset of the block among those written with the same sync.
  */
 export function openRecordContent(
   log: GroupLog,

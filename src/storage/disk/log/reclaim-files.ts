@@ -7,24 +7,30 @@ import type { GroupLog } from './group-log.ts';
 import type { ShardHost } from './shard-host.ts';
 
 /**
- * The number of bytes moved per commit. It matches the normal commit size, so that queued writes are not
- * delayed for long.
+ * How many bytes of entries are copied out of old segment files with one sync. It matches the size of a
+ * normal write batch, so that queued writes are not delayed for long.
  */
 const MOVE_BYTES = 256 * 1024;
 
-/** Consecutive entries that are already part of a log, to be written as a repair block. */
+/**
+ * Consecutive entries that are already part of a log, to be written as a repair block, which stores them at
+ * their indexes without truncating the log.
+ */
 export interface Fill {
   readonly log: GroupLog;
   readonly entries: readonly Entry[];
 }
 
-/** The operations that `reclaimFiles` needs from a shard. */
+/**
+ * The operations that `reclaimFiles` needs from a storage shard to copy live entries out of old files and
+ * delete those files.
+ */
 export interface ReclaimableShard {
   readonly backend: Backend;
   readonly host: ShardHost;
   /** True once the shard is being closed. */
   readonly isClosing: boolean;
-  /** Queues `fill` to run exclusively: the shard writes nothing else until it finishes. */
+  /** Queues the job `fill` to run exclusively: the storage shard writes nothing else until it finishes. */
   submitFill<T>(fill: () => Promise<T>): Promise<T>;
   writeOpenRecords(logs: readonly GroupLog[]): Promise<void>;
   fill(fills: readonly Fill[]): Promise<void>;
@@ -64,15 +70,15 @@ export async function reclaimFiles(shard: ReclaimableShard): Promise<void> {
 /** The next entries of one log to rewrite out of old files. */
 interface Move extends Straggler, Fill {}
 
-/** Reads the next entries to move, up to the size of one commit. */
+/** Reads the next entries to copy out of old segment files, up to `MOVE_BYTES` in total. */
 async function nextMoves(stragglers: readonly Straggler[]): Promise<Move[]> {
   const moves: Move[] = [];
   let remaining = MOVE_BYTES;
   for (const { log, upTo } of stragglers) {
     if (remaining <= 0) break;
     const range = firstRange(log, upTo);
-    // Read errors are ignored: truncated or compacted entries need no moving, and an unreadable log has
-    // already failed.
+    // Read errors are ignored: truncated or compacted entries need not be copied to a newer file, and any
+    // other read error has already failed the log.
     const entries = range === null ? [] : await log.read({ ...range, bytesMax: remaining }).catch(() => []);
     moves.push({ log, upTo, entries });
     for (const entry of entries) remaining -= entryBytes(entry);
@@ -81,13 +87,16 @@ async function nextMoves(stragglers: readonly Straggler[]): Promise<Move[]> {
 }
 
 /**
+ * Writes entries from old blocks again as new blocks, so that the old files can be deleted.
+ *
  * @returns the logs that no longer need their old blocks, each with the lowest block number that it still
  *   needs.
  */
 async function move(shard: ReclaimableShard, moves: readonly Move[]): Promise<Map<GroupLog, number>> {
   const movable = moves.filter(({ log }) => isMovable(shard, log));
   for (const { log, upTo, entries } of movable) {
-    // The last block gives the end of the log even if it has no entries, so an open record must supersede it.
+    // A log's last block records where the log ends, even if it has no entries. If that block is about to be
+    // deleted and no entries are copied, write a new empty block (an open record) to take over that role.
     const isEndOld = entries.length === 0 && log.end.number <= upTo;
     if (isEndOld) log.openRecord ??= { cutFrom: log.end.index + 1, voidFrom: log.nextNumber };
   }
@@ -99,8 +108,8 @@ async function move(shard: ReclaimableShard, moves: readonly Move[]): Promise<Ma
 }
 
 /**
- * Returns the entries that still live in old blocks. Others may have been replaced or compacted since they
- * were read.
+ * Returns those of the entries to copy that are still stored in old blocks (numbered up to `upTo`). The
+ * others were replaced or compacted after they were read.
  */
 function entriesStillToMove({ log, upTo, entries }: Move): Entry[] {
   return entries.filter(({ index }) => {
@@ -110,7 +119,8 @@ function entriesStillToMove({ log, upTo, entries }: Move): Entry[] {
 }
 
 /**
- * Whether the log's entries may still be moved. It may have been closed and reopened as a different object.
+ * Whether the log's entries may still be copied out of old files. False if the log has failed or is damaged,
+ * or if this object is stale because the log was closed and reopened.
  */
 function isMovable(shard: ReclaimableShard, log: GroupLog): boolean {
   return shard.host.logOf(log.group) === log && log.isMovable;
@@ -132,26 +142,28 @@ function firstRange(log: GroupLog, upTo: number): { readonly from: Index; readon
 }
 
 /**
- * Files are reclaimed only if at most this fraction of their bytes must be rewritten. This bounds the extra
- * writes to 1/8, and the size of a shard to about eight times its live data.
+ * Old segment files are deleted early, by copying their live entries elsewhere, only if at most this fraction
+ * of their bytes is live. This bounds the extra writes to 1/8, and a storage shard's size to about eight
+ * times its live data.
  */
 const LIVE_FRACTION_MAX = 1 / 8;
 /**
- * The approximate limit on the bytes rewritten in one round. The copies take disk space, which may be scarce,
- * until the old files are deleted.
+ * The approximate limit on the bytes copied out of old segment files in one call of `reclaimFiles`. The
+ * copies take disk space, which may be scarce, until the old files are deleted.
  */
 const MOVED_BYTES = 16 * 1024 * 1024;
 
 /** A log that keeps whole files alive for the sake of a few old blocks. */
 export interface Straggler {
   readonly log: GroupLog;
-  /** The log's entries are to be moved out of all blocks up to this number. */
+  /** The log's entries in all blocks up to this block number are to be copied to newer files. */
   readonly upTo: number;
 }
 
 /**
- * Selects the logs whose entries should be moved, so that as many of the oldest files as is worthwhile can be
- * deleted.
+ * Selects the logs whose entries should be copied to newer files, so that the oldest segment files can be
+ * deleted. It covers as many files as possible while their share of live data stays within
+ * `LIVE_FRACTION_MAX`.
  *
  * @param logOf - Returns null for a log that is not open. The files that such a log needs are skipped.
  */
@@ -211,7 +223,7 @@ class LiveBytes {
     return bytes;
   }
 
-  /** Selects all blocks added so far to be moved. */
+  /** Selects all blocks counted so far by `addUpTo` for copying to newer files. */
   choose(): void {
     this.upTo = this.#addedUpTo;
   }

@@ -4,7 +4,10 @@ import type { GroupLog } from './group-log.ts';
 const STEP_MS = 1000;
 
 export interface ScrubPace {
-  /** The delay before the first scrub pass and between passes. 0 disables scrubbing. */
+  /**
+   * The delay before the first pass of the background check for corruption (scrub), and between passes. 0
+   * disables it.
+   */
   readonly intervalMs: number;
   /** The average read rate. Each block is read in one piece, however large it is. */
   readonly bytesPerSecond: number;
@@ -40,7 +43,7 @@ export class Scrub {
     });
   }
 
-  /** Stops scrubbing. No read is in flight once the promise resolves. */
+  /** Stops the background check for corruption. No read is in flight once the promise resolves. */
   async stop(): Promise<void> {
     this.#stopped = true;
     if (this.#timer !== null) this.#clock.clearTimer(this.#timer);
@@ -69,7 +72,7 @@ export class Scrub {
     }
   }
 
-  /** Waits for one rate-limiting step, after which the next second's byte budget is available. */
+  /** Waits one second, to keep the background reads within `bytesPerSecond`. `stop` ends the wait early. */
   #pause(): Promise<void> {
     return new Promise((resolve) => {
       this.#resume = resolve;

@@ -6,7 +6,7 @@ import type { CodecName } from '../format/block-header.ts';
 import type { FloorRecord } from '../metadata/floor-file.ts';
 import type { GroupLog, LogHost } from './group-log.ts';
 
-/** The statistics of one commit, which is one append and one sync. */
+/** The statistics of one disk commit, which is one append of blocks and one sync. */
 export interface Commit {
   readonly blocks: number;
   readonly bytes: number;
@@ -15,7 +15,10 @@ export interface Commit {
   readonly tookMs: number;
 }
 
-/** The operations that a shard needs from the storage instance that owns it. */
+/**
+ * The operations that a storage shard (a write queue with its files) needs from the storage instance that
+ * owns it.
+ */
 export interface ShardHost extends LogHost {
   readonly work: Work;
   readonly codec: CodecName;
@@ -26,12 +29,13 @@ export interface ShardHost extends LogHost {
   /** Returns a group's log, or null if it has not been opened by this storage instance. */
   logOf(group: GroupId): GroupLog | null;
   /**
-   * Returns the number below which a group's blocks are obsolete, as far as is known without opening its log.
+   * Returns the block number below which a group's blocks have been compacted away and can be deleted, as far
+   * as is known without opening its log.
    */
   deadBelow(group: GroupId): number;
   /**
-   * Announces the durability watermark that will be set if the current commit succeeds, so that it can be
-   * encoded early.
+   * Announces the number of a block that is still being synced. The record of the group's highest durable
+   * block (the durability watermark) can then be encoded during the wait.
    */
   prepareWatermark(group: GroupId, durableNumber: number): void;
   /** Returns the current time in milliseconds, for measuring `Commit.tookMs`. */

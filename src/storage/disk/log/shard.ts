@@ -31,8 +31,8 @@ import type { ShardHost } from './shard-host.ts';
 const PACKED_AHEAD = 2;
 
 /**
- * A queued job other than a batch of writes. It writes an open record, or repair blocks, which must not
- * truncate later entries.
+ * A job in the write queue other than a batch of normal writes. It writes either the marker block of a newly
+ * opened log (its open record), or repair blocks, which store entries without truncating later ones.
  */
 interface PendingFill {
   /** Runs the job, and returns a function that resolves its caller's promise. */
@@ -52,11 +52,14 @@ export class Shard implements LogShard, ReclaimableShard {
   readonly backend: Backend;
   readonly host: ShardHost;
   readonly #compression: Compression;
-  /** The arena for the batch being committed. Batches encoded ahead of time allocate their own buffers. */
+  /**
+   * The reusable memory in which the batch now being written is encoded. Batches encoded ahead of time
+   * allocate their own buffers.
+   */
   readonly #memory: CommitMemory | null;
-  /** The queued jobs in execution order. New writes may join the last one. */
+  /** The queued write batches and other jobs, in execution order. New writes may join the last batch. */
   #queue: (Batch | PendingFill)[] = [];
-  /** The number of writes in the commit that is in progress. */
+  /** The number of write requests in the batch that is currently being written and synced. */
   #inFlight = 0;
   #running: Promise<void> | null = null;
   #compaction: Promise<void> = Promise.resolve();
@@ -104,7 +107,10 @@ export class Shard implements LogShard, ReclaimableShard {
     });
   }
 
-  /** Writes the pending open records of the given logs with one append. Call it only from a queued job. */
+  /**
+   * Writes, with one append, the open record (the marker block that comes first after opening) of each given
+   * log that still lacks it. Call it only from a job in the write queue.
+   */
   async writeOpenRecords(logs: readonly GroupLog[]): Promise<void> {
     const records: { readonly log: GroupLog; readonly cutFrom: Index; readonly block: SealedBlock }[] = [];
     let commitOffset = 0;
@@ -135,8 +141,9 @@ export class Shard implements LogShard, ReclaimableShard {
   }
 
   /**
-   * Writes entries as repair blocks, which do not truncate the log. Each log's open record must already be
-   * written. Call it only from a queued job.
+   * Writes entries as repair blocks, which store them at their indexes without truncating the log. Each log's
+   * open record (the marker block that comes first after opening) must already be written. Call it only from
+   * a job in the write queue.
    */
   async fill(fills: readonly Fill[]): Promise<void> {
     const sealed: NextBlock[] = [];
@@ -176,8 +183,8 @@ export class Shard implements LogShard, ReclaimableShard {
   }
 
   /**
-   * Resolves once all submitted writes are durable or rejected, and no deletion is running. It also stops
-   * file reclamation permanently.
+   * Resolves once all submitted writes are durable or rejected, and no file deletion is running. It is meant
+   * for closing, so it also permanently stops the copying of live entries out of old files.
    */
   async idle(): Promise<void> {
     this.isClosing = true;
@@ -186,14 +193,17 @@ export class Shard implements LogShard, ReclaimableShard {
   }
 
   /**
-   * Rejects all queued jobs after the storage has been poisoned. The job in progress is settled by its own
-   * commit.
+   * Rejects all queued writes and other jobs after the storage has failed. The job in progress still settles
+   * with the outcome of its own disk write.
    */
   rejectQueued(failure: StorageFailed): void {
     for (const job of this.#queue.splice(0)) for (const { reject } of requestsOf(job)) reject(failure);
   }
 
-  /** Schedules file reclamation after all pending deletions, so that it runs once for several compactions. */
+  /**
+   * Schedules `reclaimFiles`, which frees mostly obsolete segment files, to run after all pending deletions,
+   * so that it runs once for several compactions.
+   */
   #scheduleReclaim(): void {
     if (this.#isReclaimScheduled) return;
     this.#isReclaimScheduled = true;
@@ -229,18 +239,20 @@ export class Shard implements LogShard, ReclaimableShard {
   }
 
   /**
-   * The writer loop: runs each queued job, then resolves its promises. This function and those it awaits are
-   * kept small, because V8 saves all variables of an async function at each `await`, so rarely used code
-   * would slow every commit.
+   * The writer loop: runs each queued job, then resolves its callers' promises. This function and those it
+   * awaits are kept small, because V8 saves all variables of an async function at each `await`, so even
+   * rarely used code would slow every write.
    */
   async #run(): Promise<void> {
-    // Yield once, so that all writes submitted in the same synchronous run share the first commit.
+    // Yield once, so that all writes submitted in the same synchronous run join the first batch and share its
+    // sync.
     await null;
     for (let job = this.#queue.shift(); job !== undefined; job = this.#queue.shift()) {
       try {
         const resolveJob = await this.#startJob(job);
         this.#memory?.release();
-        // Resolve even if another shard has failed in the meantime, because this commit is durable.
+        // Acknowledge these writes even if another storage shard has failed the storage in the meantime,
+        // because they are durable.
         this.#inFlight = 0;
         resolveJob();
       } catch (cause) {
@@ -250,7 +262,10 @@ export class Shard implements LogShard, ReclaimableShard {
     this.#running = null;
   }
 
-  /** Starts a job. When it is done, the result is a function that resolves its callers' promises. */
+  /**
+   * Starts writing a batch or running another queued job. The promise yields a function that the writer loop
+   * calls to resolve the callers waiting for that job.
+   */
   #startJob(job: Batch | PendingFill): Promise<() => void> {
     this.#inFlight = requestsOf(job).length;
     if (job instanceof Batch) job.pack(this.#compression, this.#memory?.allocate);
@@ -275,8 +290,9 @@ export class Shard implements LogShard, ReclaimableShard {
   }
 
   async #writePrerequisites(drafts: readonly Draft[]): Promise<void> {
-    // A block is submitted only after the hard state of its term is durable. A block with a higher term than
-    // the hard state then proves that the hard state was lost, so recovery never has to guess a vote.
+    // A block is submitted only after the hard state of its term is durable. If recovery then finds a block
+    // with a higher term than the hard state, it knows that the hard state was lost, so it never has to guess
+    // a vote.
     await Promise.all(
       drafts.map(({ log, hardState }) => hardState && this.host.saveHardState(log.group, hardState)),
     );
@@ -346,8 +362,8 @@ export class Shard implements LogShard, ReclaimableShard {
    */
   async #moveFloor(log: GroupLog, floor: LogFloor): Promise<void> {
     const { index, term } = floor;
-    // A floor inside or after a hole replaces the whole log, because the caller did not know of any entry
-    // there.
+    // A compaction point inside or after a range of lost entries replaces the whole log, because the caller
+    // knew only of the entries before that range.
     const isWithin = index <= lastBefore(log.holes(), log.end);
     const agrees = index === log.floor.index || (isWithin && log.termAt(index) === term);
     if (!agrees) log.blocks.clear();
@@ -369,7 +385,10 @@ const blockOf = ({ block }: NextBlock): SealedBlock => block;
 const hasPrerequisites = ({ log, hardState }: Draft): boolean =>
   hardState !== null || log.openRecord !== null;
 
-/** Returns the requests that are waiting for a job. */
+/**
+ * Returns the callers' requests that settle when a queued job finishes: the writes of a batch, or else the
+ * job itself.
+ */
 function requestsOf(job: Batch | PendingFill): readonly { readonly reject: (error: Error) => void }[] {
   return job instanceof Batch ? job.writes : [job];
 }

@@ -22,8 +22,8 @@ export interface BlockReader {
  * written.
  *
  * @param prefetched - The block's bytes, if they were already read together with other blocks.
- * @throws Error if the block is unreadable, corrupt or undecodable. If it really is damaged, the next open
- *   detects that too.
+ * @throws Error if the block is unreadable, corrupt or undecodable. An unreadable or corrupt block is also
+ *   flagged, so that the next open checks it again.
  */
 export async function entriesOf(
   block: StoredBlock,
@@ -39,7 +39,8 @@ export async function entriesOf(
 /**
  * Verifies a block's header and body on disk.
  *
- * @throws Error if the block is unreadable or corrupt. The next open detects that too.
+ * @throws Error if the block is unreadable or corrupt. The block is then flagged, so that the next open
+ *   checks it again.
  */
 export async function checkBlock(block: StoredBlock, backend: Backend, seed: number): Promise<void> {
   await bytesOf(block, backend, (found) => isIntactBlock(block, found, seed));

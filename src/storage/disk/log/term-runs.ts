@@ -17,7 +17,7 @@ export class TermRuns {
     this.#lastIndex = floor.index;
   }
 
-  /** Creates the term runs of a recovered log. */
+  /** Creates the run-length encoded terms of a log that was recovered from disk. */
   static of(log: Pick<RecoveredLog, 'runs' | 'lastIndex'> & { readonly floor: LogPosition }): TermRuns {
     const terms = new TermRuns(log.floor);
     for (const [at, run] of log.runs.entries()) {
@@ -40,7 +40,10 @@ export class TermRuns {
     return this.#runs;
   }
 
-  /** Returns the term at an index, or null if the index is below the floor or beyond the end. */
+  /**
+   * Returns the term at an index, or null if the index is below the compaction point or beyond the end of the
+   * log.
+   */
   termAt(index: Index): Term | null {
     if (index === this.floorIndex) return this.floorTerm;
     if (index < this.floorIndex || index > this.#lastIndex) return null;
@@ -51,7 +54,7 @@ export class TermRuns {
     return null;
   }
 
-  /** Truncates the log from `index` on. `index` must be above the floor. */
+  /** Truncates the log from `index` on. `index` must be above the compaction point. */
   cutFrom(index: Index): void {
     if (index > this.#lastIndex) return;
     this.#lastIndex = index - 1;
@@ -71,8 +74,8 @@ export class TermRuns {
   }
 
   /**
-   * Returns a copy that is compacted up to `floor`. The copy is empty if the log does not have that term at
-   * that index.
+   * Returns a copy that is compacted up to the position `floor`. The copy is empty if the log does not have
+   * that term at that index.
    */
   withFloor(floor: LogPosition): TermRuns {
     if (this.termAt(floor.index) !== floor.term) return new TermRuns(floor);

@@ -10,13 +10,14 @@ import { readRecordFile, replaceRecordFile } from '../format/record.ts';
 export interface FloorRecord extends LogFloor {
   /** The lowest number of a block that is still part of the log. */
   readonly lowestNumber: number;
-  /** The highest number of a block that was durable. */
+  /** The highest block number that was durable when this compaction point was written. */
   readonly durableNumber: number;
 }
 
 /**
- * @returns null if the group has no floor (compaction point) file, and `damaged` if the file exists but is
- *   invalid.
+ * Reads a group's compaction point (floor) from its file.
+ *
+ * @returns null if there is no such file, and `damaged` if it exists but is invalid.
  */
 export async function readFloor(
   disk: Disk,

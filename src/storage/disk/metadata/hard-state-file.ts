@@ -26,13 +26,22 @@ type SlotContent = Slot | 'damaged' | null;
  * this one is durable too.
  */
 export class HardStateFiles {
-  /** The two files, or null if both are lost, in which case nothing can be written. */
+  /**
+   * The two files that each hold a copy of every hard state, or null if both are lost, in which case nothing
+   * can be written.
+   */
   readonly #copies: readonly [SlotFile, SlotFile] | null;
   readonly #slots: SlotContent[] = [];
-  /** The current sequence number of each slot. The next update uses one more. */
+  /**
+   * The sequence number of the latest update of each slot (one group's hard state). The next update uses one
+   * more.
+   */
   readonly #numbers: number[] = [];
   #writing: Promise<void> = Promise.resolve();
-  /** The indexes of the slots that the next write will persist together. */
+  /**
+   * The indexes of the slots (one per group) whose hard states are waiting to be written. The next write
+   * persists them together.
+   */
   #waiting: number[] = [];
 
   private constructor(copies: readonly [SlotFile, SlotFile] | null) {
@@ -40,8 +49,8 @@ export class HardStateFiles {
   }
 
   /**
-   * Whether at least one of the two files exists. Both are created before the identity file, so an existing
-   * storage should have them.
+   * Whether at least one of the two hard-state files exists. Both are created before the identity file, so an
+   * existing storage should have them.
    */
   static async exist(disk: Disk, directory: string): Promise<boolean> {
     const names = await disk.list(directory);
@@ -49,8 +58,8 @@ export class HardStateFiles {
   }
 
   /**
-   * Opens both files, creating any that is missing, and changes no existing data. The caller must sync the
-   * directory.
+   * Opens both hard-state files, creating any that is missing, and changes no existing data. The caller must
+   * sync the directory.
    */
   static async open(disk: Disk, directory: string, seed: number): Promise<HardStateFiles> {
     const first = await SlotFile.open(disk, `${directory}/${hardStateNames[0]}`, seed);
@@ -71,8 +80,8 @@ export class HardStateFiles {
   }
 
   /**
-   * Returns an instance for a storage that has lost both files. They are not recreated, and every group's
-   * vote counts as unknown.
+   * Returns an instance for a storage that has lost both hard-state files. They are not recreated, and every
+   * group's vote counts as unknown.
    */
   static lost(): HardStateFiles {
     const files = new HardStateFiles(null);
@@ -91,8 +100,8 @@ export class HardStateFiles {
   }
 
   /**
-   * Looks up a group's hard state. A slot damaged in both files could belong to any group without a readable
-   * slot, so all such groups report `damaged`.
+   * Looks up a group's hard state. If some record is damaged in both of the redundant files, its group is
+   * unknown, so every group without a readable record reports `damaged`.
    */
   find(group: GroupId): FoundHardState {
     const slot = this.#slots[this.#slotIndexOf(group)];
@@ -100,7 +109,10 @@ export class HardStateFiles {
     return this.#slots.includes('damaged') ? { kind: 'damaged' } : { kind: 'none' };
   }
 
-  /** Rewrites the loaded hard states durably to both files. Call it before relying on them. */
+  /**
+   * Rewrites the loaded hard states durably to both redundant files, since an earlier process may have left
+   * them unsynced. Call it before relying on them.
+   */
   settle(): Promise<void> {
     return this.#enqueue(this.groups.map((group) => this.#slotIndexOf(group)));
   }
@@ -147,7 +159,10 @@ export class HardStateFiles {
     }
   }
 
-  /** Returns the index of a group's slot, or the next free index if it has none. */
+  /**
+   * Returns the index of the slot that holds a group's hard state in the files, or the next free index if it
+   * has none.
+   */
   #slotIndexOf(group: GroupId): number {
     const slotIndex = this.#slots.findIndex((slot) => isSlot(slot) && slot.group === group);
     return slotIndex === -1 ? this.#slots.length : slotIndex;
@@ -166,14 +181,15 @@ function isSlot(content: SlotContent | undefined): content is Slot {
 function newerCopy([a, b]: readonly [SlotContent, SlotContent]): SlotContent {
   if (isSlot(a)) return isSlot(b) && b.number > a.number ? b : a;
   if (isSlot(b)) return b;
-  // The first update reaches the second file only after it is durable in the first. If the second is blank,
-  // it was never acknowledged.
+  // Neither copy of this hard state is valid. Its first update is written to the second file only after it is
+  // durable in the first, so a blank second copy means that nothing was ever acknowledged or lost.
   return b === null ? null : 'damaged';
 }
 
 /**
- * Chooses a slot's sequence number so that the next update starts with the file whose durability is
- * uncertain. Odd numbers start with the first file.
+ * Chooses the sequence number from which a hard state's updates continue, given its copies in the two files.
+ * The next update must first overwrite the copy that may not be durable, so that the reliable one survives a
+ * crash. An update with an odd number writes the first file first.
  */
 function resumeNumber([a, b]: readonly [SlotContent, SlotContent]): number {
   const highest = Math.max(isSlot(a) ? a.number : 0, isSlot(b) ? b.number : 0);

@@ -3,7 +3,7 @@ import type { Disk } from '../../../platform/disk.ts';
 import type { ClusterId, Incarnation, NodeId } from '../../../raft/identity.ts';
 import { readRecordFile, replaceRecordFile } from '../format/record.ts';
 
-/** The on-disk format version. In version 1, configurations had no id and no list of retired incarnations. */
+/** The on-disk format version. In version 1, cluster configurations had no `id` and no `retired` list. */
 export const FORMAT_VERSION = 2;
 const NAME = 'identity';
 /**
@@ -21,8 +21,8 @@ export interface IdentityRecord {
   readonly id: NodeId;
   readonly incarnation: Incarnation;
   /**
-   * The boot number, incremented on every open. It is 0 while a previous incarnation's data is being wiped or
-   * quarantined.
+   * The boot number: a count of how often the storage was opened. It is 0 while the directory's previous data
+   * is being wiped or moved to quarantine.
    */
   readonly boot: number;
   readonly clusterId: ClusterId | null;
@@ -39,8 +39,8 @@ export interface IdentityRecord {
 }
 
 /**
- * Derives the seed of a storage's checksums from its incarnation, so that files and blocks of another storage
- * fail verification.
+ * Derives the seed of a storage's checksums from its incarnation (the unique id it got when created), so that
+ * files and blocks of another storage fail verification.
  */
 export function seedOf(incarnation: Incarnation): number {
   return crc32(Buffer.from(incarnation, 'latin1'));

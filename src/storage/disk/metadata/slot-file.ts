@@ -3,8 +3,8 @@ import type { Disk, DiskFile } from '../../../platform/disk.ts';
 import { type DecodedRecord, decodeRecord, encodeRecordWithin } from '../format/record.ts';
 
 /**
- * The size of a slot: one sector, which a disk writes atomically. The checksum detects a slot that is torn
- * anyway.
+ * The space for one record in the file: one sector, which a disk writes atomically. If a write is torn
+ * anyway, the record's checksum detects it.
  */
 const SLOT_BYTES = 512;
 

@@ -15,16 +15,25 @@ export interface Watermark {
 
 const noWatermark: Watermark = { durableNumber: 0, lowestNumber: 0 };
 
-/** The state of one group's two slots in the watermark file. */
+/**
+ * The in-memory state of one group's durability watermark (its highest durable block), which is written
+ * alternately to two slots of the watermark file.
+ */
 interface Slots {
   readonly group: GroupId;
-  /** The index of the first of the two slots. */
+  /** The index of the first of the group's two adjacent slots in the watermark file. */
   firstSlot: number;
   mark: Watermark;
-  /** Which of the two slots was written last, 0 or 1. */
+  /**
+   * Which of the group's two slots in the watermark file was written last, 0 or 1. The next write uses the
+   * other.
+   */
   lastWritten: number;
   isDirty: boolean;
-  /** The watermark that is expected to be set next, already encoded for the file. */
+  /**
+   * The durability watermark (highest durable block) that is expected to be set next, encoded in advance
+   * while that block syncs.
+   */
   prepared: { readonly mark: Watermark; readonly bytes: Buffer } | null;
 }
 
@@ -41,7 +50,10 @@ export class WatermarkFile {
   readonly #clock: Clock;
   readonly #onFailed: (error: unknown) => void;
   readonly #slots = new Map<GroupId, Slots>();
-  /** The groups whose watermark has changed but is not written yet, oldest change first. */
+  /**
+   * The groups whose durability watermark (highest durable block) has changed but is not written yet, oldest
+   * change first.
+   */
   readonly #dirty: Slots[] = [];
   #nextSlot = 0;
   #writing: Promise<void> | null = null;
@@ -81,14 +93,17 @@ export class WatermarkFile {
     return [...this.#slots.keys()];
   }
 
-  /** Returns a group's watermark, which is all zero if none is known. */
+  /**
+   * Returns a group's durability watermark: its highest durable and lowest live block numbers. Both are zero
+   * if none is known.
+   */
   find(group: GroupId): Watermark {
     return this.#slots.get(group)?.mark ?? noWatermark;
   }
 
   /**
-   * Advances a group's watermark and writes it in the background. The caller must never decrease either
-   * number.
+   * Advances a group's durability watermark (its highest durable and lowest live block numbers), and writes
+   * it in the background. The caller must never decrease either number.
    */
   set(group: GroupId, moved: Partial<Watermark>): void {
     const slots = this.#slots.get(group) ?? this.#add(group, this.#allocateSlots());
@@ -104,7 +119,10 @@ export class WatermarkFile {
     this.#timer ??= this.#clock.setTimer(IDLE_MS, () => this.#onIdle());
   }
 
-  /** Encodes the next watermark while its block is still syncing, so that `set` only has to write it. */
+  /**
+   * Encodes the record that will mark block `durableNumber` as durable while that block is still syncing, so
+   * that `set` only has to write it.
+   */
   prepare(group: GroupId, durableNumber: number): void {
     const slots = this.#slots.get(group);
     if (slots === undefined) return;
@@ -112,7 +130,7 @@ export class WatermarkFile {
     slots.prepared = { mark, bytes: this.#encode(group, mark) };
   }
 
-  /** Resolves when every watermark set so far is durable. */
+  /** Resolves when every durability watermark passed to `set` so far has been written and synced. */
   async settle(): Promise<void> {
     while (this.#writing !== null) await this.#writing;
     await this.#file.sync();
@@ -130,8 +148,8 @@ export class WatermarkFile {
   }
 
   /**
-   * Writes the next changed watermark. Only one write is in flight at a time, and each group's latest value
-   * supersedes earlier ones.
+   * Writes the durability watermark (highest durable block) of the next group whose value has changed. Only
+   * one write is in flight at a time, and only each group's latest value is written.
    */
   #writeNext(): void {
     const slots = this.#dirty.shift();

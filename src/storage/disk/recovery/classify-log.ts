@@ -9,11 +9,16 @@ import { replay } from './replay.ts';
 /** One group's on-disk state, as input for `classifyLog`. */
 export interface FoundGroup {
   readonly records: Records;
-  /** The result of calling `recover` on `records`. */
+  /**
+   * The result of calling `recover` on `records`: whether the log is intact, and if not, how it is damaged.
+   */
   readonly verdict: Verdict;
   /** The stored floor (compaction point), or null if it is absent or damaged. */
   readonly floor: FloorRecord | null;
-  /** Returns the blocks that make up the log, in order, given their numbers from a verdict. */
+  /**
+   * Returns the stored blocks that make up the log, in order, given the block numbers that `recover` reported
+   * as live.
+   */
   liveOf(numbers: readonly number[]): readonly StoredBlock[];
   /**
    * The newest intact snapshot, or null if there is none. If undefined, the floor (compaction point) is
@@ -38,13 +43,16 @@ export interface LogClassification {
   readonly floor: FloorRecord | null;
   /** The missing entries that a snapshot covers, or null if there are none. */
   readonly covered: CoveredHoles | null;
-  /** The compaction point stored on disk if its snapshot is lost, and null otherwise. */
+  /**
+   * If the snapshot behind the compaction point is lost, the compaction point as stored on disk. Otherwise
+   * null.
+   */
   readonly lostFloor: FloorRecord | null;
 }
 
 /**
- * Refines the verdict on a log's blocks using its snapshots. A snapshot may cover missing entries, or may
- * itself be missing or damaged.
+ * Refines the result of `recover`, which ignores snapshots, using the log's snapshots. A snapshot may cover
+ * missing entries, or may itself be missing or damaged.
  */
 export async function classifyLog(found: FoundGroup): Promise<LogClassification> {
   const { records, verdict, floor, snapshot } = found;
@@ -123,7 +131,7 @@ function classifyDamagedSnapshot(
   return { ...verdict, kind: 'tail-lost', lost: { from: nextNumber, to: nextNumber }, why };
 }
 
-/** A log in which recovery found holes. */
+/** A log in which recovery found holes: ranges of entries lost from its middle. */
 export interface LogWithHoles {
   readonly records: Records;
   readonly floor: FloorRecord | null;
@@ -136,7 +144,7 @@ export interface LogWithHoles {
 /** Entries that are missing from a log but included in a snapshot. */
 export interface CoveredHoles {
   readonly holes: readonly Pick<LogHole, 'from' | 'to'>[];
-  /** A description for an operator. */
+  /** A description, for an operator, of the lost entries and the snapshot that covers them. */
   readonly report: string;
 }
 
@@ -168,6 +176,8 @@ function skipCoveredHoles(
 }
 
 /**
+ * Lists and describes the ranges of lost entries (holes) that a snapshot covers.
+ *
  * @param index - The index of the snapshot's last entry. The log holds that entry, so a hole that starts
  *   before it also ends before it.
  */

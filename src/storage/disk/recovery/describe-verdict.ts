@@ -18,7 +18,11 @@ export function describeVerdict(verdict: Exclude<OpenVerdict, { kind: 'clean' }>
   }
 }
 
-/** @param missing - The numbers of the missing blocks, as far as they are known. */
+/**
+ * Describes, for an operator, the ranges of entries lost from the middle of a log.
+ *
+ * @param missing - The numbers of the missing blocks, as far as they are known.
+ */
 export function describeHoles(
   holes: readonly LogHole[],
   { end, missing }: { readonly end: LogPosition; readonly missing: readonly NumberRange[] },

@@ -9,7 +9,7 @@ import type { HardStateFiles } from '../metadata/hard-state-file.ts';
 import type { WatermarkFile } from '../metadata/watermark-file.ts';
 import type { IntactBlock, Records } from './recover.ts';
 
-/** The directory and open metadata files from which a group's recovery records are read. */
+/** The directory and the open metadata files from which `readRecords` collects a group's on-disk state. */
 export interface RecordSources {
   readonly disk: Disk;
   readonly directory: string;
@@ -38,7 +38,8 @@ export async function readRecords(
 ): Promise<{ readonly records: Records; readonly floor: FloorRecord | null }> {
   const mark = marks.find(group);
   const record = await readFloor(disk, directory, group, seed);
-  // The floor file is lost or stale if the durability watermark records a later compaction.
+  // The `mark` file also records the lowest block kept by the last compaction. If that is higher than in the
+  // compaction point (floor) file, the floor file is lost or stale.
   const isLost = record !== 'damaged' && (record?.lowestNumber ?? 0) < mark.lowestNumber;
   const floor = isLost ? 'damaged' : record;
   const records: Records = {
@@ -71,8 +72,8 @@ function toIntactBlock(header: BlockHeader): IntactBlock {
 }
 
 /**
- * The blocks found by the scan of one shard, by group. A group's blocks are released once its log is open,
- * because the log then tracks its own blocks and most of these will be compacted away.
+ * The blocks found on disk by the scan of one storage shard, by group. A group's blocks are dropped from here
+ * once its log is open, because the log then tracks its own blocks and most of these will be compacted away.
  */
 export class FoundBlocks {
   readonly stray: StrayBytes;
@@ -110,7 +111,8 @@ export class FoundBlocks {
   }
 
   /**
-   * Returns the blocks that make up a group's log, in order, given their numbers from the recovery verdict.
+   * Returns the blocks that make up a group's log, in order, given the block numbers that `recover` reported
+   * as live.
    */
   liveOf(group: GroupId, numbers: readonly number[]): StoredBlock[] {
     const live = new Set(numbers);

@@ -14,15 +14,18 @@ import type { OpenVerdict } from './recover.ts';
 import { latestKnownConfiguration, recoveredLog } from './recovered-log.ts';
 import { replay } from './replay.ts';
 
-/** Identifies one group's log, together with its shard and that shard's scan result. */
+/**
+ * Identifies one group's log to open, together with the storage shard that holds it and the blocks found
+ * there.
+ */
 export interface LogSource extends Pick<OpenedShard, 'shard' | 'found'> {
   readonly group: GroupId;
-  /** Names the shard and group in messages for an operator. */
+  /** Names the storage shard and the group, for use in error messages and damage reports. */
   readonly label: string;
 }
 
 /**
- * Builds the in-memory log from a recovery verdict, without changing anything on disk.
+ * Builds a group's in-memory log from the result of `recover`, without changing anything on disk.
  *
  * @throws StorageFailed if a configuration entry cannot be read.
  */
@@ -59,7 +62,8 @@ export async function openGroupLog(
     blocks,
     end,
     nextNumber,
-    // A log that never had a block needs no open record.
+    // The open record is a marker block that excludes discarded blocks from the log. A log that never had a
+    // block needs none.
     openRecord: nextNumber > 1 ? openRecord : null,
     isFloorOnDisk: lostFloor === null && covered === null,
   });
@@ -147,8 +151,8 @@ export async function reopenGroupLog(
 }
 
 /**
- * Returns the holes that a snapshot covers, provided the log holds the snapshot's last entry. The log then
- * starts after the snapshot. Returns null if there are none.
+ * Returns the ranges of lost entries (holes) that a snapshot covers, provided the log holds the snapshot's
+ * last entry. The log then starts after the snapshot. Returns null if there are none.
  */
 function coveredOf(
   { blocks, floor, end, label }: GroupLog,

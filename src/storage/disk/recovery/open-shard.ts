@@ -23,8 +23,8 @@ export interface ShardOptions
   readonly seed: number;
   readonly number: number;
   /**
-   * Whether the shard's folder exists. It is created before the identity file, so a missing folder was lost
-   * with all its content.
+   * Whether the storage shard's folder exists. It is created before the identity file, so if an existing
+   * storage lacks it, it was lost with all its content.
    */
   readonly folderExists: boolean;
 }
@@ -34,9 +34,9 @@ export function shardName(number: number): string {
 }
 
 /**
- * Opens and scans a shard. Unreadable data counts as missing. Nothing is changed before the first write, and
- * not even a missing folder is recreated, so the evidence of damage stays until the replica starts relying on
- * what is left.
+ * Opens a storage shard and scans its blocks. Unreadable data counts as missing. Nothing is changed before
+ * the first write, and not even a missing folder is recreated, so every reopening detects the same damage
+ * until the replica starts relying on what is left.
  */
 export async function openShard(
   options: ShardOptions,
@@ -61,10 +61,11 @@ export async function openShard(
 }
 
 /**
- * Raises the durability watermarks of groups with a lost tail, before the unreadable data is quarantined.
- * That data may be the only evidence of the loss, so each watermark must first point at a durable block that
- * is missing. After a crash at any later step, recovery still finds the tail lost. If a group never had that
- * block, the only cost is that it recovers its log from a leader.
+ * Durably records which groups have lost the end of their log, before the unreadable data is moved to
+ * quarantine. That data may be the only evidence of the loss, so each group's durability watermark (its
+ * highest durable block number) is first raised to a block that is missing. After a crash at any later step,
+ * recovery still finds the tail lost. If a group never had that block, the only cost is that it recovers its
+ * log from a leader.
  */
 async function recordLostTails(
   lostNumbers: ReadonlyMap<GroupId, number>,

@@ -37,8 +37,8 @@ export async function quarantineStorage(
 }
 
 /**
- * Moves the remaining old files into the quarantine folder, then sets `isMoved`. No new files are created
- * under the old names until that is recorded.
+ * Moves the damaged storage's remaining files into the quarantine folder, then records that in the identity
+ * file (`isMoved`). No new files are created under the old names before then.
  */
 export async function finishQuarantine(
   { directory, platform }: FileStorageSettings,
@@ -63,8 +63,8 @@ export async function finishQuarantine(
 }
 
 /**
- * Returns the first `damaged-N` name that is unused, or whose folder holds only the remains of an attempt
- * interrupted by a crash.
+ * Returns a name for a new quarantine folder: the first `damaged-N` that is unused, or that holds at most the
+ * identity file left by an interrupted quarantine.
  */
 export async function freeQuarantineFolder(disk: Disk, directory: string): Promise<string> {
   const names = await disk.list(directory);

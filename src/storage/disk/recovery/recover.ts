@@ -10,12 +10,15 @@ export interface Records {
   /** The group's blocks, in any order. The same number may appear twice, once intact and once not. */
   readonly blocks: readonly FoundBlock[];
   /**
-   * The state of unattributable bytes after the group's last intact block. They could have been a block of
-   * this group.
+   * Whether the group's last intact block is followed by bytes that belong to no identifiable block, and
+   * whether they look torn or damaged. They could have been a block of this group.
    */
   readonly stray: Stray;
   readonly hardState: FoundHardState;
-  /** The highest durable block number according to the durability watermark, or 0 if there is none. */
+  /**
+   * The highest durable block number as recorded in the `mark` (durability watermark) file, or 0 if there is
+   * none.
+   */
   readonly markedNumber: number;
   readonly floor: FoundFloor | 'damaged' | null;
   /**
@@ -47,9 +50,12 @@ export type FoundHardState =
   | { readonly kind: 'damaged' };
 
 export interface FoundFloor extends LogPosition {
-  /** Blocks with lower numbers are obsolete, whatever their entry indexes are. */
+  /**
+   * The lowest block number still in use at this compaction point. Blocks with lower numbers are obsolete,
+   * whatever their entry indexes are.
+   */
   readonly lowestNumber: number;
-  /** The highest block number that was durable when the floor was written. */
+  /** The highest block number that was durable when this compaction point was written. */
   readonly durableNumber: number;
 }
 
@@ -62,7 +68,10 @@ export interface NumberRange {
 /** The result of recovering one group's log. Missing data is reported, never guessed. */
 export type Verdict = OpenVerdict | RefusedVerdict;
 
-/** A verdict that allows opening the log: at least a prefix of it, from the compaction point on, is known. */
+/**
+ * A recovery result that allows opening the log: at least a prefix of it, from the compaction point on, is
+ * known.
+ */
 export type OpenVerdict = Opening &
   (
     | { readonly kind: 'clean' }
@@ -91,27 +100,28 @@ export type RefusedVerdict =
   | { readonly kind: 'floor-lost'; readonly why: string };
 
 /**
- * The recovered state of a log, and the fields of the open record that must be written before anything else.
+ * The recovered state of a log, and the fields of its open record: the marker block that must be written
+ * first, to exclude the blocks that recovery discarded.
  */
 export interface Opening {
   readonly hardState: HardState;
   /** The numbers of the blocks that make up the log, in order. */
   readonly live: readonly number[];
   /**
-   * The end of the log according to the live blocks, even if that entry is missing. It is the open record's
-   * predecessor.
+   * The position of the log's last entry according to its remaining blocks, even if that entry is missing.
+   * The next block written records it as its `predecessor`.
    */
   readonly end: LogEnd;
   /** The index of the last entry before the first missing one. */
   readonly lastIndex: Index;
-  /** The term runs of the entries up to `lastIndex`. */
+  /** The run-length encoded terms of the entries up to `lastIndex`. */
   readonly runs: readonly TermRun[];
   /**
-   * The index from which the open record truncates: just after `end`, or just after `lastIndex` if no later
-   * entry is certain.
+   * The index from which the first block written after opening (the open record) truncates the log: just
+   * after `end`, or just after `lastIndex` if no later entry is certain.
    */
   readonly cutFrom: Index;
-  /** The block number for the open record, higher than every number seen on disk. */
+  /** The number of the next block to write, higher than every block number seen on disk. */
   readonly nextNumber: number;
   /**
    * Blocks `voidFrom` .. `nextNumber - 1` are not part of the log: they were never acknowledged, or are being
@@ -176,7 +186,8 @@ export function recover(records: Records): Verdict {
     return { kind: 'tail-lost', lost: lastMissing, why, ...openingWithoutTail(lastMissing.from, found) };
   }
   const hasCorruptBlock = blocks.some((block) => !block.intact && !block.torn && block.number > kept);
-  // A group without a hard state never had a block, so the damaged bytes cannot be its own.
+  // Damaged bytes of unknown ownership may have been this group's last block. But a group without a hard
+  // state never wrote a block, so they cannot be its own.
   const strayDamage = records.stray === 'damaged' && records.hardState.kind === 'found';
   if (hasCorruptBlock || strayDamage) {
     const lost = { from: kept + 1, to: Math.max(kept + 1, seen) };
@@ -207,8 +218,8 @@ export function recover(records: Records): Verdict {
 }
 
 /**
- * Builds the opening for a log with a lost tail. It discards the blocks from number `lost` on, and all
- * entries after any earlier hole.
+ * Builds the recovered state of a log whose tail is lost. It discards the blocks from number `lost` on, and
+ * all entries after any earlier missing range.
  */
 function openingWithoutTail(
   lost: number,
@@ -241,22 +252,24 @@ function asBlock(header: IntactBlock): { readonly header: IntactBlock } {
 }
 
 /**
- * Returns a predicate for the block numbers that open records have declared void, that is, not part of the
- * log.
+ * Returns a predicate for the numbers of blocks that an earlier recovery discarded. The first block written
+ * after each open (the open record) declares their range in `voidFrom`.
  */
 export function voidedBy(
   blocks: readonly Pick<BlockHeader, 'number' | 'voidFrom'>[],
 ): (number: number) => boolean {
   const ranges = blocks
-    // Every clean open writes an open record with an empty range, which can be skipped.
+    // Skip empty ranges: opening an intact log also writes a marker block with `voidFrom` set, although no
+    // block was discarded.
     .filter(({ number, voidFrom }) => voidFrom > 0 && voidFrom < number)
     .map(({ number, voidFrom }) => ({ from: voidFrom, to: number - 1 }));
   return (number) => ranges.some(({ from, to }) => from <= number && number <= to);
 }
 
 /**
- * Returns the highest block number known to be durable. An open record is submitted only after every earlier
- * block that is not void is durable.
+ * Returns the highest block number known to be durable, from the watermark file, the compaction point and the
+ * block headers. An open record (the first block written after opening a log) vouches for all earlier
+ * numbers: it is submitted only after every earlier block that it does not discard is durable.
  */
 function durableNumber(records: Records, blocks: readonly IntactBlock[], first: number): number {
   const { floor } = records;

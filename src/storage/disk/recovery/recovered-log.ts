@@ -93,9 +93,9 @@ export async function latestReadableConfiguration(
 }
 
 /**
- * A hard state whose term no block can exceed. `votedFor` comes first to give this object its own V8 shape.
- * Its term is not a small integer, so sharing a shape would make V8 box the terms of all objects that start
- * with `term`.
+ * A placeholder hard state with the highest possible term, which lets `recover` read a log whose real hard
+ * state is lost. `votedFor` comes first to give this object its own V8 shape (hidden class). Its term is not
+ * a small integer, so sharing a shape would make V8 box the terms of all objects that start with `term`.
  */
 const maxTermHardState = {
   kind: 'found',

@@ -8,7 +8,7 @@ export interface Replay<B extends { readonly header: ReplayedHeader }> {
   readonly blocks: LiveBlocks<B>;
   /** The log's last entry, even if no block provides it. Its term is 0 if it is unknown. */
   readonly end: LogEnd;
-  /** The ranges after the start of the log for which no block certainly provides the entries. */
+  /** The ranges of missing entries: no block holds them, or a lost block may have truncated them. */
   readonly gaps: readonly Gap[];
 }
 
@@ -63,8 +63,8 @@ function hasUnknownTerm({ index, term }: LogEnd, floorIndex: Index): boolean {
 }
 
 /**
- * Whether a block directly continues the log replayed so far. This cannot be fully checked if the block
- * followed others that compaction has since made obsolete.
+ * Whether a block directly continues the log rebuilt so far, so that no block was lost in between. This
+ * cannot be fully checked if the block followed others that compaction has since made obsolete.
  */
 function continues(
   { predecessor, firstIndex, entryCount, repairs }: ReplayedHeader,
@@ -72,7 +72,8 @@ function continues(
   { isFirst, floorIndex }: { readonly isFirst: boolean; readonly floorIndex: Index },
 ): boolean {
   if (!isFirst && predecessor.number !== end.number) return false;
-  // A repair block's entries do not show where the log ends; only its `predecessor` field does.
+  // A repair block only fills in earlier entries, so they do not show where the log ends. If it is the first
+  // block, return false, so that the caller takes the log's end from its `predecessor` field.
   if (isFirst && repairs) return false;
   if (isFirst || predecessor.index <= floorIndex) {
     return firstIndex <= end.index + 1 || firstIndex + entryCount - 1 <= floorIndex;

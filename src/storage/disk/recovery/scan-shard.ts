@@ -4,8 +4,8 @@ import type { Backend, Scan, ScanOptions } from '../backends/backend.ts';
 import { unreadableShard } from '../backends/unreadable.ts';
 
 /**
- * Scans a shard. A corrupt database is reported as all its blocks missing. Other errors are rethrown
- * unchanged.
+ * Lists the blocks of a storage shard. If its LevelDB database is corrupt, the result reports all blocks as
+ * missing. Other errors are rethrown unchanged.
  */
 export async function scanShard(backend: Backend, name: string, options: ScanOptions): Promise<Scan> {
   try {

@@ -10,7 +10,10 @@ import { SnapshotFiles } from './snapshot-files.ts';
 export interface FileSnapshotsOptions {
   /** The directory for the snapshots of one group. It is created if it is missing. */
   readonly directory: string;
-  /** The incarnation of the storage that owns the snapshots. Snapshots of other incarnations are ignored. */
+  /**
+   * The incarnation (the unique id given at creation) of the storage that owns the snapshots. Snapshot files
+   * written under another incarnation are ignored.
+   */
   readonly incarnation: Incarnation;
   /** Returns the error to reject with once the storage has failed or is closed, and null until then. */
   readonly failure: () => StorageFailed | null;
@@ -23,13 +26,13 @@ export interface FileSnapshotsOptions {
 /** The snapshots of one group, stored as files. */
 export interface FileSnapshots extends SnapshotStorage {
   /**
-   * Deletes snapshots below the compaction point. Call it when a new floor is durable, and with the floor
-   * found when the log is opened.
+   * Deletes snapshots below the compaction point `floorIndex`. Call it when a new compaction point is
+   * durable, and with the stored one when the log is opened.
    */
   dropBelow(floorIndex: Index): Promise<void>;
   /**
-   * Resolves when no disk operation is in flight. Await it on close, once `failure` has started returning an
-   * error.
+   * Resolves when no disk operation is in flight. Await it when closing the storage, after the `failure`
+   * option has started returning an error, so that no new operation can start.
    */
   idle(): Promise<void>;
 }

@@ -54,22 +54,28 @@ export class SnapshotFiles implements SnapshotStorage {
    * intact one.
    */
   #damagedAhead: LogPosition | null = null;
-  /** The per-piece checksums of the verified snapshots, by file name. */
+  /**
+   * For each verified snapshot, by file name, the checksums of its content in fixed-size pieces. Range reads
+   * are checked against them.
+   */
   readonly #sums = new Map<string, { readonly meta: SnapshotMeta; readonly sums: ContentChecksums }>();
   /** The highest durable compaction point passed to `dropBelow`. */
   #floor: Index = 0;
   /** The file name of the most recently read snapshot. */
   #lastRead: string | null = null;
   readonly #held = new Set<{ readonly name: string }>();
-  /** The snapshot writes that have not resolved yet. Pruning does not delete their files. */
+  /**
+   * The snapshot writes that have not resolved yet. Their files are exempt from the deletion of old
+   * snapshots.
+   */
   readonly #writes = new Set<{ readonly name: string }>();
   #pruning: Promise<void> = Promise.resolve();
   #folderIsDurable = false;
   #cleared: Promise<void> | null = null;
   #tempCount = 0;
   /**
-   * The number of renames so far; `#durableRenames` counts the synced ones. It starts at 1 because an earlier
-   * process may have left an unsynced rename.
+   * Counts the renames of snapshot files. The folder needs a sync while this exceeds `#durableRenames`. It
+   * starts at 1 because an earlier process may have left an unsynced rename.
    */
   #renames = 1;
   #durableRenames = 0;
@@ -116,7 +122,8 @@ export class SnapshotFiles implements SnapshotStorage {
   async read(meta: SnapshotMeta, range: SnapshotRange): Promise<Uint8Array> {
     const { offset, length } = rangeWithin(range, meta.size);
     const name = snapshotName(meta);
-    // A held snapshot is retained anyway, so it does not take the "most recently read" slot.
+    // The most recently read snapshot is protected from deletion. One pinned with `hold` is protected anyway,
+    // so reading it does not displace the previous one.
     if (![...this.#held].some((hold) => hold.name === name)) this.#lastRead = name;
     const file = await this.#openIfThere(name);
     if (file === null) throw new SnapshotMismatch(`${this.#path(name)} is no longer retained`);
@@ -154,12 +161,13 @@ export class SnapshotFiles implements SnapshotStorage {
     const hold = { name: snapshotName(meta) };
     this.#held.add(hold);
     const release = (): void => {
-      // Prune in the background. Files that cannot be deleted now are deleted by a later prune.
+      // Delete snapshots that are no longer needed, in the background. Files that cannot be deleted now are
+      // deleted on a later attempt.
       if (this.#held.delete(hold)) this.#prune().catch(() => {});
     };
     try {
-      // A prune that started before this hold may still delete the file. If the file exists afterwards, it
-      // will stay.
+      // A deletion of old snapshots that started before this `hold` call may still remove the file, so wait
+      // for it. If the file exists afterwards, it will stay.
       await this.#pruning.catch(() => {});
       await this.read(meta, { offset: 0, length: 0 });
     } catch (error) {
@@ -252,7 +260,7 @@ export class SnapshotFiles implements SnapshotStorage {
       meta = await withFile(file, () => this.#stream(file, content));
       await this.#rename(tempName, name);
     } catch (error) {
-      // If this fails, the temporary file is deleted at the next open.
+      // Delete the temporary file of the failed write. If that fails too, it is deleted at the next open.
       await this.#remove(tempName).catch(() => {});
       throw error;
     }
@@ -280,7 +288,7 @@ export class SnapshotFiles implements SnapshotStorage {
    * while the compaction point is beyond the verified snapshot, because a newer one must then exist.
    */
   async #removeSuperfluous(): Promise<void> {
-    // Use only the cached verification, to avoid reading a whole snapshot here.
+    // Use only the snapshot already known to be intact, to avoid reading a whole snapshot here to verify it.
     const good = this.#verified;
     if (good === null || good.index < this.#floor) return;
     const newest = snapshotName(good);

@@ -45,8 +45,8 @@ export async function checkSnapshot(
 const corrupt = (meta: SnapshotMeta | null, why: string): CheckedSnapshot => ({ isIntact: false, meta, why });
 
 /**
- * The size of a checksummed piece, which is read in full to verify any part of it. At 4 bytes per checksum, a
- * 1 GiB snapshot needs 64 KiB of memory.
+ * A snapshot's content is checksummed in pieces of this size, and a whole piece is read to verify any part of
+ * it. At 4 bytes per checksum, a 1 GiB snapshot needs 64 KiB of memory.
  */
 const PIECE_BYTES = 64 * 1024;
 
@@ -59,7 +59,7 @@ export class ContentChecksums {
   readonly #sums: number[] = [];
   #length = 0;
 
-  /** Adds the next bytes of the content. */
+  /** Feeds the next bytes of the snapshot's content into the checksums. */
   add(bytes: Uint8Array): void {
     for (let at = 0; at < bytes.length; ) {
       const within = this.#length % PIECE_BYTES;
@@ -71,14 +71,18 @@ export class ContentChecksums {
     }
   }
 
-  /** Widens a range to piece boundaries, giving the bytes that must be read to verify it. */
+  /** Widens a byte range to whole checksummed pieces, giving the bytes that must be read to verify it. */
   alignRange({ offset, length }: SnapshotRange): SnapshotRange {
     const from = offset - (offset % PIECE_BYTES);
     const to = Math.min(Math.ceil((offset + length) / PIECE_BYTES) * PIECE_BYTES, this.#length);
     return { offset: from, length: to - from };
   }
 
-  /** @param bytes - One or more complete pieces, starting at content offset `offset`. */
+  /**
+   * Whether bytes read from the snapshot match the recorded checksums.
+   *
+   * @param bytes - One or more complete checksummed pieces, starting at content offset `offset`.
+   */
   match(offset: number, bytes: Uint8Array): boolean {
     for (let at = 0; at < bytes.length; at += PIECE_BYTES) {
       const sum = this.#sums[(offset + at) / PIECE_BYTES];

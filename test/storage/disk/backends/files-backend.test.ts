@@ -84,7 +84,7 @@ describe('the files backend', () => {
     }
   });
 
-  it('treats a zeroed sector as a torn write in the last commit, and as damage in an earlier one', async () => {
+  it('treats a zeroed sector as a torn write if it is in the last synced batch, and as damage if it is in an earlier one', async () => {
     const disk = new MemoryDisk();
     const { backend } = await open(disk);
     const first = block('a', 1, text(2000));
@@ -99,7 +99,7 @@ describe('the files backend', () => {
     expect(found((await open(disk)).scan)).toEqual(['b1', 'c1', 'a1 changed']);
   });
 
-  it('finds the blocks after a damaged header, and reports the unattributable bytes', async () => {
+  it('finds the blocks after a damaged block header, and reports the bytes that belong to no identifiable block', async () => {
     const disk = new MemoryDisk();
     const { backend } = await open(disk);
     for (let number = 1; number <= 3; number += 1) await backend.append([block('a', number, text(50))]);
@@ -123,14 +123,14 @@ describe('the files backend', () => {
   });
 });
 
-describe('preallocated zeros in a segment', () => {
+describe('the zeros preallocated at the end of a segment file', () => {
   const name = '000000000001.blocks';
   const diskAhead = (): MemoryDisk & { zerosAheadBytes: number } =>
     Object.assign(new MemoryDisk(), { zerosAheadBytes: 64 * 1024 });
   const small = (number: number) => block('a', number, text(300));
   const [first, second] = [small(1).bytes, small(2).bytes];
 
-  it('let the following small commits leave the file length unchanged', async () => {
+  it('are overwritten by later small appends, which leave the file length unchanged', async () => {
     const disk = diskAhead();
     const { backend } = await open(disk);
     await backend.append([small(1)]);

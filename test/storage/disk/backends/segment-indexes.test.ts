@@ -53,8 +53,8 @@ function flip(disk: MemoryDisk, name: string, at: number): void {
   bytes.writeUInt8(bytes.readUInt8(at) ^ 1, at);
 }
 
-describe('the index of a segment', () => {
-  it('exists for every segment but the last, and lets the scan skip reading them', async () => {
+describe('the index file of a log segment', () => {
+  it('exists for every segment but the last, so that the startup scan need not read those segments', async () => {
     const disk = await threeSegments();
     expect(await disk.list('/s')).toEqual([
       '000000000001.blocks',
@@ -141,7 +141,7 @@ describe('the index of a segment', () => {
     expect(await disk.list('/s')).toEqual(['000000000003.blocks']);
   });
 
-  it("prevents reuse of a lost segment's number, and appends to its own segment", async () => {
+  it("keeps a lost segment's number from being reused, and an indexed segment from being appended to", async () => {
     const disk = await threeSegments();
     disk.files.delete('/s/000000000003.blocks');
     disk.files.delete('/s/000000000002.blocks');
@@ -153,8 +153,8 @@ describe('the index of a segment', () => {
   });
 });
 
-describe('damage in an indexed segment', () => {
-  it('is missed by a normal scan, but a full scan identifies the damaged block', async () => {
+describe('damage in a log segment that has an index file', () => {
+  it('is missed by a normal scan, which trusts the index, but a full scan identifies the damaged block', async () => {
     for (const at of [2, 60, 300]) {
       const disk = await threeSegments();
       flip(disk, '000000000001.blocks', at);
@@ -198,7 +198,7 @@ describe('damage in an indexed segment', () => {
     ]);
   });
 
-  it('is detected by every later scan once a read has flagged it', async () => {
+  it('is detected by every later scan once a failed read has flagged the segment as damaged', async () => {
     const disk = await threeSegments();
     flip(disk, '000000000001.blocks', 300);
     const { backend, scan } = await reopened(disk);
@@ -211,7 +211,7 @@ describe('damage in an indexed segment', () => {
     }
   });
 
-  it('is still detected if it was flagged before the segment was complete and indexed', async () => {
+  it('is still detected if a read flagged it before the segment was complete and indexed', async () => {
     const disk = new MemoryDisk();
     const { backend } = await open(disk, SEGMENT_BYTES);
     const [location] = await backend.append([block('a', 1, text(400))]);
@@ -224,7 +224,7 @@ describe('damage in an indexed segment', () => {
     expect((await reopened(disk)).names).toEqual(['a2', 'a1 changed', 'a3']);
   });
 
-  it('does not prevent opening, even if the unreadable segment holds the last commit', async () => {
+  it('does not prevent opening, even if the unreadable segment holds the most recent write', async () => {
     const disk = await threeSegments();
     disk.files.set('/s/000000000003.blocks', Buffer.alloc(0));
     const { open: openFile } = disk;
@@ -242,7 +242,7 @@ describe('damage in an indexed segment', () => {
     expect(afterFlagging.scan.unreadable).toMatch(/^000000000002.blocks cannot be read/);
   });
 
-  it('is no longer suspected once a scan finds the flagged segment intact', async () => {
+  it('is no longer suspected once a scan has read the segment flagged as damaged and found it intact', async () => {
     const disk = await threeSegments();
     const { backend, scan } = await reopened(disk);
     await backend.flagDamaged(locationOf(scan.blocks, 1));

@@ -17,7 +17,7 @@ function sized(number: number, length: number): Buffer {
   return block('a', number, Buffer.alloc(length - empty, number)).bytes;
 }
 
-describe('scanning a segment through a small window', () => {
+describe('scanning a segment file through a small read buffer', () => {
   it('gives the same result as scanning it in one piece, under random damage', async () => {
     const random = seeded(7);
     const randomBelow = (count: number): number => random.integer(0, count);
@@ -34,7 +34,7 @@ describe('scanning a segment through a small window', () => {
     }
   });
 
-  it('finds the block after a damaged one, even if its magic straddles a search boundary', async () => {
+  it('finds the block after a damaged one, even if its magic bytes straddle two of the ranges searched', async () => {
     for (let length = 64 * KIB - 4; length < 64 * KIB + 4; length += 1) {
       const bytes = Buffer.concat([sized(1, length).fill(7, 0, 9), sized(2, 300)]);
       const { blocks } = await scan(bytes, 0);
@@ -64,7 +64,7 @@ describe('preallocated zeros at the end of a segment', () => {
     expect(await scan(ahead, 0)).toMatchObject({ blocks: [], strays: [], endsClean: true, end: 0 });
   });
 
-  it('do not change how damage in the last block is classified', async () => {
+  it('do not change whether damage in the last block counts as a torn write or as corruption', async () => {
     for (let at = first.length; at < first.length + last.length; at += 1) {
       const bytes = Buffer.from(complete);
       bytes.writeUInt8(bytes.readUInt8(at) ^ 0x40, at);
@@ -73,7 +73,7 @@ describe('preallocated zeros at the end of a segment', () => {
     }
   });
 
-  it('make an interrupted write look torn, whichever of its sectors were written', async () => {
+  it('let a write that was interrupted over them be recognized as torn, whichever of its sectors were written', async () => {
     const [from, to] = [Math.floor(first.length / SECTOR), Math.ceil((first.length + last.length) / SECTOR)];
     for (let kept = 0; kept < 2 ** (to - from) - 1; kept += 1) {
       const bytes = Buffer.concat([first, Buffer.alloc(complete.length - first.length)]);

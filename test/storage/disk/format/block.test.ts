@@ -134,7 +134,7 @@ for (const codec of ['none', 'gzip', 'zstd'] as const) {
 }
 
 describe('a block', () => {
-  it('records the term runs of its entries, and whether one of them is a configuration', () => {
+  it('records the run-length encoded terms of its entries, and whether one of the entries is a configuration', () => {
     const { header } = sealPlain(sample, seed);
     expect(header.runs).toEqual([
       { term: 3, firstIndex: 10 },
@@ -158,7 +158,7 @@ describe('a block', () => {
     expect(payload.toString()).toBe('put x 1');
   });
 
-  it('uses format version 1, except that a repair block uses version 2 so that older readers reject it', () => {
+  it('uses format version 1, unless it restores lost entries: then it uses version 2 so that older readers reject it', () => {
     const versionOf = (repairs: boolean): number =>
       sealPlain({ ...sample, repairs }, seed).bytes.readUInt8(4);
     expect([versionOf(false), versionOf(true)]).toEqual([1, 2]);

@@ -78,7 +78,7 @@ describe('compression backoff for a group with incompressible data', () => {
     expect(triedAt).toEqual([0, 5, 22, 87, 152, 217, 282]);
   });
 
-  it('resumes compressing every body after the first successful attempt', async () => {
+  it('ends as soon as one attempt compresses well, after which every block is compressed again', async () => {
     const probe = new CompressionProbe();
     for (let body = 0; body < 23; body += 1) await probe.codecOf(noise(2000));
     const codecs: string[] = [];
@@ -91,7 +91,7 @@ describe('compression backoff for a group with incompressible data', () => {
     expect(await probe.codecOf(text(2000))).toBe('gzip');
   });
 
-  it('is proportional to the size of the failed body, and does not affect other groups', async () => {
+  it('skips an amount of data proportional to the block that compressed poorly, and does not affect other groups', async () => {
     const probe = new CompressionProbe();
     await probe.codecOf(noise(1100));
     expect(await probe.codecOf(text(2000), 'b')).toBe('gzip');
@@ -143,7 +143,7 @@ describe('a zstd block', () => {
     expect(await readEntries(header, bytes, work)).toEqual(entries);
   });
 
-  it('is intact on a platform without zstd, where reading it names the required Node versions', async () => {
+  it('passes verification on a platform without zstd, but decoding it fails naming the required Node versions', async () => {
     const { header, bytes } = await sealed(async () => ({ codec: 'zstd', body: recordedFrame }));
     expect(bodyIsIntact(header, bytes)).toBe(true);
     await expect(readEntries(header, bytes, withoutZstd)).rejects.toThrow(

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest';
 import { CommitMemory } from '../../../../src/storage/disk/log/commit-memory.ts';
 
-it('the commit arena gives blocks non-overlapping buffers even when they do not fit, and is reused by the next commit', () => {
+it('`CommitMemory` hands out non-overlapping buffers even beyond its capacity, and reuses its memory for the next batch', () => {
   const memory = new CommitMemory();
   const commit = (lengths: number[]) => {
     const blocks = lengths.map((length, at) => memory.allocate(length).fill(at + 1));

@@ -115,7 +115,7 @@ describe('compaction', () => {
     await Promise.all([late, closing]);
   });
 
-  it('frees disk space in each of ten rounds', async () => {
+  it('frees disk space every time, over ten rounds of writing and compacting', async () => {
     const disk = new MemoryDisk();
     const sizes: number[] = [];
     for (let round = 1; round <= 10; round += 1) {

@@ -147,7 +147,7 @@ function commands(from: number, count: number, bytes = 100, term = 1): Entry[] {
 }
 
 describe('a full write batch', () => {
-  it('is compressed while the previous commit syncs, but written only afterwards', async () => {
+  it('is compressed while the previous batch syncs, but written only afterwards', async () => {
     const fixture = await Fixture.begin();
     const writes = [fixture.write('small', { entries: commands(2, 1) })];
     await fixture.held();
@@ -171,7 +171,7 @@ describe('a full write batch', () => {
     await fixture.end();
   });
 
-  it('is compressed at most two batches ahead of the current commit', async () => {
+  it('is compressed in advance only if it is among the next two batches to be written', async () => {
     const fixture = await Fixture.begin();
     const writes = [fixture.write('small', { entries: commands(2, 1) })];
     await fixture.held();
@@ -193,7 +193,7 @@ describe('a full write batch', () => {
     await fixture.end();
   });
 
-  it('is rejected and never written if the previous commit fails', async () => {
+  it('is rejected and never written if writing the previous batch fails', async () => {
     const fixture = await Fixture.begin();
     const writes = [fixture.write('small', { entries: commands(2, 1) })];
     await fixture.held();
@@ -219,7 +219,7 @@ describe('a full write batch', () => {
     await fixture.end();
   });
 
-  it('fails the storage if it cannot be compressed, while the previous commit still succeeds', async () => {
+  it('fails the storage if it cannot be compressed, while the previous batch still succeeds', async () => {
     const fixture = await Fixture.begin();
     fixture.gzip.failsAt = 1;
     const writes = [fixture.write('small', { entries: commands(2, 1) })];
@@ -239,7 +239,7 @@ describe('a full write batch', () => {
 });
 
 describe('a write batch that is not full', () => {
-  it('collects all writes that arrive while the previous commit syncs', async () => {
+  it('collects all writes that arrive while the previous batch syncs', async () => {
     const fixture = await Fixture.begin();
     const writes = [fixture.write('first', { entries: commands(2, 1) })];
     await fixture.held();
@@ -254,7 +254,7 @@ describe('a write batch that is not full', () => {
   });
 });
 
-describe('a hard state, a truncation and a compaction point queued among precompressed batches', () => {
+describe('a hard state, a truncation and a compaction point queued among write batches that are compressed in advance', () => {
   it('reach the disk in submission order', async () => {
     const fixture = await Fixture.begin();
     const hardStateFile = (): string =>

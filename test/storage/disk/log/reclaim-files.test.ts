@@ -71,8 +71,8 @@ const filesOn = (disk: MemoryDisk): number =>
 const writtenTo = (disk: MemoryDisk): number =>
   [...disk.files].reduce((sum, [path, bytes]) => (path.endsWith('.blocks') ? sum + bytes.length : sum), 0);
 
-describe('rarely written logs that share a shard with a busy log', () => {
-  it('pin few segment files, and keep all their entries', async () => {
+describe('rarely written logs that share segment files with a busy log', () => {
+  it('keep only a few old segment files from being deleted, and keep all their entries', async () => {
     const disk = new MemoryDisk();
     const rare = ['r1', 'r2', 'r3', 'r4', 'r5'];
     const fileCounts: number[] = [];
@@ -122,7 +122,7 @@ describe('rarely written logs that share a shard with a busy log', () => {
     expect(filesOn(disk)).toBeLessThan(5);
   });
 
-  it('keep their compaction points, votes and truncations when their entries are moved', async () => {
+  it('keep their compaction points, votes and truncations when their entries are moved to newer files', async () => {
     const disk = new MemoryDisk();
     let instance = await storageOn(disk).open({ id: 'n1' });
     const busy = new Writer(await instance.openLog('busy'));
@@ -169,7 +169,7 @@ describe('rarely written logs that share a shard with a busy log', () => {
   });
 });
 
-it('file reclamation rewrites no blocks when a shard has only one log', async () => {
+it('no blocks are rewritten to free old segment files when those files hold only one log', async () => {
   const disk = new MemoryDisk();
   const instance = await storageOn(disk).open({ id: 'n1' });
   const log = new Writer(await instance.openLog('a'));
@@ -184,7 +184,7 @@ it('file reclamation rewrites no blocks when a shard has only one log', async ()
   expect(writtenTo(disk)).toBeLessThan(2 * SEGMENT_BYTES);
 });
 
-describe('a crash while old segment files are being reclaimed', () => {
+describe('a crash while live entries are being moved out of old segment files', () => {
   it('loses no acknowledged entry', async () => {
     const seen = new Set<number>();
     const stops = await crashAtEveryEvent(async (fifth) => {

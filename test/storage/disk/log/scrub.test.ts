@@ -72,7 +72,7 @@ function flip(disk: MemoryDisk, path: string, at: number): void {
   bytes.writeUInt8(bytes.readUInt8(at) ^ 1, at);
 }
 
-describe('a scrub', () => {
+describe('the background check for corruption (scrub)', () => {
   it('reads the whole log after each interval, within its rate limit', async () => {
     const { clock, instance, read, disk } = await opened();
     await advance(clock, INTERVAL_MS - 1);

@@ -2,7 +2,7 @@ import { expect, it } from 'vitest';
 import { HardStateFiles } from '../../../../src/storage/disk/metadata/hard-state-file.ts';
 import { MemoryDisk } from '../memory-disk.ts';
 
-it('the largest possible hard state fits its slot, and reads back with its `missing` field', async () => {
+it('the largest possible hard state fits its fixed-size slot on disk, and reads back with its record of lost entries (`missing`)', async () => {
   const disk = new MemoryDisk();
   await disk.makeDirectory('/data');
   const max = Number.MAX_SAFE_INTEGER;

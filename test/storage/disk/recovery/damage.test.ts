@@ -115,7 +115,7 @@ describe('a stopped storage with one corruption', () => {
     expect(tally.get('blocks tail-lost')).toBeGreaterThan(200);
   });
 
-  it('is fully restored by repairing the holes that a flipped byte in a block leaves', async () => {
+  it('is fully restored by repairing the entries that were lost to a flipped byte in a block', async () => {
     const { disk, models } = await written();
     let repaired = 0;
     for (const [path, bytes] of disk.files) {
@@ -154,7 +154,7 @@ describe('a stopped storage with one corruption', () => {
     }
   });
 
-  it('reports the shard, block and entries of a corrupt block', async () => {
+  it('reports the storage shard, block number and entry indexes of a corrupt block', async () => {
     const { disk } = await written();
     const path = [...disk.files.keys()].find((name) => name.includes('shard')) ?? '';
     const bytes = disk.files.get(path) ?? Buffer.alloc(0);
@@ -212,7 +212,7 @@ describe('a foreign or locked storage directory', () => {
     await same.close();
   });
 
-  it('ignores blocks copied from another storage, and reports the tails as lost', async () => {
+  it('ignores blocks copied from another storage, and reports the ends of its own logs as lost', async () => {
     const [mine, theirs] = [await written(), await written()];
     for (const [path, bytes] of theirs.disk.files)
       if (path.includes('shard')) mine.disk.files.set(path, bytes);
@@ -230,7 +230,7 @@ describe('a foreign or locked storage directory', () => {
 
 describe('a disk that fails once', () => {
   it.each(['EIO', 'ENOSPC'])(
-    'with %s, at any write or sync, poisons the instance and loses no acknowledged write',
+    'with %s, at any write or sync, makes the storage instance fail and loses no acknowledged write',
     async (code) => {
       const healthy = new MemoryDisk();
       const expected = await (async () => {

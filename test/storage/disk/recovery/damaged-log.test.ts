@@ -89,25 +89,28 @@ const missing: Change = { hardState: { term: 3, votedFor: null, missing: { term:
 const missingTail: Change = { hardState: { term: 3, votedFor: null, missing: { term: 3, index: null } } };
 
 describe.each(['files', 'level'] as const)('a log of the %s backend', (backend: BackendName) => {
-  it.each(damageKinds)('with one block %s opens with a hole, and is not modified on disk', async (how) => {
-    const fixture = await Fixture.written(backend);
-    fixture.machine.damageBlock(textOf(6, 2), how);
-    const before = fixture.machine.logs();
-    for (let opening = 0; opening < 2; opening += 1) {
-      const { recovered, outcome } = await fixture.opened();
-      expect(outcome).toBe('holes');
-      expect(recovered).toMatchObject({
-        lastIndex: 5,
-        runs: [
-          { term: 1, firstIndex: 1 },
-          { term: 2, firstIndex: 4 },
-        ],
-        configurations: [{ index: 4 }],
-        damage: { holes: [{ from: 6, to: 6, anchor: { index: 6, term: 2 } }], end: { index: 9, term: 3 } },
-      });
-      expect(fixture.machine.logs()).toEqual(before);
-    }
-  });
+  it.each(damageKinds)(
+    'with one block %s opens with a hole (a range of lost entries), and is not modified on disk',
+    async (how) => {
+      const fixture = await Fixture.written(backend);
+      fixture.machine.damageBlock(textOf(6, 2), how);
+      const before = fixture.machine.logs();
+      for (let opening = 0; opening < 2; opening += 1) {
+        const { recovered, outcome } = await fixture.opened();
+        expect(outcome).toBe('holes');
+        expect(recovered).toMatchObject({
+          lastIndex: 5,
+          runs: [
+            { term: 1, firstIndex: 1 },
+            { term: 2, firstIndex: 4 },
+          ],
+          configurations: [{ index: 4 }],
+          damage: { holes: [{ from: 6, to: 6, anchor: { index: 6, term: 2 } }], end: { index: 9, term: 3 } },
+        });
+        expect(fixture.machine.logs()).toEqual(before);
+      }
+    },
+  );
 
   it.each(damageKinds)(
     'with two blocks %s is repaired one entry at a time, with power loss after each repair',
@@ -138,7 +141,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend', (backend: 
     },
   );
 
-  it('is undamaged as soon as its last hole is filled, and then accepts normal writes without reopening', async () => {
+  it('is undamaged as soon as its last lost entry is repaired, and then accepts normal writes without reopening', async () => {
     const fixture = await Fixture.written(backend);
     const { truth, machine } = fixture;
     machine.damageBlock(textOf(5, 2), 'flipped');
@@ -184,7 +187,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend', (backend: 
     }
   });
 
-  it('keeps every acknowledged repair, wherever a crash interrupts the repairs', async () => {
+  it('keeps every acknowledged repair of lost entries, wherever a crash interrupts the repairs', async () => {
     const stops = await crashAtEveryEvent(async (events) => {
       const fixture = await Fixture.written(backend);
       const { truth, machine } = fixture;
@@ -214,7 +217,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend', (backend: 
     expect(stops).toBeGreaterThan(20);
   });
 
-  it('can be overwritten from a hole, but only after the hard state durably records the missing entries', async () => {
+  it('can be overwritten from its first lost entry on, but only after the hard state durably records the loss', async () => {
     const outcomes = new Map<string, number>();
     await crashAtEveryEvent(async (events) => {
       const fixture = await Fixture.written(backend);
@@ -285,7 +288,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend', (backend: 
     },
   );
 
-  it('ends before its first hole if its tail is lost too, and never restores the entries after the hole', async () => {
+  it('that has lost both its tail and entries in the middle ends before the first lost entry, and never restores later ones', async () => {
     const fixture = await Fixture.written(backend);
     const { truth, machine } = fixture;
     machine.damageBlock(textOf(6, 2), 'flipped');
@@ -351,7 +354,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend', (backend: 
     }
   });
 
-  it('applies repairs and writes in call order, and ignores a repair once a write has overwritten the hole', async () => {
+  it('applies repairs and writes in call order, and ignores a repair once a write has overwritten the lost range', async () => {
     const fixture = await Fixture.written(backend);
     fixture.machine.damageBlock(textOf(8, 2), 'flipped');
     const writeId = { boot: 2, sequence: 1 };
@@ -371,7 +374,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend', (backend: 
     expect(recovered).toMatchObject({ lastIndex: 8, damage: null, hardState: missing.hardState });
   });
 
-  it('keeps a hole when compacted before it, and is reset when compacted into or beyond it', async () => {
+  it('still reports lost entries after compaction to a point before them, and is emptied by compaction into or beyond them', async () => {
     for (const [index, term, left] of [
       [5, 2, 'hole'],
       [2, 1, 'hole'],
@@ -402,7 +405,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend', (backend: 
 });
 
 describe('a block that is damaged while its log is open', () => {
-  it('poisons the files storage when it is read, and is a hole at the next open', async () => {
+  it('fails the storage (files backend) when it is read, and its entries are reported as lost at the next open', async () => {
     const fixture = await Fixture.written('files');
     await fixture.withLog(async (log) => {
       fixture.machine.flipBitInFile(textOf(6, 2));
@@ -413,7 +416,7 @@ describe('a block that is damaged while its log is open', () => {
     expect((await fixture.opened()).outcome).toBe('holes');
   });
 
-  it('poisons the files storage when `openLog` reads a configuration entry from it', async () => {
+  it('fails the storage (files backend) when `openLog` reads a configuration entry from it', async () => {
     const fixture = await Fixture.written('files');
     await fixture.machine.runProcess(
       async (storage) => {
@@ -434,7 +437,7 @@ describe('a block that is damaged while its log is open', () => {
     });
   });
 
-  it('poisons the level storage when it is found missing, and is a hole at the next open', async () => {
+  it('fails the storage (level backend) when it is found missing, and its entries are reported as lost at the next open', async () => {
     const fixture = await Fixture.written('level');
     await fixture.machine.runProcess(
       async (_storage, _disk, platform) => {

@@ -92,7 +92,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend whose snapsh
     { what: 'missing', inject: (machine: Machine) => machine.deleteFiles(isSnapshot) },
     { what: 'damaged', inject: (machine: Machine) => machine.flipBitInFile(stateOf(8)) },
   ])(
-    "reports the snapshot's entries as a hole, keeps its end, and is not modified, when the snapshot is $what",
+    "reports the snapshot's entries as missing, still knows its last entry, and is not modified, when the snapshot is $what",
     async ({ inject }) => {
       const fixture = await new Fixture(backend).written({ last: 10, snapshots: [8], floor: 8 });
       inject(fixture.machine);
@@ -162,7 +162,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend whose snapsh
     });
   });
 
-  it('can be repaired backwards across reopenings, and then starts at the first entry', async () => {
+  it('can be repaired newest entries first, with a reopening in between, and then starts at index 1', async () => {
     const fixture = await new Fixture(backend).written({ last: 10, snapshots: [8], floor: 8 });
     fixture.machine.deleteFiles(isSnapshot);
     await fixture.open(async (log) => {
@@ -252,7 +252,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend whose snapsh
     });
   });
 
-  it('reports two holes if a later block is corrupt too', async () => {
+  it('reports two missing ranges if a later block is corrupt too', async () => {
     const fixture = await new Fixture(backend).written({ last: 12, snapshots: [6], floor: 6 });
     fixture.machine.deleteFiles(isSnapshot);
     fixture.machine.damageBlock(textOf(9), 'flipped');
@@ -266,7 +266,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend whose snapsh
     });
   });
 
-  it('reports an unknown end if its last block is corrupt too', async () => {
+  it('reports its last entry as unknown if its last block is corrupt too', async () => {
     const fixture = await new Fixture(backend).written({ last: 12, snapshots: [6], floor: 6 });
     fixture.machine.deleteFiles(isSnapshot);
     fixture.machine.damageBlock(textOf(12), 'flipped');
@@ -285,7 +285,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend whose snapsh
     });
   });
 
-  it('reports an unknown end if the snapshot lay beyond the log and its compaction point was not written yet', async () => {
+  it('reports its last entry as unknown if the snapshot lay beyond the log and its compaction point was not written yet', async () => {
     const fixture = await new Fixture(backend).written({ last: 6, snapshots: [4], floor: 4 });
     // Simulate a leader's snapshot that was stored and acknowledged just before the machine stopped.
     await fixture.open((_log, instance) => fixture.takeSnapshot(instance, 9));

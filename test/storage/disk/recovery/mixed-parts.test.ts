@@ -108,7 +108,7 @@ function mixed(disk: MemoryDisk, other: MemoryDisk, part: RegExp): MemoryDisk {
   return copy;
 }
 
-describe('a directory in which one part was rolled back to an older version', () => {
+describe('a storage directory in which one file or folder was rolled back to an older version', () => {
   it('opens with the exact data, reports what is missing, or is refused, but never returns wrong data', async () => {
     const { stages, model } = await runProcesses(3);
     const now = last({ stages });
@@ -132,7 +132,7 @@ describe('a directory in which one part was rolled back to an older version', ()
     });
   });
 
-  it('reports a lost tail even if the blocks and the durability watermark were rolled back together', async () => {
+  it('reports a lost tail even if the blocks and the record of the highest durable block were rolled back together', async () => {
     const { stages, model } = await runProcesses(3);
     const [earlier, , now] = stages;
     if (earlier === undefined || now === undefined) throw new Error('there is no disk stage');
@@ -142,7 +142,7 @@ describe('a directory in which one part was rolled back to an older version', ()
 });
 
 describe('a directory with data copied from another storage', () => {
-  it('never accepts the foreign part, even if the other storage has the same replica id and content', async () => {
+  it('never accepts the copied data as its own, even if the other storage has the same replica id and content', async () => {
     const { stages, model } = await runProcesses(2);
     const mine = last({ stages });
     const theirs = last(await runProcesses(2));
@@ -161,7 +161,7 @@ describe('a directory with data copied from another storage', () => {
     });
   });
 
-  it('has the same identity and boot number as the original if everything was copied', async () => {
+  it('has the same identity and open count (boot number) as the original if everything was copied', async () => {
     const mine = last(await runProcesses(2));
     const copy = new MemoryDisk(mine);
     const [a, b] = [await storageOn(mine).open({ id: 'n1' }), await storageOn(copy).open({ id: 'n1' })];
@@ -204,7 +204,7 @@ describe('a log of several segments', () => {
     expect(tally['older holes']).toBeGreaterThan(300);
   });
 
-  it('reports holes or a lost tail when any one of its segments is deleted', async () => {
+  it('reports lost entries, in the middle or at the end, when any one of its segments is deleted', async () => {
     const { stages, model } = await runProcesses(3, true);
     const disk = last({ stages });
     const outcomes: string[] = [];

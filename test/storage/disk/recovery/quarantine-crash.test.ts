@@ -42,7 +42,7 @@ async function isEmpty(instance: StorageInstance): Promise<boolean> {
 describe.each(['files', 'level'] as const)(
   'a crash while a storage of the %s backend is being quarantined',
   (backend: BackendName) => {
-    it('leaves either the old storage, still refused, or a new empty one with all old data in quarantine', async () => {
+    it('leaves either the damaged storage, which still cannot be opened, or a new empty one with all old data in quarantine', async () => {
       const seen = new Map<string, number>();
       await crashAtEveryEvent(async (events) => {
         const machine = new Machine({ seed: 2000 + events, backend });

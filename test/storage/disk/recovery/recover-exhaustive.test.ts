@@ -310,7 +310,7 @@ describe('recovery of the hard state', () => {
   });
 });
 
-describe('stray bytes after the last block', () => {
+describe("unidentifiable bytes after a log's last block", () => {
   const history = writeHistory(['append', 'append'], {
     lastCommit: 1,
     acknowledged: true,
@@ -323,7 +323,7 @@ describe('stray bytes after the last block', () => {
     expect(recover({ ...records, stray: 'torn' })).toMatchObject({ kind: 'clean', end: { index: 2 } });
   });
 
-  it('give a lost tail if they look corrupted, because they may have been acknowledged', () => {
+  it('make recovery report a lost tail if they look corrupted, because they may have been an acknowledged block', () => {
     expect(recover({ ...records, stray: 'damaged' }).kind).toBe('tail-lost');
   });
 });

@@ -213,7 +213,7 @@ function lastMatchingIndex(a: readonly number[], b: readonly number[]): number {
 }
 
 describe('a log written under many leaders, with random blocks lost', () => {
-  it('never recovers a wrong entry, and is complete once its holes are repaired', () => {
+  it('never recovers a wrong entry, and is complete once its missing ranges are repaired', () => {
     const kinds = new Map<string, number>();
     fc.assert(
       fc.property(history, ({ writes, fates }) => {

@@ -168,7 +168,7 @@ function historyOf(steps: readonly Step[]): History {
 
 const histories = fc.array(step, { minLength: 1, maxLength: 14 });
 
-describe('a log whose entries were moved out of old blocks', () => {
+describe('a log whose entries were copied from old blocks to new ones, to free old files', () => {
   it('recovers completely, whichever of the old blocks still exist', () => {
     fc.assert(
       fc.property(histories, (steps) => {
@@ -182,7 +182,7 @@ describe('a log whose entries were moved out of old blocks', () => {
     );
   });
 
-  it('has no holes above the compaction point when its snapshot is lost', () => {
+  it('is missing no entries above the compaction point when its snapshot is lost', () => {
     let checked = 0;
     fc.assert(
       fc.property(histories, (steps) => {
@@ -201,7 +201,7 @@ describe('a log whose entries were moved out of old blocks', () => {
     expect(checked).toBeGreaterThan(100);
   });
 
-  it('recovers only correct entries when one more block is lost', () => {
+  it('recovers only correct entries when any one of its remaining blocks is lost or corrupt', () => {
     const kinds = new Set<string>();
     fc.assert(
       fc.property(histories, fc.nat(), fc.boolean(), (steps, which, isGone) => {

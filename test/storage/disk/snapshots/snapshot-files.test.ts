@@ -53,7 +53,7 @@ async function written(): Promise<MemoryDisk> {
 }
 
 describe('a snapshot on disk', () => {
-  it('is skipped if any byte of its record or content is flipped, and unaffected by a flip in the padding', async () => {
+  it('is skipped if any byte of its metadata or content is flipped, and unaffected by a flip in the padding', async () => {
     const disk = await written();
     const length = disk.files.get(pathOf(disk, 2))?.length ?? 0;
     const contentAt = length - stateAt(2).length;
@@ -96,7 +96,7 @@ describe('a snapshot on disk', () => {
     expect(await foreign.latest()).toBeNull();
   });
 
-  it('is found next to the temporary file of an interrupted write, which is deleted', async () => {
+  it('is still found if an interrupted write left a temporary file next to it, and that file is deleted', async () => {
     const disk = await written();
     const leftover = `${pathOf(disk, 2).replace(/\d{16}-/, '0000000000000003-')}.1.new`;
     disk.files.set(leftover, Buffer.from(disk.files.get(pathOf(disk, 2)) ?? []));
@@ -156,7 +156,7 @@ describe('a snapshot on disk', () => {
     await expect(gone).rejects.toThrow(SnapshotMismatch);
   });
 
-  it('is deleted only once a newer one is verified, and only if it is below the compaction point or not the oldest', async () => {
+  it('is deleted only once a newer one is verified, and never while it is the oldest at or above the compaction point', async () => {
     const disk = await written();
     const snapshots = snapshotsOn(disk);
     const indexes = (): number[] => namesOn(disk).map((name) => Number(name.slice(0, 16)));
@@ -177,7 +177,7 @@ describe('a snapshot on disk', () => {
     expect(await latestOn(snapshotsOn(disk))).toBe(9);
   });
 
-  it('cannot be held once its deletion has started: `hold` rejects with SnapshotMismatch', async () => {
+  it('cannot be pinned once its deletion has started: `hold` rejects with SnapshotMismatch', async () => {
     const disk = new MemoryDisk();
     await disk.makeDirectory('/data');
     const snapshots = snapshotsOn(disk);
