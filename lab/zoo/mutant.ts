@@ -2,7 +2,7 @@
 export interface Mutant {
   /** The name that selects the mutant on the command line of `kontiki zoo`. */
   readonly name: string;
-  /** What the mutated code does wrong, in one sentence. */
+  /** A one-sentence description of the bug. */
   readonly description: string;
   /**
    * Where the bug is known from: a project with its issue number, commit or version, or the section of the
