@@ -44,7 +44,7 @@ const scenarioCases: readonly ScenarioCase[] = [
     scenario: scenarios.noFaults,
     seeds: 3,
     checker: 'durable-before-send',
-    message: /holds up to entry \d+, but only entry \d+ was durable$/,
+    message: /holds up to entry \d+, but its log was durable only up to entry \d+$/,
   },
   {
     mutant: 'change-called-done-too-early',
