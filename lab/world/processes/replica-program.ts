@@ -97,11 +97,12 @@ class ReplicaProgram {
       // Pass `serveClients` only when it is needed, because the replica may run an older version of Kontiki
       // that does not support it.
       ...(hasExternalClients(scenario.workload) ? { serveClients: true } : {}),
-      platform: { clock, random: random.stream('node') },
+      // Earlier releases know the `platform` option only by its deprecated name, and refuse unknown options.
+      doors: { clock, random: random.stream('node') },
       storage: storage.fileStorage({
         directory: paths.storage,
         ...storageSettings(scenario.cluster),
-        platform: {
+        doors: {
           clock,
           random: random.stream('storage'),
           disk,
@@ -113,7 +114,7 @@ class ReplicaProgram {
         transport.tcpTransport({
           listen: address,
           ...FAST_TCP_TIMINGS,
-          platform: { clock, random: random.stream('transport') },
+          doors: { clock, random: random.stream('transport') },
         }),
       ),
       stateMachine,

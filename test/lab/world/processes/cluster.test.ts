@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { startTimeOf } from '../../../../lab/world/processes/process-start-time.ts';
 import type { RunResult } from '../../../../lab/world/results/run-result.ts';
+import { firstRelease, noHistory } from '../../../promises/first-release.ts';
 import { temporaryFolder } from '../../cli/test-machine.ts';
 
 const PROGRAM = join(import.meta.dirname, '../../../../dist/lab/cli/kontiki.js');
@@ -49,6 +50,23 @@ it('a cluster of real processes survives a partition, a power loss and the addit
   // With other tests running, the host may be too busy to meet the scenario's time limits.
   if (result.violation !== null) expect(result.violation).toMatchObject({ undecided: true });
   expect([code, runFolders(folder)]).toEqual(result.violation === null ? [0, []] : [4, [expect.any(String)]]);
+});
+
+it('a replica can run the first release in a cluster of current replicas', async ({ skip }) => {
+  const release = await firstRelease();
+  if (release === null) return skip(noHistory);
+  const folder = temporaryFolder();
+  const [file, json] = [join(folder, 'mixed.yaml'), join(folder, 'results.json')];
+  writeFileSync(file, 'duration: 2s\n');
+  const args = [PROGRAM, 'run', file, '--world', 'processes', '--json', json, '--replica', `n1=${release}`];
+  await once(
+    spawn(process.execPath, args, { env: { ...process.env, TMPDIR: folder }, stdio: 'ignore' }),
+    'exit',
+  );
+  const [result] = (JSON.parse(readFileSync(json, 'utf8')) as { results: RunResult[] }).results;
+  // With other tests running, the host may be too busy to meet the scenario's time limits.
+  if (result?.violation !== null) expect(result?.violation).toMatchObject({ withheld: true });
+  expect(result?.operations.acknowledged).toBeGreaterThan(0);
 });
 
 it('the log size limit is also checked for replicas that run a different version of Kontiki than the test runner', async () => {
