@@ -139,15 +139,15 @@ export function encodeSessionRecord(
 export function parseSessionRecord(bytes: Uint8Array): SessionRecord | MalformedRecord {
   const version = bytes[0] ?? 0;
   if (version > VERSION) throw new UnknownRecordVersion(version);
-  if (version !== VERSION) return malformed(`version ${version}`);
+  if (version !== VERSION) return malformed(`unknown version ${version}`);
   const kind = kinds[bytes[1] ?? kinds.length];
-  if (kind === undefined) return malformed(`kind ${bytes[1] ?? 'missing'}`);
+  if (kind === undefined) return malformed(`unknown kind ${bytes[1] ?? 'missing'}`);
   const expected = lengths[kind];
   if (bytes.length < expected || (kind !== 'command' && bytes.length > expected)) {
-    return malformed(`${kind} of ${bytes.length} bytes`);
+    return malformed(`a ${kind} record cannot have ${bytes.length} bytes`);
   }
   const stampMs = readIntegerLE(bytes, 2);
-  if (!isIntegerAtLeast(stampMs, 0)) return malformed(`stamp ${stampMs}`);
+  if (!isIntegerAtLeast(stampMs, 0)) return malformed(`invalid timestamp ${stampMs}`);
   switch (kind) {
     case 'time':
       return { kind, stampMs };
@@ -157,7 +157,7 @@ export function parseSessionRecord(bytes: Uint8Array): SessionRecord | Malformed
       return parseCommand(bytes, stampMs);
     case 'close': {
       const id = readId(bytes);
-      return isIntegerAtLeast(id.index, 1) ? { kind, stampMs, id } : malformed(`session ${id.index}`);
+      return isIntegerAtLeast(id.index, 1) ? { kind, stampMs, id } : malformed(`invalid session ${id.index}`);
     }
   }
 }
@@ -181,7 +181,7 @@ function parseOpen(bytes: Uint8Array, stampMs: number): SessionRecord | Malforme
   );
   const limits = { timeoutMs, window, sessionsMax, resultBytesMax, timeStepMaxMs };
   for (const [name, value] of Object.entries(limits)) {
-    if (!isIntegerAtLeast(value, 1)) return malformed(`${name} ${value}`);
+    if (!isIntegerAtLeast(value, 1)) return malformed(`invalid ${name} ${value}`);
   }
   return { kind: 'open', stampMs, salt, ...limits };
 }
@@ -190,10 +190,10 @@ function parseCommand(bytes: Uint8Array, stampMs: number): SessionRecord | Malfo
   const id = readId(bytes);
   const sequence = readIntegerLE(bytes, HEAD_BYTES + 16);
   const lowestUnanswered = readIntegerLE(bytes, HEAD_BYTES + 24);
-  if (!isIntegerAtLeast(id.index, 1)) return malformed(`session ${id.index}`);
-  if (!isIntegerAtLeast(sequence, 1)) return malformed(`sequence ${sequence}`);
+  if (!isIntegerAtLeast(id.index, 1)) return malformed(`invalid session ${id.index}`);
+  if (!isIntegerAtLeast(sequence, 1)) return malformed(`invalid sequence ${sequence}`);
   if (!isIntegerAtLeast(lowestUnanswered, 1) || lowestUnanswered > sequence) {
-    return malformed(`lowest unanswered ${lowestUnanswered} of sequence ${sequence}`);
+    return malformed(`invalid lowest unanswered sequence ${lowestUnanswered} for sequence ${sequence}`);
   }
   const command = bytes.subarray(lengths.command);
   return { kind: 'command', stampMs, id, sequence, lowestUnanswered, command };

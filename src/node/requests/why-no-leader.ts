@@ -135,7 +135,7 @@ function whyNotAdmitted({ state, startup }: WaitingBoot): string {
  * replica are reported through events instead.
  */
 const JOIN_ANSWER_TEXTS: Partial<Record<JoinOutcome, string>> = {
-  listed: 'is about to send its log',
+  listed: 'already lists this replica as a member and will replicate its log to it',
   replacing: 'is admitting this replica as the replacement for the member that lost its disk',
   'waiting-for-operator': 'will admit this replica once an operator calls changeMembership',
   'waiting-for-change': 'will admit this replica after the current membership change',

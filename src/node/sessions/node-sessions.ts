@@ -137,8 +137,8 @@ export class NodeSessions<Command, Result> {
   ): Promise<SessionOutcome> {
     if (!(await this.#firstAttempts.isDifferentCommand(index, record.command))) return outcome;
     const why =
-      `entry ${index} applied another command under sequence ${record.sequence}, so another client holds this ` +
-      'session too; let each open its own';
+      `entry ${index} applied a different command with sequence ${record.sequence}, so another client is using this ` +
+      'session; open a separate session for each client';
     return { kind: 'refused', reason: 'other-command', why };
   }
 

@@ -278,13 +278,13 @@ export class SessionTable {
     this.#touch(session);
     this.#acknowledge(session, lowestUnanswered);
     if (sequence < session.lowestUnanswered) {
-      const why = `sequence ${sequence} was acknowledged: all below ${session.lowestUnanswered} are`;
+      const why = `sequence ${sequence} was already acknowledged, like every sequence below ${session.lowestUnanswered}`;
       return refused('acknowledged', why);
     }
     const known = session.results.get(sequence);
     if (known !== undefined) return this.#repeat(known);
     if (sequence >= session.lowestUnanswered + session.window) {
-      const why = `sequence ${sequence} is beyond the window of ${session.window} from ${session.lowestUnanswered}`;
+      const why = `sequence ${sequence} is outside the window of ${session.window} commands that starts at sequence ${session.lowestUnanswered}`;
       return refused('beyond-window', why);
     }
     return {
@@ -297,7 +297,7 @@ export class SessionTable {
 
   #repeat({ sequence, index, bytes, isRefusal, isLoose }: KeptResult): SettledOutcome {
     if (bytes === null) {
-      const why = `sequence ${sequence} was applied with entry ${index}, and its result is not kept`;
+      const why = `sequence ${sequence} was applied at log index ${index}, but its result is not stored`;
       return { kind: 'refused', reason: 'result-dropped', why, index };
     }
     this.#counts.repeated += 1;
@@ -397,7 +397,7 @@ function expiryOf({ lastActiveMs, timeoutMs }: Session): number {
 }
 
 function gone({ index }: SessionId): SettledOutcome {
-  return refused('session-gone', `session ${index} is closed, expired, evicted, or never was`);
+  return refused('session-gone', `session ${index} was closed, expired or evicted, or was never opened`);
 }
 
 function refused(reason: SessionRefusal, why: string): SettledOutcome {

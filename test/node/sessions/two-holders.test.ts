@@ -36,7 +36,7 @@ async function bank(changes: object = {}) {
 const otherCommandRefusal = {
   code: 'KONTIKI_SESSION_REFUSED',
   reason: 'other-command',
-  message: expect.stringMatching(/entry 4 applied another command under sequence 1/),
+  message: expect.stringMatching(/entry 4 applied a different command with sequence 1/),
 };
 
 describe('two clients that use the same session', () => {
