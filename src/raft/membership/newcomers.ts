@@ -45,7 +45,7 @@ export function resumeReplacement(context: Context): void {
   const { voters, learners } = currentConfiguration(state);
   for (const learner of learners) {
     // Find the member that this learner is to replace: the one with the same node id and a different storage.
-    // It can also be a learner, if it was demoted in the meantime.
+    // That member can also be a learner, if it was demoted in the meantime.
     const predecessor = [...voters, ...learners].find(
       (one) => one.id === learner.id && !sameMember(one, learner),
     );

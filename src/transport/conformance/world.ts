@@ -22,7 +22,7 @@ export interface ConformanceFixture {
 /** Registers one conformance case, which runs with its own endpoints. */
 export type TestCase = (title: string, body: (world: World) => Promise<void>) => void;
 
-/** The endpoints of one conformance case. */
+/** The transports that one test of the transport conformance suite opens and connects. */
 export class World {
   readonly fixture: ConformanceFixture;
   readonly #replicas: Replica[] = [];

@@ -465,7 +465,7 @@ async function truncateZeros(segment: Segment): Promise<void> {
 
 async function closeSegment(segment: Segment): Promise<void> {
   // Remove the zeros that this process preallocated at the end of the file; a failure to do so is harmless.
-  // Those of an earlier process are kept, so that a read-only open changes nothing.
+  // Zeros left by an earlier process are kept, so that a read-only open changes nothing.
   if (segment.zeroedTo > segment.size && !segment.hasOldZeros) await truncateZeros(segment).catch(() => {});
   await segment.file.close();
 }
