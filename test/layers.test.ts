@@ -47,6 +47,8 @@ it('the linter refuses exactly the imports that break the layer rules', () => {
   const biome = createRequire(import.meta.url).resolve('@biomejs/biome/bin/biome');
   const args = [biome, 'lint', '--vcs-enabled=false', '--reporter=github', 'src', 'lab'];
   const { stdout } = spawnSync(process.execPath, args, { cwd: root, encoding: 'utf8' });
-  const reported = [...stdout.matchAll(/file=.*?\/src\/kontiki\/([^,]+),.*breaks the layer rules/g)].map(([, file]) => file);
+  const reported = [...stdout.matchAll(/file=.*?\/src\/kontiki\/([^,]+),.*breaks the layer rules/g)].map(
+    ([, file]) => file,
+  );
   expect(reported.sort()).toEqual(refused.map(([file]) => file).sort());
 });
