@@ -12,7 +12,7 @@ export interface TlsOptions
   extends Pick<SecureContextOptions, 'key' | 'cert' | 'pfx' | 'passphrase' | 'minVersion'> {
   /**
    * The certificate authorities that sign the members' certificates. Certificates from any other authority
-   * are refused.
+   * are refused, even if that authority is in `pfx`.
    */
   readonly ca: string | Buffer | (string | Buffer)[];
   /**
@@ -105,9 +105,11 @@ function validateTlsOptions(options: TlsOptions): string[] {
   if (!isOptions(options)) return [`: expected an object of options, found ${formatValue(options)}`];
   const { ca, plain, pfx } = options;
   const problems = unknownOptions(options, Object.keys(KNOWN_OPTIONS), '.');
-  if (ca === undefined)
+  // Without `ca`, Node would trust the public authorities.
+  const authorities = [ca ?? []].flat();
+  if (authorities.length === 0)
     problems.push(".ca: expected the certificate of the authority that signs the members' certificates");
-  for (const one of [ca ?? []].flat()) {
+  for (const one of authorities) {
     if (!isCertificate(one)) problems.push(`.ca: expected the text of a PEM file, found ${formatValue(one)}`);
   }
   for (const name of ['key', 'cert'] as const) {

@@ -6,6 +6,7 @@ import { isPromiseLike } from '../../platform/promise-like.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { Address } from '../address.ts';
 import { errorReason } from '../errors.ts';
+import { isSignedByCa } from './authorities.ts';
 import { type Certificates, contextOf, type TlsOptions } from './tls-options.ts';
 
 /** Receives the outcome of `TlsLinks.accept`. At most one callback is called per connection. */
@@ -48,13 +49,15 @@ export class TlsLinks {
   dial(address: Address, receiver: NodeId): Socket {
     const options = this.certificates.current();
     if (options.plain === 'dialled') return connectPlain({ ...address, noDelay: true, keepAlive: true });
-    const socket = connect({
+    const socket: TLSSocket = connect({
       ...contextOf(options),
       ...address,
       // Send no server name (SNI), because a member is identified by its id and not by its host name.
       servername: '',
       checkServerIdentity: (_host, certificate) => {
-        const problem = verifyMemberCertificate(options, receiver, certificate);
+        const problem = isSignedByCa(options, socket.getPeerCertificate(true))
+          ? verifyMemberCertificate(options, receiver, certificate)
+          : `the presented certificate is not trusted: ${UNKNOWN_SIGNER} (${NOT_SIGNED_BY_CA})`;
         return problem === null ? undefined : new Error(problem);
       },
     });
@@ -122,15 +125,17 @@ export class TlsLinks {
    * event of that server belongs to this connection.
    */
   #secure(socket: Socket, acceptor: Acceptor): void {
+    const options = this.certificates.current();
     createServer({
-      ...contextOf(this.certificates.current()),
+      ...contextOf(options),
       requestCert: true,
       // Untrusted certificates are refused below. If Node refused them, neither side would learn the reason.
       rejectUnauthorized: false,
       handshakeTimeout: this.#handshakeTimeoutMs,
     })
       .once('secureConnection', (secured) => {
-        if (secured.authorized) this.#admit(socket, secured, acceptor);
+        const isTrusted = secured.authorized && isSignedByCa(options, secured.getPeerCertificate(true));
+        if (isTrusted) this.#admit(socket, secured, acceptor);
         else this.#refuseUntrusted(socket, secured, acceptor);
       })
       .once('tlsClientError', (error) => acceptor.onRefused(errorReason(error), null))
@@ -144,8 +149,8 @@ export class TlsLinks {
   #refuseUntrusted(raw: Socket, secured: TLSSocket, acceptor: Acceptor): void {
     const timer = this.#clock.setTimer(this.#handshakeTimeoutMs, () => raw.destroy());
     raw.once('close', () => this.#clock.clearTimer(timer));
-    const code = String(secured.authorizationError);
-    const why = UNTRUSTED_REASONS[code] ?? 'it is not signed by a trusted certificate authority';
+    const code = String(secured.authorizationError ?? NOT_SIGNED_BY_CA);
+    const why = UNTRUSTED_REASONS[code] ?? UNKNOWN_SIGNER;
     const hasCertificate = Object.keys(secured.getPeerCertificate()).length > 0;
     secured.on('error', () => {}).resume();
     acceptor.onRefused(
@@ -207,6 +212,10 @@ function runCertificateCallback(name: 'isOf' | 'isClient', callback: () => unkno
 
 const namesOf = ({ subjectaltname = 'no subject alternative name' }: PeerCertificate): string =>
   `it has ${subjectaltname}`;
+
+const UNKNOWN_SIGNER = 'it is not signed by a trusted certificate authority';
+/** The code for a certificate that Node accepted only because of an authority in the `pfx` file. */
+const NOT_SIGNED_BY_CA = 'NOT_SIGNED_BY_CA';
 
 /** Explanations by OpenSSL error code. The many codes for an unknown signer share a default message. */
 const UNTRUSTED_REASONS: Readonly<Record<string, string>> = {

@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { connect as connectEncrypted } from 'node:tls';
 import { runInNewContext } from 'node:vm';
@@ -187,6 +188,8 @@ describe('encrypted links', () => {
     const { ca, key, cert } = certificateOf('n1');
     const open = (tls: object) => () => tcpTransport({ listen: '127.0.0.1:0', tls: tls as TlsOptions });
     expect(open({ key, cert })).toThrow(/tls.ca: expected the certificate of the authority that signs/);
+    for (const none of [null, []])
+      expect(open({ ca: none, key, cert })).toThrow(/tls.ca: expected the certificate of/);
     expect(open({ ca, key, cert, plain: 'maybe' })).toThrow(
       /tls.plain: expected refused, accepted or dialled/,
     );
@@ -195,5 +198,45 @@ describe('encrypted links', () => {
     expect(open({ ca })).toThrow(/tls.key: expected .* found nothing.*tls.cert: expected .* found nothing/);
     expect(open({ ca: 'certs/ca.pem', key, cert })).toThrow(/tls.ca: expected .* found "certs\/ca.pem"/);
     expect(open({ ca, key, cert, isOf: 'n1' })).toThrow(/tls.isOf: expected a function, found "n1"/);
+  });
+});
+
+describe('with a pfx file that also holds an authority above `ca`', () => {
+  const read = (name: string) => readFileSync(new URL(`../chain/${name}`, import.meta.url));
+  const tlsOf = (name: string): TlsOptions => ({
+    pfx: read(`${name}.pfx`),
+    passphrase: 'test',
+    ca: read('cluster.pem'),
+  });
+
+  it.each([
+    ['directly', 'n2'],
+    ['through an intermediate', 'n3'],
+  ])('a member that `ca` signed %s is accepted in both directions', async (_, id) => {
+    const n1 = await world.open('n1', { tls: tlsOf('n1') });
+    const member = await world.open(id, { tls: tlsOf(id) });
+    n1.setPeers(member);
+    member.setPeers(n1);
+    await n1.reach(member);
+    await member.reach(n1);
+    expect([n1.events, member.events].flat().filter(({ kind }) => kind === 'refused')).toEqual([]);
+  });
+
+  it('an incoming connection is refused if only the higher authority signed its certificate', async () => {
+    const n1 = await world.open('n1', { tls: tlsOf('n1') });
+    const outsider = await world.open('n2', { tls: tlsOf('outsider') });
+    outsider.setPeers(n1);
+    expect(await n1.waitForEvent('refused')).toMatchObject({
+      reason: 'not-trusted',
+      message: expect.stringContaining('NOT_SIGNED_BY_CA'),
+    });
+    expect(outsider.events.map(({ kind }) => kind)).not.toContain('connected');
+  });
+
+  it('an outgoing connection is refused if only the higher authority signed the certificate', async () => {
+    const n1 = await world.open('n1', { tls: tlsOf('n1') });
+    n1.setPeers(await world.open('n2', { tls: tlsOf('outsider') }));
+    expect((await n1.waitForEvent('disconnected')).reason).toContain('NOT_SIGNED_BY_CA');
+    expect(n1.events.map(({ kind }) => kind)).not.toContain('connected');
   });
 });
