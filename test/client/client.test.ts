@@ -51,7 +51,7 @@ function lossyLink() {
   return link;
 }
 
-describe('a client', () => {
+describe('a remote client of a Raft cluster', () => {
   it('proposes, reads at every consistency level, and reports the leader', async () => {
     const { leader } = await nodes.bootstrap(['a', 'b', 'c'], () => ({
       ...served(),

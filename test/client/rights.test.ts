@@ -17,7 +17,7 @@ afterEach(async () => {
   await cluster.close();
 });
 
-describe('over TLS', () => {
+describe('client authentication over TLS', () => {
   it('a client can propose and read with a certificate that names no replica', async () => {
     await cluster.openAlone('n1', { tls: certificateOf('n1') });
     const client = cluster.connect({ tls: certificateOf('client') });
@@ -33,7 +33,7 @@ describe('over TLS', () => {
     ],
     ['with a certificate from another authority', certificateOf('strange-client'), /n1 at/],
     ["with a member's certificate", certificateOf('n2'), /is not a client certificate: it has DNS:n2/],
-  ])('a client %s is refused, and the error says why', async (_, tls, why) => {
+  ])('refuses a client that connects %s, with an error that says why', async (_, tls, why) => {
     const { node } = await cluster.openAlone('n1', { tls: certificateOf('n1') });
     const client = cluster.connect({ tls, requestTimeoutMs: 300 });
     await expect(client.propose(5)).rejects.toThrow(why);

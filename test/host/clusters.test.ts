@@ -63,7 +63,7 @@ it('hosts from different clusters can share a group and serve its clients once t
   }
 });
 
-describe('a directory used alternately by standalone nodes and hosts', () => {
+describe('a data directory used alternately by single-group (standalone) nodes and multi-group hosts', () => {
   async function folder() {
     const directory = await mkdtemp(join(tmpdir(), 'kontiki-host-'));
     onTestFinished(() => rm(directory, { recursive: true }));
@@ -155,7 +155,7 @@ describe('a directory used alternately by standalone nodes and hosts', () => {
     ['default', 2, false],
     ['users', 1, false],
   ])(
-    'after a host created the group %s %i time(s), can be opened for that group by a standalone node: %s',
+    'lets a standalone node open a group that a host created only if it is `default` and was never re-created (group %s, created %i time(s), allowed: %s)',
     async (name, generations, isAllowed) => {
       const sharedOptions = await folder();
       const host = await RaftHost.open(sharedOptions());

@@ -30,7 +30,7 @@ async function world(groups: readonly string[]) {
   return { world: made, hosts, nodesOf, sentInASecond };
 }
 
-describe('idle groups on three hosts', () => {
+describe('idle Raft groups that have paused their heartbeats (quiescent) on three multi-group hosts', () => {
   it('together send no more messages than one active group would, and keep their leaders', async () => {
     const { world: made, hosts, nodesOf, sentInASecond } = await world(['a', 'b', 'c', 'd', 'e', 'f']);
     await made.settle(leaderOf(nodesOf('a')).propose(1));

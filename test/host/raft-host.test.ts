@@ -17,7 +17,7 @@ const leaderOf = (nodes: readonly Node[]): Node => {
 const bootstrap = { members: ids.map((id) => ({ id, address: id })) };
 const options = (): Options => ({ stateMachine: new Total(), bootstrap });
 
-describe('several groups on three hosts', () => {
+describe('several Raft groups that share three multi-group hosts', () => {
   it('each have their own cluster id, leader and log', async () => {
     const world = new HostWorld();
     const hosts = await three(world);

@@ -2,9 +2,9 @@ import { describe, expect, it } from 'vitest';
 import { runs } from '../runs.ts';
 import { runWithRandomFaults } from './random-faults.ts';
 
-describe('groups on several hosts under random faults', () => {
+describe('Raft groups on several multi-group hosts under random faults', () => {
   it.each(Array.from({ length: runs(3) }, (_, at) => at + 1))(
-    'stay consistent and become quiescent afterwards (seed %i)',
+    'stay consistent, and pause their heartbeats (become quiescent) once idle again (seed %i)',
     async (seed) => {
       const groups = await runWithRandomFaults(seed, 6);
       const { world, ids, ledgers } = groups;

@@ -34,7 +34,7 @@ function applierOf(apply: (text: string) => unknown, clock = new ManualClock()) 
   return { applier, order };
 }
 
-describe('Applier.apply', () => {
+describe('applying committed entries to the state machine (Applier.apply)', () => {
   it('runs synchronously with a synchronous state machine, and skips entries that are not commands', () => {
     const { applier, order } = applierOf((text) => text.toUpperCase());
     const outcome = applier.apply([command(1, 'a'), { kind: 'noop', index: 2, term: 1 }, command(3, 'c')]);
@@ -143,7 +143,7 @@ describe('Applier.apply', () => {
   });
 });
 
-describe('Applier.restore', () => {
+describe('restoring the state machine from a snapshot (Applier.restore)', () => {
   const meta: SnapshotMeta = {
     index: 7,
     term: 2,

@@ -243,12 +243,15 @@ describe('opening a damaged log', () => {
       { join: ['n2'] },
     ],
     ['with nothing lost, on the only voter', 'opened', [{ first: ['n1'] }], {}],
-  ])('%s has the outcome "%s"', async (_what, outcome, [lists, ...lost], named) => {
-    const listOf = (ids: string[] | undefined) => ids?.map((id) => ({ id, address: id })) ?? null;
-    const storage = await damaged(lists, ...lost);
-    const others = { bootstrap: listOf(named.bootstrap), join: listOf(named.join) };
-    expect(await opened(storage, others)).toMatch(new RegExp(`^${outcome}`));
-  });
+  ])(
+    'is refused only if no other replica is known that could repair it (%s: %s)',
+    async (_what, outcome, [lists, ...lost], named) => {
+      const listOf = (ids: string[] | undefined) => ids?.map((id) => ({ id, address: id })) ?? null;
+      const storage = await damaged(lists, ...lost);
+      const others = { bootstrap: listOf(named.bootstrap), join: listOf(named.join) };
+      expect(await opened(storage, others)).toMatch(new RegExp(`^${outcome}`));
+    },
+  );
 
   it('succeeds if the log lists only this voter but a snapshot that supersedes it lists others', async () => {
     const storage = await damaged({ first: ['n1'], second: ['n1'] }, { from: 5, to: 5 });

@@ -4,7 +4,7 @@ import { nodeClock } from '../../src/platform/node-clock.ts';
 import { nodeRandom } from '../../src/platform/node-random.ts';
 import { Nodes } from './nodes.ts';
 
-describe('ClockWatch', () => {
+describe('the detector of machine suspensions, which compares the wall clock with the monotonic clock (ClockWatch)', () => {
   it('measures from the last reported divergence, so that many short suspensions add up', () => {
     const clock = { ...nodeClock(), now: () => 0, wall: () => 100 };
     const watch = new ClockWatch(clock);

@@ -87,27 +87,30 @@ const invalidNumbers: readonly [found: unknown, told: string][] = [
   [Symbol('five'), 'a symbol'],
 ];
 
-describe.each(numbers)('numeric options of %s (%#)', (_where, make, name, leastValue) => {
-  it.each(invalidNumbers)(
-    `${name} is refused when it is %o, and the message shows the value`,
-    (found, expectedText) => {
-      const problems = problemsOf(make({ [name]: found }));
-      expect(problems).toHaveLength(1);
-      expect(problems[0]).toContain(name);
-      expect(problems[0]).toContain(expectedText);
-    },
-  );
+describe.each(numbers)(
+  'validation of the numeric options of %s (case %#)',
+  (_where, make, name, leastValue) => {
+    it.each(invalidNumbers)(
+      `${name} is refused when it is %o, and the message shows the value`,
+      (found, expectedText) => {
+        const problems = problemsOf(make({ [name]: found }));
+        expect(problems).toHaveLength(1);
+        expect(problems[0]).toContain(name);
+        expect(problems[0]).toContain(expectedText);
+      },
+    );
 
-  it(`${name} is refused below its minimum`, () => {
-    expect(problemsOf(make({ [name]: leastValue - 1 })).join()).toContain(name);
-  });
+    it(`${name} is refused below its minimum`, () => {
+      expect(problemsOf(make({ [name]: leastValue - 1 })).join()).toContain(name);
+    });
 
-  it(`${name} set to undefined counts as omitted`, () => {
-    expect(problemsOf(make({ [name]: undefined }))).toEqual([]);
-  });
-});
+    it(`${name} set to undefined counts as omitted`, () => {
+      expect(problemsOf(make({ [name]: undefined }))).toEqual([]);
+    });
+  },
+);
 
-describe('option validation refuses', () => {
+describe('option validation', () => {
   it.each<[string, () => unknown, RegExp]>([
     [
       'null instead of options',
@@ -270,14 +273,14 @@ describe('option validation refuses', () => {
       policy({ every: 5 }),
       /^every: no such option; valid options are entries, bytes, keepEntries/,
     ],
-  ])('%s', (_what, make, expected) => {
+  ])('reports exactly one problem for an invalid option: %s', (_what, make, expected) => {
     const problems = problemsOf(make);
     expect(problems).toHaveLength(1);
     expect(problems[0]).toMatch(expected);
   });
 
   it.each([-1, Number.NaN, Number.POSITIVE_INFINITY, '5', null])(
-    'a memory network with a latency of %o',
+    'refuses a memory network with an invalid latency: %o',
     (latencyMs) => {
       expect(() => memoryNetwork({ latencyMs: latencyMs as number })).toThrow(
         /^invalid options for memoryNetwork: latencyMs/,
@@ -288,7 +291,7 @@ describe('option validation refuses', () => {
     },
   );
 
-  it('a transport whose message limit is too small, and accepts one exactly at the limit', () => {
+  it('refuses a transport whose message limit is too small, and accepts one exactly at the limit', () => {
     const overhead = 64 * 1024;
     const carrying = (frameBytesMax: number, more: object = {}) =>
       open({ transport: tcpTransport({ listen: '127.0.0.1:0', frameBytesMax }), ...more });

@@ -119,11 +119,14 @@ describe('the options of RaftNode.open', () => {
       { raft: { inflightBytesMax: 1024 } },
       /^raft: inflightBytesMax \(1024\) must be at least messageBytesMax/,
     ],
-  ])('refuse %s', (_name, changes, expected) => {
-    const problems = problemsOf(changes);
-    expect(problems).toHaveLength(1);
-    expect(problems[0]).toMatch(expected);
-  });
+  ])(
+    'are refused with exactly one validation problem if one of them is invalid: %s',
+    (_name, changes, expected) => {
+      const problems = problemsOf(changes);
+      expect(problems).toHaveLength(1);
+      expect(problems[0]).toMatch(expected);
+    },
+  );
 
   it('accept the heartbeat at exactly half the election timeout', () => {
     expect(problemsOf({ raft: { heartbeatIntervalMs: 250 } })).toEqual([]);

@@ -28,7 +28,7 @@ for (const backend of ['files', 'level'] as const) {
   }
 }
 
-describe('the zstd codec option', () => {
+describe('the storage option that compresses the log with zstd', () => {
   it('is accepted if this Node has zstd, and refused otherwise', () => {
     const make = () => fileStorage({ directory: '/nowhere', codec: 'zstd' });
     if (hasZstd) expect(make).not.toThrow();

@@ -9,7 +9,7 @@ describe('parseAddress() and formatAddress()', () => {
     ['localhost:0', 'localhost', 0],
   ];
   for (const [text, host, port] of good) {
-    it(`round-trip ${text}`, () => {
+    it(`round-trip the valid address ${text}`, () => {
       const address = parseAddress(text);
       expect(address).toEqual({ host, port });
       if (typeof address !== 'string') expect(formatAddress(address)).toBe(text);
@@ -28,19 +28,22 @@ describe('parseAddress() and formatAddress()', () => {
     'a b:1',
     '[]:1',
   ]) {
-    it(`reject ${JSON.stringify(text)} with a message that shows the expected format`, () => {
+    it(`reject the invalid address ${JSON.stringify(text)} with a message that shows the expected format`, () => {
       expect(parseAddress(text)).toMatch(/is not an address: expected host:port, such as/);
     });
   }
 });
 
-describe('isWildcard()', () => {
-  it.each(['0.0.0.0', '0', '::', '::0', '0:0:0:0:0:0:0:0', '::ffff:0.0.0.0'])('is true for %s', (host) => {
-    expect(isWildcard({ host, port: 7001 })).toBe(true);
-  });
+describe('detecting an address that listens on every interface (isWildcard)', () => {
+  it.each(['0.0.0.0', '0', '::', '::0', '0:0:0:0:0:0:0:0', '::ffff:0.0.0.0'])(
+    'returns true for a wildcard address: %s',
+    (host) => {
+      expect(isWildcard({ host, port: 7001 })).toBe(true);
+    },
+  );
 
   it.each(['127.0.0.1', '10.0.0.0', '::1', '0::1', 'fe80::', 'localhost', 'a0'])(
-    'is false for %s',
+    'returns false for any other address: %s',
     (host) => {
       expect(isWildcard({ host, port: 7001 })).toBe(false);
     },

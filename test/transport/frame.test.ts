@@ -26,7 +26,7 @@ const bytesOf = (...frames: Uint8Array[]): Uint8Array =>
   Uint8Array.from(frames.flatMap((frame) => [...frame]));
 const pattern = (length: number): Uint8Array => Uint8Array.from({ length }, (_, i) => (i * 7) % 256);
 
-describe('frames', () => {
+describe('the frames that delimit messages on a TCP stream', () => {
   it('are read back intact however the stream is chunked', () => {
     const bodies = fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 8 });
     const cuts = fc.array(fc.nat(2000), { maxLength: 30 });
@@ -107,7 +107,7 @@ describe('frames', () => {
   });
 });
 
-describe('FrameReader on a damaged or hostile stream', () => {
+describe('the reader of TCP message frames (FrameReader), on a damaged or hostile stream,', () => {
   const stream = bytesOf(encodeFrame(pattern(40)), encodeFrame(pattern(7)));
   const intact = [[...pattern(40)], [...pattern(7)]];
 

@@ -64,7 +64,7 @@ describe('a hello (the first handshake message)', () => {
     ],
   ];
   for (const [description, verdict, expected] of table) {
-    it(`${description}: ${expected}`, () => {
+    it(`is accepted or refused according to the identities of sender and receiver (${description}: ${expected})`, () => {
       expect(verdict?.reason ?? 'welcome').toBe(expected);
     });
   }
@@ -95,7 +95,7 @@ describe('a hello (the first handshake message)', () => {
   });
 });
 
-describe('the response to a handshake hello', () => {
+describe('the response to the first handshake message (hello)', () => {
   const table: readonly [string, Refusal | null, Refusal['reason'] | 'welcome'][] = [
     ['from the intended replica', welcomeVerdict(identity('b', one), 'b', identity('a', one)), 'welcome'],
     [
@@ -107,7 +107,7 @@ describe('the response to a handshake hello', () => {
     ['from a replica without a cluster', welcomeVerdict(identity('b'), 'b', identity('a', one)), 'welcome'],
   ];
   for (const [description, verdict, expected] of table) {
-    it(`${description}: ${expected}`, () => {
+    it(`is accepted only from the intended replica, and not from another cluster (${description}: ${expected})`, () => {
       expect(verdict?.reason ?? 'welcome').toBe(expected);
     });
   }

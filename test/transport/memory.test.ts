@@ -33,7 +33,7 @@ const query = (from: string, to: string): Envelope => ({
 
 const microtasks = (): Promise<void> => new Promise((resolve) => queueMicrotask(resolve));
 
-describe('the memory network', () => {
+describe('the in-memory network transport', () => {
   it('delivers in a microtask when it has no clock', async () => {
     const { a, received } = await openPair(memoryNetwork());
     a.send(query('a', 'b'));

@@ -18,7 +18,7 @@ function naiveFind(peers: readonly Peer[], id: string, incarnation: string | nul
   );
 }
 
-describe('PeerTable', () => {
+describe("the transport's table of peers and their addresses (PeerTable)", () => {
   it('find() agrees with the documented lookup rule for any peer list', () => {
     const table = new PeerTable();
     fc.assert(

@@ -22,7 +22,7 @@ const append = (rest: Partial<AppendEntries> = {}): AppendEntries => ({
   ...rest,
 });
 
-describe('an envelope', () => {
+describe('a Raft message with its sender and receiver (envelope)', () => {
   for (const [kind, message] of Object.entries(messages)) {
     it(`with a ${kind} survives an encode and decode unchanged`, () => {
       fc.assert(
@@ -68,7 +68,7 @@ describe('an envelope', () => {
   });
 });
 
-describe('the route cache: envelopes from one sender', () => {
+describe('with cached routing headers, messages (envelopes) from one sender', () => {
   const from = { id: 'n1', incarnation: '00000000000000aa', boot: 3 };
   const expectRoundTrip = (sent: Envelope) =>
     expect(decodeEnvelope(encodeEnvelope(sent))).toStrictEqual(sent);
@@ -113,7 +113,7 @@ describe('the route cache: envelopes from one sender', () => {
   });
 });
 
-describe('encodeInPieces()', () => {
+describe('encoding a message as a list of buffers (encodeInPieces)', () => {
   const sent = (...sizes: number[]) => {
     const entries = sizes.map((size, at) => command(11 + at, 5, ...new Uint8Array(size).fill(at + 1)));
     return envelope(append({ entries }));
@@ -138,7 +138,7 @@ describe('encodeInPieces()', () => {
   });
 });
 
-describe('decoding corrupted bytes', () => {
+describe('decoding corrupted bytes as a message (envelope)', () => {
   it('either fails or yields an envelope that encodes to those same bytes', () => {
     const mutation = fc.record({ at: fc.nat(), to: fc.integer({ min: 0, max: 255 }), cut: fc.nat(3) });
     fc.assert(
@@ -196,7 +196,7 @@ describe('decoding corrupted bytes', () => {
   });
 });
 
-describe('decoding an envelope refuses, with a reason,', () => {
+describe('decoding a message (envelope) refuses, with a reason,', () => {
   const cases: readonly [string, Uint8Array, RegExp][] = [
     ['nothing', new Uint8Array(0), /ends in the middle of header/],
     ['a header that is not an array', packr.pack('hello'), /header: expected an array, found byte 0xa5/],
@@ -365,7 +365,7 @@ describe('decoding an envelope refuses, with a reason,', () => {
   });
 });
 
-describe('encoding an envelope refuses, with a reason,', () => {
+describe('encoding a message (envelope) refuses, with a reason,', () => {
   const heartbeat = { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null } as const;
   const cases: readonly [string, Envelope, RegExp][] = [
     [

@@ -126,7 +126,7 @@ it.each([
   [new NotLeader(null), {}],
   [new Overloaded('disk-backlog', 'too much'), { reason: 'disk-backlog' }],
   [new TooStale(5, 20), { provenMs: 20 }],
-])("a replica's error is recreated on the client: %s", (error, fields) => {
+])('an error that a replica sends is recreated on the client (error: %s)', (error, fields) => {
   const arrived = errorOf(failureOf(error));
   expect(arrived).toBeInstanceOf(KontikiError);
   expect(arrived).toMatchObject({ name: error.name, code: error.code, message: error.message, ...fields });

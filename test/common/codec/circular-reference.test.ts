@@ -9,12 +9,15 @@ it.each([
   ['the value of a map', (back: unknown) => new Map([[1, back]])],
   ['the key of a map', (back: unknown) => new Map([[back, 1]])],
   ['the cause of an error', (cause: unknown) => new Error('no', { cause })],
-])('detects a circular reference through %s', (_what, wrap) => {
-  const list: unknown[] = [undefined, null];
-  expect(hasCircularReference([wrap(list), wrap(list)])).toBe(false);
-  list.push(wrap(list));
-  expect(hasCircularReference({ list })).toBe(true);
-});
+])(
+  'the search for circular references in a value to be encoded finds a cycle that runs through %s',
+  (_what, wrap) => {
+    const list: unknown[] = [undefined, null];
+    expect(hasCircularReference([wrap(list), wrap(list)])).toBe(false);
+    list.push(wrap(list));
+    expect(hasCircularReference({ list })).toBe(true);
+  },
+);
 
 it('the search for circular references visits an object only once, even if it is referenced many times', () => {
   let shared: unknown = {};

@@ -49,7 +49,7 @@ function nested(levels: number, wrap: (value: unknown) => unknown): unknown {
   return value;
 }
 
-describe('the default codec', () => {
+describe('the default codec for commands', () => {
   it('round-trips every value that it accepts, and the first release decodes the same value', () => {
     let taken = 0;
     fc.assert(
@@ -164,7 +164,7 @@ class List extends Array {}
 const cycle: { self?: unknown } = {};
 cycle.self = cycle;
 
-describe('the default codec refuses, with the path to the offending part,', () => {
+describe('the default codec for commands', () => {
   it.each([
     ['a Map', { at: [new Map([[new Date(0), 1]])] }, '.at[0]', /is a Map.*an array of its entries/],
     ['a class instance', { point: new Point() }, '.point', /is an instance of Point/],
@@ -229,31 +229,34 @@ describe('the default codec refuses, with the path to the offending part,', () =
       '',
       /Float16/,
     ],
-  ])('%s', (_what, value, part, message) => {
-    const refusal = (() => {
-      try {
-        return codec.encode(value);
-      } catch (error) {
-        return error;
-      }
-    })();
-    expect(refusal).toBeInstanceOf(ValueRefused);
-    expect(refusal).toMatchObject({ code: 'KONTIKI_VALUE_REFUSED', outcomeKnown: true, part });
-    expect((refusal as Error).message).toMatch(message);
-  });
+  ])(
+    'refuses a value that it cannot encode, and gives the path to the offending part: %s',
+    (_what, value, part, message) => {
+      const refusal = (() => {
+        try {
+          return codec.encode(value);
+        } catch (error) {
+          return error;
+        }
+      })();
+      expect(refusal).toBeInstanceOf(ValueRefused);
+      expect(refusal).toMatchObject({ code: 'KONTIKI_VALUE_REFUSED', outcomeKnown: true, part });
+      expect((refusal as Error).message).toMatch(message);
+    },
+  );
 
   it.each([
     ['arrays', (value: unknown) => [value]],
     ['objects', (value: unknown) => ({ value })],
     ['sets', (value: unknown) => new Set([value])],
-  ])('%s nested more than 1,000 levels deep', (_what, wrap) => {
+  ])('refuses %s nested more than 1,000 levels deep', (_what, wrap) => {
     const deepest = nested(1_000, wrap);
     expect(codec.encode(codec.decode(codec.encode(deepest)))).toEqual(codec.encode(deepest));
     expect(() => codec.encode(wrap(deepest))).toThrow(/1000 levels/);
   });
 });
 
-describe('a custom codec', () => {
+describe('a user-supplied codec', () => {
   const json = userCodec<unknown>('codec', {
     encode: (value) => Buffer.from(JSON.stringify(value)),
     decode: (bytes) => JSON.parse(bytes.toString()),
@@ -269,10 +272,13 @@ describe('a custom codec', () => {
     ['a string', (value: unknown) => JSON.stringify(value)],
     ['undefined', () => undefined],
     ['an object', async () => Buffer.from('x')],
-  ])('fails with the name of its option if encode returns %s', (found, encode) => {
-    const wrong = userCodec<unknown>('resultCodec', { encode: encode as never, decode: () => 1 });
-    expect(() => wrong.encode(1)).toThrow(`resultCodec.encode returned ${found}; it must return bytes`);
-  });
+  ])(
+    "causes an error that names the codec's option if encode() returns something other than bytes: %s",
+    (found, encode) => {
+      const wrong = userCodec<unknown>('resultCodec', { encode: encode as never, decode: () => 1 });
+      expect(() => wrong.encode(1)).toThrow(`resultCodec.encode returned ${found}; it must return bytes`);
+    },
+  );
 
   it('can reuse the bytes that it returned from encode', () => {
     const own = new Uint8Array([1]);
@@ -300,7 +306,7 @@ describe('a custom codec', () => {
   });
 });
 
-describe('the log codec', () => {
+describe('the codec for commands that are written to the log', () => {
   it('encodes like the default codec, and never overwrites earlier output', () => {
     const log = logCodec<unknown>();
     const lengths = [0, 1, 200, 1000, 1020, 1030, 5000];
@@ -313,7 +319,7 @@ describe('the log codec', () => {
   });
 });
 
-describe('a top-level Uint8Array', () => {
+describe('a Uint8Array that the default codec encoded as the top-level value', () => {
   it.each([0, 1, 254, 255, 256, 65_534, 65_535, 65_536])(
     'of %i bytes is decoded into its own buffer',
     (length) => {
@@ -363,7 +369,7 @@ describe('a top-level Uint8Array', () => {
   });
 });
 
-describe('the scratch buffer of the default codec', () => {
+describe('the scratch buffer that the default codec reuses between calls', () => {
   const value = (fill: number) => [
     Buffer.alloc(9, fill),
     new Uint16Array(9).fill(fill),

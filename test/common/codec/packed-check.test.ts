@@ -7,7 +7,7 @@ import { ValueRefused } from '../../../src/common/errors.ts';
 
 const codec = msgpackCodec();
 
-it('checkPacked accepts everything that the default codec encodes', () => {
+it('the validator of encoded values (checkPacked) accepts everything that the default codec encodes', () => {
   const kinds = [
     undefined,
     null,
@@ -45,7 +45,7 @@ it('checkPacked accepts everything that the default codec encodes', () => {
   expect(checked).toBeGreaterThan(50);
 });
 
-it('checkPacked accepts a value encoded by the first release', () => {
+it('the validator of encoded values (checkPacked) accepts a value encoded by the first release', () => {
   const packr = new Packr({ useRecords: false });
   expect(() => checkPacked(packr.pack({ a: [1, 'b', null], c: { d: 1.5 } }))).not.toThrow();
 });
@@ -63,6 +63,6 @@ it.each([
   ['more than one value', Buffer.of(1, 2)],
   ['nesting that would overflow the stack', Buffer.alloc(100_000, 0x91)],
   ['the reserved tag 0xc1', Buffer.of(0xc1)],
-])('checkPacked rejects %s', (_, bytes) => {
+])('the validator of encoded values (checkPacked) rejects invalid input: %s', (_, bytes) => {
   expect(() => checkPacked(bytes)).toThrow(RangeError);
 });

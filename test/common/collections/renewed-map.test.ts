@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { RenewedMap } from '../../../src/common/collections/renewed-map.ts';
 import { RenewedSet } from '../../../src/common/collections/renewed-set.ts';
 
-test('RenewedMap behaves like a Map and keeps insertion order across renewals', () => {
+test('RenewedMap, which periodically replaces its inner Map, behaves like a Map and keeps insertion order', () => {
   const [renewed, plain] = [new RenewedMap([[0, 'first']]), new Map([[0, 'first']])];
   for (let key = 1; key < 20_000; key += 1) {
     for (const map of [renewed, plain]) {
@@ -20,7 +20,7 @@ test('RenewedMap behaves like a Map and keeps insertion order across renewals', 
   expect([renewed.size, ...renewed.values()]).toEqual([0]);
 });
 
-test('RenewedSet behaves like a Set', () => {
+test('RenewedSet, which periodically replaces its inner collection, behaves like a Set', () => {
   const set = new RenewedSet();
   for (const value of ['a', 'b', 'a', 'c']) set.add(value);
   expect([set.delete('b'), set.delete('b'), set.size, ...set]).toEqual([true, false, 2, 'a', 'c']);

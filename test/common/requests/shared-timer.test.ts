@@ -10,7 +10,7 @@ function setUp() {
   return { clock, timers, fired, set };
 }
 
-describe('timers with the shared delay', () => {
+describe('timeouts of equal length that are queued on one shared timer', () => {
   it('fire on time and in order, using one clock timer', () => {
     const { clock, fired, set } = setUp();
     set('a');
@@ -67,7 +67,7 @@ describe('timers with the shared delay', () => {
   });
 });
 
-describe('a timer with a different delay', () => {
+describe('a timeout whose length differs from that of the shared timer', () => {
   it('gets its own clock timer', () => {
     const { clock, timers, fired, set } = setUp();
     set('common');
@@ -79,7 +79,7 @@ describe('a timer with a different delay', () => {
   });
 });
 
-describe('a stopped shared timer', () => {
+describe('a timer shared by many timeouts, once it is stopped,', () => {
   it('releases its clock timer when the last queued timer is cleared', () => {
     const { clock, timers, set } = setUp();
     const last = set('a');

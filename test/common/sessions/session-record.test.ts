@@ -35,7 +35,7 @@ const records: fc.Arbitrary<SessionRecord> = fc.oneof(
 const plain = (record: object): object =>
   'command' in record ? { ...record, command: [...(record.command as Uint8Array)] } : record;
 
-describe('a session record', () => {
+describe('the payload of a client-session log entry (session record)', () => {
   it('survives encoding and parsing with any valid field values', () => {
     fc.assert(
       fc.property(records, (record) => {
@@ -70,7 +70,7 @@ describe('a session record', () => {
     ['a timestamp that is NaN', [1, 0, 0, 0, 0, 0, 0, 0, 0xf8, 0x7f]],
     ['a negative timestamp', [1, 0, 0, 0, 0, 0, 0, 0, 0xf0, 0xbf]],
     ['a fractional timestamp', [1, 0, 0, 0, 0, 0, 0, 0, 0xe0, 0x3f]],
-  ])('is malformed: %s', (_what, bytes) => {
+  ])('is reported as malformed by the parser if it contains invalid data: %s', (_what, bytes) => {
     expect(parseSessionRecord(new Uint8Array(bytes)).kind).toBe('malformed');
   });
 
@@ -80,13 +80,16 @@ describe('a session record', () => {
     { sequence: 2, lowestUnanswered: 0 },
     { sequence: 1.5, lowestUnanswered: 1 },
     { sequence: 2 ** 53, lowestUnanswered: 1 },
-  ])('is malformed with sequence $sequence and lowest unanswered $lowestUnanswered', (numbers) => {
-    const record = { kind: 'command' as const, id: { index: 1, salt: '0'.repeat(16) } };
-    const bytes = encodeSessionRecord({ ...record, ...numbers, command: new Uint8Array(0) }, 1);
-    expect(parseSessionRecord(bytes).kind).toBe('malformed');
-  });
+  ])(
+    'is reported as malformed if its sequence numbers are invalid (sequence $sequence, lowest unanswered $lowestUnanswered)',
+    (numbers) => {
+      const record = { kind: 'command' as const, id: { index: 1, salt: '0'.repeat(16) } };
+      const bytes = encodeSessionRecord({ ...record, ...numbers, command: new Uint8Array(0) }, 1);
+      expect(parseSessionRecord(bytes).kind).toBe('malformed');
+    },
+  );
 
-  it('of a later version throws instead of being refused, because newer replicas may apply it', () => {
+  it('makes the parser throw, rather than report it as malformed, if it has a later format version, because newer replicas may apply it', () => {
     expect(() => parseSessionRecord(new Uint8Array([2, 0]))).toThrow(UnknownRecordVersion);
   });
 });

@@ -18,7 +18,7 @@ const change = fc.oneof(
   fc.record({ append: fc.integer({ min: 1, max: 4 }) }),
 );
 
-test('LogTerms behaves like an array of terms under any sequence of appends and truncations', () => {
+test('the record of entry terms that checkers keep (LogTerms) behaves like an array of terms under any sequence of appends and truncations', () => {
   fc.assert(
     fc.property(fc.array(change, { maxLength: 30 }), (changes) => {
       const log = new LogTerms();
@@ -53,7 +53,7 @@ test('firstDifference returns the first index at which the two arrays of terms d
   );
 });
 
-test('terms below the compaction point are unknown and are not compared', () => {
+test('LogTerms treats terms below the compaction point as unknown, and ignores them when comparing logs', () => {
   const floor = { index: 3, term: 2, configuration: null };
   const log = new LogTerms({ floor, lastIndex: 5, runs: [{ term: 2, firstIndex: 4 }] });
   expect([2, 3, 4, 5, 6].map((index) => log.termAt(index))).toEqual([null, 2, 2, 2, null]);
@@ -63,7 +63,7 @@ test('terms below the compaction point are unknown and are not compared', () => 
   expect([log.lastIndex, log.lastTerm]).toEqual([3, 2]);
 });
 
-test('lowering the compaction point adds entries whose unknown terms match any term', () => {
+test('lowering the compaction point of a LogTerms adds entries whose unknown terms match any term', () => {
   const log = logOf([1, 1, 2, 2, 2, 3]);
   log.raiseFloor(4, 2);
   log.lowerFloor({ index: 1, term: 1 });

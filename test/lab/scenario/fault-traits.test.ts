@@ -9,7 +9,7 @@ test.each([
   ['blocks', false],
   ['snapshots', false],
 ] as const)(
-  'whether losing its %s file forces a replica to rejoin as a new server: %s',
+  'only the hard state, identity and compaction point files count as state whose loss makes a replica rejoin as a new server (%s: %s)',
   (files, expected) => {
     expect(holdsDurableState(files)).toBe(expected);
   },

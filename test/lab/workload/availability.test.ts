@@ -24,11 +24,11 @@ function history(...rows: readonly [number, number | null, boolean][]): readonly
   return recorded.operations;
 }
 
-test('there is no outage if there are no operations', () => {
+test('a history without client operations has no outage', () => {
   expect(longestOutage([], 100)).toBe(null);
 });
 
-test('a single operation is an outage from its call to its acknowledgement', () => {
+test('a lone client operation counts as an outage from its call to its acknowledgement', () => {
   expect(longestOutage(history([10, 25, true]), 100)).toEqual({ fromMs: 10, toMs: 25, durationMs: 15 });
 });
 

@@ -3,7 +3,7 @@ import { describeOperation } from '../../../lab/workload/describe-operation.ts';
 import type { Operation } from '../../../lab/workload/history.ts';
 import { History } from '../../../lab/workload/history.ts';
 
-test('calls and returns share one sequence, which orders them even within a millisecond', () => {
+test('the operation history numbers calls and returns in one sequence, which orders them even within a millisecond', () => {
   const history = new History();
   const first = history.call(0, { kind: 'write', key: 'k', value: 1 }, 5);
   const second = history.call(1, { kind: 'read', key: 'k' }, 5);
@@ -14,7 +14,7 @@ test('calls and returns share one sequence, which orders them even within a mill
   expect([second.outcome?.sequence, first.outcome?.sequence]).toEqual([3, 4]);
 });
 
-test('every operation is counted once, by its outcome', () => {
+test('the operation history counts every operation once, by its outcome', () => {
   const history = new History();
   const calls = [0, 1, 2, 3].map((value) => history.call(0, { kind: 'write', key: 'k', value }, value));
   const [ok, failed, unknown] = calls;
@@ -36,7 +36,7 @@ test("an operation's outcome is final: recording a late result throws and change
   expect(history.counts().unknown).toBe(1);
 });
 
-test("a result whose kind differs from the call's is refused", () => {
+test("the operation history refuses a result whose kind differs from the call's", () => {
   const history = new History();
   const operation = history.call(0, { kind: 'read', key: 'k' }, 0);
   expect(() => history.ok(operation, { kind: 'write' }, 1)).toThrow(

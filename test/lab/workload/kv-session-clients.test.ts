@@ -68,7 +68,7 @@ function world(
   };
 }
 
-describe('a client with a session', () => {
+describe('a client of the key-value test workload that uses a session', () => {
   it('opens the session once, and numbers its writes consecutively', async () => {
     const { run, lines, outcomes } = world(() => ({ afterMs: 5 }));
     await run(400);

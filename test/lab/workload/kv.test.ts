@@ -45,7 +45,7 @@ test('the key-value state machine behaves like a map, and its compare-and-set re
   );
 });
 
-test('equal command sequences give equal digests, and changing or omitting a command changes the digest', () => {
+test('in the key-value state machine, equal command sequences give equal digests, and changing or omitting a command changes the digest', () => {
   fc.assert(
     fc.property(fc.array(command, { minLength: 1, maxLength: 20 }), fc.nat(), (commands, chosen) => {
       const digest = machineAfter(commands).digest;
@@ -65,7 +65,7 @@ const piecesOf = async function* (bytes: Uint8Array, size: number): AsyncIterabl
   for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size);
 };
 
-test('a map restored from a snapshot behaves exactly like the original', async () => {
+test('a key-value state machine restored from a snapshot behaves exactly like the original', async () => {
   await fc.assert(
     fc.asyncProperty(
       fc.array(command, { maxLength: 20 }),
@@ -89,7 +89,7 @@ test('a map restored from a snapshot behaves exactly like the original', async (
   );
 });
 
-test("the content digest depends on the map's contents, and not on the commands that produced them", () => {
+test("the content digest of the key-value state machine depends on the map's contents, and not on the commands that produced them", () => {
   fc.assert(
     fc.property(fc.array(command, { maxLength: 20 }), (commands) => {
       const machine = machineAfter(commands);
@@ -111,7 +111,7 @@ test("the content digest depends on the map's contents, and not on the commands 
   );
 });
 
-test("a restored map computes its content digest from the snapshot's pairs, not from its header", async () => {
+test("a restored key-value state machine computes its content digest from the snapshot's pairs, not from its header", async () => {
   const contentOf = async (...lines: readonly string[]): Promise<number> => {
     const machine = new KvStateMachine();
     const head = JSON.stringify({ appliedIndex: 2, high: 1, low: 1, keys: lines.length });
@@ -125,7 +125,7 @@ test("a restored map computes its content digest from the snapshot's pairs, not 
   expect(await contentOf('["a",2]', '["b",1]')).not.toBe(complete);
 });
 
-test('a snapshot captures the state at the time of the call, and its bytes do not depend on the order of insertion', () => {
+test('a key-value snapshot captures the state at the time of the call, and its bytes do not depend on the order of insertion', () => {
   const keys = Array.from({ length: 40 }, (_, at) => `k${at}`);
   const filled = (order: readonly string[]): KvStateMachine => {
     const machine = new KvStateMachine();
@@ -165,11 +165,14 @@ test.each([
     '{"appliedIndex":1,"high":1,"low":1,"keys":1}\n["a","1"]\n',
     /^invalid key-value pair/,
   ],
-])('restoring %s fails, and leaves the map unchanged', async (_name, text, message) => {
-  const machine = machineAfter([{ kind: 'write', key: 'a', value: 7 }]);
-  await expect(machine.restore(piecesOf(Buffer.from(text), 10))).rejects.toThrow(message);
-  expect(machine.query({ kind: 'read', key: 'a' })).toEqual({ kind: 'read', value: 7 });
-});
+])(
+  'the key-value state machine refuses an invalid snapshot, and keeps its state: %s',
+  async (_name, text, message) => {
+    const machine = machineAfter([{ kind: 'write', key: 'a', value: 7 }]);
+    await expect(machine.restore(piecesOf(Buffer.from(text), 10))).rejects.toThrow(message);
+    expect(machine.query({ kind: 'read', key: 'a' })).toEqual({ kind: 'read', value: 7 });
+  },
+);
 
 test('bytes that differ in one bit have different digests', () => {
   const bytes = fc.uint8Array({ minLength: 1, maxLength: 40 });
@@ -196,7 +199,7 @@ test.each([
   ['a write of a fractional value', { kind: 'write', key: 'k', value: 1.5 }],
   ['a write of a string value', { kind: 'write', key: 'k', value: '1' }],
   ['a compare-and-set without an expected value', { kind: 'cas', key: 'k', value: 1 }],
-])('%s is not a valid command, and is not applied', (_name, what) => {
+])('the key-value state machine refuses to apply an invalid command: %s', (_name, what) => {
   expect(isKvCommand(what)).toBe(false);
   const machine = new KvStateMachine();
   expect(() => machine.apply(what as KvCommand, { index: 3, term: 2 })).toThrow(

@@ -35,7 +35,7 @@ const noHints: readonly Peer[] = [];
 const newcomer = (id: string, incarnation: string, address = id) =>
   ({ member: { id, incarnation }, address }) as unknown as RaftState['newcomers'][number];
 
-describe('the peer list that AddressBook gives the transport', () => {
+describe('the list of peer addresses that a replica gives its transport (AddressBook)', () => {
   it('has every member except this replica, and is set only once while nothing changes', () => {
     const listed = configuration('1.1', [member('n1'), member('n2'), member('n3')]);
     const { peerLists, follow } = createAddressBook(listed);

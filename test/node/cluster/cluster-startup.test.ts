@@ -14,13 +14,13 @@ const list = (...ids: string[]) => ids.map((id) => ({ id, address: id }));
 const openWith = (id: string, members: { id: string; address: string }[]): Promise<Node> =>
   nodes.open({ id, bootstrap: { members } });
 
-describe('two different bootstrap lists', () => {
+describe('two nodes with different lists of initial members (bootstrap lists)', () => {
   it.each([
     ['in order', list('n1', 'n2', 'n3'), list('n1', 'n3', 'n2')],
     ['in length', list('n1', 'n2', 'n3'), list('n1', 'n2', 'n3', 'n4')],
     ['in an address', list('n1', 'n2', 'n3'), [...list('n1', 'n2'), { id: 'n3', address: 'elsewhere' }]],
   ])(
-    'block the bootstrap if they differ %s, and both nodes report both lists',
+    'do not bootstrap a cluster, and both report both lists, if the lists differ %s',
     async (_how, ours, theirs) => {
       const [first, second, third] = await Promise.all([
         openWith('n1', ours),
@@ -48,7 +48,7 @@ describe('two different bootstrap lists', () => {
     },
   );
 
-  it('no longer block the bootstrap once they are made equal', async () => {
+  it('bootstrap a cluster once their lists are made equal', async () => {
     const first = await openWith('n1', list('n1', 'n2'));
     const wrong = await openWith('n2', list('n1', 'n2', 'n3'));
     await eventually(() => truth(first.status().bootstrap?.differing.length === 1));
@@ -59,7 +59,7 @@ describe('two different bootstrap lists', () => {
     expect(right.status().clusterId).toBe(first.status().clusterId);
   });
 
-  it('are reported even to a coordinator that the other list does not name', async () => {
+  it("both report the difference, even if the node that coordinates the bootstrap is not in the other's list", async () => {
     const stranger = await openWith('n9', list('n9', 'n2'));
     const second = await openWith('n2', list('n1', 'n2'));
     await eventually(() => truth(stranger.status().bootstrap?.differing.length === 1));
@@ -95,7 +95,7 @@ describe('a bootstrap node that was removed from the cluster', () => {
   });
 });
 
-describe('wiping disks', () => {
+describe('wiping the disks of cluster members', () => {
   it.each(['n1', 'n2'])(
     'lets %s rejoin automatically as a new incarnation, with the same options',
     async (wiped) => {
@@ -126,7 +126,7 @@ describe('wiping disks', () => {
     },
   );
 
-  it('of two of three members leaves the cluster waiting for an operator, with missing voters and newcomers in the status', async () => {
+  it('leaves the cluster waiting for an operator if two of three are wiped, and the status lists the missing voters and the servers that ask to join', async () => {
     const { leader, followers } = await nodes.bootstrap(['n1', 'n2', 'n3']);
     await leader.propose(5);
     const all = [leader, ...followers];
@@ -197,7 +197,7 @@ async function fakeSeed(node: { id: string }, outcome: (asked: Envelope) => Join
   return transport;
 }
 
-describe('the answer to a join request', () => {
+describe("the answer to a replica's request to join the cluster", () => {
   const join = { seeds: [{ id: 'seed', address: 'seed' }] };
 
   it('`retired` stops the replica permanently', async () => {

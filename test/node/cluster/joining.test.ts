@@ -65,7 +65,7 @@ function joiningOf(configuration: Configuration | null, seeds: string[] = ['s1',
   return { clock, calls, state, joining, answer };
 }
 
-describe('join requests', () => {
+describe("a replica's requests to join the cluster", () => {
   it('are sent repeatedly by a replica without data until it has a leader', () => {
     const { clock, calls, state, joining } = joiningOf(null);
     joining.afterDrain();

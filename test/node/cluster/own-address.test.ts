@@ -28,7 +28,7 @@ describe('the address that a replica advertises', () => {
     [everywhere, null, null, 'old:7001', 'old:7001'],
     [everywhere, '0.0.0.0:7001', null, null, null],
   ])(
-    'given the transport %j, the `address` option %j, the bootstrap list %j and the configured address %j, is %j',
+    'is the first non-wildcard address of the `address` option, the transport, the bootstrap list and the configuration (transport %j, option %j, list %j, configuration %j: %j)',
     (...row) => {
       const [transport, address, bootstrap, configured, advertised] = row;
       const own = new OwnAddress({ id: 'n1', address, bootstrap, join: null, transport });
@@ -58,7 +58,7 @@ describe('the address that a replica advertises', () => {
     ['nobody', 'others', 'given', 'first:7001'],
     ['nobody', 'nobody', 'unknown', 'first:7001'],
   ] as const)(
-    'when %s can reach the configured address and %s the startup address, is chosen as: %s',
+    'is the configured one if a probe reaches it there at least as widely as at its startup address (configured reachable by %s, startup by %s, result: %s)',
     async (there, atGiven, result, advertised) => {
       const foundBy = async (address: string): Promise<FoundBy> =>
         address === 'updated:7001' ? there : atGiven;

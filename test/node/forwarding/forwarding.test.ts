@@ -131,7 +131,7 @@ function gate(): { readonly opens: Promise<void>; readonly open: () => void } {
   return { opens, open: () => open() };
 }
 
-describe('a forwarding request', () => {
+describe("a follower's request that forwards commands to the leader", () => {
   it(
     'that is lost is sent again',
     withCluster(async ({ cluster, leader, follower }) => {
@@ -252,7 +252,7 @@ describe('forwarding during a leader change', () => {
   );
 
   it(
-    'drops a command when a conflicting entry is committed',
+    'fails a forwarded command with ProposalDropped when a conflicting entry is committed',
     withCluster(
       async ({ cluster, leader, follower, others }) => {
         const heal = cluster.partition([leader, follower]);
@@ -289,7 +289,7 @@ describe("the leader's refusal of a forwarded command", () => {
   );
 });
 
-describe('a session with forwarding', () => {
+describe('a client session on a cluster whose followers forward commands to the leader', () => {
   it(
     'can be opened, used and closed on any replica',
     withCluster(async ({ leader, follower }) => {

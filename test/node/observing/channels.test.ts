@@ -37,7 +37,7 @@ function listenToAll<Message>(name: string, received: (stage: string, message: M
   }
 }
 
-describe('diagnostics channels', () => {
+describe('the `node:diagnostics_channel` channels of a replica', () => {
   it('publish the same object at every stage of a proposal, from the call to its result', async () => {
     const node = await nodes.open({ ...alone, group: 'orders' });
     await node.waitForLeader();

@@ -24,7 +24,7 @@ function setUp() {
 
 const always = (term: number) => (): number => term;
 
-describe('entries timed by EntryTimes', () => {
+describe('log entries whose latency is being measured for a histogram (EntryTimes)', () => {
   it('have their latency recorded per batch, once the last entry of the batch completes', () => {
     const { times, measured } = setUp();
     times.begin(batch(1, 4, 1, 1000));

@@ -44,7 +44,7 @@ function setUp() {
   return { clock, instruments, log, state, propose, advanceTo, measured };
 }
 
-describe('entry latencies', () => {
+describe('the latency metrics of log entries', () => {
   it('are measured separately for local durability and for commit, in either order', () => {
     const { clock, propose, advanceTo, measured } = setUp();
     propose(2, 1);

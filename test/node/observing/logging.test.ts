@@ -19,7 +19,7 @@ function capturingLogger() {
   return { lines, logger: pino({ level: 'info' }, { write: (line) => lines.push(JSON.parse(line)) }) };
 }
 
-describe('logging', () => {
+describe('the diagnostic logging of a replica', () => {
   it('logs a repeated answer to a join request only once', async () => {
     const { lines, logger } = capturingLogger();
     const { leader } = await nodes.bootstrap(['n1']);

@@ -151,7 +151,7 @@ describe('read metrics', () => {
   });
 });
 
-describe('request counters', () => {
+describe("the request counters in a replica's metrics", () => {
   it('count a session refusal as a failure, and ignore timestamp-only entries', async () => {
     const { clock, node, settled } = await singleNode();
     const opening = node.session();
@@ -231,8 +231,8 @@ describe('request counters', () => {
   });
 });
 
-describe('a reopened storage', () => {
-  it('does not reset the counters, and metrics stay available while it reopens', async () => {
+describe("reopening a replica's storage", () => {
+  it('does not reset the metrics counters, and metrics stay available meanwhile', async () => {
     const { clock, storage, node, settled } = await singleNode();
     for (let i = 0; i < 5; i += 1) {
       const result = node.propose(`${i}`);

@@ -56,30 +56,33 @@ describe.each([
   [['storage-quarantined']],
   [['storage-put-aside']],
   [['storage-put-aside', 'storage-quarantined']],
-] as const)('a storage quarantine event with listeners for %j', (names) => {
-  it('reaches each listener once, and causes no process warning', async () => {
-    const emitWarning = vi.spyOn(process, 'emitWarning');
-    const received: unknown[] = [];
-    await run((node) => {
-      for (const name of names) node.on(name, (event) => received.push([name, event]));
+] as const)(
+  'the event for a damaged storage that was moved aside (quarantined), with listeners for %j,',
+  (names) => {
+    it('reaches each listener once, and causes no process warning', async () => {
+      const emitWarning = vi.spyOn(process, 'emitWarning');
+      const received: unknown[] = [];
+      await run((node) => {
+        for (const name of names) node.on(name, (event) => received.push([name, event]));
+      });
+      expect(received).toEqual(names.map((name) => [name, quarantine]));
+      expect(emitWarning).not.toHaveBeenCalled();
     });
-    expect(received).toEqual(names.map((name) => [name, quarantine]));
-    expect(emitWarning).not.toHaveBeenCalled();
-  });
 
-  it('is logged once, and published once on the diagnostics channel under its old name, storage-put-aside', async () => {
-    const lines: string[] = [];
-    const logger = pino({ level: 'info' }, { write: (line) => lines.push(line) });
-    await run(
-      (node) => {
-        for (const name of names) node.on(name, () => {});
-      },
-      { logger },
-    );
-    expect(lines.filter((line) => line.includes('are quarantined in'))).toHaveLength(1);
-    expect(published.filter((name) => name.startsWith('storage-'))).toEqual(['storage-put-aside']);
-  });
-});
+    it('is logged once, and published once on the diagnostics channel under its old name, storage-put-aside', async () => {
+      const lines: string[] = [];
+      const logger = pino({ level: 'info' }, { write: (line) => lines.push(line) });
+      await run(
+        (node) => {
+          for (const name of names) node.on(name, () => {});
+        },
+        { logger },
+      );
+      expect(lines.filter((line) => line.includes('are quarantined in'))).toHaveLength(1);
+      expect(published.filter((name) => name.startsWith('storage-'))).toEqual(['storage-put-aside']);
+    });
+  },
+);
 
 it('a `once` listener of storage-quarantined is removed after the event', async () => {
   const listener = vi.fn();

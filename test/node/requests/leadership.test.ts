@@ -15,7 +15,7 @@ afterEach(() => nodes.close());
 
 const outcome = (promise: Promise<unknown>): Promise<unknown> => promise.catch((error: unknown) => error);
 
-describe('reads', () => {
+describe('reads in a cluster', () => {
   it('are served by every replica, reflect all acknowledged commands, and append nothing to the log', async () => {
     const { leader, nodes: all } = await nodes.bootstrap(['a', 'b', 'c']);
     for (let total = 1; total <= 20; total += 1) {

@@ -25,7 +25,7 @@ describe('a caller that waits for its log entry to be applied', () => {
     expect(w.seen).toEqual(['mine']);
   });
 
-  it('is dropped when an entry of a higher term is committed at its index', () => {
+  it('gets ProposalDropped when an entry of a higher term is committed at its index', () => {
     const pending = new PendingRequests();
     const w = waiter();
     pending.register(5, 2, w);
@@ -34,7 +34,7 @@ describe('a caller that waits for its log entry to be applied', () => {
     expect(w.seen[0]).toBeInstanceOf(ProposalDropped);
   });
 
-  it('is dropped when an entry of a higher term is committed below its index', () => {
+  it('gets ProposalDropped when an entry of a higher term is committed below its index', () => {
     const pending = new PendingRequests();
     const w = waiter();
     pending.register(7, 2, w);
@@ -42,7 +42,7 @@ describe('a caller that waits for its log entry to be applied', () => {
     expect(w.seen[0]).toBeInstanceOf(ProposalDropped);
   });
 
-  it('is dropped, like all callers waiting at its index, when an entry of a lower term is committed there', () => {
+  it('gets ProposalDropped, like all callers waiting at its index, when an entry of a lower term is committed there', () => {
     const pending = new PendingRequests();
     const [first, second, above] = [waiter(), waiter(), waiter()];
     pending.register(5, 4, first);
@@ -108,7 +108,7 @@ describe('a caller that waits for its log entry to be applied', () => {
     expect(above.seen).toEqual(['mine']);
   });
 
-  it('is dropped when a restored snapshot ends at or below its index with a higher term', () => {
+  it('gets ProposalDropped when a restored snapshot ends at or below its index with a higher term', () => {
     const pending = new PendingRequests();
     const [at, above, below] = [waiter(), waiter(), waiter()];
     pending.register(6, 2, at);

@@ -13,7 +13,7 @@ afterEach(async () => {
 
 const alone = { bootstrap: { members: [{ id: 'a', address: 'a' }] } };
 
-describe('the signal option', () => {
+describe('the `signal` option that aborts calls to a node', () => {
   it('is refused by every method, before any work starts, if it is not an AbortSignal', async () => {
     const node = await cluster.open({ id: 'a', ...alone });
     await node.waitForLeader();

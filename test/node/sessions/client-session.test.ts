@@ -54,7 +54,7 @@ function setUp(
 }
 const never = () => new Promise<SessionOutcome>(() => {});
 
-describe('the sequence numbers of a session', () => {
+describe('the sequence numbers that a client session gives its commands', () => {
   it('count up from 1, and each command acknowledges the results received before it', async () => {
     const { session, sequences } = setUp(() => executed('ok'));
     for (const command of ['a', 'b', 'c']) await session.propose(command);
@@ -123,7 +123,7 @@ describe('the window of a session (its limit on commands in flight)', () => {
   });
 });
 
-describe('a session error', () => {
+describe('the error of a failed command in a client session', () => {
   it('has outcomeKnown only if no other attempt can have been applied', async () => {
     const only = setUp(() => refused('session-gone'));
     const error = await only.session.propose('x').catch((e: unknown) => e);
@@ -170,14 +170,17 @@ describe('a session error', () => {
     ['result-dropped', SessionExpired],
     ['beyond-window', SessionRefused],
     ['malformed', SessionRefused],
-  ] as const)('with the reason %s is a %o', async (reason, type) => {
-    const { session } = setUp(() => refused(reason));
-    await expect(session.propose('x')).rejects.toBeInstanceOf(type);
-    await expect(session.retry('x')).rejects.toMatchObject({ reason });
-  });
+  ] as const)(
+    'has the error class that matches the reason for the refusal (reason %s, class %o)',
+    async (reason, type) => {
+      const { session } = setUp(() => refused(reason));
+      await expect(session.propose('x')).rejects.toBeInstanceOf(type);
+      await expect(session.retry('x')).rejects.toMatchObject({ reason });
+    },
+  );
 });
 
-describe('closing a session', () => {
+describe('closing a client session', () => {
   it('proposes only one close entry, and succeeds if the session no longer exists', async () => {
     for (const outcome of [{ kind: 'closed' } as const, refused('session-gone')]) {
       const { session, sequences } = setUp(() => outcome);
@@ -209,7 +212,7 @@ describe('closing a session', () => {
   });
 });
 
-describe('a session token', () => {
+describe('the token from which a client session can be resumed', () => {
   const valid = { id: `5.${id.salt}`, unanswered: [2, 4], nextSequence: 5, window: 3 };
 
   it('survives a JSON round trip, and resumes the session where it left off', async () => {
@@ -240,7 +243,7 @@ describe('a session token', () => {
     ['an unanswered sequence that was never assigned', { ...valid, unanswered: [2, 5] }],
     ['an unanswered sequence that is not a number', { ...valid, unanswered: ['2'] }],
     ['unanswered sequences that exceed the window', { ...valid, unanswered: [1, 4] }],
-  ])('with %s is refused', (_what, token) => {
+  ])('is refused if it is invalid: %s', (_what, token) => {
     expect(() => setUp(() => executed('ok'), token as never)).toThrow(/invalid session token/);
   });
 });

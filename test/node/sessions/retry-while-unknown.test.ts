@@ -24,7 +24,7 @@ async function run(outcomes: readonly unknown[], signal?: AbortSignal) {
 
 const unknown = new OutcomeUnknown('lost');
 
-describe('an attempt with an unknown outcome', () => {
+describe('an attempt at a session command that ends with an unknown outcome', () => {
   it('is retried with the remaining time until the call times out', async () => {
     expect(await run([unknown, 'result'])).toEqual({ outcome: 'result', given: [100, 60], lost: 1 });
     expect(await run([unknown, unknown, unknown, 'late'])).toEqual({

@@ -22,7 +22,7 @@ function setUp(size = 1) {
   return { clock, table, proposed, stamps };
 }
 
-describe('an idle leader', () => {
+describe('an idle leader, which must keep time advancing in the log so that client sessions expire,', () => {
   it('with sessions proposes a timestamp-only entry every timeStepMaxMs / 2', () => {
     const { clock, proposed, stamps } = setUp();
     stamps.afterDrain(leader);
@@ -60,8 +60,8 @@ describe('an idle leader', () => {
   });
 });
 
-describe('a busy leader', () => {
-  it('proposes no timestamp entries, because every session entry carries the time', () => {
+describe('the timestamps in the log by which client sessions expire', () => {
+  it('need no entries of their own on a busy leader, because every session entry carries the time', () => {
     const { clock, proposed, stamps } = setUp();
     stamps.afterDrain(leader);
     const stamped: number[] = [];
@@ -76,7 +76,7 @@ describe('a busy leader', () => {
   });
 });
 
-it('a follower stamps session entries with 0, which does not advance the session clock', () => {
+it('are 0 in session entries that a follower creates, which does not advance the session clock', () => {
   const { stamps } = setUp();
   expect(stamps.stamp()).toBe(0);
   stamps.afterDrain(follower);

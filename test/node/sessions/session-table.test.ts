@@ -219,7 +219,7 @@ describe('the session clock kept in the log', () => {
   });
 });
 
-describe('session eviction', () => {
+describe('eviction from the replicated table of client sessions', () => {
   it('removes the least recently active session, not the oldest', () => {
     const driver = new TableDriver();
     for (let i = 0; i < 3; i += 1) driver.apply(open());
@@ -238,7 +238,7 @@ describe('session eviction', () => {
   });
 });
 
-it('a copy from content() is not affected by later entries', () => {
+it('a copy of the table from content() is not affected by later entries', () => {
   const driver = new TableDriver();
   driver.apply(open());
   driver.apply(send(1, 1));
@@ -249,7 +249,7 @@ it('a copy from content() is not affected by later entries', () => {
   expect(JSON.stringify(before)).toBe(copy);
 });
 
-describe('the session table on random entries', () => {
+describe('the replicated table of client sessions, given random log entries,', () => {
   const records: fc.Arbitrary<{ record: SessionRecord; restartBytes: number | null }[]> = fc
     .array(
       fc.record({

@@ -34,7 +34,7 @@ async function digests(all: readonly Node[]): Promise<Set<string>> {
   return new Set(metas.map((meta) => `${meta?.index} ${meta?.digest}`));
 }
 
-describe('a session', () => {
+describe('a client session, which deduplicates retried commands,', () => {
   it('answers a retry with the first result, and counts it', async () => {
     const stateMachine = new Total();
     const node = await nodes.open({ ...alone, stateMachine });
@@ -231,7 +231,7 @@ describe('a session', () => {
   });
 });
 
-describe('invalid or unsupported session entries', () => {
+describe('invalid or unsupported client-session entries in the log', () => {
   function applier() {
     const outcomes: unknown[] = [];
     const instance = new Applier<number, unknown>(
@@ -341,7 +341,7 @@ describe('opening a node', () => {
     [{ sessionTimeStepMaxMs: 900_001 }, /more than a quarter/],
     [{ sessionTimeoutMs: 3 }, /sessionTimeoutMs: 3 is less than 4/],
     [{ sessionWindow: 65_537 }, /sessionWindow: 65537 is more than 65536/],
-  ])('refuses %o', async (settings, message) => {
+  ])('refuses an invalid session setting: %o', async (settings, message) => {
     await expect(nodes.open({ ...alone, ...settings })).rejects.toThrow(message);
   });
 
@@ -357,7 +357,7 @@ describe('opening a node', () => {
     [0, 0, 'other-format', /does not begin with a session table/],
     [12, 0xff, 'damaged', /its declared length is/],
   ] as const)(
-    'refuses a snapshot whose session table header has byte %i changed to %i',
+    'refuses a snapshot whose session table header is corrupt (byte %i changed to %i)',
     async (at, to, reason, message) => {
       const storage = memoryStorage();
       const before = await nodes.open({ ...alone, storage });
@@ -382,7 +382,7 @@ describe('opening a node', () => {
   );
 });
 
-describe('snapshots', () => {
+describe('snapshots of a replica that has client sessions', () => {
   it('that contain sessions are byte-identical on every replica', async () => {
     const { nodes: all, leader } = await nodes.bootstrap(ids);
     for (let i = 0; i < 5; i += 1) {

@@ -40,7 +40,7 @@ async function* inChunks(bytes: Uint8Array, length: number): AsyncGenerator<Uint
 const read = (bytes: Uint8Array, length = 7) =>
   readSnapshotHead(new ChunkReader(inChunks(bytes, length)), bytes.length);
 
-describe('the snapshot header', () => {
+describe("the snapshot header, which stores the client sessions ahead of the user's data,", () => {
   it.each([1, 2, 13, 1_000])(
     'read in chunks of %i bytes gives the session table that was written',
     async (length) => {
@@ -133,7 +133,7 @@ describe('the snapshot header', () => {
       'a result that was already acknowledged',
       { sessions: content.sessions.map((one) => ({ ...one, lowestUnanswered: 4 })) },
     ],
-  ])('with %s is refused as damaged', async (_what, changed) => {
+  ])('is refused as damaged if its content is invalid: %s', async (_what, changed) => {
     const bytes = await bytesOf(withSnapshotHead({ ...content, ...changed }, []));
     await expect(read(bytes)).rejects.toMatchObject({ reason: 'damaged' });
   });

@@ -99,15 +99,18 @@ describe('a client that resumes its session', () => {
   it.each([
     ['read from disk', { raft: { cacheBytesMax: 1 } }, 'other-command'],
     ['skipped once that entry is compacted', { snapshots: snapshotPolicy({ keepEntries: 0 }) }, null],
-  ])('has its command compared with the first attempt in the log: %s', async (_where, changes, reason) => {
-    const { node } = await bank(changes);
-    const session = await node.session();
-    const { token } = session;
-    await session.propose({ pay: 'ann' });
-    await node.propose({ pay: 'eve' });
-    if (reason === null) await node.snapshot();
-    const other = (await node.session({ resume: token })).propose({ pay: 'bob' });
-    if (reason === null) expect(await other).toBe('paid ann');
-    else await expect(other).rejects.toMatchObject({ reason });
-  });
+  ])(
+    'is refused for a different command under a used sequence number, but only while the first attempt is still in the log (comparison %s)',
+    async (_where, changes, reason) => {
+      const { node } = await bank(changes);
+      const session = await node.session();
+      const { token } = session;
+      await session.propose({ pay: 'ann' });
+      await node.propose({ pay: 'eve' });
+      if (reason === null) await node.snapshot();
+      const other = (await node.session({ resume: token })).propose({ pay: 'bob' });
+      if (reason === null) expect(await other).toBe('paid ann');
+      else await expect(other).rejects.toMatchObject({ reason });
+    },
+  );
 });

@@ -385,7 +385,7 @@ describe('the default snapshot policy', () => {
     [{ bytes: 0 }, /- bytes: expected an integer, at least 1/],
     [{ bytes: 1.5 }, /- bytes: /],
     [{ keepEntries: -1 }, /- keepEntries: expected an integer, at least 0/],
-  ])('refuses %o', (options, expected) => {
+  ])('refuses an invalid option: %o', (options, expected) => {
     expect(() => snapshotPolicy(options)).toThrow(expected);
     expect(() => snapshotPolicy({ entries: 1, bytes: 1, keepEntries: 0 })).not.toThrow();
   });

@@ -176,15 +176,18 @@ describe('a leader on a nearly full disk', () => {
   });
 });
 
-describe('the bytes of entries that a nearly full disk may still accept for a new leader', () => {
+describe('the number of bytes of entries that a nearly full disk may still accept for a new leader', () => {
   it.each([
     [999, 249],
     [400, 100],
     [0, 0],
     [1_499, 250],
-  ])('with %i bytes free and a reserve of 1000 are %i', (freeBytes, spare) => {
-    expect(spareBytesOf(spaceOf(freeBytes))).toBe(spare);
-  });
+  ])(
+    'is a quarter of the free space, and at most a quarter of the 1000-byte reserve (%i bytes free: %i)',
+    (freeBytes, spare) => {
+      expect(spareBytesOf(spaceOf(freeBytes))).toBe(spare);
+    },
+  );
 });
 
 describe('a follower on a nearly full disk', () => {

@@ -39,7 +39,7 @@ describe('validating the entries that a peer supplies for the end of a missing l
     ['the anchor entry at the end of the log', end, '7/3 8/5', true],
     ['the anchor entry with a lower term', end, '7/3 8/4', false],
     ['the anchor entry with a higher term', end, '7/3 8/6', false],
-  ])('accepts only valid entries: %s', (_what, where, text, fills) => {
+  ])('accepts valid entries and refuses invalid ones: %s', (_what, where, text, fills) => {
     expect(fillsEnd(where, entriesOf(text), context)).toBe(fills);
   });
 

@@ -90,7 +90,7 @@ beforeEach(async () => {
   d = await damaged();
 });
 
-describe('LogRepair with a damaged log', () => {
+describe("the coordinator of a damaged log's repair from peers (LogRepair)", () => {
   it('reports the damage, fetches the entries, gives the core the intact log, and reports the repair once it is durable', async () => {
     d.repair.afterDrain();
     expect(d.calls.splice(0)).toEqual(['damage-found: lost 4..6']);
@@ -145,7 +145,7 @@ describe('LogRepair with a damaged log', () => {
   });
 });
 
-describe('an envelope delivered to LogRepair', () => {
+describe('a message delivered to the coordinator of log repair (LogRepair)', () => {
   const request: Message = {
     kind: 'RepairRequest',
     requestId: { boot: 1, sequence: 1 },
@@ -155,7 +155,7 @@ describe('an envelope delivered to LogRepair', () => {
     bytesMax: 1_000,
   };
 
-  it('with a repair request is answered even from a damaged log, whether or not it names the incarnation', async () => {
+  it("is answered if it is a repair request, even from a damaged log, whether or not it names the receiver's incarnation", async () => {
     for (const to of [self, { id: 'n1', incarnation: null }]) {
       expect(await d.deliver(request, { to: { id: to.id, incarnation: to.incarnation } })).toBe(true);
     }
@@ -181,14 +181,20 @@ describe('an envelope delivered to LogRepair', () => {
     ['for another replica', { to: { id: 'n3', incarnation: self.incarnation } }],
     ['for an earlier incarnation', { to: { id: 'n1', incarnation: '00000000000000ee' } }],
     ['from a sender with the local id', { from: { ...self, boot: 1 } }],
-  ])('%s is ignored', async (_what, overrides) => {
-    d.repair.afterDrain();
-    d.sent.length = 0;
-    expect(await d.deliver(request, overrides)).toBe(true);
-    const requestId = { boot: 2, sequence: 1 };
-    await d.deliver({ kind: 'RepairAnswer', requestId, held: true, entries: entries.slice(3, 6) }, overrides);
-    expect([d.sent, d.calls]).toEqual([[], ['damage-found: lost 4..6']]);
-  });
+  ])(
+    'is ignored if it is a repair request with the wrong sender or receiver: %s',
+    async (_what, overrides) => {
+      d.repair.afterDrain();
+      d.sent.length = 0;
+      expect(await d.deliver(request, overrides)).toBe(true);
+      const requestId = { boot: 2, sequence: 1 };
+      await d.deliver(
+        { kind: 'RepairAnswer', requestId, held: true, entries: entries.slice(3, 6) },
+        overrides,
+      );
+      expect([d.sent, d.calls]).toEqual([[], ['damage-found: lost 4..6']]);
+    },
+  );
 
   it('is passed on if it is not a repair message, and ignored after stop()', async () => {
     expect(await d.deliver({ kind: 'TimeoutNow', term: 1 })).toBe(false);

@@ -184,7 +184,7 @@ describe('a replica whose snapshot is damaged', () => {
   });
 });
 
-describe('a replica whose snapshot covers the lost entries', () => {
+describe('a replica with a damaged log whose snapshot covers the lost entries', () => {
   it('emits damage-covered and needs no repair', async () => {
     const storage = memoryStorage();
     const node = await nodes.open({

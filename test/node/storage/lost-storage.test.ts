@@ -108,7 +108,7 @@ function waitForManyJoinRequests(asking: readonly Started[]): Promise<unknown> {
 }
 
 describe('a replica that lost its durable state', () => {
-  it.each(Object.entries(damages))('rejoins as a new server if %s', async (damageName, files) => {
+  it.each(Object.entries(damages))('rejoins as a new server (damage: %s)', async (damageName, files) => {
     const { total, incarnations } = await stopped();
     await damage('n1', files);
     const started = await Promise.all(ids.map(start));
@@ -176,7 +176,7 @@ describe('a replica that lost its durable state', () => {
   });
 
   it.each(['both copies of the hard state are missing', 'the identity is missing'] as const)(
-    'does not bootstrap a second cluster if on every replica %s',
+    'does not bootstrap a second cluster when all replicas have the same damage: %s',
     async (what) => {
       await stopped();
       await Promise.all(ids.map((id) => damage(id, damages[what])));

@@ -80,7 +80,7 @@ beforeEach(async () => {
   ({ instance, log } = await logWith(entries));
 });
 
-describe('entries requested from RepairSource', () => {
+describe('entries that a peer requests to repair its damaged log (RepairSource)', () => {
   it('are returned complete and unchanged, with the id of the request', async () => {
     const asked = request(40, 70);
     expect(await sourceOver(log).ask(asked)).toEqual({
@@ -96,13 +96,16 @@ describe('entries requested from RepairSource', () => {
     ['if three fit', 3 * oneBytes, span(68, 70)],
     ['if all but one fit', 30 * oneBytes, span(41, 70)],
     ['if all fit exactly', 31 * oneBytes, span(40, 70)],
-  ])('are returned as a non-empty run at the end of the range; %s', async (_what, bytesMax, indexes) => {
-    const given = held(await sourceOver(log).ask(request(40, 70, { bytesMax })));
-    expect(Array.isArray(given) && given.at(-1)).toBe(70);
-    expect(given).toEqual(span(70 - given.length + 1, 70));
-    expect(given.length).toBeGreaterThanOrEqual(Math.max(1, indexes.length >> 1));
-    expect(given.length).toBeLessThanOrEqual(indexes.length);
-  });
+  ])(
+    'are returned as a non-empty run from the end of the requested range, sized by the byte limit (%s)',
+    async (_what, bytesMax, indexes) => {
+      const given = held(await sourceOver(log).ask(request(40, 70, { bytesMax })));
+      expect(Array.isArray(given) && given.at(-1)).toBe(70);
+      expect(given).toEqual(span(70 - given.length + 1, 70));
+      expect(given.length).toBeGreaterThanOrEqual(Math.max(1, indexes.length >> 1));
+      expect(given.length).toBeLessThanOrEqual(indexes.length);
+    },
+  );
 
   it('stay within the byte limit whether large entries come before or after small ones', async () => {
     for (const sizeOf of [(i: number) => (i < 90 ? 5_000 : 1), (i: number) => (i < 90 ? 1 : 5_000)]) {
@@ -148,7 +151,7 @@ describe('entries requested from RepairSource', () => {
   });
 });
 
-describe('the refusal of a repair request', () => {
+describe("the reason given for refusing a peer's request for entries to repair its log", () => {
   it('is `not-held` if this log lacks the entry that the request names as its anchor, or has it with another term', async () => {
     const { ask } = sourceOver(log);
     expect(held(await ask(request(40, 70, { anchor: { index: 71, term: 3 } })))).toBe('not-held');
@@ -223,7 +226,7 @@ describe('the refusal of a repair request', () => {
   });
 });
 
-describe('a peer that requests a repair', () => {
+describe('a peer that requests entries to repair its damaged log', () => {
   it('has one request in progress at most, with eight across all peers, and further requests are dropped', async () => {
     const waiting: (() => void)[] = [];
     const slow: Pick<LogStorage, 'read' | 'termAt'> = {
@@ -262,7 +265,7 @@ describe('a peer that requests a repair', () => {
     ['for entries after the anchor', request(5, 8, { anchor: { index: 7, term: 1 } })],
     ['for zero bytes', request(5, 8, { bytesMax: 0 })],
     ['for an index that is NaN', request(Number.NaN, 8)],
-  ])('%s gets no answer', async (_what, asked) => {
+  ])('gets no answer to an invalid request: %s', async (_what, asked) => {
     const { source, answers, failures } = sourceOver(log);
     source.receive(peer, asked);
     await new Promise((resolve) => setImmediate(resolve));

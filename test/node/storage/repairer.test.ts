@@ -112,8 +112,8 @@ beforeEach(async () => {
   r = new RepairerHarness(log);
 });
 
-describe('a range of entries missing from the log', () => {
-  it('is filled backwards from one peer, with each request anchored on the entries received last', async () => {
+describe('a range of entries missing from a damaged log', () => {
+  it('is filled backwards from one peer, and each request identifies the log by the entries received last', async () => {
     expect(r.takeCalls()).toEqual(['ask n2 10..15 at 16/1']);
     expect(r.asked().request).toMatchObject({
       requestId: { boot: 2, sequence: 1 },
@@ -173,7 +173,7 @@ describe('a range of entries missing from the log', () => {
   });
 });
 
-describe('a repair on a nearly full disk', () => {
+describe('the repair of a damaged log on a nearly full disk', () => {
   const three = span(13, 15).reduce((sum, entry) => sum + entryBytes(entry), 0);
 
   it('requests no more than the small write allowance (spareBytes) until there is space again', async () => {
@@ -202,7 +202,7 @@ describe('a repair on a nearly full disk', () => {
   });
 });
 
-describe('the repairer moves on to the next peer', () => {
+describe('the repair of a damaged log asks the next peer for the missing entries', () => {
   it('when a peer does not respond within an election timeout', () => {
     r.clock.advance(timeoutMs - 1);
     expect(r.takeCalls()).toEqual(['ask n2 10..15 at 16/1']);
@@ -224,7 +224,7 @@ describe('the repairer moves on to the next peer', () => {
         { kind: 'noop', index: 15, term: 0 },
       ],
     ],
-  ])('when a peer returns %s, and writes none of it', async (_what, invalid) => {
+  ])('when a peer returns invalid entries (%s), and writes none of them', async (_what, invalid) => {
     await r.give(invalid);
     expect(r.takeCalls()).toEqual(['ask n2 10..15 at 16/1', 'ask n3 10..15 at 16/1']);
     expect(r.repairer.failures).toEqual(new Map([['n2', 'wrong-answer']]));
@@ -269,7 +269,7 @@ describe('the repairer moves on to the next peer', () => {
   });
 });
 
-describe('a repair response', () => {
+describe("a peer's response with entries to repair a damaged log", () => {
   it('is accepted after its request has timed out', async () => {
     r.clock.advance(timeoutMs);
     expect(r.takeCalls()).toEqual(['ask n2 10..15 at 16/1', 'ask n3 10..15 at 16/1']);
@@ -308,7 +308,7 @@ describe('a repair response', () => {
   });
 });
 
-describe('giving up the repair from peers and leaving the missing entries to normal replication', () => {
+describe("giving up fetching a damaged log's missing entries from peers, and leaving them to normal replication,", () => {
   it('happens once the leader reports that it lacks them and every other peer has been asked', () => {
     r.state.leader = { id: 'n2', incarnation: 'i' };
     r.refuse('compacted');
@@ -364,8 +364,8 @@ describe('giving up the repair from peers and leaving the missing entries to nor
   });
 });
 
-describe('a repair ends', () => {
-  it('on stop(), ignoring the response to a pending request', async () => {
+describe("fetching a damaged log's missing entries from peers stops", () => {
+  it("on stop(), and a peer's later response to a pending request is ignored", async () => {
     r.repairer.stop();
     await r.give(span(10, 15));
     expect([r.takeCalls(), r.clock.timersSet]).toEqual([['ask n2 10..15 at 16/1'], 0]);
@@ -379,7 +379,7 @@ describe('a repair ends', () => {
     expect([r.takeCalls(), r.recoveredLog]).toEqual([['ask n2 10..15 at 16/1'], null]);
   });
 
-  it('when the Raft core is no longer in repair mode, without writing the response', async () => {
+  it('once the Raft core no longer regards its log as damaged, and entries that a peer sends afterwards are not written', async () => {
     r.state.repairing = false;
     await r.give(span(10, 15));
     expect([r.takeCalls(), r.clock.timersSet]).toEqual([['ask n2 10..15 at 16/1'], 0]);

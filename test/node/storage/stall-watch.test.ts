@@ -17,7 +17,7 @@ function setUp() {
   return { clock, events, applied, watch, pass };
 }
 
-describe('a write watched by StallWatch', () => {
+describe('a disk write watched by the stall detector (StallWatch)', () => {
   it('is reported as stalled at the time limit, and as resumed when it ends', () => {
     const { watch, events, pass } = setUp();
     watch.writeBegun();
@@ -77,7 +77,7 @@ describe('a write watched by StallWatch', () => {
   });
 });
 
-describe('commands watched by StallWatch', () => {
+describe('state machine commands watched by the stall detector (StallWatch)', () => {
   it('are reported as stalled only if none finishes within the time limit', () => {
     const { watch, events, applied, pass } = setUp();
     watch.applyBegun();

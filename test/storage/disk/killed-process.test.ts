@@ -68,7 +68,7 @@ describe.each([
   ['files', 'none'],
   ['files', 'gzip'],
   ['level', 'none'],
-] as const)('a process writing to the %s backend, codec %s', (backend, codec) => {
+] as const)('a process writing to a disk storage (backend %s, codec %s)', (backend, codec) => {
   it(`keeps every acknowledged entry after each of ${KILLS} kills with SIGKILL`, async () => {
     const acknowledged = new Map<number, string>();
     for (let kill = 1; kill <= KILLS; kill += 1) {
@@ -110,7 +110,7 @@ describe.each([
 
 // POSIX releases a process's lock when it closes any descriptor of the file. Only Linux offers a way around
 // that.
-describe.runIf(process.platform === 'linux')('a directory stays locked', () => {
+describe.runIf(process.platform === 'linux')('a storage directory stays locked', () => {
   it('when the process that holds the lock copies the directory', async () => {
     const instance = await fileStorage({ directory }).open({ id: 'n1' });
     await cp(directory, `${directory}.copy`, { recursive: true });

@@ -77,7 +77,7 @@ describe('the options of a file storage', () => {
   });
 });
 
-describe('a directory with another format version', () => {
+describe('a storage directory with another format version', () => {
   it.each([1, 3])('is refused and left unchanged: version %i', async (format) => {
     await fill();
     const disk = nodeDisk();
@@ -98,7 +98,7 @@ describe('a directory with another format version', () => {
   });
 });
 
-describe('a directory that cannot be created', () => {
+describe('a storage directory that cannot be created', () => {
   it("is refused with the system's error code in the message", async () => {
     await writeFile(join(directory, 'file'), '');
     const opening = fileStorage({ directory: join(directory, 'file', 'data') }).open({ id: 'n1' });
@@ -109,7 +109,7 @@ describe('a directory that cannot be created', () => {
   });
 });
 
-describe('the level backend', () => {
+describe('the LevelDB storage backend', () => {
   it('reports the missing entries when LevelDB has lost any one block', async () => {
     await fill({ backend: 'level' });
     for (let number = 1; number <= 5; number += 1) {
@@ -224,7 +224,7 @@ describe('the level backend', () => {
   });
 });
 
-describe('a storage that replaced a quarantined one', () => {
+describe('a storage that replaced a damaged one that was moved aside (quarantined)', () => {
   it('keeps reporting the quarantine (`putAside`) in its identity, even after it is wiped', async () => {
     await fill();
     for (const name of ['hard-state-1', 'hard-state-2']) await rm(join(directory, name));
@@ -242,7 +242,7 @@ describe('a storage that replaced a quarantined one', () => {
   });
 });
 
-describe('a segment that cannot be read', () => {
+describe('a log segment file that cannot be read', () => {
   const entries = (from: number, to: number): Entry[] =>
     Array.from({ length: to - from + 1 }, (_, at) => {
       return { kind: 'command', index: from + at, term: 1, payload: Buffer.alloc(1500, from + at) } as const;

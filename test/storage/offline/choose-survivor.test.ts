@@ -27,7 +27,7 @@ function held(terms: readonly number[], snapshotIndex = 0, floorIndex = snapshot
   };
 }
 
-describe('chooseSurvivor', () => {
+describe('choosing the surviving log from which to recover a cluster (chooseSurvivor)', () => {
   const cases: [string, HeldLog[], number, [number, number, number][]][] = [
     ['the only log', [held([1, 1])], 0, []],
     ['the longer of two logs with the same last term', [held([1, 1]), held([1, 1, 1])], 1, []],
@@ -73,11 +73,14 @@ describe('chooseSurvivor', () => {
     ],
     ['a non-empty log over an empty one', [held([]), held([1])], 1, []],
   ];
-  it.each(cases)('chooses %s', (_what, logs, chosen, leftOut) => {
-    const choice = chooseSurvivor(logs);
-    expect(choice.chosen).toBe(chosen);
-    expect(choice.leftOut.map(({ by, from, to }) => [by, from, to.index])).toEqual(leftOut);
-  });
+  it.each(cases)(
+    'picks the best log, and lists the entries of other logs that are left out: it chooses %s',
+    (_what, logs, chosen, leftOut) => {
+      const choice = chooseSurvivor(logs);
+      expect(choice.chosen).toBe(chosen);
+      expect(choice.leftOut.map(({ by, from, to }) => [by, from, to.index])).toEqual(leftOut);
+    },
+  );
 });
 
 /** A naive version of `lastMatchingIndex` that compares entry by entry, without term runs. */
@@ -90,7 +93,7 @@ function naiveAgreement(log: HeldLog, other: HeldLog): number {
   return log.snapshot.index;
 }
 
-describe('chooseSurvivor on simulated cluster histories', () => {
+describe('choosing the surviving log from which to recover a cluster (chooseSurvivor), on simulated cluster histories,', () => {
   const histories = fc
     .record({
       size: fc.constantFrom(3, 5),

@@ -115,7 +115,7 @@ describe("inspecting a stopped replica's directory", () => {
   });
 });
 
-describe('a read-only disk', () => {
+describe('the read-only view of a disk that offline inspection uses', () => {
   it('reads existing files, presents a file that would be created as empty, and refuses every change', async () => {
     await writeFile(join(folder, 'f'), 'kept');
     const disk = readOnlyDisk(nodeDisk());

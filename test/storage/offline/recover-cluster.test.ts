@@ -361,13 +361,16 @@ describe('recovering a cluster from surviving directories is refused, and create
       'hold no entries',
     ],
   ];
-  it.each(refusals)('%s', async (_what, replicas, reason, message) => {
-    const disk = await diskWith(replicas);
-    const refused = recover(disk, Object.keys(replicas));
-    await expect(refused).rejects.toMatchObject({ code: 'KONTIKI_RECOVERY_REFUSED', reason });
-    await expect(refused).rejects.toThrow(message);
-    expect(await leftOn(disk)).toEqual([]);
-  });
+  it.each(refusals)(
+    'if the surviving directories are unsuitable, namely %s',
+    async (_what, replicas, reason, message) => {
+      const disk = await diskWith(replicas);
+      const refused = recover(disk, Object.keys(replicas));
+      await expect(refused).rejects.toMatchObject({ code: 'KONTIKI_RECOVERY_REFUSED', reason });
+      await expect(refused).rejects.toThrow(message);
+      expect(await leftOn(disk)).toEqual([]);
+    },
+  );
 
   it('if a directory holds several groups and none is chosen', async () => {
     const disk = await diskWith({ n1: { id: 'n1', entries: logOf([1]) } });

@@ -124,7 +124,7 @@ describe('an invalid backup file', () => {
       'does not start with the backup signature',
     ],
     ['is empty', Buffer.alloc(0), 'not-a-backup', 'does not start with the backup signature'],
-  ])('that %s is refused', async (_what, bytes, reason, message) => {
+  ])('is refused if it %s', async (_what, bytes, reason, message) => {
     const refused = restore(await diskWith(bytes));
     await expect(refused).rejects.toMatchObject({ code: 'KONTIKI_RECOVERY_REFUSED', reason });
     await expect(refused).rejects.toThrow(message);
@@ -161,7 +161,7 @@ describe('an invalid backup file', () => {
   });
 });
 
-describe('a restore with invalid options', () => {
+describe('restoring a backup with invalid options', () => {
   const backup = backupOf(STATE);
 
   it.each([
@@ -177,7 +177,7 @@ describe('a restore with invalid options', () => {
     await expect(refused).rejects.toThrow(message);
   });
 
-  it.each([0, 65, 1.5])('is refused with %d shards', async (shards) => {
+  it.each([0, 65, 1.5])('is refused for an invalid number of storage shards: %d', async (shards) => {
     await expect(restore(await diskWith(backup), { shards })).rejects.toThrow('shards: found');
   });
 
@@ -203,7 +203,7 @@ describe('a restore with invalid options', () => {
   });
 });
 
-describe('an interrupted restore', () => {
+describe('an interrupted restore of a backup', () => {
   it.each(['ENOSPC', 'EIO'])(
     'leaves nothing behind when any one disk operation fails with %s',
     async (code) => {

@@ -13,7 +13,7 @@ const refused = (port: number, message = 'n3 belongs to another cluster'): Trans
 });
 const lost: TransportEvent = { kind: 'disconnected', peer: 'n3', reason: 'cannot connect to 10.0.0.3:7001' };
 
-describe('the transport event throttle', () => {
+describe('the filter that suppresses repeated transport events', () => {
   it('emits a repeated event once, whatever its source port, and again after an hour', () => {
     const clock = new ManualClock();
     const throttle = new EventThrottle(clock);
@@ -48,7 +48,7 @@ describe('the transport event throttle', () => {
   });
 });
 
-describe('errorReason()', () => {
+describe('describing a connection error (errorReason)', () => {
   it.each([
     ['the message of an error', new Error('it is gone'), 'it is gone'],
     [
@@ -66,7 +66,7 @@ describe('errorReason()', () => {
       'ECONNRESET',
     ],
     ['the name of an error without a message or code', new TypeError(), 'TypeError'],
-  ])('returns %s', (_description, error, reason) => {
+  ])('returns a readable reason: %s', (_description, error, reason) => {
     expect(errorReason(error)).toBe(reason);
   });
 });

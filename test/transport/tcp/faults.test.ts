@@ -23,7 +23,7 @@ afterEach(() => world.close());
 
 const keepAliveFrame = encodeFrame(new Uint8Array(0));
 
-describe('a lost connection', () => {
+describe('a lost TCP connection to a peer', () => {
   it('emits `disconnected`, is redialled when the peer restarts, and emits `connected` again', async () => {
     const a = await world.open('a');
     const b = await world.open('b');
@@ -94,7 +94,7 @@ describe('a lost connection', () => {
   });
 });
 
-describe('an `observe` callback', () => {
+describe('the `observe` callback that receives transport events', () => {
   it('can remove the peer that an event is about, which is then no longer dialled', async () => {
     let dialled = 0;
     const rude = await world.serve('rude', (raw) => {
@@ -332,7 +332,7 @@ describe('an invalid frame after the handshake', () => {
   });
 });
 
-describe('an outgoing message', () => {
+describe('an outgoing message of the TCP transport', () => {
   it('is dropped and reported if it exceeds frameBytesMax, and sent if it fits exactly', async () => {
     const a = await world.open('a', { frameBytesMax: 5000 });
     const b = await world.open('b', { frameBytesMax: 5000 });

@@ -91,7 +91,7 @@ describe('a member of another cluster that keeps reconnecting', () => {
   });
 });
 
-describe('an unknown remote process', () => {
+describe('an unknown remote process that talks to the TCP transport', () => {
   it('that sends an HTTP request is refused as not-kontiki and disconnected immediately', async () => {
     const a = await world.open('a');
     const browser = await world.dial(a);
@@ -165,7 +165,7 @@ describe('an unknown remote process', () => {
   });
 });
 
-describe('setIdentity()', () => {
+describe('changing the identity of a TCP endpoint (setIdentity)', () => {
   it('changes the identity sent in later handshakes', async () => {
     const a = await world.open('a');
     const b = await world.open('b', {}, two);

@@ -83,7 +83,7 @@ describe('urgent messages such as heartbeats', () => {
   });
 });
 
-describe('forwarded proposals', () => {
+describe('newer message kinds that an older peer may not support', () => {
   const request = envelope('a', 'b', {
     kind: 'ProposeRequest',
     requestId: { boot: 1, sequence: 1 },
@@ -92,7 +92,7 @@ describe('forwarded proposals', () => {
   });
   const hostHeartbeat = envelope('a', 'b', { kind: 'HostWord', sequence: 1, body: Uint8Array.of(1) });
 
-  it('are sent only after the peer advertises support, even if it does so late', async () => {
+  it('forwarded proposals are sent only after the peer advertises support, even if it does so late', async () => {
     const a = await world.open('a', { keepAliveMs: 20 });
     let data: RawPeer | undefined;
     const b = await world.welcome('b', (raw) => {
@@ -126,7 +126,7 @@ describe('forwarded proposals', () => {
   });
 
   it.each([request, hostHeartbeat])(
-    'and host heartbeats are delivered between two endpoints of this release: %#',
+    'forwarded proposals and host heartbeats are delivered between two endpoints of this release (case %#)',
     async (message) => {
       const [a, b] = [await world.open('a'), await world.open('b')];
       a.setPeers(b);

@@ -37,7 +37,7 @@ async function mockedFailureOf(listen: string, code: string): Promise<TransportF
   }
 }
 
-describe('opening fails with advice when', () => {
+describe('opening a TCP transport fails with advice when', () => {
   it('the port is in use', async () => {
     const a = await world.open('a');
     const failure = await failureOf({ listen: a.address });
@@ -100,7 +100,7 @@ describe('tcpTransport() options', () => {
   });
 });
 
-describe("an endpoint's address", () => {
+describe('the address of a TCP endpoint', () => {
   it('has the port that the operating system chose', async () => {
     const a = await world.open('a');
     expect(a.address).toMatch(/^127\.0\.0\.1:[1-9][0-9]*$/);
@@ -114,7 +114,7 @@ describe("an endpoint's address", () => {
   });
 });
 
-describe('closing an endpoint', () => {
+describe('closing a TCP endpoint', () => {
   it('while it is opening rejects open() and frees the port', async () => {
     const first = await world.open('first');
     const { address } = first;

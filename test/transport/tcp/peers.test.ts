@@ -16,7 +16,7 @@ async function recordingPeer(id: string): Promise<{ readonly peer: Peer; readonl
   return { peer, connections };
 }
 
-describe('the outbound links of an endpoint', () => {
+describe('the outbound connections of a TCP endpoint', () => {
   it('are shared by peers with the same id and address, until the last of them is removed', async () => {
     const a = await world.open('a');
     const { peer, connections } = await recordingPeer('b');
@@ -70,7 +70,7 @@ describe('the outbound links of an endpoint', () => {
   });
 });
 
-describe('an endpoint that is listed among its own peers', () => {
+describe('a TCP endpoint that is listed among its own peers', () => {
   it('dials another incarnation of its id only if that is at a different address', async () => {
     const a = await world.open('a');
     const duplicate = await recordingPeer('a');
@@ -89,7 +89,7 @@ describe('an endpoint that is listed among its own peers', () => {
   });
 });
 
-describe('an `observe` callback', () => {
+describe('the `observe` callback that receives transport events', () => {
   it('that calls setPeers() during another setPeers() call overrides the peer list of that outer call', async () => {
     const transport = tcpTransport({ listen: '127.0.0.1:0', reconnect: { fromMs: 1, toMs: 1 } });
     const eventKinds: string[] = [];

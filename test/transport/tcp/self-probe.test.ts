@@ -15,13 +15,13 @@ async function endpoint(id: string): Promise<TcpTransport> {
 
 const portOf = ({ address }: TcpTransport): string => address.split(':')[1] ?? '';
 
-it('foundBy() recognizes the endpoint by both its IP address and its host name', async () => {
+it('an endpoint that probes an address with foundBy() recognizes itself by both its IP address and its host name', async () => {
   const one = await endpoint('one');
   expect(await one.foundBy?.(one.address)).toBe('this-machine');
   expect(await one.foundBy?.(`localhost:${portOf(one)}`)).toBe('this-machine');
 });
 
-it('foundBy() returns "nobody" for an unused port, another replica, a copy of the endpoint, a wildcard or an invalid address', async () => {
+it('an endpoint that probes an address with foundBy() gets "nobody" for an unused port, another replica, a copy of itself, a wildcard or an invalid address', async () => {
   const [one, other, copy] = [
     await endpoint('one'),
     await endpoint('two'),
@@ -42,7 +42,7 @@ it('foundBy() returns "nobody" for an unused port, another replica, a copy of th
   }
 });
 
-it('foundBy() returns "nobody" once the endpoint is closed', async () => {
+it('a closed endpoint that probes an address with foundBy() gets "nobody"', async () => {
   const one = await endpoint('one');
   const pendingProbe = one.foundBy?.(one.address);
   await one.close();

@@ -16,7 +16,7 @@ beforeEach(() => {
 });
 afterEach(() => world.close());
 
-describe('encrypted links', () => {
+describe('TLS connections between replicas', () => {
   it('carry messages both ways, with no plaintext on the wire', async () => {
     const n1 = await world.open('n1', { tls: certificateOf('n1') });
     const n2 = await world.open('n2', { tls: certificateOf('n2') });
@@ -171,7 +171,7 @@ describe('encrypted links', () => {
     ['dialled', 'accepted'],
     ['accepted', 'refused'],
   ] as const)(
-    'can be rolled out in steps: a node with plain=%s connects to one with plain=%s',
+    'can be rolled out in steps: nodes at consecutive steps of the `plain` (plaintext) option connect to each other (%s and %s)',
     async (before, after) => {
       const at = (plain: 'none' | TlsOptions['plain'], name: 'n1' | 'n2') =>
         plain === 'none' ? {} : { tls: { ...certificateOf(name), plain } };

@@ -117,7 +117,7 @@ describe('the encoder and the decoder enforce the same limits on bootstrap and j
   });
 });
 
-describe('metadata', () => {
+describe('member metadata in bootstrap and join messages', () => {
   it('encodes to the same bytes regardless of key order', () => {
     const bytesOf = (metadata: Record<string, string>) => [...encodeEnvelope(envelope(join({ metadata })))];
     expect(bytesOf({ b: '1', a: '2', 10: '3', 9: '4' })).toEqual(

@@ -23,9 +23,12 @@ it.each<[string, Uint8Array, string]>([
   ['refuses a response with first index 0', packed(23, 3, 7, 0, 4), 'first index is 0, less than 1'],
   ['accepts a known refusal reason', packed(24, 3, 7, 5), 'accepted'],
   ['refuses an unknown refusal reason', packed(24, 3, 7, 6), 'unknown refusal reason 6 in a ProposeAnswer'],
-])('decoding forwarded proposals %s', (_description, bytes, reason) => {
-  expect(decodeResult(bytes)).toBe(reason);
-});
+])(
+  'the decoder of forwarded proposals and their answers accepts only valid messages: it %s',
+  (_description, bytes, reason) => {
+    expect(decodeResult(bytes)).toBe(reason);
+  },
+);
 
 it('encoding a ProposeAnswer with an unknown refusal reason fails', () => {
   const refused = {

@@ -108,7 +108,7 @@ describe('the encoder and the decoder enforce the same rules on log repair messa
   });
 });
 
-describe('decoding a repair message refuses, with a reason,', () => {
+describe('decoding a log repair message refuses, with a reason,', () => {
   /** Builds a RepairAnswer whose two final header arrays are replaced by `bytes`. */
   const arrays = (...bytes: number[]): Uint8Array =>
     withPayloads(packed(20, 3, 7, 5, 0, 0).subarray(0, -2), ...bytes);

@@ -3,7 +3,7 @@ import { stringAt } from '../../../src/transport/wire/string-cache.ts';
 
 const read = (text: string) => stringAt(Buffer.from(`<${text}>`, 'latin1'), 1, 1 + text.length);
 
-it('strings that collide in the cache are each decoded and validated correctly, on repeated reads too', () => {
+it("strings that collide in the message decoder's string cache are each decoded and validated correctly, on repeated reads too", () => {
   const expected = [
     { text: '0123456789abcdef', isName: true, isHexId: true },
     { text: 'x123456789abcdef', isName: true, isHexId: false },

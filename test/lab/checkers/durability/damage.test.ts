@@ -34,7 +34,7 @@ const written = (stream: Stream): Stream =>
   stream.opened('n2').wroteDurably('n2', { ...voted, entries: log });
 const withBitRot = (stream: Stream): Stream => written(stream).rotted('n2').crashed('n2');
 
-describe('the persisted-survives checker, after bit rot on the disk,', () => {
+describe('the checker that persisted data survives a restart (persisted-survives), after bit rot on the disk,', () => {
   const check = (feed: (stream: Stream) => Stream): string | null =>
     violationMessage(new PersistedSurvives(), feed);
   const recovering = (recovered: Recovered): string | null =>
@@ -60,9 +60,12 @@ describe('the persisted-survives checker, after bit rot on the disk,', () => {
     ['a lost tail', lostTail],
     ['a lost tail with no entries left', { ...lostTail, log: [] }],
     ['no damage, because the bit rot missed the log', { ...voted, log: [1, 1, 2, 2, 2, 3] }],
-  ])('accepts a storage that reports %s', (_name, recovered) => {
-    expect(recovering(recovered)).toBe(null);
-  });
+  ])(
+    'accepts a reopened storage whose report is consistent with what was written: %s',
+    (_name, recovered) => {
+      expect(recovering(recovered)).toBe(null);
+    },
+  );
 
   test.each<[string, Recovered, RegExp]>([
     [
@@ -160,9 +163,12 @@ describe('the persisted-survives checker, after bit rot on the disk,', () => {
       { ...lostTail, incarnation: 'other' },
       /having lost the storage of disk-of-n2$/,
     ],
-  ])('rejects a storage that reports %s', (_name, recovered, expected) => {
-    expect(recovering(recovered)).toMatch(expected);
-  });
+  ])(
+    'rejects a reopened storage whose report contradicts what was written: %s',
+    (_name, recovered, expected) => {
+      expect(recovering(recovered)).toMatch(expected);
+    },
+  );
 
   describe('when the snapshot is lost', () => {
     const compacted = (stream: Stream): Stream =>
@@ -176,14 +182,14 @@ describe('the persisted-survives checker, after bit rot on the disk,', () => {
     const opening = (recovered: Recovered, what: 'snapshots' | 'blocks' = 'snapshots'): string | null =>
       check((stream) => compacted(stream).rotted('n2', what).crashed('n2').opened('n2', recovered));
 
-    test('accepts a hole for the entries that the snapshot covered, starting at entry 1 or after an older snapshot', () => {
+    test('accepts a reported range of lost entries (a hole) for the entries that the snapshot covered, starting at entry 1 or after an older snapshot', () => {
       expect(opening(lost({ from: 1, to: 4, anchor }))).toBe(null);
       expect(opening({ ...lost({ from: 3, to: 4, anchor }), floor: floorAt(2, 1) })).toBe(null);
       // A stored block can still hold entries from below the compaction point.
       expect(opening(lost({ from: 1, to: 2, anchor: { index: 3, term: 2 } }))).toBe(null);
     });
 
-    test('rejects that hole if no snapshot was damaged, or if its start, its anchor or the end of the log is wrong', () => {
+    test('rejects a reported range of lost entries if no snapshot was damaged, or if its start, the entry that identifies it (anchor) or the end of the log is wrong', () => {
       const all = { from: 1, to: 4, anchor };
       expect(opening(lost(all), 'blocks')).toMatch(
         /claims a log that begins after entry 0, but it began after entry 4$/,
@@ -223,7 +229,7 @@ describe('the persisted-survives checker, after bit rot on the disk,', () => {
       );
     });
 
-    test("accepts a leader's entries in place of the lost ones, followed by a hole up to the old compaction point", () => {
+    test("accepts a leader's entries in place of the lost ones, followed by still missing entries up to the old compaction point", () => {
       const over = (stream: Stream): Stream =>
         compacted(stream)
           .rotted('n2', 'snapshots')
@@ -245,7 +251,7 @@ describe('the persisted-survives checker, after bit rot on the disk,', () => {
     });
   });
 
-  test('a log whose hole is covered by a snapshot may begin after that snapshot', () => {
+  test('accepts a log that begins after a snapshot if that snapshot covers its lost entries', () => {
     const intact: Recovered = { ...voted, log: [2, 3], floor: floorAt(4, 2) };
     const covered = { ...intact, covered: [{ from: 3, to: 3 }] };
     const opening = (recovered: Recovered, snapshot = 4, rots = true): string | null =>
@@ -310,7 +316,7 @@ describe('the persisted-survives checker, after bit rot on the disk,', () => {
     expect(recovered({ index: 4, term: 2 })).toMatch(/an end at entry 4 of term 2/);
   });
 
-  test('accepts truncated entries that reappear after a lost tail, but not before a hole', () => {
+  test('accepts truncated entries that reappear after a lost tail, but not before a range of lost entries in the middle of the log', () => {
     const cut = (recovered: Recovered): string | null =>
       check((stream) =>
         written(stream)
@@ -389,7 +395,7 @@ describe('the persisted-survives checker, after bit rot on the disk,', () => {
     expect(replaced([1, 1, 2, 2, 2, 3])).toMatch(/recovered an entry of term 2 at that index$/);
   });
 
-  test('accepts a new incarnation only if the hard state, identity or floor was damaged, and never a reused one', () => {
+  test('accepts a new incarnation only if the hard state, identity or compaction point was damaged, and never a reused one', () => {
     const lost = (what: RotTarget, incarnation: string): string | null =>
       check((stream) =>
         written(stream.opened('n1')).rotted('n2', what).crashed('n2').opened('n2', { incarnation, boot: 1 }),
@@ -400,7 +406,7 @@ describe('the persisted-survives checker, after bit rot on the disk,', () => {
   });
 });
 
-describe('the damage-remembered checker', () => {
+describe('the checker that a replica with a damaged log votes as if it still had the lost entries (damage-remembered)', () => {
   const voteRequest = (index: number, term: number, inTerm = 4): Message => ({
     ...requestVote(inTerm),
     kind: 'RequestVote',
@@ -424,7 +430,7 @@ describe('the damage-remembered checker', () => {
     ['holes', holes],
     ['a lost tail', lostTail],
   ])(
-    'with %s, a replica may vote only for a candidate at least as up to date as its log before the damage',
+    'lets a replica vote only for a candidate at least as up to date as its log before the damage (damage: %s)',
     (_name, recovered) => {
       expect(votes(recovered, 6, 3)).toBe(null);
       expect(votes(recovered, 4, 4)).toBe(null);
@@ -488,7 +494,7 @@ describe('the damage-remembered checker', () => {
   });
 });
 
-describe('the damage-repaired checker', () => {
+describe('the checker that damaged logs are eventually repaired (damage-repaired)', () => {
   const check = (feed: (stream: Stream) => Stream): string | null =>
     violationMessage(new DamageRepaired(), (stream) => feed(withBitRot(stream)).finish());
   const step = (stream: Stream, lacks?: typeof missing): Stream =>
@@ -521,7 +527,7 @@ describe('the damage-repaired checker', () => {
   });
 });
 
-describe('checkers on a log with missing entries', () => {
+describe('invariant checkers on a log with a range of lost entries (a hole)', () => {
   test('durable-before-send rejects an acknowledgement beyond the first hole until the log is repaired', () => {
     const acknowledging = (
       matchIndex: number,

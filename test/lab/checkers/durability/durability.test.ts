@@ -26,7 +26,7 @@ function violationMessage(checker: Checker, feed: (stream: Stream) => Stream): s
   return violation?.message ?? null;
 }
 
-describe('durable-before-send', () => {
+describe('the checker that state is durable before a message relies on it (durable-before-send)', () => {
   const check = (feed: (stream: Stream) => Stream): string | null =>
     violationMessage(new DurableBeforeSend(), feed);
   /**
@@ -42,9 +42,12 @@ describe('durable-before-send', () => {
     ['a vote request', requestVote(4), { term: 4, vote: 'n2' }, 'n2 asked n1 for its vote in term 4'],
     ['a heartbeat', heartbeat(4), { term: 4, vote: 'n2' }, 'n2 sent a message as leader to n1 in term 4'],
     ['an append', append(4), { term: 4, vote: 'n2' }, 'n2 sent a message as leader to n1 in term 4'],
-  ])('%s may be sent only once the vote is durable', (_name, message, hardState, action) => {
-    expect(beforeAndAfter(hardState, message)).toEqual([`${action}, but only term 0 was durable`, null]);
-  });
+  ])(
+    'allows a message that relies on a vote only once that vote is durable: %s',
+    (_name, message, hardState, action) => {
+      expect(beforeAndAfter(hardState, message)).toEqual([`${action}, but only term 0 was durable`, null]);
+    },
+  );
 
   test('reports a granted vote when the durable vote is for another candidate or is empty', () => {
     expect(beforeAndAfter({ term: 4, vote: 'n3' }, vote(4))[1]).toBe(
@@ -56,23 +59,26 @@ describe('durable-before-send', () => {
   test.each([
     ['an accepted append', accepted(2, 2), 'AppendEntriesResponse'],
     ['a heartbeat response', heartbeatResponse(2, 2), 'HeartbeatResponse'],
-  ])('%s may be sent only once the term and entries are durable', (_name, message, kind) => {
-    const entries = [noop(1, 2), command(2, 2)];
-    const prefix = `n2 reported to n1 in ${kind} of term 2 that it holds up to entry 2`;
-    expect(beforeAndAfter({ term: 2, entries }, message)).toEqual([
-      `${prefix}, but only term 0 was durable`,
-      null,
-    ]);
-    expect(
-      check((stream) =>
-        stream
-          .opened('n2')
-          .wroteDurably('n2', { term: 2, entries: [noop(1, 2)] })
-          .wrote('n2', { entries: [command(2, 2)] })
-          .sent('n2', 'n1', message),
-      ),
-    ).toBe(`${prefix}, but its log was durable only up to entry 1`);
-  });
+  ])(
+    'allows a message that relies on a term and entries only once they are durable: %s',
+    (_name, message, kind) => {
+      const entries = [noop(1, 2), command(2, 2)];
+      const prefix = `n2 reported to n1 in ${kind} of term 2 that it holds up to entry 2`;
+      expect(beforeAndAfter({ term: 2, entries }, message)).toEqual([
+        `${prefix}, but only term 0 was durable`,
+        null,
+      ]);
+      expect(
+        check((stream) =>
+          stream
+            .opened('n2')
+            .wroteDurably('n2', { term: 2, entries: [noop(1, 2)] })
+            .wrote('n2', { entries: [command(2, 2)] })
+            .sent('n2', 'n1', message),
+        ),
+      ).toBe(`${prefix}, but its log was durable only up to entry 1`);
+    },
+  );
 
   test('does not count persisted entries as durable if a pending write truncates them', () => {
     expect(
@@ -110,9 +116,12 @@ describe('durable-before-send', () => {
     ['a rejected append', rejected(9)],
     ['a response with match index 0', heartbeatResponse(9, 0)],
     ['a response with only a verified index', accepted(9, 0, 5)],
-  ])('%s may be sent before the write is durable', (_name, message) => {
-    expect(beforeAndAfter({ term: 9 }, message)).toEqual([null, null]);
-  });
+  ])(
+    'allows a message that does not rely on a pending write before that write is durable: %s',
+    (_name, message) => {
+      expect(beforeAndAfter({ term: 9 }, message)).toEqual([null, null]);
+    },
+  );
 
   test('treats the recovered vote and log as durable', () => {
     expect(
@@ -125,7 +134,7 @@ describe('durable-before-send', () => {
     ).toBe(null);
   });
 
-  test('does not treat a write that was pending in an earlier boot as durable', () => {
+  test('does not treat a write that was pending before a restart as durable', () => {
     expect(
       check((stream) =>
         stream
@@ -145,7 +154,7 @@ describe('durable-before-send', () => {
   });
 });
 
-describe('persisted-survives', () => {
+describe('the checker that persisted data survives a restart (persisted-survives)', () => {
   type Recovered = Parameters<Stream['opened']>[1];
   const check = (feed: (stream: Stream) => Stream): string | null =>
     violationMessage(new PersistedSurvives(), feed);
@@ -171,7 +180,7 @@ describe('persisted-survives', () => {
     ['the first pending write as well', { term: 3, log: [1, 2] }],
     ['the first two pending writes as well', { term: 3, log: [1, 2, 3] }],
     ['all pending writes as well', { term: 3, log: [1, 2, 3, 3] }],
-  ])('accepts a storage that recovers %s', (_name, recovered) => {
+  ])('accepts a reopened storage whose state is consistent with what was written: %s', (_name, recovered) => {
     expect(recovering(recovered)).toBe(null);
   });
 
@@ -210,9 +219,12 @@ describe('persisted-survives', () => {
       { incarnation: 'other' },
       /^n1 restarted as incarnation other, having lost the storage of disk-of-n1$/,
     ],
-  ])('rejects a storage that recovers %s', (_name, recovered, expected) => {
-    expect(recovering(recovered)).toMatch(expected);
-  });
+  ])(
+    'rejects a reopened storage whose state contradicts what was written: %s',
+    (_name, recovered, expected) => {
+      expect(recovering(recovered)).toMatch(expected);
+    },
+  );
 
   test('requires a recovered entry to survive the next crash', () => {
     expect(
@@ -240,7 +252,7 @@ describe('persisted-survives', () => {
   });
 });
 
-describe('acknowledged-writes', () => {
+describe('the checker that every acknowledged write is applied exactly once (acknowledged-writes)', () => {
   /** Runs the checker on a history in which client 0's write of 7 to k was acknowledged. */
   const check = (feed: (stream: Stream) => Stream): string | null => {
     const history = new History();
@@ -301,7 +313,7 @@ describe('acknowledged-writes', () => {
   });
 });
 
-describe('replica-equality', () => {
+describe('the checker that replicas have equal state at equal indexes (replica-equality)', () => {
   const digests = new Map<NodeId, StateDigest>();
   const check = (steps: readonly [NodeId, number, number][]): string | null =>
     violationMessage(new ReplicaEquality((id) => digests.get(id) ?? null), (stream) => {

@@ -17,8 +17,8 @@ import { violationMessage } from '../violation-message.ts';
 
 const log = [configured(1, 1), noop(2, 2), command(3, 2)];
 
-describe('checkers on a log that begins after a snapshot', () => {
-  test('durable-before-send counts a snapshot index once the snapshot or floor is durable, and discounts entries that it replaces', () => {
+describe('invariant checkers on a log that begins after a snapshot', () => {
+  test('durable-before-send counts a snapshot index once the snapshot or compaction point is durable, and discounts entries that it replaces', () => {
     const check = (feed: (stream: Stream) => Stream): string | null =>
       violationMessage(new DurableBeforeSend(), feed);
     const installed = (stream: Stream): Stream =>
@@ -128,7 +128,7 @@ describe('checkers on a log that begins after a snapshot', () => {
   });
 });
 
-describe('checkers on a state machine restored from a snapshot', () => {
+describe('invariant checkers on a state machine restored from a snapshot', () => {
   test('state-machine-safety requires it to continue right after the snapshot, and never to move backwards', () => {
     const then = (index: number, restoredAt = 5): string | null =>
       violationMessage(new StateMachineSafety(), (stream) =>
@@ -191,7 +191,7 @@ describe('checkers on a state machine restored from a snapshot', () => {
   });
 });
 
-describe('checkers on a wiped disk', () => {
+describe('invariant checkers on a wiped disk', () => {
   test('persisted-survives accepts a new, empty incarnation only after a wipe', () => {
     const restarted = (
       incarnation: string,
@@ -227,7 +227,7 @@ describe('checkers on a wiped disk', () => {
   });
 });
 
-describe('a replica that the cluster no longer accepts', () => {
+describe('under the durability checkers, a replica that the cluster no longer accepts', () => {
   const wipedAfter = (
     answer: 'boot-went-back' | 'waiting-for-operator',
     incarnation = 'other',
@@ -246,12 +246,12 @@ describe('a replica that the cluster no longer accepts', () => {
     );
   };
 
-  test('may wipe its storage only after a boot-went-back response', () => {
+  test('may wipe its storage only after the cluster answers that its disk was rolled back (boot-went-back)', () => {
     expect(wipedAfter('boot-went-back')).toBe(null);
     expect(wipedAfter('waiting-for-operator')).toMatch(/having lost the storage of disk-of-n2/);
   });
 
-  test('may wipe its storage only if the response names its current boot number', () => {
+  test('may wipe its storage only if the answer that its disk was rolled back names its current restart count (boot number)', () => {
     expect(wipedAfter('boot-went-back', 'other', 1)).toMatch(/having lost the storage of disk-of-n2/);
     expect(wipedAfter('boot-went-back', 'other', 2)).toBe(null);
     expect(wipedAfter('boot-went-back', 'other', 3)).toMatch(/having lost the storage of disk-of-n2/);
@@ -262,7 +262,7 @@ describe('a replica that the cluster no longer accepts', () => {
   });
 });
 
-describe('a disk that was rolled back or copied', () => {
+describe('under the invariant checkers, a replica whose disk was rolled back or copied', () => {
   const rolledBack = (stream: Stream): Stream =>
     stream
       .opened('n2')

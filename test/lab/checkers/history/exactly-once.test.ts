@@ -108,7 +108,7 @@ const refused = (reason: 'session-gone' | 'acknowledged'): SessionOutcome => ({
   why: 'so',
 });
 
-describe('the exactly-once checker accepts', () => {
+describe('the checker that session commands execute exactly once accepts', () => {
   it('a retry that is answered with the first result on every replica', () => {
     const fixture = new SessionFixture();
     for (const replica of ['n1', 'n2'])
@@ -132,7 +132,7 @@ describe('the exactly-once checker accepts', () => {
   });
 });
 
-describe('the exactly-once checker reports', () => {
+describe('the checker that session commands execute exactly once', () => {
   it.each<[string, (fixture: SessionFixture) => SessionFixture, RegExp]>([
     [
       'a command that takes effect twice on the same replica',
@@ -190,7 +190,7 @@ describe('the exactly-once checker reports', () => {
       (fixture) => fixture.applied('n1', 5, 7, executed(5)).client(7, 'failed'),
       /was reported as having no effect, but n1 applied it as entry 5$/,
     ],
-  ])('%s', (_what, feed, message) => {
+  ])('reports a violation for %s', (_what, feed, message) => {
     expect(feed(new SessionFixture()).message).toMatch(message);
   });
 });

@@ -26,7 +26,7 @@ function messageOf(operations: readonly Operation[]): string {
   return found && !('undecided' in found) ? found.message : 'no contradiction';
 }
 
-describe('the checker accepts linearizable histories', () => {
+describe('the linearizability checker on valid histories', () => {
   test.each([
     ['an empty history', ''],
     ['a read of the empty register', 'c0 |--| read -'],
@@ -139,12 +139,12 @@ describe('the checker accepts linearizable histories', () => {
       c0 |--|            write 1 on a
       c1      |--|       read - on b`,
     ],
-  ])('%s', (_name, diagram) => {
+  ])('accepts a linearizable history: %s', (_name, diagram) => {
     expect(contradiction(parseHistory(diagram))).toBe(null);
   });
 });
 
-describe('the checker rejects non-linearizable histories', () => {
+describe('the linearizability checker on invalid histories', () => {
   test.each([
     [
       'a stale read',
@@ -220,14 +220,14 @@ describe('the checker rejects non-linearizable histories', () => {
       c3                       |--| read 2`,
       [2, 3, 4],
     ],
-  ])('%s', (_name, diagram, expected) => {
+  ])('rejects a non-linearizable history: %s', (_name, diagram, expected) => {
     const operations = parseHistory(diagram);
     expect(linearizableByDefinition(operations)).toBe(false);
     const found = contradiction(operations);
     expect(found).toEqual(expected);
   });
 
-  test('the message names the clients, operations, times and values', () => {
+  test('the violation message names the clients, operations, times and values', () => {
     const stale = parseHistory(`
       c0 |--|               write 1
       c0      |--|          write 2
@@ -240,7 +240,7 @@ describe('the checker rejects non-linearizable histories', () => {
     );
   });
 
-  test('the message explains where an unexpected value came from', () => {
+  test('the violation message explains where an unexpected value came from', () => {
     expect(messageOf(parseHistory('c0 |--| read 9'))).toMatch(
       /is impossible in any order.*\(no client wrote 9\)$/,
     );
@@ -324,7 +324,7 @@ describe('the linearizability check on long histories of one key', () => {
   });
 });
 
-test('a history that exceeds the step limit is reported as undecided instead of passing', () => {
+test('a history whose linearizability search exceeds its step limit is reported as undecided instead of passing', () => {
   const operations = parseHistory(`
       c0 |--|               write 1
       c0      |--|          write 2
@@ -409,7 +409,7 @@ function compare(operations: readonly Operation[], compared: Compared): void {
   expect.fail(`${found}: ${operations.map(describeOperation).join('; ')}`);
 }
 
-describe('the search agrees with the brute-force definition of linearizability', () => {
+describe('the linearizability checker agrees with a brute-force search', () => {
   // The expected counts are the numbers of interval orders on a labelled set, because "returned before the
   // other was called" is an interval order.
   test.each([
@@ -418,10 +418,13 @@ describe('the search agrees with the brute-force definition of linearizability',
     [3, 19],
     [4, 207],
     [5, 3451],
-  ])('the history generator for this comparison interleaves %i operations in %i ways', (count, ways) => {
-    const parts = Array.from({ length: count }, (_, at) => part(`write ${at}`));
-    expect([...everyHistory(parts)]).toHaveLength(ways);
-  });
+  ])(
+    'given a history generator that produces every interleaving (%i operations, %i interleavings)',
+    (count, ways) => {
+      const parts = Array.from({ length: count }, (_, at) => part(`write ${at}`));
+      expect([...everyHistory(parts)]).toHaveLength(ways);
+    },
+  );
 
   test('on every history of up to three operations and two values', () => {
     const expectations = ['-', '1', '2'];
@@ -468,7 +471,7 @@ describe('the search agrees with the brute-force definition of linearizability',
   });
 });
 
-test('a reported contradiction is non-linearizable by itself, and becomes linearizable without any one operation', () => {
+test('the operations reported for a linearizability violation are non-linearizable by themselves, and become linearizable without any one of them', () => {
   let contradictions = 0;
   fc.assert(
     fc.property(smallHistory, (operations) => {

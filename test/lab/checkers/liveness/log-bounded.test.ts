@@ -8,7 +8,7 @@ const entries = (from: number, to: number): ReturnType<typeof noop>[] =>
 const check = (feed: (stream: Stream) => Stream, bytes = 0): string | null =>
   violationMessage(new LogBounded({ entriesMax: 10, bytesMax: 1000, diskBytes: () => bytes }), feed);
 
-test('log-bounded accepts a log at the entry limit and reports a log with one more entry', () => {
+test('the checker of log size (log-bounded) accepts a log at the entry limit and reports a log with one more entry', () => {
   const grown = (to: number): string | null =>
     check((stream) =>
       stream
@@ -20,7 +20,7 @@ test('log-bounded accepts a log at the entry limit and reports a log with one mo
   expect(grown(11)).toBe('the log of n1 has 11 entries, from 1 to 11; at most 10 were allowed');
 });
 
-test('log-bounded does not count compacted entries, even after a restart', () => {
+test('the checker of log size (log-bounded) does not count compacted entries, even after a restart', () => {
   const compacted = (stream: Stream): Stream =>
     stream
       .opened('n1')
@@ -46,7 +46,7 @@ test('log-bounded does not count compacted entries, even after a restart', () =>
   expect(restarted(11)).toMatch(/has 11 entries, from 9 to 19/);
 });
 
-test('log-bounded checks disk usage at each compaction and at the end of the run', () => {
+test('the checker of log size (log-bounded) checks disk usage at each compaction and at the end of the run', () => {
   const full = 'the disk of n1 holds 1001 bytes; at most 1000 were allowed';
   expect(check((stream) => stream.opened('n1').compacted('n1', 1), 1001)).toBe(full);
   expect(check((stream) => stream.opened('n1').finish(), 1001)).toBe(full);

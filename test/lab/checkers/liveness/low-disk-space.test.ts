@@ -19,11 +19,11 @@ function check(feed: (stream: Stream) => Stream): string | null {
 const nearlyFull = (stream: Stream, id: string): Stream => stream.step(id, { term: 1, nearlyFull: true });
 const withSpace = (stream: Stream, id: string): Stream => stream.step(id, { term: 1 });
 
-test('a run passes if one replica with a full disk stops accepting entries and later resumes', () => {
+test('the low-disk-space checker passes a run if one replica with a full disk stops accepting entries and later resumes', () => {
   expect(check((stream) => withSpace(nearlyFull(stream.opened('n1'), 'n1'), 'n1').finish())).toBe(null);
 });
 
-test('a run fails if no replica with a full disk stops accepting entries', () => {
+test('the low-disk-space checker fails a run if no replica with a full disk stops accepting entries', () => {
   expect(check((stream) => withSpace(stream.opened('n1'), 'n1').finish())).toBe(
     'the disk of n1, n2 was filled, but no replica stopped accepting entries',
   );
@@ -32,13 +32,13 @@ test('a run fails if no replica with a full disk stops accepting entries', () =>
   );
 });
 
-test('a run fails if a replica stops accepting entries and never resumes', () => {
+test('the low-disk-space checker fails a run if a replica stops accepting entries and never resumes', () => {
   expect(check((stream) => nearlyFull(stream.opened('n1'), 'n1').finish())).toBe(
     'n1 stopped accepting entries because its disk was nearly full, and never resumed',
   );
 });
 
-test('a failed write is a violation only on a replica whose disk was filled', () => {
+test('the low-disk-space checker reports a failed write only on a replica whose disk was filled', () => {
   const failed = (stream: Stream, id: string): Stream => stream.opened(id).writeFailed(id);
   expect(check((stream) => failed(stream, 'n2'))).toMatch(/^a write of n2 failed/);
   expect(
@@ -46,7 +46,7 @@ test('a failed write is a violation only on a replica whose disk was filled', ()
   ).toBe(null);
 });
 
-test('a replica with a nearly full disk may write at most a quarter of the reserve', () => {
+test('the low-disk-space checker lets a replica with a nearly full disk write at most a quarter of the reserved free space', () => {
   const writingWhileLow = (count: number): string | null =>
     check((stream) => {
       nearlyFull(stream.opened('n1'), 'n1');

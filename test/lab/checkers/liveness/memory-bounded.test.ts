@@ -47,7 +47,7 @@ const check = (state: RaftState, pending = 0): string | null => {
   return checker.observe(stepOf(state));
 };
 
-describe('the memory-bounded checker', () => {
+describe('the checker that replicas stay within their memory limits (memory-bounded)', () => {
   it('accepts a leader that stays within its memory limits when it receives more proposals than it can take', () => {
     expect(check(full().state)).toBeNull();
     expect(check(full().state, 7)).toBeNull();
@@ -82,7 +82,7 @@ describe('the memory-bounded checker', () => {
       }),
       'n1 holds 4185 bytes in flight to n2; at most 4184 were allowed',
     ],
-  ])('reports a replica that exceeds its limit on %s', (_what, grow, message) => {
+  ])('reports a replica that exceeds one of its memory limits: %s', (_what, grow, message) => {
     expect(check(grow(full().state))).toContain(message);
   });
 
@@ -91,7 +91,7 @@ describe('the memory-bounded checker', () => {
   });
 });
 
-describe('the overload-refused checker', () => {
+describe('the checker that an overloaded cluster refuses excess operations (overload-refused)', () => {
   const checkOutcomes = (...outcomes: ('ok' | 'Overloaded' | 'timed out')[]): string | null => {
     const history = new History();
     for (const [value, outcome] of outcomes.entries()) {

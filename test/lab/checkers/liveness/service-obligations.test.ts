@@ -9,7 +9,7 @@ import { type ClusterHealth, findHealthyQuorum } from '../../../../lab/world/hea
 import type { Configuration } from '../../../../src/raft/membership/configuration.ts';
 import { memberOf, threeVoters, votersOf } from '../stream.ts';
 
-describe('the quorum that is able to serve clients', () => {
+describe('a healthy quorum, as the liveness checker determines it,', () => {
   /**
    * Builds a cluster in which all replicas are healthy and connected, except the listed replicas and links
    * (`n1-n2`).
@@ -78,7 +78,7 @@ describe('the quorum that is able to serve clients', () => {
       cluster(alone, [], ['n1-n2', 'n1-n3']),
       false,
     ],
-  ])('%s', (_who, given, isAble) => {
+  ])('is found only if enough healthy replicas can reach each other: it %s', (_who, given, isAble) => {
     expect(findHealthyQuorum(given) !== null).toBe(isAble);
   });
 

@@ -4,7 +4,7 @@ import type { Configuration } from '../../../../src/raft/membership/configuratio
 import { configured, memberOf, noop, type Stream, threeVoters, votersOf } from '../stream.ts';
 import { violationMessage } from '../violation-message.ts';
 
-describe('commit-quorum', () => {
+describe('the checker that a committed entry is durable on a quorum (commit-quorum)', () => {
   const check = (feed: (stream: Stream) => Stream): string | null =>
     violationMessage(new CommitQuorum(), feed);
   const log = [configured(1, 1), noop(2, 2)];

@@ -12,7 +12,7 @@ const joint = (id: string, incoming: readonly string[], outgoing: readonly strin
   outgoing: votersOf(id, ...outgoing).voters,
 });
 
-describe('configuration-overlap', () => {
+describe('the checker that membership changes keep quorums overlapping (configuration-overlap)', () => {
   const check = (feed: (stream: Stream) => Stream): string | null =>
     violationMessage(new ConfigurationOverlap(), feed);
   const leads = { role: 'leader', term: 2 } as const;
@@ -221,7 +221,7 @@ describe('configuration-overlap', () => {
   });
 });
 
-describe('quorum arithmetic', () => {
+describe('the quorum arithmetic of the membership change checker', () => {
   const set = fc.subarray(['n1', 'n2', 'n3', 'n4', 'n5'], { minLength: 1 });
   const any = fc
     .tuple(set, fc.option(set, { nil: [] }))
@@ -280,7 +280,7 @@ describe('quorum arithmetic', () => {
       votersOf('1.1', 'n1'),
       false,
     ],
-  ])('%s', (_name, a, b, disjoint) => {
+  ])('determines whether two configurations have disjoint quorums: %s', (_name, a, b, disjoint) => {
     expect(disjointQuorums(a, b) !== null).toBe(disjoint);
     expect(disjointQuorums(b, a) !== null).toBe(disjoint);
   });

@@ -22,17 +22,20 @@ const standard = (): Checker[] =>
     digestOf: () => null,
   });
 
-describe('a correct cluster', () => {
-  test.each(standard().map(({ name }, at) => [name, at] as const))('passes the %s checker', (_name, at) => {
-    for (const story of [knownGood, knownGoodChanges]) {
-      const checker = standard()[at];
-      if (!checker) throw new Error('no such checker');
-      expect(story(new Stream(checker)).violation).toBe(null);
-    }
-  });
+describe('the recorded behaviour of a correct cluster', () => {
+  test.each(standard().map(({ name }, at) => [name, at] as const))(
+    'passes every standard invariant checker: %s',
+    (_name, at) => {
+      for (const story of [knownGood, knownGoodChanges]) {
+        const checker = standard()[at];
+        if (!checker) throw new Error('no such checker');
+        expect(story(new Stream(checker)).violation).toBe(null);
+      }
+    },
+  );
 
   test.each(standard().map(({ name }, at) => [name, at] as const))(
-    'passes the %s checker while its disks have bit rot in data that is never read',
+    'passes every standard invariant checker (%s) while its disks have bit rot in data that is never read',
     (_name, at) => {
       for (const story of [knownGood, knownGoodChanges]) {
         const checker = standard()[at];
@@ -43,7 +46,7 @@ describe('a correct cluster', () => {
   );
 });
 
-describe('election-safety', () => {
+describe('the checker that each term has at most one leader (election-safety)', () => {
   const check = (feed: (stream: Stream) => Stream): string | null =>
     violationMessage(new ElectionSafety(), feed);
 
@@ -95,7 +98,7 @@ describe('election-safety', () => {
   });
 });
 
-describe('leader-append-only', () => {
+describe('the checker that a leader only appends to its log (leader-append-only)', () => {
   const check = (feed: (stream: Stream) => Stream): string | null =>
     violationMessage(new LeaderAppendOnly(), feed);
   const leading = (stream: Stream): Stream =>
@@ -127,7 +130,7 @@ describe('leader-append-only', () => {
   });
 });
 
-describe('log-matching', () => {
+describe("the checker of Raft's Log Matching property (log-matching)", () => {
   const check = (feed: (stream: Stream) => Stream): string | null =>
     violationMessage(new LogMatching(), feed);
   const n1 = (stream: Stream): Stream =>
@@ -196,7 +199,7 @@ describe('log-matching', () => {
   });
 });
 
-describe('leader-completeness', () => {
+describe('the checker that later leaders hold all committed entries (leader-completeness)', () => {
   const check = (feed: (stream: Stream) => Stream): string | null =>
     violationMessage(new LeaderCompleteness(), feed);
   const committed = (stream: Stream): Stream =>
@@ -257,7 +260,7 @@ describe('leader-completeness', () => {
   });
 });
 
-describe('state-machine-safety', () => {
+describe('the checker that replicas apply the same entries in order (state-machine-safety)', () => {
   const check = (feed: (stream: Stream) => Stream): string | null =>
     violationMessage(new StateMachineSafety(), feed);
 
@@ -329,7 +332,7 @@ describe('state-machine-safety', () => {
   });
 });
 
-describe('monotone', () => {
+describe("the checker that a replica's term, vote and indexes never regress (monotone)", () => {
   const check = (feed: (stream: Stream) => Stream): string | null => violationMessage(new Monotone(), feed);
   const then = (seen: Parameters<Stream['step']>[1]): string | null =>
     check((stream) =>
@@ -339,7 +342,7 @@ describe('monotone', () => {
         .step('n1', seen),
     );
 
-  test('reports a term, vote, commit index or applied index that regresses within a boot', () => {
+  test('reports a term, vote, commit index or applied index that regresses without a restart', () => {
     expect(then({ term: 3, commit: 7, applied: 6 })).toBe('n1 went from term 4 back to term 3');
     expect(then({ term: 4, vote: 'n3', commit: 7, applied: 6 })).toBe(
       'n1 had a vote for n2 in term 4 and now has a vote for n3',
@@ -358,7 +361,7 @@ describe('monotone', () => {
     expect(then({ term: 5, vote: 'n3', commit: 7, applied: 6 })).toBe(null);
   });
 
-  test('reports a core whose term or vote contradicts the recovered hard state', () => {
+  test('reports a Raft core whose term or vote contradicts the recovered hard state', () => {
     expect(check((stream) => stream.opened('n1', { term: 3 }).step('n1', { term: 2 }))).toMatch(
       /from term 3 back to term 2/,
     );
@@ -405,7 +408,7 @@ describe('monotone', () => {
     expect(twice((stream) => stream.sent('n1', 'n3', vote(5)))).toBe(null);
   });
 
-  test('reports a reused boot number, unless the incarnation is new', () => {
+  test('reports a reused restart count (boot number), unless the incarnation is new', () => {
     expect(check((stream) => stream.opened('n1', { boot: 2 }).opened('n1', { boot: 2 }))).toBe(
       'n1 opened its storage with boot number 2, which is not above its earlier boot number 2',
     );

@@ -10,7 +10,7 @@ const caught = (wallMs: number, faults: number | null = null) => ({
 });
 const survived = { runs: 900, wallMs: 60_000, checker: null, message: '', faults: null };
 
-test('the zoo table has a row per mutant and a summary of all campaigns', () => {
+test('the mutation testing (zoo) report has a row per mutant and a summary of all fuzzing campaigns', () => {
   const first = [caught(1_000, 2), caught(3_000), survived];
   expect(zooRow('half-is-a-majority', first)).toBe(
     'half-is-a-majority                2 of 3     7      3.0     60.0       2  log-matching\n',

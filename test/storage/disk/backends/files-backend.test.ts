@@ -5,7 +5,7 @@ import { block, bytesOf, found, open, seed, segmentsOf, text } from './one-shard
 
 const MIB = 1024 * 1024;
 
-describe('the files backend', () => {
+describe('the storage backend that keeps the log in segment files', () => {
   it('starts a new segment when one is full, and scans the blocks of all segments', async () => {
     const disk = new MemoryDisk();
     const { backend } = await open(disk, 1000);

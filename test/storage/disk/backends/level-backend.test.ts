@@ -28,7 +28,7 @@ it.each([
   [4, null],
   [5, 'the database in shard-0 cannot be read, so all of its blocks are missing: EIO: read 000005.ldb'],
 ])(
-  'opening a LevelDB is retried on EIO, and after %i consecutive failures the scan reports: %s',
+  'opening a LevelDB is tried five times on EIO before it is reported as unreadable (%i failures, report: %s)',
   async (failing, unreadable) => {
     let tries = 0;
     const open = async (): Promise<void> => {

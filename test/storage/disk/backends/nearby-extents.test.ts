@@ -13,6 +13,9 @@ test.each([
   ['not a block in another segment', [at(0, 10), at(10, 10), at(20, 10, other)], 2],
   ['not a block at a lower offset', [at(20, 10), at(0, 10)], 1],
   ['at most 1 MiB in total', [at(9, 512 * KIB), at(9 + 512 * KIB, 512 * KIB), at(9 + 1024 * KIB, 1)], 2],
-])('one read combines nearby blocks: %s', (_, extents, count) => {
-  expect(nearbyExtents(extents)).toEqual(extents.slice(0, count));
-});
+])(
+  'log blocks are combined into one disk read only if they follow each other closely in one segment file (combined: %s)',
+  (_, extents, count) => {
+    expect(nearbyExtents(extents)).toEqual(extents.slice(0, count));
+  },
+);

@@ -50,7 +50,7 @@ class CompressionProbe {
   }
 }
 
-describe('a block body', () => {
+describe('the body of a stored block of log entries', () => {
   it('is compressed only if it has at least 1024 bytes', async () => {
     const probe = new CompressionProbe();
     expect(await probe.codecOf(text(1023))).toBe('none');
@@ -100,7 +100,7 @@ describe('compression backoff for a group with incompressible data', () => {
   });
 });
 
-describe('a zstd block', () => {
+describe('a block of log entries compressed with zstd', () => {
   const entries: Entry[] = [{ kind: 'command', index: 1, term: 1, payload: text(5000) }];
   const content: BlockContent = {
     group: 'a',

@@ -117,7 +117,7 @@ describe('a log with 200,000 zstd blocks', () => {
   });
 });
 
-describe('the zstd codec option', () => {
+describe('the storage option that compresses the log with zstd', () => {
   it('is refused on a platform without zstd, with a message naming the required Node versions', async () => {
     const machine = new Machine({ seed: 1, backend: 'files' });
     await machine.runProcess(

@@ -94,7 +94,7 @@ describe.each(['files', 'level'] as const)(
   },
 );
 
-describe('TermRuns', () => {
+describe('the run-length encoded index of entry terms (TermRuns)', () => {
   it('keeps only the terms of the entries after the compaction point', () => {
     let terms = new TermRuns({ index: 0, term: 0 });
     for (let index = 1; index <= 10_000; index += 1) {

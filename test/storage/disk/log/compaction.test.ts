@@ -45,7 +45,7 @@ async function opened(disk: MemoryDisk) {
   return { instance, log };
 }
 
-describe('compaction', () => {
+describe('compaction of a log on disk', () => {
   it('does not delay writes, however long the disk takes to delete files', async () => {
     const disk = new MemoryDisk();
     const removed: string[] = [];

@@ -17,7 +17,7 @@ function kindOf(request: WriteRequest, end: number): string {
   return floor.index === end ? 'floors at the end' : 'floors within';
 }
 
-describe.each(['files', 'level'] as const)('a log of the %s backend', (backend: BackendName) => {
+describe.each(['files', 'level'] as const)('a log on disk (%s backend)', (backend: BackendName) => {
   it('matches an in-memory model under random appends, truncations, compactions and reopenings', async () => {
     const kinds = new Map<string, number>();
     for (let seed = 1; seed <= SEEDS; seed += 1) {

@@ -146,7 +146,7 @@ function commands(from: number, count: number, bytes = 100, term = 1): Entry[] {
   });
 }
 
-describe('a full write batch', () => {
+describe('a batch of log writes that has reached its size limit', () => {
   it('is compressed while the previous batch syncs, but written only afterwards', async () => {
     const fixture = await Fixture.begin();
     const writes = [fixture.write('small', { entries: commands(2, 1) })];
@@ -238,7 +238,7 @@ describe('a full write batch', () => {
   });
 });
 
-describe('a write batch that is not full', () => {
+describe('a batch of log writes that is below its size limit', () => {
   it('collects all writes that arrive while the previous batch syncs', async () => {
     const fixture = await Fixture.begin();
     const writes = [fixture.write('first', { entries: commands(2, 1) })];

@@ -98,14 +98,17 @@ describe.each(['files', 'level'] as const)(
     it.each([
       { what: 'includes the last entry of the snapshot', snapshotIndex: 3, from: 3, to: 3 },
       { what: 'lies after the snapshot', snapshotIndex: 2, from: 3, to: 3 },
-    ])('reports damage if the hole $what', async ({ snapshotIndex, from, to }) => {
-      const fixture = await new Fixture(backend).written(snapshotIndex);
-      fixture.machine.damageBlock(textOf(3), 'flipped');
-      await fixture.open(async (log) => {
-        expect(log.recovered).toMatchObject({ floor: { index: 0 }, lastIndex: 2 });
-        expect(log.recovered.damage?.holes).toMatchObject([{ from, to }]);
-      });
-    });
+    ])(
+      'reports damage if the snapshot does not cover the hole, because the hole $what',
+      async ({ snapshotIndex, from, to }) => {
+        const fixture = await new Fixture(backend).written(snapshotIndex);
+        fixture.machine.damageBlock(textOf(3), 'flipped');
+        await fixture.open(async (log) => {
+          expect(log.recovered).toMatchObject({ floor: { index: 0 }, lastIndex: 2 });
+          expect(log.recovered.damage?.holes).toMatchObject([{ from, to }]);
+        });
+      },
+    );
 
     it('reports only the later of two holes as damage if a snapshot covers the first', async () => {
       const fixture = await new Fixture(backend).written(6);

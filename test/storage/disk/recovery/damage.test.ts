@@ -228,9 +228,9 @@ describe('a foreign or locked storage directory', () => {
   });
 });
 
-describe('a disk that fails once', () => {
+describe('a single disk error', () => {
   it.each(['EIO', 'ENOSPC'])(
-    'with %s, at any write or sync, makes the storage instance fail and loses no acknowledged write',
+    '(%s) at any write or sync makes the storage instance fail, and loses no acknowledged write',
     async (code) => {
       const healthy = new MemoryDisk();
       const expected = await (async () => {

@@ -88,9 +88,9 @@ const damageKinds: readonly BlockDamage[] = ['flipped', 'zeroed', 'removed'];
 const missing: Change = { hardState: { term: 3, votedFor: null, missing: { term: 3, index: 9 } } };
 const missingTail: Change = { hardState: { term: 3, votedFor: null, missing: { term: 3, index: null } } };
 
-describe.each(['files', 'level'] as const)('a log of the %s backend', (backend: BackendName) => {
+describe.each(['files', 'level'] as const)('a log on disk (%s backend)', (backend: BackendName) => {
   it.each(damageKinds)(
-    'with one block %s opens with a hole (a range of lost entries), and is not modified on disk',
+    'with one damaged block (%s) opens with a hole (a range of lost entries), and is not modified on disk',
     async (how) => {
       const fixture = await Fixture.written(backend);
       fixture.machine.damageBlock(textOf(6, 2), how);
@@ -113,7 +113,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend', (backend: 
   );
 
   it.each(damageKinds)(
-    'with two blocks %s is repaired one entry at a time, with power loss after each repair',
+    'with two damaged blocks (%s) is repaired one entry at a time, with power loss after each repair',
     async (how) => {
       const fixture = await Fixture.written(backend);
       const { truth, machine } = fixture;
@@ -255,7 +255,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend', (backend: 
   });
 
   it.each(damageKinds)(
-    'whose last block is %s reports a lost tail until the hard state durably records the loss',
+    'whose last block is damaged (%s) reports a lost tail until the hard state durably records the loss',
     async (how) => {
       const outcomes = new Set<string>();
       await crashAtEveryEvent(async (events) => {
@@ -323,19 +323,22 @@ describe.each(['files', 'level'] as const)('a log of the %s backend', (backend: 
       [command(8, 4)],
       /entry 8 is of term 4, but entry 9 is of term 3/,
     ],
-  ])('fails without writing anything on a repair that %s', async (_what, entries, why) => {
-    const fixture = await Fixture.written(backend);
-    fixture.machine.damageBlock(textOf(8, 2), 'zeroed');
-    const before = fixture.machine.logs();
-    await fixture.withLog(async (log) => {
-      await expect(log.repair(entries)).rejects.toThrow(why);
-      await expect(log.write({ writeId: { boot: 2, sequence: 1 }, entries: [], ...missing })).rejects.toThrow(
-        why,
-      );
-    });
-    expect(fixture.machine.logs()).toEqual(before);
-    expect((await fixture.opened()).outcome).toBe('holes');
-  });
+  ])(
+    'fails without writing anything on an invalid repair of lost entries: one that %s',
+    async (_what, entries, why) => {
+      const fixture = await Fixture.written(backend);
+      fixture.machine.damageBlock(textOf(8, 2), 'zeroed');
+      const before = fixture.machine.logs();
+      await fixture.withLog(async (log) => {
+        await expect(log.repair(entries)).rejects.toThrow(why);
+        await expect(
+          log.write({ writeId: { boot: 2, sequence: 1 }, entries: [], ...missing }),
+        ).rejects.toThrow(why);
+      });
+      expect(fixture.machine.logs()).toEqual(before);
+      expect((await fixture.opened()).outcome).toBe('holes');
+    },
+  );
 
   it('rejects writes while damaged unless the hard state records the missing entries', async () => {
     for (const [text, change] of [

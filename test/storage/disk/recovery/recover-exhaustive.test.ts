@@ -279,7 +279,7 @@ describe(`recovery of every disk state that up to ${WRITES_MAX} writes with trun
   );
 });
 
-describe('recovery of the hard state', () => {
+describe('recovery of the hard state (term and vote) from disk', () => {
   const history = writeHistory(['append', 'cut', 'append'], {
     lastCommit: 1,
     acknowledged: true,
@@ -291,7 +291,7 @@ describe('recovery of the hard state', () => {
     ['is missing although there are blocks', { kind: 'none' }],
     ['is damaged in both copies', { kind: 'damaged' }],
     ['has a lower term than a block', { kind: 'found', hardState: { term: 1, votedFor: null } }],
-  ] as const)('reports it as lost when it %s', (_name, hardState) => {
+  ] as const)('reports the hard state as lost if it cannot be trusted: it %s', (_name, hardState) => {
     expect(recover({ ...records, hardState }).kind).toBe('hard-state-lost');
   });
 

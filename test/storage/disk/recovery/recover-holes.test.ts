@@ -139,7 +139,7 @@ describe('recovery of a log with lost blocks', () => {
       [3],
       { kind: 'tail-lost', lastIndex: 3, voidFrom: 3, nextNumber: 4 },
     ],
-  ])('%s', (_what, writes, lost, expected) => {
+  ])('determines which entries are missing: %s', (_what, writes, lost, expected) => {
     const { blocks } = blocksOf(writes);
     const found = blocks.filter(({ number }) => !lost.includes(number));
     expect(recover({ ...records, blocks: found, markedNumber: blocks.length })).toMatchObject(
