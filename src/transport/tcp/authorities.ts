@@ -9,24 +9,43 @@ import type { TlsOptions } from './tls-options.ts';
  * Without `pfx`, Node trusts only `ca`, so its own verification is enough. With `pfx`, Node also trusts every
  * other certificate in that file, and an exported file usually holds the chain up to an organization's root.
  * Anything signed by that root would then be accepted as a member.
+ *
+ * Node may have verified a different path than the one to `ca`, so the signature and validity period of every
+ * issuer are checked here. Name and path length constraints are checked only on Node's path.
+ *
+ * @param nowMs - The wall-clock time, in milliseconds since the epoch.
  */
-export function isSignedByCa({ ca, pfx }: TlsOptions, peer: DetailedPeerCertificate): boolean {
+export function isSignedByCa({ ca, pfx }: TlsOptions, peer: DetailedPeerCertificate, nowMs: number): boolean {
   if (pfx === undefined) return true;
-  const pems = [ca].flat().join('\n').match(PEM_CERTIFICATE) ?? [];
-  const authorities = pems.map((pem) => new X509Certificate(pem));
-  // Node links the presented certificates by name only, so verify the signature of every link.
-  for (let link = peer; link.raw !== undefined; link = link.issuerCertificate) {
-    const certificate = new X509Certificate(link.raw);
-    if (authorities.some((one) => one.raw.equals(link.raw) || hasSigned(one, certificate))) return true;
-    const { issuerCertificate: issuer } = link;
-    if (issuer === undefined || issuer === link) return false;
-    const intermediate = new X509Certificate(issuer.raw);
-    if (!intermediate.ca || !hasSigned(intermediate, certificate)) return false;
+  const authorities = ([ca].flat().join('\n').match(PEM_CERTIFICATE) ?? []).flatMap(
+    (pem) => parse(pem) ?? [],
+  );
+  const hasSigned = (issuer: X509Certificate, subject: X509Certificate): boolean =>
+    Date.parse(issuer.validFrom) <= nowMs &&
+    nowMs <= Date.parse(issuer.validTo) &&
+    subject.checkIssued(issuer) &&
+    subject.verify(issuer.publicKey);
+  let subject: X509Certificate | null = null;
+  for (let link: DetailedPeerCertificate | undefined = peer; link !== undefined; ) {
+    const certificate = parse(link.raw);
+    if (certificate === null) return false;
+    if (subject !== null && !(certificate.ca && hasSigned(certificate, subject))) return false;
+    if (authorities.some((one) => one.raw.equals(certificate.raw) || hasSigned(one, certificate)))
+      return true;
+    subject = certificate;
+    // A self-signed certificate is its own issuer.
+    link = link.issuerCertificate === link ? undefined : link.issuerCertificate;
   }
   return false;
 }
 
-const PEM_CERTIFICATE = /-----BEGIN (?:X509 |TRUSTED )?CERTIFICATE-----[^-]+-----END [^-]+-----/g;
+const PEM_CERTIFICATE = /^\uFEFF?-----BEGIN (?:X509 |TRUSTED )?CERTIFICATE-----[^-]+-----END [^-]+-----/gm;
 
-const hasSigned = (issuer: X509Certificate, certificate: X509Certificate): boolean =>
-  certificate.checkIssued(issuer) && certificate.verify(issuer.publicKey);
+/** Returns null for a malformed certificate. Node also ignores those in `ca`. */
+function parse(encoded: string | Buffer): X509Certificate | null {
+  try {
+    return new X509Certificate(encoded);
+  } catch {
+    return null;
+  }
+}

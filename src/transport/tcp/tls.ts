@@ -54,8 +54,10 @@ export class TlsLinks {
       ...address,
       // Send no server name (SNI), because a member is identified by its id and not by its host name.
       servername: '',
+      // Verify the peer even if NODE_TLS_REJECT_UNAUTHORIZED=0 is set for other connections of the process.
+      rejectUnauthorized: true,
       checkServerIdentity: (_host, certificate) => {
-        const problem = isSignedByCa(options, socket.getPeerCertificate(true))
+        const problem = isSignedByCa(options, socket.getPeerCertificate(true), this.#clock.wall())
           ? verifyMemberCertificate(options, receiver, certificate)
           : `the presented certificate is not trusted: ${UNKNOWN_SIGNER} (${NOT_SIGNED_BY_CA})`;
         return problem === null ? undefined : new Error(problem);
@@ -134,7 +136,8 @@ export class TlsLinks {
       handshakeTimeout: this.#handshakeTimeoutMs,
     })
       .once('secureConnection', (secured) => {
-        const isTrusted = secured.authorized && isSignedByCa(options, secured.getPeerCertificate(true));
+        const isTrusted =
+          secured.authorized && isSignedByCa(options, secured.getPeerCertificate(true), this.#clock.wall());
         if (isTrusted) this.#admit(socket, secured, acceptor);
         else this.#refuseUntrusted(socket, secured, acceptor);
       })

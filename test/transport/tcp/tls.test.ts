@@ -2,7 +2,8 @@ import { readFileSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 import { connect as connectEncrypted } from 'node:tls';
 import { runInNewContext } from 'node:vm';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { nodeClock } from '../../../src/platform/node-clock.ts';
 import { TransportFailed } from '../../../src/transport/errors.ts';
 import { encodeHello } from '../../../src/transport/handshake.ts';
 import type { TlsOptions } from '../../../src/transport/tcp/tls-options.ts';
@@ -48,6 +49,16 @@ describe('TLS connections between replicas', () => {
     expect((await n1.waitForEvent('disconnected')).reason).toMatch(/^cannot connect to .*certificate/i);
     expect((await stranger.waitForEvent('disconnected')).reason).toMatch(/^cannot connect to .*certificate/i);
     expect([n1.received, stranger.received]).toEqual([[], []]);
+  });
+
+  it('verify a dialled peer even if the environment turns verification off', async () => {
+    vi.stubEnv('NODE_TLS_REJECT_UNAUTHORIZED', '0');
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const n1 = await world.open('n1', { tls: certificateOf('n1') });
+    const { ca } = certificateOf('n1');
+    const { key, cert } = certificateOf('stranger');
+    n1.setPeers(await world.open('n2', { tls: { key, cert, ca } }));
+    expect((await n1.waitForEvent('disconnected')).reason).toMatch(/^cannot connect to .*certificate/i);
   });
 
   it('are refused for a member that claims the id of another', async () => {
@@ -220,6 +231,25 @@ describe('with a pfx file that also holds an authority above `ca`', () => {
     await n1.reach(member);
     await member.reach(n1);
     expect([n1.events, member.events].flat().filter(({ kind }) => kind === 'refused')).toEqual([]);
+  });
+
+  it('a commented-out or truncated certificate in `ca` is ignored', async () => {
+    const pem = read('cluster.pem').toString();
+    const ca = [pem, pem.replace(/^/gm, '# '), pem.replace(/\n.*\n/, '\n')].join('\n');
+    const n1 = await world.open('n1', { tls: { ...tlsOf('n1'), ca } });
+    const n2 = await world.open('n2', { tls: { ...tlsOf('n2'), ca } });
+    n1.setPeers(n2);
+    n2.setPeers(n1);
+    await n1.reach(n2);
+    expect(n2.received).not.toEqual([]);
+  });
+
+  it('a member is refused once the certificate of `ca` has expired', async () => {
+    const clock = nodeClock();
+    vi.spyOn(clock, 'wall').mockReturnValue(Date.UTC(2500, 0));
+    const n1 = await world.open('n1', { tls: tlsOf('n1'), platform: { clock } });
+    n1.setPeers(await world.open('n2', { tls: tlsOf('n2') }));
+    expect((await n1.waitForEvent('disconnected')).reason).toContain('NOT_SIGNED_BY_CA');
   });
 
   it('an incoming connection is refused if only the higher authority signed its certificate', async () => {
