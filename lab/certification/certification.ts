@@ -29,8 +29,8 @@ export interface CrashCounts {
    */
   readonly states: number;
   /**
-   * The number of crash points: positions in the journal of disk operations at which power loss was
-   * simulated.
+   * The number of moments, each between two disk operations of the storage under test, at which power loss
+   * was simulated.
    */
   readonly moments: number;
   /**
@@ -65,7 +65,10 @@ export interface CertificationFailure {
   readonly workload: string;
   /** A description of the injected fault and of when it happened. */
   readonly struck: string;
-  /** The last disk operations before the fault, one per element. */
+  /**
+   * The last disk operations that the storage performed before the injected power loss or corruption, one per
+   * element.
+   */
   readonly journal: readonly string[];
   readonly expected: string;
   readonly found: string;

@@ -197,8 +197,9 @@ class Certifier {
   }
 
   /**
-   * Returns the files that can be deleted without the storage losing anything. Reporting damage in such a
-   * file is safe but unnecessary.
+   * Returns the files that the storage does not need: with any one of them deleted, it still recovers
+   * everything. A storage that reports damage in such a file is safe, but takes its replica out of service
+   * unnecessarily.
    */
   async #findDispensableFiles(recording: Recording, how: 'closed' | 'killed'): Promise<ReadonlySet<string>> {
     const dispensable = new Set<string>();

@@ -75,8 +75,8 @@ export class CheckerSet {
   }
 
   /**
-   * Returns the checkers that watch this kind of observation. Filtering saves time, because there are
-   * thousands of observations per second and most checkers watch only a few kinds.
+   * Returns the checkers that subscribe to this kind of observed event. Filtering saves time, because there
+   * are thousands of events per second and most checkers need only a few kinds.
    */
   #checkersFor(world: WorldObservation): readonly Checker[] {
     if (world.kind !== 'replica') return this.#active;

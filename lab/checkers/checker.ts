@@ -15,7 +15,10 @@ export type WorldObservation =
       readonly kind: 'replica';
       readonly observation: Observation;
     }
-  /** The process died and lost everything in memory. If `power` is true, unsynced writes are lost too. */
+  /**
+   * The replica's process died and lost everything in memory. If `power` is true, the machine lost power, so
+   * unsynced disk writes are lost too.
+   */
   | { readonly atMs: number; readonly replica: NodeId; readonly kind: 'crashed'; readonly power: boolean }
   /**
    * Bit rot changed durable data in these files. From now on, the storage may report that data as missing.
@@ -53,7 +56,10 @@ export interface Violation {
   readonly atMs: number;
   /** Set if the result is inconclusive: the checker could neither confirm nor refute the property. */
   readonly undecided?: true;
-  /** The time limit that was exceeded at `atMs`. Absent if the violation does not depend on timing. */
+  /**
+   * If the violation is a missed deadline, the time limit that had been exceeded at `atMs`. Absent if the
+   * violation does not depend on timing.
+   */
   readonly withinMs?: number;
   /**
    * Set in runs on real processes if the machine that runs the test stalled one of the processes for much of
@@ -63,8 +69,9 @@ export interface Violation {
 }
 
 /**
- * Checks one property after every step of a cluster. Checking is incremental: the cost of one observation
- * does not grow with the length of the run. A checker that reports a violation is not called again.
+ * Checks one property, such as election safety, against each event observed in a test cluster. Checking is
+ * incremental: the cost of one event does not grow with the length of the run. A checker that reports a
+ * violation is not called again.
  */
 export interface Checker {
   /** The checker's name in kebab-case, for example `election-safety`. */

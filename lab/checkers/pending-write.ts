@@ -13,7 +13,10 @@ export interface PendingWrite {
   readonly floor: { readonly index: Index; readonly term: Term } | null;
 }
 
-/** Applies a write to the model of a log. */
+/**
+ * Applies a storage write to `log`, the checkers' model of a replica's log, which records only the term of
+ * each entry.
+ */
 export function replay(write: PendingWrite, log: LogTerms): void {
   if (write.floor !== null) log.raiseFloor(write.floor.index, write.floor.term);
   if (write.cutFrom !== null) log.truncate(write.cutFrom);

@@ -9,7 +9,7 @@ export interface ReportedViolation extends internal.Violation {
 /** A property violation. `message` is optional here because checkers written for earlier releases omit it. */
 export type Violation = Omit<ReportedViolation, 'message'> & { readonly message?: string };
 
-/** Checks one property after every step of a cluster. */
+/** Checks one property, such as election safety, against each event observed in a test cluster. */
 export interface Checker extends Omit<internal.Checker, 'observe' | 'finish'> {
   observe(observation: internal.WorldObservation): Violation | null;
   /** Runs the final check. Called after the run, when all faults are healed and the cluster is idle. */

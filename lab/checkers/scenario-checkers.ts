@@ -28,8 +28,8 @@ export function clusterCheckers(
   const hasSessions = workload.sessions || hasExternalClients(workload);
   const isDriftWithinBound = clockDriftPerMille !== null && staysWithinDrift(timeline, clockDriftPerMille);
   return [
-    // This checker comes first, so that its violation is the one reported: if two clusters were bootstrapped,
-    // any other violation is only a consequence of that.
+    // The check that only one cluster is bootstrapped comes first, so that its violation is the one
+    // reported: if two clusters exist, any other violation is only a consequence of that.
     new OneCluster(),
     ...standardCheckers({
       history,

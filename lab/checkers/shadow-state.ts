@@ -24,7 +24,10 @@ export class ShadowState {
    */
   readonly machine: NodeId;
   readonly identity: StorageIdentity;
-  /** The log after all writes issued so far, including the pending ones. */
+  /**
+   * The replica's log as it will be after all writes submitted to its storage so far, including those that
+   * are not durable yet.
+   */
   issued: LogTerms;
   /**
    * The log after the last durable write. For a damaged log, only the entries before the first missing one.
@@ -42,9 +45,9 @@ export class ShadowState {
    */
   lost: LogTerms | null = null;
   /**
-   * Set while the replica's snapshot is lost, so that its log begins earlier than before: the old floor
-   * (compaction point), which is still recorded on disk. As soon as a newer snapshot is stored, the log
-   * begins at this old floor again, even if the log has not yet been compacted to the newer snapshot.
+   * The log's former compaction point, set only while the snapshot for that point is lost to disk damage and
+   * the log therefore begins earlier. The former point is still recorded on disk, so the log begins there
+   * again as soon as a newer snapshot is stored, even before it is compacted to that snapshot.
    */
   lostFloor: LogPosition | null = null;
   /**
@@ -135,7 +138,10 @@ export class ShadowState {
     next.#clearLostIfCaughtUp();
   }
 
-  /** Records that peers have repaired the missing entries up to and including `through`. */
+  /**
+   * Records that the entries that this replica lost to disk damage have been restored from peers, up to and
+   * including `through`.
+   */
   repaired(through: Index): void {
     this.expected.truncate(through + 1);
     this.persisted = this.expected;
@@ -222,8 +228,9 @@ export class ShadowState {
   }
 
   /**
-   * Returns the log as it was before each pending write that truncates it. Any of those truncations may have
-   * reached the disk.
+   * Returns the versions of the log that pending writes are about to truncate, one for each truncating write.
+   * If such a write reaches the disk and is later destroyed by corruption, the storage may recover that
+   * earlier version.
    */
   #truncatedByPending(): LogTerms[] {
     const log = this.expected.copy();

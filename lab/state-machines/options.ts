@@ -53,11 +53,14 @@ export interface UnderFaultsOptions<Machine extends AnyStateMachine> {
    */
   readonly state?: (machine: Machine) => unknown;
   /**
-   * The time budget in milliseconds, including shrinking. Default: 4,000, because test runners time out after
-   * 5 s.
+   * The real time that the whole test may take, in milliseconds, including shrinking a failure. Default:
+   * 4,000, because test runners time out after 5 s.
    */
   readonly timeMs?: number;
-  /** The maximum number of clusters to run. Default: as many as fit in the time budget. */
+  /**
+   * The maximum number of simulated clusters in which to test the state machine, one after another. Default:
+   * as many as fit in `timeMs`.
+   */
   readonly runs?: number;
   /**
    * The random seed. The same seed generates the same tests. Default: a new seed for each call, which is

@@ -151,7 +151,10 @@ class Trials {
     if (outcome.fault !== null) await this.#shrinkAndThrow(outcome);
   }
 
-  /** Shrinks a cluster failure and throws it. A reproduction without a cluster is preferred if one exists. */
+  /**
+   * Shrinks a failure found in a simulated cluster, and throws it as `StateMachineAtFault`. If the same
+   * commands also fail on a single state machine, that simpler reproduction is reported instead.
+   */
   async #shrinkAndThrow(first: ClusterOutcome): Promise<never> {
     const { commands } = first;
     const sentQueries = first.trial.steps.filter(({ kind }) => kind === 'query').map(({ value }) => value);
@@ -184,5 +187,8 @@ class Trials {
 }
 
 const SEEDS = 2 ** 31;
-/** The path by which fast-check's replay identifies the first test case that it runs. */
+/**
+ * The counterexample path (fast-check's identifier for a test case to replay) of the first test case that
+ * fast-check runs.
+ */
 const FIRST_PATH = '0';

@@ -1,7 +1,7 @@
 import { isIPv6, type Server } from 'node:net';
 
 export interface Address {
-  /** An empty host means all interfaces. */
+  /** The host name or IP address. An empty string means all network interfaces. */
   readonly host: string;
   readonly port: number;
 }

@@ -14,7 +14,10 @@ type FieldValues = { string: string; bool: boolean; int: number; float: number; 
 /** The decoded values of the fields that are present. */
 export type Fields<Types extends FieldTypes> = { readonly [Name in keyof Types]?: FieldValues[Types[Name]] };
 
-/** A number that was not written as an integer literal, such as `1.5` or `1e2`. */
+/**
+ * A JSON number that was not written as an integer literal, such as `1.5` or `1e2`. It is kept distinct from
+ * other numbers because the real Toxiproxy, written in Go, refuses it for an integer field.
+ */
 class Fraction {
   readonly value: number;
   constructor(text: string) {

@@ -40,8 +40,9 @@ export class Link {
     this.#stages.unshift(first);
     for (const stage of this.#stages) stage.start();
     this.#read(from, first.input);
-    // Close only the destination socket. The link for the opposite direction sees that and closes the other
-    // socket, after any delay from its own injected faults (toxics).
+    // When this direction of the connection ends, close only its destination socket. The opposite
+    // direction reads from that socket, sees the close and closes the other one, after any delay from its own
+    // injected faults (toxics).
     const end = (): void => close(to);
     this.#write(to).then(end, end);
   }

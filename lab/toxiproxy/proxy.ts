@@ -158,11 +158,11 @@ export class TcpProxy {
     server.once('error', refuse);
     const listener = this.#server;
     server.once('connect', () => {
-      // The upstream connection is open, so an error on it must no longer destroy the client's socket
-      // directly. The `Connection` now decides when to close that socket.
+      // The connection to the upstream server is now open. Remove the handler that drops the client when
+      // connecting fails, because from here on the `Connection` decides when to close the client's socket.
       server.off('error', refuse).on('error', () => {});
-      // The client has gone, or the proxy was stopped or moved, while the upstream connection was being
-      // opened.
+      // Close both sockets if, while the connection to the upstream server was being opened, the client
+      // disconnected or the proxy stopped listening at this address.
       if (client.destroyed || listener !== this.#server) {
         client.destroy();
         server.destroy();

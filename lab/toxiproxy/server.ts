@@ -92,7 +92,8 @@ function serializedHandler(
       const respond = async (): Promise<void> => {
         if (shutdown.aborted) return;
         await handle(registry, { request, text }, response).catch(fail);
-        // The server closed during this request. Remove any proxy that the request created.
+        // If the server was closed while this request was being handled, remove any proxy that the request
+        // created, so that it does not keep listening.
         if (shutdown.aborted) registry.clear();
       };
       if (request.method === 'GET') respond();

@@ -123,7 +123,8 @@ const timeout: ToxicKind = {
   async run(stream, { timeout: ms = 0 }) {
     const idleMs = ms > 0 ? ms : undefined;
     let next = await stream.next(idleMs);
-    // Discard all data. Each chunk restarts the timeout.
+    // The `timeout` fault discards all incoming data until the connection has been idle for `idleMs`. Each
+    // chunk restarts that wait.
     while (typeof next === 'object') next = await stream.next(idleMs);
     if (next === 'idle') stream.close();
   },

@@ -273,7 +273,8 @@ export function imageOf(view: {
     }
   };
   walk(view.folder, '');
-  // A database is stored in its folder, so it exists only if that folder does.
+  // A simulated database is stored in a folder, so leave it out of this copy of the disk if that folder is
+  // missing.
   const databases = new Map([...view.databases].filter(([path]) => folders.includes(path)));
   return { folders, files, databases };
 }

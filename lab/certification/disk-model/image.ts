@@ -13,7 +13,10 @@ export interface Image {
 }
 
 export interface DatabaseImage {
-  /** Every batch that reached the database's log, in order. Replaying them gives the database's content. */
+  /**
+   * Every write batch that reached the simulated database's write-ahead log, in order. Replaying them gives
+   * the database's content.
+   */
   readonly batches: readonly (readonly TableChange[])[];
   /** False if the database fails to open, as LevelDB does when it detects corruption. */
   readonly opens: boolean;

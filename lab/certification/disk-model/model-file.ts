@@ -36,7 +36,8 @@ export class ModelFile {
       else later.push(change);
     }
     this.unsynced = later;
-    // With no unsynced change left, the durable and cached contents are equal, so they can share one array.
+    // With no unsynced change left, the file's durable bytes equal those that programs see (`cached`), so
+    // both can share one array.
     if (later.length === 0) this.durable = this.cached;
   }
 }

@@ -4,7 +4,7 @@
  */
 export class Process {
   alive = true;
-  /** The number of syncs in progress. */
+  /** The number of simulated disk syncs that this process has started and that have not completed yet. */
   syncs = 0;
   readonly #locks = new Set<string>();
 

@@ -148,8 +148,8 @@ class FileDecision implements Decision {
       contents = distinct(contents.flatMap((bytes) => outcomesOf(bytes, change)));
       contents = sample(contents, file.cached, random);
     }
-    // The last alternative of a `Decision` must keep every unsynced write, so put that content last and
-    // remove its duplicates.
+    // The last of a file's possible contents after a power loss must be the one with every unsynced write
+    // (`file.cached`), because `Decision` requires that order. Put it last and remove its duplicates.
     this.contents = [...contents.filter((bytes) => !isSame(bytes, file.cached)), file.cached];
   }
 

@@ -72,7 +72,8 @@ function bitsOf(bytes: Uint8Array, random: SimulatedRandom): { readonly at: numb
   }
   const offsets = new Set<number>();
   const isLong = bytes.length > EVERY_BYTE_UP_TO;
-  // In a large file, concentrate on the written (non-zero) bytes rather than on the unused space.
+  // Choose the bytes in which to flip a bit: every byte of a small file, but only the non-zero bytes of a
+  // large one, because zeros are mostly unused space.
   for (const [at, byte] of bytes.entries()) if (byte !== 0 || !isLong) offsets.add(at);
   for (let count = 0; isLong && count < RANDOM_OFFSETS; count += 1)
     offsets.add(random.integer(0, bytes.length));

@@ -277,7 +277,8 @@ function isUnused(expectation: Expectation): boolean {
 }
 
 /**
- * Returns whether the recovered snapshot is the last acknowledged one or a later one whose write was pending.
+ * Returns whether the snapshot that the reopened storage holds is recent enough: it must be the last one
+ * whose write was acknowledged, or a later one whose write was still pending.
  */
 function isNewest(expectation: Expectation, group: GroupId, recovered: RecoveredSnapshot | null): boolean {
   const { snapshot, pendingSnapshots } = groupOf(expectation, group);

@@ -13,7 +13,10 @@ export const groups = ['orders', 'users'] as const;
 export const cluster = '00000000000000aa';
 const voter = { id: 'n2', incarnation: '0123456789abcdef' };
 const SHORT_BYTES = 24;
-/** The payload size of a long entry, chosen to span three sectors. */
+/**
+ * The payload size of a long test entry. It spans three disk sectors, so that a simulated power loss can
+ * leave the entry partly written.
+ */
 const LONG_BYTES = 1100;
 
 type Request = Omit<WriteRequest, 'writeId'>;

@@ -96,8 +96,9 @@ export function acknowledged(expectation: Expectation, group: GroupId, write: nu
 }
 
 /**
- * Returns the expectation for a storage that has just been reopened: from now on, the group's log must equal
- * the recovered `log`, and the writes that were pending before the restart are forgotten.
+ * Returns the updated `Expectation` (the data that a storage must recover) after the storage has been
+ * reopened: from now on, the group's log must equal the recovered `log`, and the writes that were pending
+ * before the restart are forgotten.
  */
 export function withRecoveredLog(expectation: Expectation, group: GroupId, log: LogState): Expectation {
   return withGroup(expectation, group, { admissible: [{ log, write: 0, isComplete: true }] });

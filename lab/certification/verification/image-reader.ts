@@ -208,7 +208,10 @@ interface Opened {
   readonly logs: ReadonlyMap<GroupId, LogStorage>;
 }
 
-/** Returns an expectation that accepts only the given recovered state. */
+/**
+ * Returns an `Expectation` (the data that a storage must recover) that requires exactly the given state, so
+ * that reopening the storage may change none of its data.
+ */
 function expectExactly({ identity, groups }: RecoveredState): Expectation {
   const { incarnation, boot, clusterId } = identity;
   let expectation: Expectation = { ...emptyExpectation, incarnation, boot, clusterIds: [clusterId] };

@@ -84,7 +84,7 @@ export class Recorder {
   #expectation = emptyExpectation;
   #enumerates = false;
   /**
-   * If set, the simulated process loses power right after the next disk operation that matches this
+   * If set, power loss is simulated right after the storage's next disk operation that matches this
    * predicate.
    */
   #losesPowerAt: ((record: JournalRecord) => boolean) | null = null;
@@ -295,9 +295,9 @@ export class Recorder {
   }
 
   /**
-   * Updates the data that must survive the most recently recorded moment of power loss. The disk stays the
-   * same until the next disk operation, so power could be lost as late as just before it, and every write
-   * acknowledged until then must survive.
+   * Updates the record of which data must survive the most recent simulated power loss. That power loss
+   * stands for any moment until the next disk operation, because the disk does not change in between. Every
+   * write that the storage acknowledges in that interval must therefore survive it too.
    */
   #updateLastExpectation(): void {
     const last = this.#crashPoints.pop();

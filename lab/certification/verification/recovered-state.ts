@@ -144,8 +144,8 @@ export interface OpenResult {
   readonly isSecondOpen: boolean;
   readonly error: unknown;
   /**
-   * The failure, if any, from writing to the recovered storage and reopening it. This test is skipped if a
-   * log reports damage.
+   * After recovery, the storage is written to once more and reopened, to test that it is still usable. This
+   * is the failure from that test, or null if it passed or was skipped because a log reports damage.
    */
   readonly followUpFailure: CheckFailed | null;
   /**

@@ -67,10 +67,11 @@ export class PersistedSurvives extends ShadowStateChecker implements Checker {
   }
 
   /**
-   * Records that a storage with injected bit rot opened without finding damage. Every open reads the hard
-   * state, the identity and the compaction point, so after two clean opens the rot cannot be in them, and
-   * losing them later is a violation. One clean open is not enough, because rot injected during an open shows
-   * only at the next. Rot in log entries can still show much later, when the entry is read.
+   * Records that a storage opened without finding damage, although bit rot was injected on its disk. Every
+   * open reads the hard state, the identity and the compaction point, so after two clean opens the rot cannot
+   * be in them, and it no longer excuses losing them. One clean open is not enough, because rot injected
+   * during an open shows only at the next. Rot in log entries can still show much later, when the entry is
+   * read.
    */
   #recordIntactOpen(replica: NodeId): void {
     const rot = this.#rot.get(replica);
@@ -128,9 +129,9 @@ interface SnapshotEffects {
 }
 
 /**
- * Returns whether the replica has a snapshot at `index`. A crash can come between storing a snapshot and
- * reporting it to the checkers. That snapshot is recognized by the applied index with which the replica
- * restarts, which equals the snapshot's index.
+ * Returns whether the replica has stored a snapshot at `index`. Normally the replica has reported that
+ * snapshot to the checkers. If it crashed between storing and reporting it, the evidence is that it restarted
+ * with `index` as its applied index.
  */
 function isSnapshotAt(index: Index, { snapshot }: ShadowState, appliedIndex: Index): boolean {
   return index === snapshot.index || (index > snapshot.index && index === appliedIndex);

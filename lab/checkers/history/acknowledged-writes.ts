@@ -91,7 +91,10 @@ export class AcknowledgedWrites implements Checker {
     return null;
   }
 
-  /** Explains how the write of this value was lost. Returns null if the write is intact. */
+  /**
+   * Explains how the acknowledged client write of this value was lost, for example because no replica ever
+   * applied it. Returns null if the write was not lost.
+   */
   #explainLoss(value: number): string | null {
     const index = this.#indexOf.get(value);
     if (index === undefined) return 'no replica ever applied it';

@@ -1,13 +1,17 @@
 import type { Operation } from '../../workload/history.ts';
 
 /**
- * A register value interned as a small integer. `ABSENT` (0) represents null, and `JUNK` represents every
- * value that no operation reads or expects.
+ * A value of the register (the single key whose history is checked for linearizability), encoded as a small
+ * integer. `ABSENT` (0) represents null, and `JUNK` represents every value that no operation reads or
+ * expects.
  */
 export type Value = number;
 export const ABSENT: Value = 0;
 export const JUNK: Value = -1;
-/** The marker for an operation that needs no particular value, or that sets no value. */
+/**
+ * A placeholder in the description of a client operation: as its required value, it means that any register
+ * value will do (a write); as its new value, that the register is left unchanged (a read, for example).
+ */
 export const NONE: Value = -2;
 
 /**
@@ -43,7 +47,10 @@ export interface PossibleOperations {
   /** The value that the compare-and-sets expect, or `NONE` for writes. */
   readonly needs: Value;
   readonly sets: Value;
-  /** When each operation of this group was called, as sequence numbers in the history, in ascending order. */
+  /**
+   * When each of these interchangeable unknown-outcome operations was called, in ascending order. Times are
+   * sequence numbers of events in the client history.
+   */
   readonly calls: number[];
 }
 
@@ -58,8 +65,8 @@ export interface RegisterHistory {
    */
   readonly open: readonly (readonly number[])[];
   /**
-   * The values that are set only once, by an operation or as the initial value. Once overwritten, they never
-   * reappear.
+   * The register values that are set only once in the whole history, by an operation or as the initial value.
+   * Once overwritten, such a value can never be read again.
    */
   readonly setOnce: ReadonlySet<Value>;
   /**
@@ -74,7 +81,10 @@ export interface RegisterHistory {
   readonly lastUse: ReadonlyMap<Value, number>;
 }
 
-/** Selects the part of a history that must be linearizable. */
+/**
+ * Selects the part of a client history on which to run the linearizability check. It is used to shrink a
+ * failing history to the few operations that contradict each other.
+ */
 export interface Selection {
   /**
    * Limits the history to the events up to this sequence number. Operations that return later count as still
@@ -229,8 +239,9 @@ function markHideable(certain: readonly CertainOperation[], possible: readonly P
 function openOperations(certain: readonly CertainOperation[]): number[][] {
   const open: number[][] = certain.map(() => []);
   certain.forEach(({ called }, position) => {
-    // Operations are sorted by return time. Walk backwards from this one and mark it as in flight at every
-    // return that came after its call.
+    // To list the operations in flight at each return, use the fact that `certain` is sorted by return
+    // time: walk backwards from this operation, and add it to the list of every return that came after its
+    // call.
     for (let at = position; at >= 0 && (certain[at]?.returned ?? 0) > called; at -= 1) {
       open[at]?.push(position);
     }

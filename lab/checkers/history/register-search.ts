@@ -18,8 +18,9 @@ interface SearchNode {
   readonly position: number;
   readonly state: Value;
   /**
-   * The acknowledged operations that the search has linearized ahead of their turn: their positions in return
-   * order, all at or after `position`, sorted in ascending order.
+   * The acknowledged operations that the linearizability search has already placed in its order, although an
+   * operation that returned earlier is not placed yet. They are given as ascending positions in the list of
+   * operations sorted by return time.
    */
   readonly done: readonly number[];
   /**
@@ -93,7 +94,10 @@ type Move = { readonly certain: number } | { readonly possible: number };
 
 class Search {
   readonly #history: RegisterHistory;
-  /** For each register value, the indexes of the groups of unknown-outcome operations that set that value. */
+  /**
+   * For each register value, the client operations with unknown outcomes that would set it if they took
+   * effect. They are given as indexes into `possible`, which groups interchangeable operations.
+   */
   readonly #settersOf = new Map<Value, number[]>();
   readonly #visited = new Map<string, (readonly number[])[]>();
 
@@ -118,8 +122,9 @@ class Search {
   }
 
   /**
-   * Marks a search node as visited. Returns false if the node need not be explored, because it was visited
-   * before, or because an otherwise equal node that had used up fewer unknown-outcome operations was.
+   * Marks a state (node) of the linearizability search as visited. Returns false if it need not be explored,
+   * because the search has already visited the same state, or one that differs only in having used up fewer
+   * of the operations with unknown outcomes and so allows at least the same continuations.
    */
   visit({ position, state, done, used }: SearchNode): boolean {
     const key = `${position} ${state} ${done.join(' ')}`;

@@ -78,8 +78,9 @@ export function localUnorderable(operations: readonly Operation[]): Unorderable 
 const WINDOW = 32;
 
 /**
- * Returns the last `size` operations, plus the earlier ones that wrote, read or expected a value that one of
- * the last `aboutLast` operations read or expected.
+ * Selects the operations that are most likely to explain a linearizability violation at the end of `prefix`:
+ * its last `size` operations, plus the earlier ones that wrote, read or expected a value that one of the last
+ * `aboutLast` operations read or expected.
  */
 function nearTheEnd(
   prefix: readonly Operation[],

@@ -4,7 +4,7 @@ import type { Violation } from '../checker.ts';
 
 /** The leadership information that `LeadershipBounds` needs from the cluster. */
 export interface Leaders {
-  /** The current voters. */
+  /** The ids of the replicas that are currently voting members of the cluster. */
   readonly replicas: readonly NodeId[];
   leader(): NodeId | null;
   termLedBy(id: NodeId): number;

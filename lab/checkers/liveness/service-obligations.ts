@@ -10,7 +10,10 @@ export interface ServiceBounds {
   readonly electionTimeoutMs: number;
   /** The time after which a client gives up on a replica and tries another one. */
   readonly clientTimeoutMs: number;
-  /** The time that all clients may need to detect that a machine has lost power. Default: 0. */
+  /**
+   * The longest time that a client may need to detect that a machine has lost power. It is added to the time
+   * that clients are allowed to wait for a response. Default: 0.
+   */
   readonly noticesWithinMs?: number;
 }
 

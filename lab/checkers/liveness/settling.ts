@@ -22,8 +22,8 @@ export interface SettlingBounds {
   readonly withinMs: number;
   /**
    * The longest time for which clients may go without any acknowledgement once a stable leader should exist.
-   * It is set to the maximum election timeout, because a leader that serves no client for longer is being
-   * replaced.
+   * It is set to the maximum election timeout, because a longer outage means that the leader is being
+   * replaced and so was not stable.
    */
   readonly unservedAtMostMs: number;
 }

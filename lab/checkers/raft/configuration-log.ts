@@ -15,7 +15,10 @@ export interface LoggedConfiguration {
 export class ConfigurationLog {
   #floor: Configuration | null;
   #entries: LoggedConfiguration[];
-  /** The configurations that lie beyond the first missing entry of a damaged log. */
+  /**
+   * The membership configurations that the replica had logged but cannot use until its log is repaired,
+   * because disk damage destroyed their entries or an earlier entry.
+   */
   #missing: LoggedConfiguration[] = [];
 
   /**
@@ -35,7 +38,10 @@ export class ConfigurationLog {
     this.#missing = known.filter(({ index }) => index > lastIndex);
   }
 
-  /** Records that peers have repaired the missing entries up to and including `through`. */
+  /**
+   * Records that the entries that this log lost to disk damage have been restored from peers, up to and
+   * including `through`, so that the configurations in that range count as part of the log again.
+   */
   repaired(through: Index): void {
     this.#entries.push(...this.#missing.filter(({ index }) => index <= through));
     this.#missing = [];

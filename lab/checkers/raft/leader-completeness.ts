@@ -60,8 +60,9 @@ export class LeaderCompleteness extends ShadowStateChecker implements Checker {
   }
 
   /**
-   * Checks the entries below the floor (compaction point). They are in a snapshot, whose last entry must
-   * match the committed entry at that index. Returns the floor's index on a mismatch.
+   * Checks the compacted part of a leader's log against the committed entries, up to index `through`. Only
+   * the last compacted entry (the floor) can still be compared, by its term. Returns its index if it differs
+   * from the committed entry, and otherwise null.
    */
   #differenceAtFloor({ floorIndex, floorTerm }: LogTerms, through: Index): Index | null {
     if (floorIndex === 0 || floorIndex > through) return null;

@@ -38,8 +38,8 @@ export class LogMatching extends ShadowStateChecker implements Checker {
   /** The entries written so far, by index, with one element for each term seen at that index. */
   readonly #known: KnownEntry[][] = [];
   /**
-   * The log that each wiped or rolled-back disk held before that fault. It is kept until a storage is opened
-   * on the disk, to work out which entries were lost.
+   * The log that each machine held before its disk was wiped or rolled back by an injected fault. It is kept
+   * until a storage is opened on that disk, to work out which entries were lost.
    */
   readonly #replaced = new Map<NodeId, LogTerms>();
 
@@ -52,8 +52,9 @@ export class LogMatching extends ShadowStateChecker implements Checker {
     const { observation, replica } = world;
     if (observation.kind === 'opened') {
       const recovered = new LogTerms(observation.recovered);
-      // The checker forgets entries that their only writer lost in a crash, but not those missing from a
-      // damaged log, because peers may hold them and repair the log.
+      // If the recovered log is intact, remove from the checker's record the entries that only this
+      // replica wrote and that it lost in the crash. If the log is damaged, keep them, because peers may hold
+      // the missing entries and repair the log.
       if (observation.recovered.damage === null) this.#removeLostEntries(replica, recovered);
       this.#replaced.delete(replica);
       return this.#checkRecovered(replica, recovered);

@@ -25,8 +25,8 @@ export class StateMachineSafety implements Checker {
   readonly watches = ['opened', 'applied', 'restored', 'stopped'] as const;
   readonly #applied: AppliedEntry[] = [];
   /**
-   * The last index that each running state machine applied. A replica has no entry until it opens its
-   * storage.
+   * The last log index that each replica's running state machine applied. A replica is absent from this map
+   * until it opens its storage.
    */
   readonly #last = new Map<NodeId, Index>();
 
@@ -61,7 +61,8 @@ export class StateMachineSafety implements Checker {
   #apply(replica: NodeId, entry: Entry, atMs: number): string | null {
     const { index, term } = entry;
     const last = this.#last.get(replica);
-    // An apply that was in progress when its node stopped may still finish. Its order is not checked.
+    // `last` is undefined once the node has stopped. An `apply` call that was in progress then may still
+    // finish, and is exempt from the check that entries are applied in index order.
     if (last !== undefined) {
       this.#last.set(replica, index);
       if (index !== last + 1) {

@@ -18,7 +18,10 @@ export interface CallResponse {
    * definitely not applied.
    */
   readonly kind: 'answer' | 'nothing' | 'refused';
-  /** The answer as canonical text, which is equal for equal answers. Empty for the other kinds. */
+  /**
+   * The state machine's result or refusal as canonical text, which is equal for equal answers. Empty unless
+   * `kind` is `answer`.
+   */
   readonly text: string;
 }
 

@@ -56,7 +56,10 @@ export interface ClusterOutcome {
    * of real time.
    */
   readonly trial: ClusterTrial;
-  /** True if the trial was abandoned for lack of time, so that it proves nothing. */
+  /**
+   * True if this simulated cluster run was abandoned because the test's real-time budget ran out, so that it
+   * neither passed nor failed.
+   */
   readonly isAborted: boolean;
 }
 
@@ -363,8 +366,8 @@ class ClusterRun {
 }
 
 /**
- * The minimum amount by which each clock read advances the time. Without it, code that busy-waits on the
- * clock would loop forever.
+ * The minimum amount by which the simulated time advances each time the user's state machine reads the clock.
+ * Without it, code that busy-waits on the clock would loop forever.
  */
 const CLOCK_READ_MS = 0.01;
 const EPOCH_MS = 1_767_222_000_000;

@@ -161,7 +161,10 @@ export class LogWitness {
 interface Committed {
   readonly index: Index;
   readonly term: Term;
-  /** The entry's payload: the operation number, followed by the user's encoded command. */
+  /**
+   * The log entry's payload: the number that identifies the client call, followed by the user's encoded
+   * command.
+   */
   readonly bytes: Uint8Array;
   readonly text: string;
   readonly by: NodeId;
@@ -205,8 +208,9 @@ function earliestPosition({ call, from }: QueryCheck, queries: readonly QueryChe
   let position = from;
   for (const { call: other, position: answeredAt } of queries) {
     if ((other.response?.atMs ?? 0) >= call.calledAtMs) continue;
-    // A query that returned before this one started must be matched to a log position first. Until it is, use
-    // infinity so that this query cannot be matched.
+    // This query must see a state at least as new as the one seen by any query that returned before it
+    // started. While the log position that the earlier query saw is unknown, use infinity, so that this query
+    // is not matched to a position yet.
     position = Math.max(position, answeredAt ?? Number.POSITIVE_INFINITY);
   }
   return position;

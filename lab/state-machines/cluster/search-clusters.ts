@@ -17,8 +17,8 @@ export interface ClusterSearch extends StandaloneSearch {
 }
 
 /**
- * The number of commands and queries to generate for one cluster run, which is more than the clients can send
- * in that time.
+ * The number of commands and queries to generate for one simulated cluster run. It is more than the clients
+ * can send during the run, so they never run out.
  */
 const STEPS = 400;
 /**
@@ -66,8 +66,8 @@ function tolerableFaults({ families, replicas }: ClusterSearch): readonly FaultF
 }
 
 /**
- * Shrinks a failing trial by removing faults and client calls for as long as the same kind of failure still
- * occurs.
+ * Shrinks a failing simulated cluster run (trial) by removing faults and client calls for as long as the same
+ * kind of failure still occurs.
  */
 export async function shrinkTrial(
   subject: Subject,

@@ -15,7 +15,10 @@ export class ExternalState {
     this.#objects = distinct([...sharedFields(one, other), ...closureVariables(methodsOf(one))]);
   }
 
-  /** Returns the current content of each tracked object as text, keyed by the object's name. */
+  /**
+   * Returns the current content of each tracked object outside the state machine, as text keyed by the
+   * object's name. Comparing two such captures reveals side effects of `apply`.
+   */
   capture(): ReadonlyMap<string, string> {
     return new Map(this.#objects.map(({ name, value }) => [name, printObject(value)]));
   }
@@ -112,7 +115,8 @@ function closureVariables(methods: readonly NamedObject[]): NamedObject[] {
       }
     }
   } catch {
-    // If the inspector is unavailable or already in use, captured variables are not tracked.
+    // If Node's inspector is unavailable or already in use, the variables that the state machine's methods
+    // capture cannot be listed, so side effects on them go undetected.
   } finally {
     Reflect.deleteProperty(globalThis, key);
     session.disconnect();
@@ -121,8 +125,9 @@ function closureVariables(methods: readonly NamedObject[]): NamedObject[] {
 }
 
 /**
- * Expands a module namespace into its individual exports, which is where mocks are found. Any other object is
- * returned as it is.
+ * Returns the objects to watch for side effects, given one that the state machine can reach. A module
+ * namespace is replaced by its exported objects and functions, because those may be mocks that record calls.
+ * Any other object is returned as it is.
  */
 function exportsOf(named: NamedObject): NamedObject[] {
   if (!types.isModuleNamespaceObject(named.value)) return [named];

@@ -34,14 +34,20 @@ export class Instance {
   #index = 0;
   #isApplying = false;
   #isQuerying = false;
-  /** The first call to the clock or to a source of randomness from `apply`. */
+  /**
+   * The first call that the state machine's `apply` made to the clock or to a source of randomness, or null.
+   * Such a call can make replicas diverge.
+   */
   callInApply: NondeterministicCall | null = null;
   /**
    * The first call to the clock or to a source of randomness outside `apply` and `query`, such as during
    * construction or `restore`.
    */
   callInSetup: NondeterministicCall | null = null;
-  /** The timers that `apply` has set. */
+  /**
+   * The timers that the state machine's `apply` has set. They are captured instead of scheduled, so that the
+   * test can run them and check that they do not change the state.
+   */
   readonly timers: CapturedTimer[] = [];
   /** True if the last `restore` had read its snapshot to the end by the time it finished. */
   hasReadAll = false;
@@ -74,7 +80,10 @@ export class Instance {
     this.machine = subject.make(this.#environment);
   }
 
-  /** Skips one log index without applying a command. */
+  /**
+   * Advances the log index without applying a command, so that when a test leaves a command out, the later
+   * commands keep their original indexes.
+   */
   skip(): void {
     this.#index += 1;
   }
@@ -175,8 +184,9 @@ export class Instance {
   }
 
   /**
-   * Restores a snapshot, split into chunks whose boundaries are unrelated to those that were written. Later
-   * commands continue after `index`.
+   * Passes a snapshot's content to the state machine's `restore`, in chunks whose boundaries differ from
+   * those that `snapshot` produced, because `restore` must not rely on them. The next command is applied at
+   * `index + 1`.
    */
   async restore(content: Uint8Array, index: number): Promise<void> {
     const bytes = content.length <= SHORT_BYTES ? 1 : PIECE_BYTES;

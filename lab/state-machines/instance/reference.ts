@@ -48,8 +48,9 @@ export async function isReplicaSpecific(subject: Subject, query: unknown): Promi
 }
 
 /**
- * Applies the commands from position `from` on, and describes the first result that differs from the
- * reference or the first invariant violation. Returns null if there is neither.
+ * Makes `instance` repeat the commands of an earlier (reference) run of the state machine, starting at
+ * position `from`. Describes the first result that differs from that run, or the first violation of the
+ * user's invariant. Returns null if there is neither.
  */
 export async function firstDifference(
   subject: Subject,

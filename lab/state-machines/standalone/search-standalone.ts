@@ -7,7 +7,10 @@ import { runStandaloneTrial, type Trial } from './standalone-trial.ts';
 export interface StandaloneSearch {
   readonly subject: Subject;
   readonly commands: fc.Arbitrary<unknown>;
-  /** The arbitrary for queries, or null if `query` is not tested. */
+  /**
+   * The fast-check arbitrary that generates queries for the state machine, or null if its `query` method is
+   * not tested.
+   */
   readonly queries: fc.Arbitrary<unknown> | null;
 }
 
@@ -84,7 +87,7 @@ export async function searchStandalone(
   // index, so that it stays with that command when shrinking removes others.
   const steps = fc.record({ command: commands, snapshots: fc.nat({ max: SNAPSHOT_EVERY }) });
   const sequences = fc.record({
-    // Generate short sequences as often as long ones.
+    // Generate short command sequences about as often as long ones.
     steps: fc.oneof(
       { weight: 6, arbitrary: fc.array(steps, { maxLength: 6 }) },
       { weight: 5, arbitrary: fc.array(steps, { minLength: 1, maxLength: COMMANDS_MAX, size: 'max' }) },

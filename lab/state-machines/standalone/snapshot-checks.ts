@@ -11,7 +11,10 @@ export class SnapshotTrial {
   readonly #reference: Reference;
   readonly #snapshotAfter: number;
   readonly #queries: readonly unknown[];
-  /** An instance that has applied all commands without taking a snapshot, created on first use. */
+  /**
+   * An instance of the state machine that has applied all commands without taking a snapshot, created on
+   * first use. Instances that took or restored a snapshot must end up answering queries as this one does.
+   */
   #last: Promise<Instance> | null = null;
 
   constructor(subject: Subject, reference: Reference, snapshotAfter: number, queries: readonly unknown[]) {
@@ -67,7 +70,8 @@ export class SnapshotTrial {
     if (hasReadAll && this.#differingField(original, fresh) !== null) {
       const another = new Instance(this.#subject, 7);
       await another.restore(content, this.#snapshotAfter);
-      // Ignore fields that differ between two restored instances, such as the time of the restore.
+      // A field that differs between two instances restored from the same snapshot, such as the time of
+      // the restore, is specific to a replica. Exclude it from later comparisons.
       this.#ignoreDifferingFields(fresh, another);
     }
     const field = this.#differingField(original, fresh);

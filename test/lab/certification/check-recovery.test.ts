@@ -118,7 +118,7 @@ describe('the recovery check after power loss', () => {
     expect(() => checkCrashRecovery(one, expectation)).toThrow(CheckFailed);
   });
 
-  it('passes if the storage recovers exactly its acknowledged writes, or those plus the first parts of a pending write', () => {
+  it('passes if the storage recovers exactly its acknowledged writes, or those plus the first parts (hard state, then entries) of an unacknowledged write', () => {
     checkCrashRecovery(opened(acknowledged), expectation);
     const hardState = { term: 3, votedFor: null };
     for (const log of [

@@ -55,7 +55,7 @@ test('a checker that reported a violation is not called again, while the other c
   ]);
 });
 
-test('a checker with `watches` receives only those replica observations, plus all machine events', () => {
+test('a checker receives only the kinds of replica event listed in its `watches`, plus all machine events such as crashes', () => {
   const selective = Object.assign(new PassingChecker(), { watches: ['stopped'] as const });
   const set = new CheckerSet([selective]);
   const observe = (observation: Observation): null | Violation =>

@@ -41,7 +41,7 @@ test('the record of entry terms that checkers keep (LogTerms) behaves like an ar
   );
 });
 
-test('firstDifference returns the first index at which the two arrays of terms differ', () => {
+test('LogTerms.firstDifference returns the first index at which two logs have different terms', () => {
   fc.assert(
     fc.property(terms, terms, fc.integer({ min: 0, max: 14 }), (a, b, through) => {
       let expected: number | null = null;

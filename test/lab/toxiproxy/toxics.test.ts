@@ -11,7 +11,7 @@ async function withToxic(type: string, attributes: object, more: object = {}, ra
 }
 
 describe('injected network faults (toxics)', () => {
-  it('latency delays each chunk, and two latency toxics add up', async () => {
+  it('the `latency` toxic delays each chunk, and two such toxics add up', async () => {
     const { ask: request, listen } = await withToxic('latency', { latency: 60 });
     const client = new TestClient(listen);
     const one = await client.exchange('a');
@@ -26,7 +26,7 @@ describe('injected network faults (toxics)', () => {
     expect((client.chunks[1]?.atMs ?? 0) - two).toBeGreaterThanOrEqual(119);
   });
 
-  it('latency releases delayed data immediately when the toxic is changed or removed', async () => {
+  it('the `latency` toxic releases delayed data immediately when it is changed or removed', async () => {
     const { ask: request, listen } = await withToxic('latency', { latency: 3_600_000 });
     const client = new TestClient(listen);
     client.socket.write('a');
@@ -38,7 +38,7 @@ describe('injected network faults (toxics)', () => {
     expect(client.text).toBe('ab');
   });
 
-  it('bandwidth limits the rate in KB/s, and blocks all data at rate 0', async () => {
+  it('the `bandwidth` toxic limits the rate in KB/s, and blocks all data at rate 0', async () => {
     const { ask: request, listen } = await withToxic('bandwidth', { rate: 10 });
     const client = new TestClient(listen);
     const sentAt = await client.exchange('x'.repeat(3_000));
@@ -51,7 +51,7 @@ describe('injected network faults (toxics)', () => {
     await client.received(3_001);
   });
 
-  it('slow_close delays the close but not the data', async () => {
+  it('the `slow_close` toxic delays the close of a connection but not its data', async () => {
     const { ask: request } = await startToxiproxy();
     const listen = await createProxy(request, (socket) => socket.end('bye'));
     await request('POST', '/proxies/p/toxics', { type: 'slow_close', attributes: { delay: 100 } });
@@ -62,7 +62,7 @@ describe('injected network faults (toxics)', () => {
     expect(atMs - (client.chunks[0]?.atMs ?? 0)).toBeGreaterThanOrEqual(90);
   });
 
-  it('slow_close delays passing on that the upstream server closed, even if the client keeps sending', async () => {
+  it('the `slow_close` toxic delays closing the client connection after the upstream server closed, even if the client keeps sending', async () => {
     const { ask: request } = await startToxiproxy();
     const listen = await createProxy(request, (socket) => socket.once('data', () => socket.destroy()));
     await request('POST', '/proxies/p/toxics', { type: 'slow_close', attributes: { delay: 300 } });
@@ -74,7 +74,7 @@ describe('injected network faults (toxics)', () => {
     expect(atMs - sentAt).toBeGreaterThanOrEqual(299);
   });
 
-  it('timeout discards all data, and closes the connection once it has been idle', async () => {
+  it('the `timeout` toxic discards all data, and closes the connection once it has been idle', async () => {
     const { listen } = await withToxic('timeout', { timeout: 80 });
     const client = new TestClient(listen);
     const beganAt = performance.now();
@@ -109,7 +109,7 @@ describe('injected network faults (toxics)', () => {
     },
   );
 
-  it('reset_peer resets a connection `timeout` ms after its first data, and leaves an idle one open', async () => {
+  it('the `reset_peer` toxic resets a connection `timeout` ms after its first data, and leaves an idle one open', async () => {
     const { listen } = await withToxic('reset_peer', { timeout: 50 });
     const silent = new TestClient(listen);
     const client = new TestClient(listen);
@@ -133,7 +133,7 @@ describe('injected network faults (toxics)', () => {
     expect([client.text, client.socket.destroyed]).toEqual(['', false]);
   });
 
-  it('reset_peer added to an open connection closes it, and removing the toxic waits for the close', async () => {
+  it('the `reset_peer` toxic closes a connection that was already open when it was added, and a request to remove the toxic waits for that close', async () => {
     const { ask: request } = await startToxiproxy();
     const listen = await createProxy(request);
     const client = new TestClient(listen);
@@ -152,7 +152,7 @@ describe('injected network faults (toxics)', () => {
     expect((await client.ended).how).toBe('end');
   });
 
-  it('slicer splits data into small pieces without losing any', async () => {
+  it('the `slicer` toxic splits data into small pieces without losing any', async () => {
     const sizes: number[] = [];
     const { ask: request } = await startToxiproxy();
     const listen = await createProxy(request, (socket) => {
@@ -171,7 +171,7 @@ describe('injected network faults (toxics)', () => {
     expect(sizes.length).toBeGreaterThan(4);
   });
 
-  it('limit_data passes exactly its byte limit, counting bytes from before the limit was updated, and then closes the connection', async () => {
+  it('the `limit_data` toxic passes exactly its byte limit, counting bytes from before the limit was updated, and then closes the connection', async () => {
     const { ask: request, listen } = await withToxic('limit_data', { bytes: 10 }, { stream: 'downstream' });
     const client = new TestClient(listen);
     await client.exchange('12345');

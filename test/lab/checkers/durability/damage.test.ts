@@ -61,7 +61,7 @@ describe('the checker that persisted data survives a restart (persisted-survives
     ['a lost tail with no entries left', { ...lostTail, log: [] }],
     ['no damage, because the bit rot missed the log', { ...voted, log: [1, 1, 2, 2, 2, 3] }],
   ])(
-    'accepts a reopened storage whose report is consistent with what was written: %s',
+    'accepts a reopened storage whose report of missing entries is consistent with what was written: %s',
     (_name, recovered) => {
       expect(recovering(recovered)).toBe(null);
     },
@@ -164,7 +164,7 @@ describe('the checker that persisted data survives a restart (persisted-survives
       /having lost the storage of disk-of-n2$/,
     ],
   ])(
-    'rejects a reopened storage whose report contradicts what was written: %s',
+    'rejects a reopened storage whose report of missing entries contradicts what was written: %s',
     (_name, recovered, expected) => {
       expect(recovering(recovered)).toMatch(expected);
     },
@@ -189,7 +189,7 @@ describe('the checker that persisted data survives a restart (persisted-survives
       expect(opening(lost({ from: 1, to: 2, anchor: { index: 3, term: 2 } }))).toBe(null);
     });
 
-    test('rejects a reported range of lost entries if no snapshot was damaged, or if its start, the entry that identifies it (anchor) or the end of the log is wrong', () => {
+    test('rejects a reported range of lost entries if no snapshot was damaged, or if the report misstates the start of the range, the entry against which a repair is verified, or the end of the log', () => {
       const all = { from: 1, to: 4, anchor };
       expect(opening(lost(all), 'blocks')).toMatch(
         /claims a log that begins after entry 0, but it began after entry 4$/,
@@ -215,7 +215,7 @@ describe('the checker that persisted data survives a restart (persisted-survives
       );
     });
 
-    test('accepts the old compaction point again after a newer snapshot, if the entries above it are present', () => {
+    test('accepts a log that begins at the compaction point of the lost snapshot again, as it may once a newer snapshot is stored, if all later entries are present', () => {
       const stored = (stream: Stream): Stream =>
         compacted(stream)
           .rotted('n2', 'snapshots')
@@ -229,7 +229,7 @@ describe('the checker that persisted data survives a restart (persisted-survives
       );
     });
 
-    test("accepts a leader's entries in place of the lost ones, followed by still missing entries up to the old compaction point", () => {
+    test('accepts a log that a leader has partly refilled from entry 1, and that reports the rest of the entries in the lost snapshot as missing', () => {
       const over = (stream: Stream): Stream =>
         compacted(stream)
           .rotted('n2', 'snapshots')
@@ -297,7 +297,7 @@ describe('the checker that persisted data survives a restart (persisted-survives
     expect([foundAfter(0), foundAfter(1), foundAfter(5)]).toEqual([null, null, null]);
   });
 
-  test('accepts an end of the log from before or after a pending write, but no other end', () => {
+  test('accepts a damage report that gives the last log entry from before or after an unacknowledged write, but no other last entry', () => {
     const recovered = (end: { index: number; term: number }, recoveredTerm = 3): string | null =>
       check((stream) =>
         written(stream)
@@ -316,7 +316,7 @@ describe('the checker that persisted data survives a restart (persisted-survives
     expect(recovered({ index: 4, term: 2 })).toMatch(/an end at entry 4 of term 2/);
   });
 
-  test('accepts truncated entries that reappear after a lost tail, but not before a range of lost entries in the middle of the log', () => {
+  test('accepts truncated entries that reappear if the storage reports the end of its log as lost, but not if it reports only a lost range and a known end', () => {
     const cut = (recovered: Recovered): string | null =>
       check((stream) =>
         written(stream)
@@ -545,7 +545,7 @@ describe('invariant checkers on a log with a range of lost entries (a hole)', ()
     );
   });
 
-  test('commit-quorum counts lost entries as held only while the replica still votes as if it held them', () => {
+  test('commit-quorum counts lost entries toward a commit quorum only while the replica still votes as if it held them', () => {
     const commits = (feed: (stream: Stream) => Stream): string | null =>
       violationMessage(new CommitQuorum(), (stream) =>
         feed(
@@ -567,7 +567,7 @@ describe('invariant checkers on a log with a range of lost entries (a hole)', ()
     ).toMatch(/only n1 held it durably$/);
   });
 
-  test('log-matching expects an append after the last intact entry, and after the last entry once the log is repaired', () => {
+  test('log-matching expects the next append at the first lost index while the log is damaged, and at the end of the log once it is repaired', () => {
     const writes = (index: number, feed: (stream: Stream) => Stream): string | null =>
       violationMessage(new LogMatching(), (stream) =>
         feed(withBitRot(stream).opened('n2', holes)).wrote('n2', { entries: [noop(index, 4)] }),
@@ -592,7 +592,7 @@ describe('invariant checkers on a log with a range of lost entries (a hole)', ()
     expect(again('other')).toMatch(/both hold entry 4 of term 2, but with different contents$/);
   });
 
-  test('configuration-overlap expects a missing configuration to be in force again once it is repaired', () => {
+  test('configuration-overlap expects a replica to use a configuration whose entry was lost only once that entry is repaired', () => {
     const second = configured(4, 2, 'c1', votersOf('4.2', 'n1', 'n2'));
     const uses = (configuration: Parameters<Stream['step']>[1]['configuration'], isRepaired: boolean) =>
       violationMessage(new ConfigurationOverlap(), (stream) => {
@@ -614,7 +614,7 @@ describe('invariant checkers on a log with a range of lost entries (a hole)', ()
     expect(uses(first, true)).toMatch(/uses configuration 1.1, but the latest in its log is 4.2/);
   });
 
-  test('configuration-overlap expects the configuration of a lost compaction point again once the log is repaired', () => {
+  test('configuration-overlap expects a replica to use the configuration from its lost snapshot only once the log is repaired', () => {
     const intact: Recovered = {
       ...voted,
       log: [],

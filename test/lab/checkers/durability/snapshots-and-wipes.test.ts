@@ -18,7 +18,7 @@ import { violationMessage } from '../violation-message.ts';
 const log = [configured(1, 1), noop(2, 2), command(3, 2)];
 
 describe('invariant checkers on a log that begins after a snapshot', () => {
-  test('durable-before-send counts a snapshot index once the snapshot or compaction point is durable, and discounts entries that it replaces', () => {
+  test('durable-before-send lets a follower acknowledge the index of a snapshot only once the snapshot or compaction point is durable, and never the entries that the snapshot replaces', () => {
     const check = (feed: (stream: Stream) => Stream): string | null =>
       violationMessage(new DurableBeforeSend(), feed);
     const installed = (stream: Stream): Stream =>
@@ -54,7 +54,7 @@ describe('invariant checkers on a log that begins after a snapshot', () => {
     expect(check((stream) => compacted(stream).sent('n2', 'n1', accepted(2, 3)))).toBe(null);
   });
 
-  test('persisted-survives accepts only the compaction point of an acknowledged or pending write', () => {
+  test('persisted-survives accepts a reopened log only if its compaction point was set by an acknowledged or pending write', () => {
     const recovering = (recovered: Parameters<Stream['opened']>[1]): string | null =>
       violationMessage(new PersistedSurvives(), (stream) =>
         stream
@@ -72,7 +72,7 @@ describe('invariant checkers on a log that begins after a snapshot', () => {
     expect(recovering({ floor: floorAt(2, 2), log: [] })).toMatch(/^n1 persisted entry 3 of term 2/);
   });
 
-  test('log-matching requires the compaction point to be a written entry, and checks later entries as usual', () => {
+  test('log-matching requires the compaction point to be an entry that some replica wrote, and checks later entries as usual', () => {
     const wrote = (feed: (stream: Stream) => Stream): string | null =>
       violationMessage(new LogMatching(), feed);
     const n1 = (stream: Stream): Stream => stream.opened('n1').opened('n2').wrote('n1', { entries: log });
@@ -129,7 +129,7 @@ describe('invariant checkers on a log that begins after a snapshot', () => {
 });
 
 describe('invariant checkers on a state machine restored from a snapshot', () => {
-  test('state-machine-safety requires it to continue right after the snapshot, and never to move backwards', () => {
+  test('state-machine-safety requires the state machine to continue right after the snapshot, and never to move backwards', () => {
     const then = (index: number, restoredAt = 5): string | null =>
       violationMessage(new StateMachineSafety(), (stream) =>
         stream
@@ -147,7 +147,7 @@ describe('invariant checkers on a state machine restored from a snapshot', () =>
     expect(then(3, 2)).toBe(null);
   });
 
-  test('replica-equality requires it to have the state that other replicas had at that index', () => {
+  test('replica-equality requires the restored state to equal the state that other replicas had at the snapshot index', () => {
     const restoredAs = (appliedIndex: number, digest: number, content: number): string | null => {
       let state = { appliedIndex: 3, digest: 7, content: 9 };
       return violationMessage(new ReplicaEquality(() => state), (stream) => {
@@ -168,7 +168,7 @@ describe('invariant checkers on a state machine restored from a snapshot', () =>
     );
   });
 
-  test('acknowledged-writes counts it as having applied the entries up to the snapshot, and no later ones', () => {
+  test('acknowledged-writes counts the state machine as having applied the entries up to the snapshot, and no later ones', () => {
     const decode = (payload: Uint8Array): unknown => JSON.parse(new TextDecoder().decode(payload));
     const set = (index: number, value: number): ReturnType<typeof command> =>
       command(index, 1, JSON.stringify({ kind: 'write', key: 'k', value }));
@@ -192,7 +192,7 @@ describe('invariant checkers on a state machine restored from a snapshot', () =>
 });
 
 describe('invariant checkers on a wiped disk', () => {
-  test('persisted-survives accepts a new, empty incarnation only after a wipe', () => {
+  test('persisted-survives lets a replica restart with an empty storage under a new storage id (incarnation) only after a wipe', () => {
     const restarted = (
       incarnation: string,
       feed: (stream: Stream) => Stream = (stream) => stream.wiped('n1'),
@@ -207,7 +207,7 @@ describe('invariant checkers on a wiped disk', () => {
     expect(restarted('other', (stream) => stream)).toMatch(/having lost the storage of disk-of-n1$/);
   });
 
-  test('commit-quorum counts entries that the old incarnation persisted, but not those of the new incarnation', () => {
+  test('commit-quorum counts toward a quorum the entries that a voter persisted before the wipe, but not those persisted after it, when the replica is a different member', () => {
     const wiped = (feed: (stream: Stream) => Stream): string | null =>
       violationMessage(new CommitQuorum(), (stream) =>
         feed(
@@ -272,12 +272,12 @@ describe('under the invariant checkers, a replica whose disk was rolled back or 
       .rolledBack('n2')
       .opened('n2', { term: 2, log: [1, 2], boot: 1 });
 
-  test('may lose state and reuse a boot number without a violation, because the fault caused that', () => {
+  test('may lose state and reuse a restart count (boot number) without a violation, because the injected fault caused that', () => {
     expect(violationMessage(new PersistedSurvives(), rolledBack)).toBe(null);
     expect(violationMessage(new Monotone(), rolledBack)).toBe(null);
   });
 
-  test('loses its later snapshot in a rollback, but not in a plain crash', () => {
+  test('may no longer acknowledge entries on the strength of a snapshot that the rollback removed, whereas it may after a plain crash', () => {
     const restarted = (feed: (stream: Stream) => Stream, message: Message): string | null =>
       violationMessage(new DurableBeforeSend(), (stream) =>
         feed(

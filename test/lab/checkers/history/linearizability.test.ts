@@ -419,7 +419,7 @@ describe('the linearizability checker agrees with a brute-force search', () => {
     [4, 207],
     [5, 3451],
   ])(
-    'given a history generator that produces every interleaving (%i operations, %i interleavings)',
+    'on histories from a test generator that is verified to produce every interleaving (%i operations, %i interleavings)',
     (count, ways) => {
       const parts = Array.from({ length: count }, (_, at) => part(`write ${at}`));
       expect([...everyHistory(parts)]).toHaveLength(ways);

@@ -78,7 +78,7 @@ describe('a healthy quorum, as the liveness checker determines it,', () => {
       cluster(alone, [], ['n1-n2', 'n1-n3']),
       false,
     ],
-  ])('is found only if enough healthy replicas can reach each other: it %s', (_who, given, isAble) => {
+  ])('is found only if enough healthy replicas can reach each other: a quorum %s', (_who, given, isAble) => {
     expect(findHealthyQuorum(given) !== null).toBe(isAble);
   });
 

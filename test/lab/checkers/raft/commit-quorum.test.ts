@@ -29,7 +29,7 @@ describe('the checker that a committed entry is durable on a quorum (commit-quor
     expect(check((stream) => written(stream).persisted('n2').step('n1', commits))).toBe(null);
   });
 
-  test('accepts a commit index that a leader announced before it stopped in the middle of a step', () => {
+  test('accepts a commit index that a leader sent to followers just before it stopped, although the checker never saw the leader in that state', () => {
     const replicated = (stream: Stream): Stream => withLeader(stream).wroteDurably('n2', { entries: log });
     const follows = { term: 2, commit: 2 } as const;
     expect(check((stream) => replicated(stream).step('n2', follows))).toMatch(
@@ -50,7 +50,7 @@ describe('the checker that a committed entry is durable on a quorum (commit-quor
     ).toMatch(/only n1 held it durably/);
   });
 
-  test('does not count a replica with the same id but a new incarnation', () => {
+  test('does not count a replica toward the quorum if it has the id of a voter but a new storage (incarnation)', () => {
     expect(
       check((stream) =>
         withLeader(stream)
@@ -139,7 +139,7 @@ describe('the checker that a committed entry is durable on a quorum (commit-quor
     ).toBe(null);
   });
 
-  test('accepts a replica whose applied index is ahead of its reopened log', () => {
+  test('accepts a restarted replica that treats already applied entries as committed, although its reopened log lacks them', () => {
     expect(
       check((stream) =>
         withLeader(stream)

@@ -201,7 +201,7 @@ describe('the checker that membership changes keep quorums overlapping (configur
     );
   });
 
-  test('reports a configuration that lists a replaced incarnation again', () => {
+  test('reports a configuration that lists a member again (same id and storage incarnation) after it was permanently replaced', () => {
     const emptied = { id: 'n3', incarnation: 'emptied' };
     const replaced = (last: (id: string) => Configuration): string | null =>
       check((stream) => {

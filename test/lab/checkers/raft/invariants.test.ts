@@ -65,7 +65,7 @@ describe('the checker that each term has at most one leader (election-safety)', 
     );
   });
 
-  test('reports a second leader that appears only in a role-changed event, between steps', () => {
+  test('reports a second leader of a term that is visible only in a role-changed event, and never in a reported Raft state', () => {
     expect(
       check((stream) => stream.opened('n1').opened('n2').becameLeader('n1', 4).becameLeader('n2', 4)),
     ).toMatch(/two leaders in term 4/);
@@ -408,7 +408,7 @@ describe("the checker that a replica's term, vote and indexes never regress (mon
     expect(twice((stream) => stream.sent('n1', 'n3', vote(5)))).toBe(null);
   });
 
-  test('reports a reused restart count (boot number), unless the incarnation is new', () => {
+  test('reports a reused restart count (boot number), unless the replica has a new storage (incarnation)', () => {
     expect(check((stream) => stream.opened('n1', { boot: 2 }).opened('n1', { boot: 2 }))).toBe(
       'n1 opened its storage with boot number 2, which is not above its earlier boot number 2',
     );
