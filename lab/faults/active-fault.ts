@@ -11,7 +11,9 @@ export interface ActiveFault {
   heal(): void;
 }
 
-/** Combines several heal functions into one. */
+/**
+ * Combines several functions that each end (heal) an injected fault into one function that calls them all.
+ */
 export function healAll(heals: readonly (() => void)[]): () => void {
   return () => {
     for (const heal of heals) heal();
@@ -28,7 +30,8 @@ export type InjectableFault = Exclude<Fault, { readonly kind: 'membership' }>;
 export interface Targets {
   readonly on: readonly NodeId[];
   /**
-   * The replicas on the other side of a partition or network fault. Null if the fault does not specify them.
+   * For a partition or network fault, the replicas at the other end of the affected links. Null if the
+   * scenario does not name them.
    */
   readonly from: readonly NodeId[] | null;
 }

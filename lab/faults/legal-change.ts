@@ -9,7 +9,7 @@ import type { ResolvedChange } from './world.ts';
  */
 export interface Membership {
   readonly machineIds: readonly NodeId[];
-  /** The voters. */
+  /** The ids of the cluster's voting members. */
   readonly replicas: readonly NodeId[];
   readonly learners: readonly NodeId[];
 }

@@ -3,7 +3,10 @@ import type { NodeId } from '../../src/raft/identity.ts';
 import type { Metadata } from '../../src/raft/membership/configuration.ts';
 import type { ResolvedChange } from './world.ts';
 
-/** Generates random metadata for a member, so that it differs from any existing metadata. */
+/**
+ * Generates random application metadata for a cluster member, so that a membership change that sets it
+ * differs from the member's current metadata.
+ */
 export function newMetadata(
   id: NodeId,
   random: Random,

@@ -4,7 +4,10 @@ import type { DurationRange, Fault, PartitionShape } from '../scenario/scenario.
 import type { ActiveFault, Targets } from './active-fault.ts';
 import type { Link, World } from './world.ts';
 
-/** Partitions the network in the given shape until the fault heals. */
+/**
+ * Injects a network partition, in the shape that `fault` specifies (for example a bridge or a ring), until
+ * the fault is healed.
+ */
 export function injectPartition(
   fault: PartitionShape & { readonly flap?: DurationRange },
   targets: Targets,

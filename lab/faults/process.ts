@@ -3,7 +3,10 @@ import type { Fault } from '../scenario/scenario.ts';
 import { type ActiveFault, healAll } from './active-fault.ts';
 import type { World } from './world.ts';
 
-/** Kills the replicas' processes, with or without a power loss. Healing restarts them. */
+/**
+ * Injects a crash: kills the target replicas' processes, with or without a power loss. They restart when the
+ * fault ends.
+ */
 export function injectCrash(
   fault: Extract<Fault, { kind: 'crash' }>,
   on: readonly NodeId[],
@@ -18,7 +21,10 @@ export function injectCrash(
   return { what: `${fault.power ? 'power cut' : 'crash'}: ${on.join(', ')}${moves}`, heal };
 }
 
-/** Closes the replicas gracefully, as for an upgrade, so that their processes exit. Healing restarts them. */
+/**
+ * Closes the target replicas gracefully, as for an upgrade, so that their processes exit. They restart when
+ * the fault ends.
+ */
 export function injectClose(on: readonly NodeId[], world: World): ActiveFault {
   const heal = healAll(on.map((id) => world.keepDown(id)));
   for (const id of on) world.close(id);
@@ -36,9 +42,9 @@ export function injectSuspend(on: readonly NodeId[], world: World): ActiveFault 
 }
 
 /**
- * Kills the replicas' processes and erases their disks. When the fault heals, they restart with the same
- * bootstrap or join options as before. With `joins`, they instead restart with only a list of members to
- * join.
+ * Kills the target replicas' processes and erases their disks. When the fault ends, they restart with the
+ * same bootstrap or join options as before. If the fault sets `joins`, they instead ask the existing members
+ * to admit them, and never bootstrap a cluster.
  */
 export function injectWipe(
   { joins = false }: Extract<Fault, { kind: 'wipe' }>,

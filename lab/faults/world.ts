@@ -40,8 +40,8 @@ export interface World {
   /** Degrades these links until the returned function is called. If such faults overlap, the latest wins. */
   degrade(links: readonly Link[], degradation: LinkDegradation): () => void;
   /**
-   * Simulates bit rot: corrupts the durable data of the files selected by `what`, at `places` locations or
-   * (with `'all'`) everywhere. The replica need not be running.
+   * Simulates bit rot on a replica's disk: corrupts the durable data of the kind of file that `what` names,
+   * at `places` locations or (with `'all'`) everywhere. The replica need not be running.
    */
   rotDisk(replica: NodeId, what: RotTarget, places: number | 'all'): void;
   /** Asks the leader, once, to transfer leadership to this replica. */
@@ -102,7 +102,7 @@ export interface FaultableMachine {
    * restarted.
    */
   failStateMachine(times: number): void;
-  /** Moves both the monotonic clock and the wall clock of the machine. */
+  /** Moves both the monotonic clock and the wall clock of the machine by `byMs`, which may be negative. */
   jumpClock(byMs: number): void;
   /**
    * Runs the machine's clocks fast or slow until the returned function is called. If such faults overlap, the
@@ -129,6 +129,6 @@ export interface ResolvedChange {
   readonly demote: readonly NodeId[];
   readonly remove: readonly NodeId[];
   readonly replace: readonly { readonly id: NodeId; readonly by: NodeId }[];
-  /** Members whose metadata is replaced, with the new values. */
+  /** The members whose application metadata this membership change replaces, each with its new metadata. */
   readonly update?: readonly { readonly id: NodeId; readonly metadata: Metadata }[];
 }

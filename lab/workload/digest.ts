@@ -12,8 +12,8 @@ export function startDigest(): Digest {
 }
 
 /**
- * Mixes in 32 bits. Each half of the digest goes through a multiply-rotate round with its own constants, and
- * feeds the other half.
+ * Updates the 64-bit digest with one 32-bit word. Each 32-bit half of the digest goes through a
+ * multiply-rotate round with its own constants, and feeds the other half.
  */
 export function mixWord(digest: Digest, word: number): void {
   const low = Math.imul(digest.low ^ word, 0x9e3779b1);
@@ -22,7 +22,7 @@ export function mixWord(digest: Digest, word: number): void {
   digest.high = (rotate(high, 17) ^ low) >>> 0;
 }
 
-/** Mixes in a safe integer. */
+/** Updates the digest with `value`, which must be a safe integer. */
 export function mixNumber(digest: Digest, value: number): void {
   mixWord(digest, value | 0);
   mixWord(digest, Math.floor(value / 0x100000000) | 0);
@@ -62,7 +62,7 @@ function rotate(word: number, by: number): number {
 export class ContentDigest {
   #sum = 0;
 
-  /** The digest, as a safe integer. */
+  /** The current hash of the map's key-value pairs, as a safe integer. */
   get value(): number {
     return this.#sum;
   }
@@ -73,7 +73,7 @@ export class ContentDigest {
     this.#sum = this.#sum >= MODULUS - pair ? this.#sum - (MODULUS - pair) : this.#sum + pair;
   }
 
-  /** Reverses an `add` of the same key and value. */
+  /** Removes a key-value pair from the digest, reversing an earlier `add` of the same key and value. */
   remove(key: string, value: number): void {
     const pair = digestOfPair(key, value);
     this.#sum = this.#sum >= pair ? this.#sum - pair : this.#sum + (MODULUS - pair);

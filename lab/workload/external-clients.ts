@@ -23,8 +23,8 @@ export const noticesWithinMs: number = 4 * dialTiming.keepAliveMs;
 
 /**
  * Whether the workload's client with this number is external, that is, connects over the network like
- * `kontiki/client` instead of calling a replica directly. The extra single-operation clients, which are
- * numbered after the regular ones, never are.
+ * `kontiki/client` instead of calling a replica directly. Numbers beyond the workload's regular clients
+ * belong to temporary single-operation clients, which are never external.
  */
 export function isExternal(client: number, { clients, outside = 'none' }: WorkloadSpec): boolean {
   return client < clients && (outside === 'all' || (outside === 'half' && client % 2 === 0));
@@ -40,7 +40,8 @@ export function hasExternalClients({ outside = 'none' }: WorkloadSpec): boolean 
  */
 export function machineOfClient(client: number, machines: readonly NodeId[]): NodeId {
   const machine = machines[client % machines.length];
-  if (machine === undefined) throw new Error('there are no machines');
+  if (machine === undefined)
+    throw new Error('cannot place an external client in the network: there are no machines');
   return machine;
 }
 

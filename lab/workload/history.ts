@@ -12,8 +12,8 @@ export interface Operation {
   readonly calledAtMs: number;
   readonly calledSequence: number;
   /**
-   * Null while the operation is running. An operation with an unknown outcome may take effect at any time
-   * after its call.
+   * How the client operation ended, or null while it is running. An operation with an unknown outcome may
+   * take effect at any time after its call.
    */
   outcome: OperationOutcome | null;
 }
@@ -34,8 +34,8 @@ export type KvResult =
 
 interface AppliedAt {
   /**
-   * The index of the log entry that took effect. It reveals whether a retried command was applied a second
-   * time.
+   * The index of the log entry in which the client's command took effect. It reveals whether a retried
+   * command was applied a second time.
    */
   readonly index?: Index;
 }

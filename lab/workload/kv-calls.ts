@@ -2,7 +2,10 @@ import type { Random } from '../../src/platform/random.ts';
 import type { QuietSpec, WorkloadSpec } from '../scenario/scenario.ts';
 import type { KvCall, KvResult } from './history.ts';
 
-/** Generates random operations for the clients. Each value is written at most once. */
+/**
+ * Generates random reads, writes and compare-and-sets for the clients of the key-value workload. Each value
+ * is written at most once, so that a read identifies the write that it saw.
+ */
 export class KvCalls {
   readonly #random: Random;
   readonly #spec: WorkloadSpec;

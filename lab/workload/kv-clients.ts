@@ -15,7 +15,7 @@ export interface WriteOptions {
   readonly forward?: boolean;
 }
 
-/** The cluster as the clients see it. */
+/** The operations that the clients of the key-value workload can call on the cluster under test. */
 export interface ClientTarget {
   /** Returns all replicas, including those that are down, in a fixed order. Never empty. */
   replicas(): readonly NodeId[];
@@ -29,8 +29,9 @@ export interface ClientTarget {
   /** Opens a session at a replica. Rejects as `propose` does. */
   openSession(replica: NodeId, options: WriteOptions): Promise<SessionToken>;
   /**
-   * Proposes a command in a client session, with the session's next sequence number. If the token lists a
-   * sequence number as unanswered, the command is sent as a retry under that number instead.
+   * Proposes a command in a client session, under the next sequence number of the session's token. If the
+   * token lists an earlier sequence number as unanswered, the command is sent as a retry under that number
+   * instead.
    */
   proposeIn(
     replica: NodeId,
@@ -51,7 +52,9 @@ export interface KvClientsOptions {
    * external. If omitted, every client calls replicas directly.
    */
   readonly connect?: (client: number) => ExternalClient;
-  /** The history to record into. Default: a new one. */
+  /**
+   * The history in which the clients record each operation's call and outcome. Default: a new, empty history.
+   */
   readonly history?: History;
 }
 
@@ -96,7 +99,10 @@ export class KvClients {
   /** The client numbers of the single-operation clients that were started to overload the cluster. */
   readonly #overloadClients = new Set<number>();
   #lastOneShot: { number: number; replica: number };
-  /** The index, in the target's list of replicas, of the replica that acknowledged the last write. */
+  /**
+   * The replica that acknowledged the most recent write, as an index into the cluster's list of replicas.
+   * Null until a write is acknowledged.
+   */
   #lastWriteReplica: number | null = null;
   readonly #calls: KvCalls;
   #startedAt = 0;
@@ -136,8 +142,8 @@ export class KvClients {
   }
 
   /**
-   * Stops starting operations. Resolves once those in flight have ended, which is at the latest when they
-   * time out.
+   * Stops the clients from starting new operations. Resolves once the operations in flight have ended, at the
+   * latest when they time out.
    */
   stop(): Promise<void> {
     this.#state = 'stopping';
@@ -272,7 +278,7 @@ export class KvClients {
     const { call } = running.operation;
     const replicas = target.replicas();
     const replica = replicas[client.replica % replicas.length];
-    if (replica === undefined) throw new Error('the target has no replicas');
+    if (replica === undefined) throw new Error('the cluster that the clients call has no replicas');
     const timeoutMs = running.inSession ? spec.timeoutMs : running.deadline - clock.now();
     running.attempt += 1;
     running.attemptInFlight = true;
@@ -331,7 +337,10 @@ export class KvClients {
     return target.proposeIn(replica, running.mayHaveApplied ? retried : client.session, call, options);
   }
 
-  /** Randomly decides whether to drop a response, which the client then notices only through its timeout. */
+  /**
+   * Randomly decides whether to simulate a lost response, by discarding a replica's successful result. The
+   * client then waits until it times out.
+   */
   #losesAnswer(): boolean {
     const { random, spec } = this.#options;
     return spec.lostAnswersPerMille > 0 && random.integer(0, 1000) < spec.lostAnswersPerMille;
@@ -405,7 +414,8 @@ export class KvClients {
   }
 
   /**
-   * Abandons a session write when the clients stop. It would otherwise be retried until it got a response.
+   * Abandons a write in a client session that is still unanswered one timeout after `stop()`. Such a write
+   * would otherwise be retried until it got a response.
    */
   #giveUp(client: Client, running: RunningOperation): void {
     if (client.operation !== running) return;
@@ -457,8 +467,8 @@ export class KvClients {
 interface Client {
   readonly number: number;
   /**
-   * The index, in the target's list of replicas, of the replica to which this client currently sends its
-   * requests.
+   * The replica to which this client currently sends its requests, as an index into the cluster's list of
+   * replicas.
    */
   replica: number;
   /**
@@ -466,7 +476,7 @@ interface Client {
    * replica.
    */
   shouldSwitchReplica: boolean;
-  /** When the next operation is due according to the client's schedule. */
+  /** The time at which this client should start its next operation, in order to keep its configured rate. */
   dueAt: number;
   operation: RunningOperation | null;
   /**
@@ -475,11 +485,14 @@ interface Client {
    */
   timer: TimerHandle | null;
   /**
-   * The open session, or null if there is none. Every sequence number below its `nextSequence` has been
-   * answered.
+   * The client's open session, which lets the cluster deduplicate retried writes, or null if it has none.
+   * Every write with a sequence number below the session's `nextSequence` has been answered.
    */
   session: SessionToken | null;
-  /** The external client to use, or null if this client calls replicas directly. */
+  /**
+   * The network client (like `kontiki/client`) through which this workload client sends its operations, or
+   * null if it calls replicas directly.
+   */
   readonly external: ExternalClient | null;
   /** Why a one-shot client, which makes a single operation, was started. Null for a regular client. */
   readonly purpose: OneShotPurpose | null;
@@ -509,8 +522,8 @@ interface RunningOperation {
   readonly deadline: number;
   attempt: number;
   /**
-   * Whether an attempt is in flight and could still take effect. False between a refusal and the next
-   * attempt.
+   * Whether a request for this client operation is in flight and could still take effect. False after a
+   * replica has refused the request, until it is retried.
    */
   attemptInFlight: boolean;
   lastError: string | null;

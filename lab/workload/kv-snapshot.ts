@@ -1,7 +1,7 @@
 import type { Index } from '../../src/raft/log/entry.ts';
 
 /**
- * The complete state of the key-value map: its contents, and the chained digest of the commands that produced
+ * The complete state of the key-value map: its contents, and a running hash of all the commands that produced
  * them.
  */
 export interface KvSnapshot {
@@ -54,7 +54,9 @@ export async function decodeKvSnapshot(chunks: AsyncIterable<Uint8Array>): Promi
     keys !== lines.length ||
     last !== ''
   ) {
-    throw new Error(`invalid snapshot of a key-value map: ${lines.length} keys after the header ${head}`);
+    throw new Error(
+      `invalid snapshot of a key-value map: its header is ${head}, and ${lines.length} keys follow`,
+    );
   }
   const values = lines.map((line): [string, number] => {
     const [key, value] = JSON.parse(line) as unknown[];

@@ -4,9 +4,12 @@ import { ContentDigest, digestValue, mixNumber, mixString, startDigest } from '.
 import type { KvCall, KvResult } from './history.ts';
 import { decodeKvSnapshot, encodeKvSnapshot } from './kv-snapshot.ts';
 
-/** A command, which is replicated through the log. */
+/**
+ * An operation that modifies the key-value map (a write or a compare-and-set), and so is replicated through
+ * the log.
+ */
 export type KvCommand = Exclude<KvCall, { kind: 'read' }>;
-/** A read-only query against the current state. */
+/** A read of one key from the key-value map. */
 export type KvQuery = Extract<KvCall, { kind: 'read' }>;
 
 /**
@@ -68,15 +71,19 @@ export class KvStateMachine implements StateMachine<KvCommand, KvResult, KvQuery
   }
 
   /**
-   * Returns a snapshot. Equal states produce equal bytes, regardless of the order in which the keys were
-   * inserted.
+   * Returns a snapshot of the key-value map. Equal states produce equal bytes, regardless of the order in
+   * which the keys were inserted.
    */
   snapshot(): Iterable<Uint8Array> {
     const { high, low } = this.#digest;
     return encodeKvSnapshot({ appliedIndex: this.#appliedIndex, high, low, values: [...this.#values] });
   }
 
-  /** @throws Error if the bytes are not a valid snapshot. The state is then unchanged. */
+  /**
+   * Replaces the key-value map's state with a snapshot.
+   *
+   * @throws Error if the bytes are not a valid snapshot. The state is then unchanged.
+   */
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const { appliedIndex, high, low, values } = await decodeKvSnapshot(chunks);
     this.#appliedIndex = appliedIndex;

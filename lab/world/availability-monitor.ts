@@ -52,7 +52,11 @@ export class AvailabilityMonitor {
     this.#bounds.onInject(fired);
   }
 
-  /** Records whether a healthy quorum exists now, if the scenario requires service during faults. */
+  /**
+   * Records whether a quorum of healthy, connected members exists at `nowMs`, so that a later check can
+   * require that clients were served while one existed. Does nothing if the scenario does not require service
+   * during faults.
+   */
   sampleQuorum(nowMs: number): void {
     const { replicas, scenario } = this.#group;
     if (!this.#owesService) return;
@@ -74,9 +78,11 @@ export class AvailabilityMonitor {
   }
 
   /**
-   * Returns null if clients were served again within the scenario's `recoveryWithinMs` after `sinceMs`, when
-   * the last fault ended. Otherwise returns a message that says who was not served. Acknowledgements after
-   * that limit do not count, even if the clients are still running.
+   * Returns null if clients were served again within the scenario's recovery limit (`recoveryWithinMs`).
+   * Otherwise returns a message that says which clients were not served. Acknowledgements after the limit do
+   * not count, even if the clients are still running.
+   *
+   * @param sinceMs - When the last fault ended, which is when the limit starts.
    */
   whyNotRecovered(sinceMs: number): string | null {
     const recovery = recoveryAfter(this.#operations, sinceMs);
@@ -148,8 +154,8 @@ export class AvailabilityMonitor {
     const bounds = { electionTimeoutMs: cluster.electionTimeout.toMs, clientTimeoutMs: workload.timeoutMs };
     const { leaderships, machineIds } = replicas;
     const areExternal = machinesOfClients(workload, machineIds).length > 0;
-    // Skip the check of the clients' longest wait at under one operation per second. Clients are then idle
-    // for longer than they wait, so their waits do not measure an outage.
+    // If the workload makes fewer than one operation per second, do not check how long clients waited for
+    // service. They are then idle for longer than they wait, so their waits do not measure an outage.
     const wait =
       workload.operationsPerSecond < 1
         ? null

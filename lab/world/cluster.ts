@@ -44,8 +44,8 @@ export interface ClusterOptions<AnyMachine extends Machine> {
 
 const MEMBERSHIP_TIMEOUT_MS = 20_000;
 /**
- * The time a replica may take to close, not counting its leadership transfer. It exceeds the 10 s after which
- * `close()` itself abandons anything that has not finished.
+ * How long a replica may take to close before the run fails, not counting the time to transfer its
+ * leadership. The limit exceeds the 10 s after which `close()` itself stops waiting for unfinished work.
  */
 const CLOSE_TIMEOUT_MS = 12_000;
 
@@ -132,7 +132,10 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
     return this.#options.nowMs();
   }
 
-  /** Starts the members that bootstrap the cluster. Spare machines stay down until they are added. */
+  /**
+   * Starts the initial members, which bootstrap the cluster. The other machines stay down until a membership
+   * change adds them.
+   */
   start(): void {
     for (const id of this.#bootstrapIds) this.machine(id).start();
   }
@@ -335,8 +338,8 @@ export class Cluster<AnyMachine extends Machine> extends GroupView implements Wo
   }
 
   /**
-   * Whether the replica stopped with an expected error that requires a process restart: one caused by a fault
-   * or by an abandoned membership change.
+   * Whether the replica stopped with an expected error that requires a process restart: one caused by an
+   * injected fault or by an abandoned membership change.
    */
   #needsRestart(machine: NodeId, error: unknown): boolean {
     const requiresRestart =

@@ -23,7 +23,7 @@ export interface GroupViewOptions {
  */
 export class GroupView {
   readonly machineIds: readonly NodeId[];
-  /** Every leadership so far, in the order they began. */
+  /** Every occasion so far on which a replica became leader, in order. */
   readonly leaderships: Leadership[] = [];
   /**
    * Whether any entry has ever been committed, which implies that a quorum holds the first entry of the log.
@@ -152,7 +152,7 @@ export class GroupView {
     const known = this.#leaderConfiguration;
     const isKnown = configuration === known?.configuration && known?.configurations.length === 1;
     if (!configuration || isKnown || term < (known?.term ?? 0)) return;
-    // A configuration is no longer in use once its successor is committed.
+    // Drop each configuration whose successor is committed, because it is no longer in use.
     const configurations = all
       .filter((_, at) => (all[at + 1]?.index ?? Number.POSITIVE_INFINITY) > commitIndex)
       .map((one) => one.configuration);

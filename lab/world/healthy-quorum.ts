@@ -50,7 +50,8 @@ export function findHealthyQuorum(
   const { voters, outgoing } = latest;
   const members = new Map([...voters, ...outgoing].map((member) => [identityKey(member), member]));
   const healthy = [...members.values()].filter((member) => cluster.isHealthy(member));
-  // A replica that missed a member's change of address still uses the old address.
+  // Two members can communicate only if they are connected and know each other's current address. A replica
+  // that missed a member's change of address still uses the old one.
   const canCommunicate = (one: Member, other: Member): boolean =>
     cluster.areConnected(one.id, other.id) &&
     cluster.knowsAddressOf(one.id, other) &&

@@ -1,12 +1,12 @@
 /**
- * A reference count for overlapping faults on one resource. The effect lasts until the last fault releases
- * its hold.
+ * A reference count for overlapping faults that have the same effect, such as two pauses of one process. Each
+ * fault takes a hold, and the effect lasts until the last hold is released.
  */
 export class Holds {
   readonly #released: () => void;
   #count = 0;
 
-  /** @param released - Called each time the last hold is released. */
+  /** @param released - Called each time the count of holds (one for each active fault) drops to zero. */
   constructor(released: () => void) {
     this.#released = released;
   }
@@ -15,7 +15,10 @@ export class Holds {
     return this.#count > 0;
   }
 
-  /** Takes a hold and returns a function that releases it. Calling that function again has no effect. */
+  /**
+   * Increments the count of holds (one for each active fault), and returns a function that decrements it.
+   * Calling that function again has no effect.
+   */
   take(): () => void {
     this.#count += 1;
     let isReleased = false;
@@ -29,8 +32,9 @@ export class Holds {
 }
 
 /**
- * Appends a fault's settings to a list of overlapping faults, and returns a function that removes them.
- * Calling that function again has no effect. Each fault must pass its own object.
+ * Appends a fault's settings (`entry`) to a list of active faults, and returns a function that removes them.
+ * Calling that function again has no effect. Entries are found by identity, so each fault must pass its own
+ * object.
  */
 export function addUntilHealed<Entry extends object>(list: Entry[], entry: Entry): () => void {
   list.push(entry);

@@ -11,7 +11,7 @@ import type { SupervisedMachine } from './supervisor.ts';
  */
 export type StartupFlags = { readonly members: readonly NodeId[] } | { readonly seeds: readonly NodeId[] };
 
-/** The methods of a replica that the simulated operator calls to administer the cluster. */
+/** The methods of a replica that the lab calls to administer the cluster, as a human operator would. */
 export type OperatedNode = Pick<
   RaftNode<unknown, unknown, unknown, unknown>,
   'changeMembership' | 'transferLeadership' | 'status'
@@ -55,7 +55,10 @@ export interface Machine extends SupervisedMachine, FaultableMachine {
     make: (node: Pick<OperatedNode, 'changeMembership' | 'transferLeadership'>) => Promise<T>,
   ): Promise<T> | null;
 
-  /** Causes bit rot in the given files, and returns the number of locations damaged. */
+  /**
+   * Causes bit rot in the kind of file that `what` names, at `places` locations or (with `'all'`) everywhere.
+   * Returns the number of locations damaged.
+   */
   rotDisk(what: RotTarget, places: number | 'all'): number;
 }
 

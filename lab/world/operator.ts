@@ -54,7 +54,10 @@ export interface OperatorOptions {
 type OnDone = (supersededBy?: Configuration) => void;
 
 const RETRY_DELAY_MS = 100;
-/** How long to wait for the leader's response before assuming that the leader is gone. */
+/**
+ * How long to wait for the leader's response to a membership change request before assuming that the leader
+ * is gone and retrying.
+ */
 const RESPONSE_TIMEOUT_MS = 5_000;
 
 /**
@@ -126,7 +129,8 @@ export class Operator {
     this.#attempt += 1;
     const attempt = this.#attempt;
     const retry = (answer: string, afterMs = RETRY_DELAY_MS): void => {
-      // Ignore a response that arrives after this attempt has been superseded.
+      // Do nothing if this attempt at the membership change has already ended, for example because it timed
+      // out before its response arrived.
       if (this.#attempt !== attempt) return;
       this.#attempt += 1;
       this.#lastAnswer = answer;
@@ -206,8 +210,8 @@ function isOutdated(change: ResolvedChange, error: unknown, configuration: Confi
 }
 
 /**
- * Describes what is wrong with the configuration that a leader returned for a change, or returns null if it
- * is correct.
+ * Describes what is wrong with the configuration that a leader returned as the result of a membership change,
+ * or returns null if that configuration is correct.
  */
 function problemInAnswer(
   change: ResolvedChange,

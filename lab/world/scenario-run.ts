@@ -65,8 +65,8 @@ export class ScenarioRun<AnyStage extends Stage> {
   /** One availability monitor for each group. */
   readonly #monitors: readonly AvailabilityMonitor[];
   /**
-   * The message of the expected violation (a stale read) that the scenario is meant to demonstrate, once it
-   * has occurred.
+   * If the scenario is meant to demonstrate a stale read, the description of that read once it has been
+   * found. Null otherwise.
    */
   #shown: string | null = null;
   /** The scenario's faults that were never injected, or that had no effect because their target was down. */
@@ -182,8 +182,9 @@ export class ScenarioRun<AnyStage extends Stage> {
   }
 
   /**
-   * Runs until `whyNot` returns null for every group, and returns true. If the time limit passes first,
-   * reports a violation for the first group that is late, and returns false.
+   * Runs the scenario until `whyNot` returns null for every Raft group, meaning that the awaited condition
+   * holds, and returns true. If the time limit passes first, reports the first message from `whyNot` as a
+   * violation, and returns false.
    */
   async #waitForAllGroups(
     whyNot: (monitor: AvailabilityMonitor) => string | null,
@@ -200,7 +201,7 @@ export class ScenarioRun<AnyStage extends Stage> {
     return true;
   }
 
-  /** Runs the checks that need the complete run. */
+  /** Runs the end-of-run checks, which need the complete history of the run. */
   async #runFinalChecks(): Promise<void> {
     const stage = this.stage;
     if (stage.violation !== null) return;

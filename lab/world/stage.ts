@@ -37,14 +37,15 @@ export interface Stage {
   /** The random stream for choices in the scenario's schedule of faults, such as their targets. */
   readonly timelineRandom: Random;
   readonly nowMs: number;
-  /** The first violation found. Checking stops after it. */
+  /** The first violation that a checker found in this run, or null. Checking stops after the first one. */
   readonly violation: Violation | null;
   schedule(delayMs: number, label: string, callback: () => void): void;
   /** Adds a line to the trace that is shown with a violation. */
   note(line: string): void;
   /**
-   * Runs the callback once the checkers have seen every event up to now: immediately in the simulator, and
-   * during the replay after the run on real processes.
+   * Runs the callback once the checkers have seen every event up to now. In the simulator that is
+   * immediately. On real processes, the checkers see the recorded events only after the run, so the callback
+   * runs then.
    */
   notifyCheckers(notify: () => void): void;
   found(violation: Violation): void;
@@ -53,7 +54,10 @@ export interface Stage {
    * `onSlice` periodically in the meantime.
    */
   runUntil(atMs: number, when: () => boolean, onSlice: () => void): Promise<void>;
-  /** Runs the checks that need the complete run, and returns the first violation, if any. */
+  /**
+   * Runs the end-of-run checks, which need the complete history of the run, and returns the first violation,
+   * if any.
+   */
   finish(): Violation | null | Promise<Violation | null>;
   readonly results: readonly CheckerResult[];
 }

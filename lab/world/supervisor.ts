@@ -13,9 +13,12 @@ export interface SupervisedMachine {
   readonly running: boolean;
   readonly node: { status(): { readonly state: string } } | null;
   start(): void;
-  /** Gracefully closes everything that runs in the process. */
+  /** Gracefully closes every replica that runs in the machine's process. */
   close(): Promise<void>;
-  /** Creates a watcher for the process's graceful exit. Returns null if the process is down. */
+  /**
+   * Creates a watcher that calls `ended` with null when the replica's process exits after being asked to
+   * close, or with the reason it is still alive after `withinMs`. Returns null if the process is down.
+   */
   closing(withinMs: number, ended: (whyStillAlive: string | null) => void): ClosingProcess | null;
 }
 
@@ -83,7 +86,7 @@ export class Supervisor {
     else if (!this.#leaving.has(id) || this.#options.mayBeNeeded(id)) this.#options.machine(id).start();
   }
 
-  /** Kills a process that can no longer do useful work, and restarts it after a delay. */
+  /** Kills the process of a replica that has stopped or failed to open, and restarts it after a delay. */
   killAndRestart(id: NodeId): void {
     this.#options.kill(id);
     this.#options.schedule(RESTART_DELAY_MS, `${id} starts again`, () => this.start(id));
@@ -122,7 +125,10 @@ export class Supervisor {
     this.#leaving.add(id);
   }
 
-  /** Clears the mark set by `markLeaving`, and returns whether it was set. */
+  /**
+   * Records that a replica is no longer being removed from the cluster, and returns whether it had been
+   * marked for removal (by `markLeaving`).
+   */
   unmarkLeaving(id: NodeId): boolean {
     return this.#leaving.delete(id);
   }

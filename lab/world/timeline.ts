@@ -11,7 +11,10 @@ import { needsProcess, whyEndsByItself } from '../scenario/fault-traits.ts';
 import type { Fault, FiredStep, MembershipWish, TimelineStep } from '../scenario/scenario.ts';
 import type { Injection } from './results/run-result.ts';
 
-/** How long a fault that targets the leader waits for one to be elected. */
+/**
+ * How long the injection of a fault that targets the leader is postponed while there is no leader. After
+ * that, the fault is reported as never injected.
+ */
 const LEADER_TIMEOUT_MS = 10_000;
 const POLL_INTERVAL_MS = 10;
 /**
@@ -59,7 +62,10 @@ export class Timeline {
    * not occurred yet, oldest first.
    */
   readonly #awaitingTrigger: TimelineStep[] = [];
-  /** The queue of membership changes that are due. The first one is in progress. */
+  /**
+   * The functions that start the scenario's membership changes whose time has come. Changes run one at a
+   * time, so only the first is in progress.
+   */
   readonly #changes: (() => void)[] = [];
   #lastHealedAtMs: number | null = null;
   #startedAtMs = 0;
@@ -102,7 +108,8 @@ export class Timeline {
   }
 
   /**
-   * If faults are waiting for this observed event as their trigger, injects the one that has waited longest.
+   * Injects a fault if the observed event is its trigger (such as `leader-elected`). If several faults are
+   * waiting for that trigger, only the one that has waited longest is injected.
    */
   observe(observation: WorldObservation): void {
     if (this.#awaitingTrigger.length === 0) return;

@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { createServer } from 'node:net';
 
 /**
- * The port range lies below the ephemeral ports. Otherwise an outgoing connection could take a chosen port
- * before the caller listens on it.
+ * The start of the range from which free ports are picked. The range lies below the ephemeral ports, because
+ * otherwise an outgoing connection could take a picked port before the caller listens on it.
  */
 const FROM = 15_000;
 const TO = 32_000;

@@ -38,7 +38,8 @@ function remove(): void {
   try {
     rmSync(directory, { recursive: true, force: true });
   } catch {
-    // A process is still writing to the directory. The next attempt will remove it.
+    // Ignore the failure to remove the run's directory: a process is still writing to it, and the next
+    // attempt will remove it.
   }
 }
 
@@ -46,6 +47,6 @@ function kill(pid: number): void {
   try {
     process.kill(pid, 'SIGKILL');
   } catch {
-    // The process has just exited by itself.
+    // Ignore the failure to kill the process: it has just exited by itself.
   }
 }

@@ -34,7 +34,10 @@ export class Guardian {
     this.#process.stdin?.write(`${url}\n`);
   }
 
-  /** Stops the watchdog, because this process has cleaned up. */
+  /**
+   * Stops the watchdog process that would have cleaned up if this process had died. Call it after this
+   * process has cleaned up by itself.
+   */
   dismiss(): void {
     this.#process.stdin?.end('done\n');
   }

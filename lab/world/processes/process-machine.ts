@@ -81,8 +81,8 @@ export class ProcessMachine implements Machine {
   #closes = 0;
   #diedAtMs: number | null = null;
   /**
-   * When the process was spawned, for measuring its startup delay. Null once the process has reported that it
-   * has started.
+   * When the replica's process was spawned, for measuring how long it takes to start. Null once the process
+   * has reported that it has started.
    */
   #spawnedAtMs: number | null = null;
   #getFlags: () => StartupFlags;
@@ -160,8 +160,9 @@ export class ProcessMachine implements Machine {
     const process = this.#process;
     this.#process = null;
     const isSettled = this.#options.hideDisconnects(power);
-    // When a process dies, the kernel closes its connections, but after a power loss its peers must receive
-    // nothing. In that case, delay the kill until the proxies hide the closing.
+    // The kernel closes a killed process's connections, but a real power loss sends nothing to the peers. For
+    // a power loss, therefore, delay the kill until the network proxies are set to keep the peers' side of
+    // those connections open.
     process?.kill(power ? isSettled : undefined);
     this.#after(async () => {
       await process?.ended;
@@ -293,8 +294,8 @@ export class ProcessMachine implements Machine {
   }
 
   /**
-   * Sends the process the current map from peer addresses to proxies, after another machine has changed its
-   * address.
+   * Sends this machine's replica process the current map from each peer's address to the network proxy that
+   * leads to it. Called after another machine has changed its address.
    */
   sendRoutes(): void {
     this.#process?.send({ kind: 'routes', routes: this.#options.routes() });
@@ -374,8 +375,8 @@ export class ProcessMachine implements Machine {
     if (onDoubleOpen === null) return;
     const running = this.#process;
     const tried = isLocked(this.#storage).then((isRefused) => {
-      // Report that a second process acquired the storage lock only if the first process is still alive. If
-      // it has died in the meantime, the lock was rightly free.
+      // Report that a second process acquired the storage lock only if the replica's process, which should
+      // hold that lock, is still alive. If it has died in the meantime, the lock was rightly free.
       if (!isRefused && this.#process === running) onDoubleOpen();
     });
     this.#after(() => tried);

@@ -199,9 +199,9 @@ export class ProcessStage implements Stage {
   }
 
   /**
-   * Revises the violation that was found during the run; call it after `end()`. A violation in the replicas'
-   * recorded events takes precedence over it. Otherwise, a missed deadline is marked undecided if the
-   * computer was too overloaded to run the processes on time.
+   * Decides which violation to report if one was detected while the processes ran; call it after `end()`. If
+   * replaying the replicas' recorded events reveals a violation, that one is reported instead. Otherwise, a
+   * missed deadline is marked undecided if the computer was too overloaded to run the processes on time.
    */
   finalizeViolation(): void {
     const late = this.#violation;

@@ -10,7 +10,8 @@ export function startTimeOf(pid: number): string | null {
     if (process.platform !== 'linux') {
       return execFileSync('ps', ['-o', 'lstart=', '-p', String(pid)], { encoding: 'utf8' }).trim() || null;
     }
-    // The second field is the command name in parentheses, which can contain any character.
+    // Split after the last `)`, because the second field of `stat` is the command name in parentheses, which
+    // can contain any character.
     const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(')').at(-1)?.trim().split(' ') ?? [];
     return fields[0] === 'Z' ? null : (fields[19] ?? null);
   } catch {

@@ -103,8 +103,8 @@ export class ReplicaPlatform {
       case 'slowStateMachine':
         return this.#stateMachine.slow(rangeUs(fault.latency));
       case 'failStateMachine':
-        // Unlike a disk failure, an injected throw is not reported to the test runner: it stops the replica,
-        // which the runner observes anyway.
+        // Make the state machine throw. Unlike an injected disk failure, a throw needs no message to the test
+        // runner: it stops the replica, which the runner observes anyway.
         this.#stateMachine.throwNext(fault.times);
         return () => {};
     }

@@ -68,7 +68,7 @@ export class ReplicaProcess {
   }
 
   send(message: RunnerMessage): void {
-    // The process may have just died. The message is then dropped.
+    // Ignore a failure to send the IPC message, because the child process may have just died.
     if (this.#process.connected) this.#process.send(message, () => {});
   }
 

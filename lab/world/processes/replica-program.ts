@@ -97,7 +97,8 @@ class ReplicaProgram {
       // Pass `serveClients` only when it is needed, because the replica may run an older version of Kontiki
       // that does not support it.
       ...(hasExternalClients(scenario.workload) ? { serveClients: true } : {}),
-      // Earlier releases know the `platform` option only by its deprecated name, and refuse unknown options.
+      // Pass the clock and randomness as `doors`, the deprecated name of the `platform` option. The replica
+      // may run an earlier release, which knows only that name and refuses unknown options.
       doors: { clock, random: random.stream('node') },
       storage: storage.fileStorage({
         directory: paths.storage,

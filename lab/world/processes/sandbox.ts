@@ -75,7 +75,8 @@ export class Sandbox {
   }
 
   get links(): ProxiedLinks {
-    if (this.#links === null) throw new Error('the sandbox is not ready');
+    if (this.#links === null)
+      throw new Error('the sandbox is not ready: its network proxies have not been set up yet');
     return this.#links;
   }
 
@@ -84,7 +85,7 @@ export class Sandbox {
     return Number((process.hrtime.bigint() - this.startedAtNs) / 1000n) / 1000;
   }
 
-  /** A clock whose timers are cancelled when the sandbox closes. */
+  /** A clock whose timers are cancelled when the run's resources are released by `close()`. */
   get clock(): Clock {
     return {
       ...nodeClock(),
@@ -132,9 +133,10 @@ export class Sandbox {
   }
 
   /**
-   * Verifies that the proxies are still configured as requested.
+   * Verifies that the network proxies between the replicas still have the settings that this run gave them.
    *
-   * @throws if they are not, or if the sandbox failed earlier. The run's observations are then meaningless.
+   * @throws if they do not, or if the test infrastructure failed earlier. The run's observations are then
+   *   meaningless.
    */
   async confirm(): Promise<void> {
     await this.links.confirm();
@@ -142,7 +144,8 @@ export class Sandbox {
   }
 
   /**
-   * Releases the sandbox. Call it after the replica processes have exited.
+   * Releases the run's network proxies and temporary directory. Call it after the replica processes have
+   * exited.
    *
    * @param keep - Leaves the directory in place for inspection.
    */

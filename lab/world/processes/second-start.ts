@@ -8,9 +8,9 @@ export const oneProcess = {
 };
 
 /**
- * Tries to lock a storage from a second process, as would happen if a supervisor started a replica twice.
- * Only the lock is touched, because the first process may die at any moment. Returns whether the lock was
- * refused.
+ * Tries to lock a replica's storage directory from a second process, as would happen if a supervisor started
+ * the replica twice. Returns whether the lock was refused. The second process does not open the storage
+ * itself, because the replica's process may die at any moment and so release the lock.
  */
 export async function isLocked(storage: string): Promise<boolean> {
   const program = fileURLToPath(new URL('./lock-program.js', import.meta.url));

@@ -60,7 +60,9 @@ export interface RunResult {
    * for ordinary scenarios.
    */
   readonly shown: string | null;
-  /** The last events before the violation, one line each, oldest first. Empty if the run passed. */
+  /**
+   * The last events before the run's first violation, one line each, oldest first. Empty if the run passed.
+   */
   readonly trace: readonly string[];
 }
 
@@ -84,7 +86,7 @@ export interface Injection {
   readonly writtenAtMs?: number;
   /** When the fault was healed. Null if it ended by itself, or was still active at the end of the run. */
   readonly healedAtMs: number | null;
-  /** A short description, for example `partition: n2 cut off from n1, n3`. */
+  /** A short description of the injected fault, for example `partition: n2 cut off from n1, n3`. */
   readonly what: string;
   readonly on: readonly NodeId[];
 }
@@ -95,5 +97,5 @@ export function verdictOf(violation: Violation | null): RunResult['verdict'] {
   return violation.undecided === true ? 'undecided' : 'violated';
 }
 
-/** All verdicts, ordered from worst to best. */
+/** All possible outcomes of a run, ordered from worst to best. */
 export const verdicts: readonly RunResult['verdict'][] = ['violated', 'undecided', 'passed'];

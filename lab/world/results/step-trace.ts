@@ -12,14 +12,14 @@ export class StepTrace {
   #older: Step[] = [];
   #newer: Step[] = [];
 
-  /** @param kept - The maximum number of lines to show. */
+  /** @param kept - How many of the run's most recent events the trace shows, one line each. */
   constructor(kept: number) {
     this.#kept = kept;
   }
 
   observe(observation: WorldObservation): void {
-    // Leave `step` observations out of the trace: they refer to the live Raft state, which keeps changing,
-    // and the other observations show what led to that state.
+    // Leave out the `step` events, which report a replica's Raft state after each step of its core. They
+    // refer to the live state object, which keeps changing, and the other events show what led to that state.
     if (observation.kind === 'replica' && observation.observation.kind === 'step') return;
     this.#add(observation);
   }
@@ -28,7 +28,7 @@ export class StepTrace {
     this.#add({ atMs, line });
   }
 
-  /** Returns the kept steps, oldest first, each with its time. */
+  /** Returns the run's most recent events as lines of text, oldest first, each with its time. */
   lines(): string[] {
     return [...this.#older, ...this.#newer]
       .slice(-this.#kept)

@@ -92,25 +92,30 @@ export class CheckedCluster implements Stage {
     return this.simulation.nowUs / 1000;
   }
 
-  /** The first violation found. Checking stops after it. */
+  /** The first violation that a checker found in this run, or null. Checking stops after the first one. */
   get violation(): Violation | null {
     return this.#violation;
   }
 
   /**
-   * When the violation was detected, which can be later than when it occurred. Null if there is no violation.
+   * When the run's first violation was detected, which can be later than when it occurred. Null if there is
+   * no violation.
    */
   get foundAtMs(): number | null {
     return this.#foundAtMs;
   }
 
-  /** The Raft group in which the violation was found, or the default group if there is no violation. */
+  /**
+   * The Raft group in which the run's first violation was found, or the default group if there is no
+   * violation.
+   */
   get foundIn(): GroupId {
     return this.#foundIn;
   }
 
   /**
-   * Returns the trace lines that led up to the violation or, if there is none, the group's most recent lines.
+   * Returns the lines that describe the events before the run's first violation or, if there is none, the
+   * given Raft group's most recent events.
    */
   lastSteps(group = firstGroup): readonly string[] {
     return this.#violation === null ? this.#group(group).trace.lines() : this.#traceAtViolation;
@@ -145,7 +150,8 @@ export class CheckedCluster implements Stage {
    * simulation counts as a violation.
    */
   async runUntil(atMs: number, when: () => boolean, onSlice: () => void = () => {}): Promise<void> {
-    // Round up, or virtual time could stop just short of `atMs` and never reach it.
+    // Round up when converting to microseconds, or virtual time could stop just short of `atMs` and never
+    // reach it.
     const atUs = Math.ceil(atMs * 1000);
     const isOver = (): boolean => this.#violation !== null || this.nowMs >= this.#endsAtMs;
     while (!isOver() && this.simulation.nowUs < atUs && !when()) {

@@ -18,8 +18,8 @@ export class Closing {
   #remainingMs: number;
 
   /**
-   * @param withinMs - The time limit for the process to exit. It elapses only while the process is not
-   *   paused, and at the slower of the machine's clock and true time.
+   * @param withinMs - The time limit for the process to exit. It counts down only while the process is not
+   *   paused, and at the rate of the machine's clock or of virtual time, whichever is slower.
    * @param ended - Called with null when the process exits, or with the reason it is still alive when the
    *   time limit passes. Not called if the process is killed first.
    */

@@ -20,7 +20,7 @@ export interface SimulatedClusterOptions<Command, Result, Query, Answer> {
   readonly scenario: Scenario;
   /** Creates a new state machine for each start of a process on the machine. */
   readonly stateMachine: (machine: NodeId) => StateMachine<Command, Result, Query, Answer>;
-  /** The command codec. Default: the node's default codec. */
+  /** The codec that converts commands to bytes and back. Default: the default codec of `RaftNode`. */
   readonly codec?: CommandCodec<Command> | undefined;
   /** Additional Raft groups on the same machines. Default: none. */
   readonly groups?: readonly GroupOnMachines<Command, Result, Query, Answer>[];

@@ -43,7 +43,7 @@ export interface MachineOptions<Command, Result, Query, Answer> extends MachineH
   readonly disk: DiskSpec;
   /** Creates a new state machine for each start of the process. */
   readonly stateMachine: (replica: NodeId) => StateMachine<Command, Result, Query, Answer>;
-  /** The command codec. Default: the node's default codec. */
+  /** The codec that converts commands to bytes and back. Default: the default codec of `RaftNode`. */
   readonly codec?: CommandCodec<Command> | undefined;
   /**
    * Additional Raft groups that have a replica on this machine. If there are any, each process runs a
@@ -71,8 +71,9 @@ export interface DiskCopy {
 }
 
 /**
- * The events after which a replica's log may have changed through a storage failure or a reopening, so that a
- * cached result that the log is intact must be discarded.
+ * The kinds of replica event after which the replica's log may no longer be intact: a storage failure, a
+ * reopening or a stop. The machine caches whether the log is intact, and discards that result on these
+ * events.
  */
 const ENDS_BOOT: ReadonlySet<Observation['kind']> = new Set(['write-failed', 'opened', 'stopped']);
 
@@ -102,11 +103,15 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
   #lastDiedAtUs: number | null = null;
   #getFlags: () => StartupFlags;
   #flags: StartupFlags | null = null;
-  /** The reject functions of pending calls, which fail if the process dies. */
+  /**
+   * The reject functions of the client calls in flight to this machine. They are called if the machine's
+   * process dies.
+   */
   readonly #calls = new Set<(error: Error) => void>();
   /**
-   * For each Raft group whose replica here was found to have a non-empty, undamaged log, that replica's
-   * incarnation. This caches the health check, and an entry stays valid while the storage remains open.
+   * A cache for the health check. For each Raft group whose replica on this machine was found to have a
+   * non-empty, undamaged log, it holds that replica's incarnation (which changes when its storage is wiped).
+   * An entry stays valid while the storage remains open.
    */
   readonly #intactIncarnations = new Map<GroupId, Incarnation>();
 
@@ -196,8 +201,8 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
       shared: this.#sharedOptions(process),
       groups: this.#groupOptions(process),
       failed: (error) => {
-        // Ignore the failure if this process has already ended. With several Raft groups in one process,
-        // another group's replica may have failed to open first.
+        // Ignore a replica's failure to open if its process has already ended. With several Raft groups in
+        // one process, another group's replica may have failed to open first and ended the process.
         if (this.#process !== process) return;
         if (this.#injectedFailures > failuresBefore) this.#options.onOpenFailed();
         else if (this.#options.refused) this.#options.refused(error);
@@ -230,7 +235,10 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
     await this.#program?.close();
   }
 
-  /** Creates a watcher for the process's graceful exit. Returns null if the process is down. */
+  /**
+   * Creates a watcher that calls `ended` with null when the replica's process exits after being asked to
+   * close, or with the reason it is still alive after `withinMs`. Returns null if the process is down.
+   */
   closing(withinMs: number, ended: (whyStillAlive: string | null) => void): Closing | null {
     const process = this.#process;
     return process === null ? null : new Closing({ process, clock: this.clock }, withinMs, ended);

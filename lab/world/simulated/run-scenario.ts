@@ -5,7 +5,9 @@ import { type PlayOptions, ScenarioRun } from '../scenario-run.ts';
 import { CheckedCluster } from './checked-cluster.ts';
 
 export interface RunOptions extends PlayOptions {
-  /** Any safe integer. The same seed always produces the same run. */
+  /**
+   * The seed for all random choices in the run: any safe integer. The same seed always produces the same run.
+   */
   readonly seed: number;
   /** The virtual time at which the run is cut short, in milliseconds from its start. Default: never. */
   readonly untilMs?: number | undefined;
@@ -36,7 +38,11 @@ export async function runScenario(scenario: Scenario, options: RunOptions): Prom
   };
 }
 
-/** @param endsAtMs - The virtual time at which the run is cut short. Default: never. */
+/**
+ * Runs the scenario once in the simulator.
+ *
+ * @param endsAtMs - The virtual time at which the run is cut short. Default: never.
+ */
 async function play(
   scenario: Scenario,
   options: RunOptions,
@@ -53,9 +59,9 @@ async function play(
 }
 
 /**
- * Returns the trace lines that precede `atMs`, by replaying the run up to that time. This is needed when a
- * violation is detected only at the end of a run, because the trace of the time at which it occurred has been
- * discarded by then.
+ * Returns the lines that describe the events just before `atMs`, by replaying the run up to that time. A run
+ * keeps only its most recent events, so a replay is needed for a violation that occurred earlier but was
+ * detected only at the end.
  */
 async function stepsBefore(
   atMs: number,

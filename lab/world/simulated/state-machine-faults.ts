@@ -26,7 +26,7 @@ export class StateMachineFaults {
     this.#latency = latency;
   }
 
-  /** The number of commands that have been made to throw. */
+  /** The number of commands on which an injected fault has made the state machine throw. */
   get thrown(): number {
     return this.#thrown;
   }
@@ -49,8 +49,8 @@ export class StateMachineFaults {
   }
 
   /**
-   * Makes the next `times` commands throw. Each throw stops the replica, so each happens after a separate
-   * restart.
+   * Makes the state machine throw on the next `times` commands. Each throw stops the replica, so the replica
+   * must be restarted before the next one can happen.
    */
   throwNext(times: number): void {
     this.#pendingThrows += times;

@@ -66,7 +66,7 @@ const anyChange: fc.Arbitrary<ResolvedChange> = fc.record({
 });
 
 describe('a membership change in a scenario', () => {
-  it('is reduced to steps that the Raft core accepts, and keeps its effect if the core accepts the whole change', () => {
+  it('is reduced to steps that the Raft core accepts, and has the same result as the unreduced change whenever the core accepts that too', () => {
     fc.assert(
       fc.property(anyChange, (requested) => {
         const legal = legalPart(requested, membership);

@@ -47,7 +47,7 @@ it.each([
   expect(injections[0]?.writtenAtMs).toBe(2_000);
 });
 
-it('a network fault between two sites does not affect the links within each site', async () => {
+it('a network fault between two sets of replicas does not affect the links within each set', async () => {
   const text = `duration: 9s
 cluster: {replicas: 4}
 timeline: [{at: 1s, for: 7s, network: {on: [n1, n2], from: [n3, n4], latency: 400ms}}]`;

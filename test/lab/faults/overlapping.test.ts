@@ -45,7 +45,7 @@ it.each<[string, Exclude<Fault, { kind: 'membership' }>]>([
   },
 );
 
-it('a replica that crashes while closing stays down until the crash fault ends, even if the close fault ends first', async () => {
+it('a replica that crashes during a graceful close stays down until the `crash` fault ends, even if the `close` fault ends first', async () => {
   const { machine, inject, pass } = await begin();
   const endClose = inject({ kind: 'close', on });
   const endCrash = inject({ kind: 'crash', on, power: false });
@@ -57,7 +57,7 @@ it('a replica that crashes while closing stays down until the crash fault ends, 
   expect(machine.running).toBe(true);
 });
 
-it('a replica that is hit by two overlapping close faults restarts after both have ended', async () => {
+it('a replica that is shut down by two overlapping `close` faults restarts after both have ended', async () => {
   const { machine, inject, pass } = await begin();
   const endFirst = inject({ kind: 'close', on });
   const endSecond = inject({ kind: 'close', on });

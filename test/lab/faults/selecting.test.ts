@@ -55,7 +55,7 @@ describe('a selector for the targets of a fault', () => {
     expect(resolveSelector(select(text), world(), random)).toEqual(ids);
   });
 
-  it('matches two of three voters for majority, and one for minority', () => {
+  it('matches two of three voters if it is `majority`, and one if it is `minority`', () => {
     expect(resolveSelector(select('majority'), world(), random)).toHaveLength(2);
     expect(resolveSelector(select('minority'), world(), random)).toHaveLength(1);
   });

@@ -13,7 +13,7 @@ const run = (timeline: string, observe?: (observation: WorldObservation) => void
     { seed: 2, observe },
   );
 
-it('a fault triggered by snapshot-received is injected into the replica that has just stored the snapshot', async () => {
+it('a fault triggered by the `snapshot-received` event is injected into the replica that has just stored the snapshot', async () => {
   const received: { replica: string; atMs: number }[] = [];
   const { violation, injections } = await run(
     '  - {at: 1s, for: 3s, crash: n3}\n' +
@@ -30,7 +30,7 @@ it('a fault triggered by snapshot-received is injected into the replica that has
   expect(received[0]).toEqual({ replica: 'n3', atMs: injections[1]?.atMs });
 });
 
-it('a fault triggered by leader-elected partitions the new leader at the moment it is elected', async () => {
+it('a partition triggered by the `leader-elected` event cuts off the new leader at the moment it is elected', async () => {
   const { violation, injections, leaders } = await run(
     '  - {at: 1s, for: 1500ms, crash: leader}\n' +
       '  - {at: 1s, for: 500ms, when: leader-elected, partition: it}\n',
@@ -42,7 +42,7 @@ it('a fault triggered by leader-elected partitions the new leader at the moment 
   expect(partitions[0]?.atMs).toBe(leaders[1]?.atMs);
 });
 
-it('a fault whose trigger never occurs is reported, and the run finishes without it', async () => {
+it('a fault whose trigger event never occurs is reported as never injected, and the run still finishes', async () => {
   const { violation, virtualMs, injections, operations } = await run(
     '  - {at: 1s, when: log-truncated, crash: it}\n',
   );

@@ -28,11 +28,11 @@ test('a history without client operations has no outage', () => {
   expect(longestOutage([], 100)).toBe(null);
 });
 
-test('a lone client operation counts as an outage from its call to its acknowledgement', () => {
+test('a lone client operation counts as an outage (a time in which clients wait and none is served) from its call to its acknowledgement', () => {
   expect(longestOutage(history([10, 25, true]), 100)).toEqual({ fromMs: 10, toMs: 25, durationMs: 15 });
 });
 
-test('an acknowledgement for any client ends the outage for all of them', () => {
+test('an acknowledgement for any client ends an outage for all waiting clients', () => {
   const operations = history([0, 100, true], [10, 30, true], [20, 60, true]);
   expect(longestOutage(operations, 200)).toEqual({ fromMs: 60, toMs: 100, durationMs: 40 });
 });
@@ -46,7 +46,7 @@ test('an outage continues while clients give up and retry later', () => {
   expect(longestOutage(operations, 5000)).toEqual({ fromMs: 10, toMs: 4200, durationMs: 4190 });
 });
 
-test('an outage with no acknowledgement lasts until the observation ends or the last client gives up', () => {
+test('an outage that no acknowledgement ends lasts until the end of the observed period, or until the last client gives up', () => {
   expect(longestOutage(history([0, 5, true], [10, null, false]), 900)?.durationMs).toBe(890);
   expect(longestOutage(history([0, 5, true], [10, 310, false]), 900)?.durationMs).toBe(300);
 });

@@ -174,7 +174,7 @@ test.each([
   },
 );
 
-test('bytes that differ in one bit have different digests', () => {
+test('byte arrays that differ in one bit have different digests', () => {
   const bytes = fc.uint8Array({ minLength: 1, maxLength: 40 });
   const digestOf = (data: Uint8Array): number => {
     const digest = startDigest();

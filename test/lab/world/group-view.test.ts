@@ -33,7 +33,7 @@ it("a replica that missed a member's change of address does not know its current
   expect(view.knowsAddressOf('n3', moved)).toBe(true);
 });
 
-it('a leader that removes itself is still needed until the removal is committed', () => {
+it('a leader that removes itself from the cluster counts as needed by the cluster until its removal is committed', () => {
   const view = new GroupView({
     machineIds: ['n1', 'n2'],
     bootstrapIds: ['n1'],

@@ -157,7 +157,7 @@ describe('the simulated operator that requests membership changes', () => {
     }
   });
 
-  it('accepts an already-member refusal only if an earlier attempt may have succeeded', async () => {
+  it('treats an `already-member` refusal as correct only if an earlier attempt at the same change may have succeeded', async () => {
     const unknown = (): Promise<never> => Promise.reject(new OutcomeUnknown('no response'));
     const aborted = (): Promise<never> => Promise.reject(new MembershipAborted('as it was'));
     const outcomeAfter = async (

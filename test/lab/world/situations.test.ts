@@ -98,7 +98,7 @@ it('membership changes that only update the metadata of members complete', async
   ]);
 });
 
-it('a slow state machine delays every write by its latency, and reads wait for it too', async () => {
+it('a slow state machine delays every write by the time it takes to apply a command, and delays reads too', async () => {
   const { operations } = await runUnderLoad(
     'cluster: {apply-latency: 30ms}\nworkload: {operations-per-second: 20, reads-at: each}',
   );
@@ -125,7 +125,7 @@ it.each([
   expect(injections[0]?.what).toMatch(/^state machine: n\d /);
 });
 
-it('bit rot is not injected while one disk holds the only copy of the first log entry, and the run is reported as undecided', async () => {
+it('bit rot is not injected while one disk holds the only copy of the first log entry, and the run is undecided because the fault was skipped', async () => {
   const { violation, operations } = await runScenario(
     scenario(`
 duration: 8s

@@ -44,8 +44,8 @@ export class ClockSetter {
   }
 
   /**
-   * Stops the clock until the returned function is called. The wall clock then jumps ahead by the time spent
-   * suspended.
+   * Simulates a suspended machine: stops its monotonic clock until the returned function is called. Its wall
+   * clock then jumps ahead by the time spent suspended.
    */
   suspend(): () => void {
     if (!this.#suspensions.held) {

@@ -114,8 +114,9 @@ export class DiskFaults {
   }
 
   /**
-   * Runs one disk operation under the active faults. If `operation` is null, it can hang or be delayed but
-   * never fails.
+   * Runs one disk operation (`act`) subject to the active disk faults. `operation` is its kind, which
+   * injected failures are matched against. If that is null, the operation can hang or be delayed but is never
+   * failed.
    */
   async #intercept<T>(operation: DiskOperation | null, act: () => Promise<T>): Promise<T> {
     if (this.#hangs.held) await this.#released();

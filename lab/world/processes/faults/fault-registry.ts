@@ -1,8 +1,8 @@
 import type { FaultRequest, ReplicaFault } from '../ipc/messages.ts';
 
 /**
- * The faults that are active on one machine. They outlive its processes, so each new process is sent the
- * list.
+ * The disk and state machine faults that are active on one machine. They outlive the machine's replica
+ * processes, so the test runner sends the list to each new process.
  */
 export class FaultRegistry {
   readonly #faults = new Map<number, ReplicaFault>();

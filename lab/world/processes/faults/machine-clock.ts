@@ -11,16 +11,17 @@ export interface ClockReading {
   readonly localMs: number;
   readonly rate: number;
   /**
-   * How far the wall clock is ahead of the monotonic clock, not counting the constant `EPOCH_MS` that is
-   * always added.
+   * How far the machine's wall clock is ahead of its monotonic clock, in addition to the fixed start date of
+   * every run (`EPOCH_MS`).
    */
   readonly wallOffsetMs: number;
 }
 
 const BYTES = 4 * Float64Array.BYTES_PER_ELEMENT;
 /**
- * If the clock has not been read for this long, its state is reloaded from its file: the process may have
- * been paused, and a fault may have changed the clock in the meantime.
+ * If a process has not read its machine's clock for this long, it reloads the clock's offset and rate from
+ * the file that stores them: the process may have been paused, and a fault may have changed the clock in the
+ * meantime.
  */
 const REREAD_AFTER_MS = 2;
 

@@ -16,12 +16,15 @@ export interface ProxiedLinksOptions {
    * share.
    */
   readonly prefix: string;
-  /** Called before each proxy is created. */
+  /**
+   * Called before each network proxy is created, with the proxy's name and the API URL of the proxy server
+   * (Toxiproxy).
+   */
   readonly beforeCreate: (name: string, url: string) => void;
   readonly network: NetworkSpec;
   readonly random: SimulatedRandom;
   readonly schedule: (delayMs: number, label: string, callback: () => void) => void;
-  /** Called when a Toxiproxy request fails. */
+  /** Called when a request to the network proxy server (Toxiproxy) fails. */
   readonly failed: (error: unknown) => void;
 }
 
@@ -54,8 +57,8 @@ interface ProxiedLink {
   flaps: number;
   degradations: { readonly degradation: LinkDegradation }[];
   /**
-   * Resolves when all queued changes have been applied to the link's proxies. Changes are applied one at a
-   * time.
+   * Resolves when all queued updates (faults that start or end) have been applied to this link's TCP proxies.
+   * Updates are applied one at a time.
    */
   settled: Promise<void>;
 }
@@ -118,7 +121,7 @@ export class ProxiedLinks implements Links {
     return routes;
   }
 
-  /** Resolves once all requested changes have been applied to the proxies. */
+  /** Resolves once the network proxies reflect every fault that has been injected or healed so far. */
   async settled(): Promise<void> {
     await Promise.all([...this.#links.values()].map((link) => link.settled));
   }
@@ -211,8 +214,8 @@ export class ProxiedLinks implements Links {
   }
 
   /**
-   * Applies a change to the links, and returns a function that reverts it. Calling that function again has no
-   * effect.
+   * Starts a network fault on the links by calling `make` with 1 for each, and returns a function that ends
+   * the fault by calling `make` with -1. Calling that function again has no effect.
    */
   #change(links: readonly Link[], make: (link: ProxiedLink, by: 1 | -1) => void): () => void {
     const all = links.map((link) => this.#link(link));

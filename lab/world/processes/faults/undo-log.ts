@@ -142,12 +142,14 @@ export class UndoLog {
  * have exited.
  */
 export function loseUnsynced(directory: string, folder: string): void {
-  // There is no undo log if nothing has been written since the last power loss.
+  // Do nothing if the file of undo records is missing, which means that nothing has been written since the
+  // last simulated power loss.
   if (!existsSync(lines(folder))) return;
   const written = [...readFrames(lines(folder))] as (Change | Sync)[];
   const syncedUpTo = new Map<number | string, number>();
   for (const line of written) {
-    // Keep the highest synced position, because two syncs of the same file can complete in either order.
+    // For each file or directory, keep the highest undo record number that a sync has made durable. Two syncs
+    // of the same file can complete in either order.
     if (line.kind === 'sync') syncedUpTo.set(line.of, Math.max(line.upTo, syncedUpTo.get(line.of) ?? 0));
   }
   for (const [at, line] of [...written.entries()].reverse()) {

@@ -73,7 +73,7 @@ export type RunnerMessage =
     }
   | ({ readonly kind: 'inject' } & FaultRequest)
   | { readonly kind: 'heal'; readonly id: number }
-  /** The machine's clock has jumped or changed its rate. */
+  /** Notifies the replica's process that a fault has made its machine's clock jump or change its rate. */
   | { readonly kind: 'clock-changed' }
   | { readonly kind: 'routes'; readonly routes: Routes }
   /** The run is over: the process must run its final checks and record any violation. */

@@ -78,7 +78,9 @@ function recordedFieldsOf(state: RaftState): object {
 const rejectUnrecordedFields: ProxyHandler<object> = {
   get(state, name) {
     if (typeof name === 'string' && !(name in state))
-      throw new Error(`the field ${name} of a step is not recorded`);
+      throw new Error(
+        `a checker read the field ${name} of the Raft state, which is not recorded: add it to RECORDED_FIELDS`,
+      );
     return Reflect.get(state, name);
   },
 };

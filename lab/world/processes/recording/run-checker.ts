@@ -70,7 +70,7 @@ export class RunChecker {
     return [...this.#checkers.results(), ...perReplica];
   }
 
-  /** The last trace lines before the violation. */
+  /** The lines that describe the last events before the run's first violation. */
   get steps(): readonly string[] {
     return this.#trace.lines();
   }

@@ -25,14 +25,15 @@ type Section = { readonly file: string } | { readonly observation: WorldObservat
 export class RunLog {
   readonly #sections = new Map<NodeId, Section[]>();
   /**
-   * The test runner's events, in order, except those that ended a process (such as crashes), which are stored
-   * with their machine.
+   * The events that the test runner itself recorded, in order. Events that ended a replica's process (such as
+   * crashes) are not here, but in the history of that process's machine.
    */
   readonly #otherEntries: RunLogEntry[] = [];
 
   /** Registers the file to which this machine's next process writes its records. */
   addRecordFile(machine: NodeId, file: string): void {
-    // Create the file now, because a process that is killed immediately never creates it.
+    // Create the process's event file now, so that it can be read after the run even if the process is killed
+    // before it opens the file.
     closeSync(openSync(file, 'a'));
     this.#sectionsOf(machine).push({ file });
   }

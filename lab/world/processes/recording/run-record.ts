@@ -27,8 +27,8 @@ export type RunRecord =
   | { readonly kind: 'late'; readonly atMs: number; readonly fromMs: number };
 
 /**
- * A step of the Raft core is normally recorded only if it changes the state. A leader's unchanged state is
- * also recorded, but at most once per this interval.
+ * The minimum interval between two records of a leader's Raft state when that state has not changed. Other
+ * replicas record their state only when it changes.
  */
 const UNCHANGED_STEP_INTERVAL_MS = 50;
 

@@ -1,5 +1,8 @@
 const POLL_INTERVAL_MS = 20;
-/** Delays up to this length are normal for any event loop, and are not reported. */
+/**
+ * An event loop that runs late by at most this many milliseconds is normal, and is not reported as a
+ * scheduling delay.
+ */
 const TOLERANCE_MS = 10;
 
 /** An interval during which a process was ready to run but was not scheduled. */

@@ -1,7 +1,10 @@
 import type { SimulatedRandom } from '../engine/random.ts';
 import { SortedTable } from './sorted-table.ts';
 
-/** One put or delete. The key is a string with one character per byte, as in `SortedTable`. */
+/**
+ * One put or delete in a simulated LevelDB. The key's bytes are stored as a string with one character per
+ * byte.
+ */
 export interface TableChange {
   readonly key: string;
   /** The new value, or null to delete the key. */
@@ -79,7 +82,7 @@ export class DatabaseContent {
     return true;
   }
 
-  /** The total bytes of keys and values, as the open handle sees them. */
+  /** The total bytes of the database's keys and values, including writes that are not synced yet. */
   get size(): number {
     return this.table.bytes;
   }
@@ -127,7 +130,10 @@ export class DatabaseContent {
     return true;
   }
 
-  /** Restores the value that a random key had before it was overwritten or deleted. */
+  /**
+   * Simulates database corruption by reverting a random key to the value that it had before it was
+   * overwritten or deleted.
+   */
   #restoreOldValue(random: SimulatedRandom): boolean {
     const older = this.#journal.flat().filter(({ before }) => before !== null);
     const one = older[random.integer(0, Math.max(1, older.length))];
@@ -153,7 +159,7 @@ const JOURNAL_BATCHES = 128;
 
 interface JournalChange {
   readonly key: string;
-  /** The previous value, or null if the key did not exist. */
+  /** The value that the key had before this put or delete, or null if the key did not exist. */
   readonly before: Uint8Array | null;
 }
 

@@ -10,7 +10,7 @@ export interface RangeOptions {
   readonly lt?: Uint8Array;
   readonly lte?: Uint8Array;
   readonly reverse: boolean;
-  /** The maximum number of entries. A negative value means no limit. */
+  /** The maximum number of key-value pairs that the iterator returns. A negative value means no limit. */
   readonly limit: number;
 }
 

@@ -23,11 +23,14 @@ export interface DatabaseHost {
    * the process dies.
    */
   submit<T>(operation: DeviceOperation<T>): Promise<T>;
-  /** Whether the device has space for this many more bytes. */
+  /** Whether the machine's simulated disk has space for this many more bytes. */
   fits(bytes: number): boolean;
   /** Adds written bytes to the run digest, the hash that shows whether two simulated runs were identical. */
   recordBytes(bytes: Uint8Array): void;
-  /** Locks the database for this handle and returns its contents. Throws if the database cannot be opened. */
+  /**
+   * Takes the database's exclusive lock, as opening a LevelDB does, and returns the database's contents.
+   * Throws if the database cannot be opened.
+   */
   claim(options: { readonly createIfMissing: boolean; readonly errorIfExists: boolean }): DatabaseContent;
   release(): void;
 }
@@ -124,7 +127,10 @@ export class SimulatedDatabase extends AbstractLevel<string | Buffer | Uint8Arra
     return new SimulatedIterator(this, new DatabaseCursor(this.#opened().table.view(), options), options);
   }
 
-  /** Submits one device operation for this handle. It is public so that iterators can use it. */
+  /**
+   * Runs one database operation on the machine's simulated disk. The method is public so that the database's
+   * iterators can use it.
+   */
   submit<T>(
     what: string,
     kinds: readonly DeviceOperationKind[],
@@ -137,8 +143,9 @@ export class SimulatedDatabase extends AbstractLevel<string | Buffer | Uint8Arra
       label: `${name} db ${what} '${directory}'`,
       apply,
       interrupt,
-      // An injected failure of `open` or `get` is a file system error, not a LevelDB error, because the
-      // production code reads LevelDB's table files directly before it passes those calls on.
+      // Report an injected failure of `open` or `get` as a file system error instead of a LevelDB error. On a
+      // real disk, the production storage reads LevelDB's table files itself before it makes those two calls,
+      // so that read would fail first.
       failure: (code) =>
         what === 'open' || what === 'get'
           ? deviceError(code, `read '${directory}'`)

@@ -93,7 +93,10 @@ export interface TableView {
   readonly keys: readonly string[];
   value(key: string): Uint8Array | undefined;
   firstAtOrAfter(key: string): number;
-  /** Releases the view. Call it exactly once, when the view is no longer needed. */
+  /**
+   * Releases this snapshot of the table, so that later writes need not copy the table's data to preserve it.
+   * Call it exactly once.
+   */
   release(): void;
 }
 

@@ -19,7 +19,10 @@ export const defaultDeviceLatency: DeviceLatency = {
   sync: { fromUs: 200, toUs: 1_000 },
 };
 
-/** The kinds of device operation. `name` covers creating, renaming and removing. */
+/**
+ * The kinds of operation on a simulated disk. `name` means a directory change: creating, renaming or
+ * removing.
+ */
 export type DeviceOperationKind = 'read' | 'write' | 'sync' | 'name';
 
 /**
@@ -41,14 +44,20 @@ export interface DeviceOperation<T> {
    */
   readonly kinds: readonly DeviceOperationKind[];
   readonly label: string;
-  /** Performs the operation, at the moment it completes. If this throws, the operation's promise rejects. */
+  /**
+   * Applies the disk operation's effect and returns its result. Called when the operation's simulated latency
+   * has elapsed. If this throws, the operation's promise rejects.
+   */
   apply(): T;
   /**
-   * Called instead of `apply` if the operation fails or its process is killed. Applies a random part of the
-   * operation's effect.
+   * Called instead of `apply` if an injected fault fails the disk operation, or if the process that issued it
+   * is killed. Applies a random part of the operation's effect.
    */
   interrupt?(by: Interruption, random: SimulatedRandom): void;
-  /** Creates the error for an injected fault. Default: an error like Node's file system errors. */
+  /**
+   * Creates the error with which this disk operation rejects when an injected fault fails it. Default: an
+   * error like Node's file system errors.
+   */
   failure?(code: string): Error;
 }
 
@@ -93,7 +102,7 @@ export class SimulatedDevice {
     this.#latency = checkLatency(options.latency ?? defaultDeviceLatency);
   }
 
-  /** Sets the base latency of new operations, which applies while no slowdown is active. */
+  /** Sets the normal latency of new disk operations, which applies while no slow-disk fault is active. */
   setLatency(latency: DeviceLatency): void {
     this.#latency = checkLatency(latency);
   }
@@ -173,8 +182,8 @@ export class SimulatedDevice {
   }
 
   /**
-   * Starts an operation. The result is delivered through the process, so it is delayed while the process is
-   * paused and never arrives if the process dies.
+   * Starts a disk operation on behalf of a simulated process. The result is delayed while that process is
+   * paused, and never arrives if it dies.
    */
   submit<T>(process: SimulatedProcess, operation: DeviceOperation<T>): Promise<T> {
     return new Promise((resolve, reject) => {

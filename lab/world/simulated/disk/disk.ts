@@ -89,7 +89,8 @@ export class SimulatedDisk {
       },
       syncDirectory: (given) => {
         const path = normalizePath(given);
-        // The sync does not cover changes made after the call, even if they complete before the sync does.
+        // Record the latest directory change at the time the sync is called. The sync does not make later
+        // changes durable, even if they complete before it does.
         const upToChange = tree.lastChange;
         return device.submit(process, {
           kinds: SYNC,
@@ -212,7 +213,8 @@ export class SimulatedDisk {
     this.#locks.set(path, process);
     let held = true;
     return {
-      // The kernel keeps locks in memory, so an injected disk failure cannot prevent a release.
+      // The kernel keeps file locks in memory, so an injected disk failure cannot prevent a lock from being
+      // released.
       release: () =>
         this.#device.submit(process, {
           kinds: [],
@@ -242,6 +244,6 @@ function ignoringRefusal(change: () => void): void {
   try {
     change();
   } catch {
-    // The directory change was invalid, so the file tree stays as it was.
+    // Ignore the error: the interrupted create, rename or remove was invalid, so it has no effect.
   }
 }

@@ -12,10 +12,14 @@ export class FileContent {
   readonly #durable = new GrowingBytes();
   #unsynced: NumberedChange[] = [];
   #lastChange = 0;
-  /** Whether a failed sync dropped changes that the page cache still shows. */
+  /**
+   * Whether a failed fsync discarded writes that are still visible in the page cache but will never reach the
+   * disk.
+   */
   #cacheHasDroppedChanges = false;
   /**
-   * The byte range that the last sync made durable. Simulated bit rot never zeroes a sector in this range.
+   * The byte range that the last sync made durable. Simulated bit rot never zeroes a sector in this range,
+   * because the storage could not tell that from an interrupted write.
    */
   #lastSynced: ByteRange = { from: 0, to: 0 };
 
@@ -24,8 +28,8 @@ export class FileContent {
   }
 
   /**
-   * The sequence number of the latest write or truncation. A sync makes the changes durable up to the value
-   * that this had when the sync was called.
+   * The sequence number of the file's latest write or truncation. A sync reads this number when it is called,
+   * and makes the changes up to that number durable.
    */
   get lastChange(): number {
     return this.#lastChange;
@@ -44,7 +48,10 @@ export class FileContent {
     this.#change({ kind: 'resize', length });
   }
 
-  /** Makes every change up to and including `upToChange` durable. */
+  /**
+   * Makes the file's writes and truncations durable, up to and including the one with sequence number
+   * `upToChange`.
+   */
   sync(upToChange: number): void {
     const later: NumberedChange[] = [];
     let synced: ByteRange | null = null;
@@ -105,7 +112,8 @@ export class FileContent {
     for (const bytes of [this.#cached, this.#durable]) {
       const [byte] = bytes.slice(offset, offset + 1);
       if (byte !== undefined) bytes.write(offset, Uint8Array.of(byte ^ xor));
-      else if (bytes === this.#cached) throw new RangeError(`no byte at ${offset} of ${bytes.length}`);
+      else if (bytes === this.#cached)
+        throw new RangeError(`the file has no byte at offset ${offset}: its size is ${bytes.length} bytes`);
     }
   }
 
@@ -166,7 +174,7 @@ interface ByteRange {
   readonly to: number;
 }
 
-/** Returns the byte range that a change affects. */
+/** Returns the range of the file's bytes that a write or truncation affects. */
 function rangeOf(change: Change): ByteRange {
   if (change.kind === 'resize') return { from: change.length, to: Number.POSITIVE_INFINITY };
   return { from: change.offset, to: change.offset + change.data.length };
@@ -204,7 +212,7 @@ function tear(bytes: GrowingBytes, change: Change, random: SimulatedRandom): voi
       from = to;
     }
   } else if (offset + data.length > bytes.length) {
-    // The new size reached the device, but the data did not.
+    // Simulate a torn write in which the file's new size reached the disk, but the data did not.
     bytes.resize(offset + data.length);
   }
 }

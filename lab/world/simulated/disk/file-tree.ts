@@ -114,8 +114,8 @@ export class FileTree {
   }
 
   /**
-   * The sequence number of the latest directory change. A directory sync covers the changes up to the value
-   * that this had when the sync was called.
+   * The sequence number of the latest create, rename or remove. A directory sync reads this number when it is
+   * called, and makes that directory's changes up to that number durable.
    */
   get lastChange(): number {
     return this.#lastNumber;
@@ -266,8 +266,8 @@ export interface TreeCopy {
 interface NameChange {
   readonly number: number;
   /**
-   * The directory entries that this change sets or removes; a rename has more than one. Syncing the directory
-   * of the first makes the entire change durable.
+   * The directory entries that one create, rename or remove sets or deletes; a rename affects more than one.
+   * Syncing the directory that holds the first entry makes all of them durable.
    */
   readonly steps: readonly NameStep[];
 }

@@ -6,7 +6,7 @@ import type { Simulation } from './simulation.ts';
 
 export interface SimulatedClockOptions {
   readonly simulation: Simulation;
-  /** The name used in error messages. */
+  /** The name that identifies this clock in error messages. */
   readonly name: string;
   /** The initial value of the monotonic clock, in microseconds. Default: one hour. */
   readonly originUs?: number;
@@ -186,8 +186,8 @@ export class SimulatedClock {
       timer.event = null;
       timer.isFired = true;
       timer.process.deliver(timer.label, 'timer', () => {
-        // Run the callback only if the timer still exists. If it fired while its process was paused, an
-        // earlier callback may have cleared it since the process resumed.
+        // Run the timer's callback only if the timer has not been cleared. A timer that fires while its
+        // process is paused is queued, and after the resume a callback ahead of it in the queue may clear it.
         if (this.#timers.delete(timer.id)) timer.callback();
       });
     });

@@ -1,7 +1,7 @@
 /** A scheduled event. Callers should treat it as an opaque handle for `cancel`. */
 export interface ScheduledEvent {
   readonly atUs: number;
-  /** The insertion number, which orders events that have the same time. */
+  /** The order in which this event was scheduled. Events that are due at the same time run in this order. */
   readonly sequence: number;
   /**
    * A fixed text that names the kind of event. It is hashed into the run digest, which identifies a simulated

@@ -46,7 +46,10 @@ export class SimulatedProcess {
     else if (this.#state === 'paused') this.#held.push({ label, kind, callback });
   }
 
-  /** Like `deliver`, but after `delayUs`. */
+  /**
+   * Runs a callback in this process after `delayUs` of virtual time. If the process is paused by then, the
+   * callback waits until it resumes; if it is dead, the callback never runs.
+   */
   schedule(delayUs: number, label: string, kind: DeliveryKind, callback: () => void): ScheduledEvent {
     return this.simulation.schedule(delayUs, label, () => this.deliver(label, kind, callback));
   }

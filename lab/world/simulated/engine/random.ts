@@ -33,7 +33,8 @@ export class SimulatedRandom implements Random {
   }
 
   /**
-   * Returns an independent stream. The same name always returns the same stream, starting from its beginning.
+   * Returns an independent random generator that is derived from this one's identity and `name`. The same
+   * name always gives the same sequence of values, from its beginning.
    */
   stream(name: string): SimulatedRandom {
     return new SimulatedRandom(`${this.#path}/${name}`);

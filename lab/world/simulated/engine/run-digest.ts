@@ -77,8 +77,8 @@ export class RunDigest {
 
 const BUFFER_BYTES = 64 * 1024;
 /**
- * The longest input that is buffered, in characters or bytes. A character takes at most three bytes, so such
- * input always fits the buffer.
+ * The longest string (in characters) or byte array that is collected in the buffer before being hashed. A
+ * character takes at most three bytes, so input of this length always fits the buffer.
  */
 const BUFFERED_LENGTH_MAX = 8 * 1024;
 const NEWLINE = 10;

@@ -53,8 +53,9 @@ function fnv1a(data: Uint8Array): number {
  * run length, and the byte to repeat.
  */
 function pack(data: Uint8Array): Uint8Array {
-  // Allocate for the worst case. Only the last step and steps with `STEP_MAX` literal bytes can add their
-  // `STEP_COST` bytes of overhead; any other step ends in a run that saves at least as much.
+  // Allocate for the largest possible output. Each step of the encoding (literal bytes followed by a run)
+  // costs `STEP_COST` extra bytes, which its run normally saves again. Only the last step and steps with the
+  // maximum of `STEP_MAX` literal bytes can lack such a run.
   const packed = new Uint8Array(data.length + STEP_COST * Math.ceil((data.length + 1) / STEP_MAX));
   let filled = 0;
   for (let at = 0; at < data.length; ) {

@@ -6,9 +6,12 @@ import { seconds, Trace } from './trace.ts';
 import { attributeErrorsTo, listenForUncaughtErrors, type UncaughtErrorListener } from './uncaught-errors.ts';
 
 export interface SimulationOptions {
-  /** Any safe integer. The same seed and the same programs always produce the same run. */
+  /**
+   * The seed for all of the simulation's randomness: any safe integer. The same seed and the same simulated
+   * code always produce the same run.
+   */
   readonly seed: number;
-  /** The number of lines that `trace()` keeps. Default: 200. */
+  /** How many of the most recently recorded lines the simulation keeps for `trace()`. Default: 200. */
   readonly traceLines?: number;
 }
 
@@ -20,8 +23,8 @@ export interface StopCondition {
   /** The virtual time to run to. Every event at or before it runs, and the clock is then set to it. */
   readonly atUs?: number;
   /**
-   * A predicate that is evaluated before the first event and after each event, once that event's microtasks
-   * have run.
+   * Stops the simulation when it returns true. It is evaluated before the first event and after each event,
+   * once that event's microtasks have run.
    */
   readonly when?: () => boolean;
   /** The maximum number of events to run in this call. */

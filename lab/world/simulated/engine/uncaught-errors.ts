@@ -14,7 +14,10 @@ const active: UncaughtErrorListener[] = [];
 let current: UncaughtErrorListener | null = null;
 let savedListeners: { event: UncaughtEvent; listeners: Listener[] }[] = [];
 
-/** Registers a listener until the returned function is called. */
+/**
+ * Passes the process's unhandled rejections and uncaught exceptions to a simulation's listener, until the
+ * returned function is called.
+ */
 export function listenForUncaughtErrors(listener: UncaughtErrorListener): () => void {
   if (active.length === 0) replaceProcessListeners();
   active.push(listener);

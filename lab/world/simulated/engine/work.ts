@@ -4,7 +4,7 @@ import { checkRange, type RangeUs, type SimulatedRandom } from './random.ts';
 import { frame, magics, unframe } from './run-length-codec.ts';
 
 export interface SimulatedWorkOptions {
-  /** The duration of each job. Default: 50 to 300 µs. */
+  /** The virtual time that each simulated compression or decompression takes. Default: 50 to 300 µs. */
   readonly latency?: RangeUs;
 }
 

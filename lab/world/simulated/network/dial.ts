@@ -58,8 +58,8 @@ class SimulatedConnection implements DialledChannel {
   readonly #keepAlive: KeepAlive;
   readonly #timer: TimerHandle;
   /**
-   * The server that this connection reached. Null until the first data arrives, and undefined if no server
-   * was listening.
+   * The replica's server that this client connection reached. Null until the client's first data arrives at
+   * the address, and undefined if no server was listening there.
    */
   #server: Endpoint['server'] | null = null;
 
@@ -140,16 +140,16 @@ class SimulatedConnection implements DialledChannel {
   }
 
   /**
-   * Delivers data to the replica. The first delivery determines which server, if any, the connection has
-   * reached.
+   * Runs `deliver` in the replica's process when data from the client arrives. The first arrival binds the
+   * connection to the server, if any, that is listening at the dialled address.
    */
   #atReplica(deliver: () => void): void {
     if (this.#server === null) {
       const endpoint = this.#client.network.endpoint(this.#call.to.address);
       this.#server = endpoint?.listening === true ? endpoint.server : undefined;
     }
-    // If no process is listening, deliver without waiting for one, because the operating system itself
-    // refuses the connection.
+    // If no process is listening at the address, handle the client's data immediately instead of queueing it
+    // in a process, because the operating system itself refuses the connection.
     if (this.#server === undefined) deliver();
     else this.#server.process.deliver(`${this.#server.process.name} receive`, 'input', deliver);
   }

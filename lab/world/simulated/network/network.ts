@@ -19,7 +19,10 @@ export interface EnvelopeCodec {
 
 /** The behaviour of one direction of a link between two replicas. */
 export interface LinkQuality {
-  /** The latency is sampled separately for each message, so a wide range reorders messages. */
+  /**
+   * The range of the link's delay. A delay is sampled separately for each message, so a wide range reorders
+   * messages.
+   */
   readonly latency: RangeUs;
   /** The loss probability per thousand. This and `duplicatePerMille` are integers from 0 to 1000. */
   readonly lossPerMille: number;
@@ -51,7 +54,10 @@ export interface NetworkStats {
 
 /** The receiver of the messages sent to one address. */
 export interface Endpoint {
-  /** The name of the endpoint's machine, by which faults refer to it regardless of its address. */
+  /**
+   * The name of the machine that this endpoint runs on. Faults refer to the machine by this name, whatever
+   * its address.
+   */
   readonly machine: NodeId;
   /** The identity of the replica that listens at this endpoint, or null if it has none yet. */
   readonly identity: TransportIdentity | null;
@@ -87,7 +93,7 @@ export class SimulatedNetwork {
   constructor(options: {
     readonly simulation: Simulation;
     readonly random: SimulatedRandom;
-    /** Default: the production wire codec. */
+    /** The codec that converts Raft messages to bytes and back. Default: the production wire codec. */
     readonly codec?: EnvelopeCodec;
     readonly quality: LinkQuality;
   }) {

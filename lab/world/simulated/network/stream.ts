@@ -60,6 +60,9 @@ interface Segment {
   hasArrived: boolean;
 }
 
-/** The first retransmission timeout, equal to Linux's minimum. */
+/**
+ * How long a simulated TCP stream waits before it first retransmits a lost segment. The value equals Linux's
+ * minimum retransmission timeout.
+ */
 const INITIAL_BACKOFF_US = 200_000;
 const DOUBLINGS_MAX = 5;

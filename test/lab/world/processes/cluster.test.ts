@@ -52,7 +52,9 @@ it('a cluster of real processes survives a partition, a power loss and the addit
   expect([code, runFolders(folder)]).toEqual(result.violation === null ? [0, []] : [4, [expect.any(String)]]);
 });
 
-it('a replica can run the first release in a cluster of current replicas', async ({ skip }) => {
+it("a replica that runs Kontiki's first release works in a cluster whose other replicas run the current version", async ({
+  skip,
+}) => {
   const release = await firstRelease();
   if (release === null) return skip(noHistory);
   const folder = temporaryFolder();

@@ -61,7 +61,7 @@ describe('bit rot in simulated files', () => {
     }
   });
 
-  it('does not affect a durable byte that an unsynced write covers', async () => {
+  it('does not affect a durable byte that an unsynced write is about to overwrite', async () => {
     for (let seed = 0; seed < 50; seed++) {
       const machine = new Machine(seed);
       await machine.play(async (disk) => {
@@ -157,7 +157,7 @@ describe('bit rot in a simulated database', () => {
     expect(await reopened(machine)).toBe('a1');
   });
 
-  it('prevents reopening if it affects all data, until the directory is moved away; an open handle keeps its contents', async () => {
+  it("prevents reopening if it affects all data, until the database's directory is moved away, while a handle that is already open keeps its contents", async () => {
     const machine = new Machine();
     await fill(machine);
     expect(machine.databases.rot('all', randomOf(1))).toBe(1);

@@ -39,7 +39,7 @@ describe('every shipped scenario', () => {
     180_000,
   );
 
-  it('snapshot-catch-up resumes a snapshot transfer after the leader is lost', async () => {
+  it('the `snapshot-catch-up` scenario resumes a snapshot transfer after the leader is lost', async () => {
     const one = shipped.find(({ name }) => name === 'snapshot-catch-up');
     if (one === undefined) throw new Error('snapshot-catch-up is not shipped');
     const demanding = { ...one, expect: { ...one.expect, snapshotResumed: true } };
@@ -49,7 +49,7 @@ describe('every shipped scenario', () => {
     expect((await runScenario(uninterrupted, { seed: 7 })).violation?.checker).toBe('snapshot-resumed');
   });
 
-  it('lease-beyond-drift produces a stale read, and names the replica whose clock caused it', async () => {
+  it('the `lease-beyond-drift` scenario produces a stale read, and names the replica whose clock caused it', async () => {
     const one = shipped.find(({ name }) => name === 'lease-beyond-drift');
     if (one === undefined) throw new Error('lease-beyond-drift is not shipped');
     const { shown, injections } = await runScenario(one, { seed: 3 });
@@ -67,7 +67,7 @@ describe('every shipped scenario', () => {
     expect((await runScenario(within, { seed: 3 })).violation?.checker).toBe('stale-read');
   });
 
-  it('disk-full passes, but fails if no disk space is reserved or if the disk fills up all at once', async () => {
+  it('the `disk-full` scenario passes, but fails if replicas reserve no disk space or if a disk fills up all at once', async () => {
     const one = shipped.find(({ name }) => name === 'disk-full');
     if (one === undefined) throw new Error('disk-full is not shipped');
     const timeline = one.timeline.slice(0, 1).map((step) => ({ ...step, forMs: 5_000 }));
@@ -85,7 +85,7 @@ describe('every shipped scenario', () => {
     expect((await found({ ...brief, timeline: atOnce }))?.message).toMatch(/^a write of n[123] failed/);
   });
 
-  it('has a different digest with a different seed', async () => {
+  it('has a different digest (hash of all events) when run with a different seed', async () => {
     const first = await runScenario(scenario(''), { seed: 7 });
     const other = await runScenario(scenario(''), { seed: 8 });
     expect(other.digest).not.toBe(first.digest);

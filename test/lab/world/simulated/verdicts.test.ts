@@ -44,7 +44,7 @@ it('when no leader is elected because the disks are too slow for any election, t
   );
 });
 
-it("comments and blank lines in a scenario do not change the run's digest", async () => {
+it("comments and blank lines in a scenario file do not change the run's digest (the hash of all its events)", async () => {
   const plain = await run('timeline:\n  - { at: 1s, for: 2s, partition: leader }');
   const commented = await run(
     '\n# What it is about.\ntimeline:\n\n  # Why.\n  - { at: 1s, for: 2s, partition: leader }',

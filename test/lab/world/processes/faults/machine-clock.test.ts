@@ -23,7 +23,7 @@ it("a machine's clock runs at an overridden rate, and at the true rate once the 
   expect([clock.now(), setter.runsAtTrueRate]).toEqual([2_500, true]);
 });
 
-it('a jump in either direction moves the monotonic clock and the wall clock together', () => {
+it("a clock jump in either direction moves a machine's monotonic clock and wall clock together", () => {
   const { setter, clock, pass } = machine();
   const wallOffset = clock.wall() - clock.now();
   setter.jump(5_000);

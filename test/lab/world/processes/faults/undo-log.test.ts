@@ -67,7 +67,7 @@ it('a power loss restores a file that was replaced or removed without a director
   expect(contents()).toEqual({ state: 'old', gone: 'still here' });
 });
 
-it("a power loss also undoes an earlier process's unsynced writes, and the undo log then starts again", async () => {
+it('a simulated power loss also undoes the unsynced writes of an earlier process, and a second power loss undoes only the unsynced writes made since', async () => {
   const { at, disk, losePower, contents } = machine();
   writeFileSync(at('log'), '');
   await (await disk().open(at('log'))).append(text('before the crash '));

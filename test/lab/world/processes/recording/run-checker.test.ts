@@ -15,7 +15,7 @@ const newChecker = () =>
     wasPaused: () => false,
   });
 
-it('a fault that was never injected is blamed on an overloaded computer only if a process went unscheduled for over a fifth of the time that the fault waited', () => {
+it('the failure to inject a fault in time is blamed on an overloaded computer only if a process went unscheduled for over a fifth of the time allowed for the injection', () => {
   const missed = { message: 'the fault on line 1 was never injected', atMs: 12_000, withinMs: 10_000 };
   const found = findVacuousRun({ operations: [], fromMs: 0, toMs: 20_000, missed: [missed] });
   if (found === null) throw new Error('expected a violation for the missed fault');

@@ -12,7 +12,7 @@ const keysLeft = (machine: Machine): string =>
   (machine.databases.inspect('/db') ?? []).map((entry) => text(entry.key)).join('');
 
 describe('a failed write to a simulated database', () => {
-  it('makes every later write on that handle fail until it is reopened, without affecting other handles', async () => {
+  it('makes every later write through the same database handle fail until the database is reopened, without affecting other handles', async () => {
     const machine = new Machine();
     await machine.play(async () => {
       const db = machine.openDatabase('/db');
@@ -35,7 +35,7 @@ describe('a failed write to a simulated database', () => {
     });
   });
 
-  it('also fails the writes that are in flight on that handle', async () => {
+  it('also fails the other writes in flight through the same database handle', async () => {
     const machine = new Machine();
     machine.device.setLatency({
       read: { fromUs: 1, toUs: 1 },

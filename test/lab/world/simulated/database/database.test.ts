@@ -135,7 +135,7 @@ describe('the simulated database without faults', () => {
     });
   });
 
-  it('seeks to the key or the next one in the direction of iteration, and finds nothing outside the range', async () => {
+  it("lets an iterator seek to a key or, if it is absent, to the next key in the direction of iteration, but not outside the iterator's range", async () => {
     const machine = new Machine();
     await machine.play(async () => {
       const db = machine.openDatabase('/db');

@@ -170,7 +170,7 @@ describe('a simulated file after a crash', () => {
     expect([...seen].sort()).toEqual(['ab', 'ba']);
   });
 
-  it('contains a write that was in flight at the kill completely, partly or not at all', async () => {
+  it('contains all, part or none of a write that was in flight when the process was killed', async () => {
     const seen = new Set<string>();
     for (let seed = 0; seed < 60; seed++) {
       const machine = await built(seed, []);
@@ -308,7 +308,7 @@ describe('a simulated directory after a power loss', () => {
     expect(await namesLeft(removeDurably)).toEqual(['']);
   });
 
-  it('may keep a later change and lose an earlier one', async () => {
+  it('may keep a later unsynced change to its entries and lose an earlier one', async () => {
     const script = async (machine: Machine): Promise<void> => {
       await create(machine, '/d/a', '1');
       await create(machine, '/d/b', '2');

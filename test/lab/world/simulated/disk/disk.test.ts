@@ -156,7 +156,7 @@ describe('the simulated disk without faults', () => {
     });
   });
 
-  it("takes the device's latency for each operation", async () => {
+  it('takes the configured latency, in virtual time, to complete each operation', async () => {
     const machine = new Machine();
     machine.device.setLatency({
       read: { fromUs: 10, toUs: 10 },
@@ -222,7 +222,7 @@ describe('simulated directory locks', () => {
   });
 });
 
-describe('the simulated disk and its processes', () => {
+describe('the simulated disk, when the process that uses it is paused or killed,', () => {
   it('leaves the promises of a dead process pending', async () => {
     const machine = new Machine();
     const file = await machine.play((disk) => disk.open('/f', { create: true }));
@@ -246,7 +246,7 @@ describe('the simulated disk and its processes', () => {
     expect(await stateAfter(machine.simulation, append, 0)).toBe('resolved');
   });
 
-  it('refuses to simulate a crash while a process is alive', () => {
+  it('refuses to simulate a crash until that process is dead', () => {
     const machine = new Machine();
     expect(() => machine.files.crash({ power: true })).toThrow(/n1#1 is still alive: kill it first/);
     expect(() => machine.databases.crash({ power: false })).toThrow(/n1#1 is still alive/);
@@ -254,7 +254,7 @@ describe('the simulated disk and its processes', () => {
 });
 
 describe('simulated disk faults', () => {
-  it('fail the given number of operations of their kind, and no more', async () => {
+  it('fail exactly the requested number of operations of the requested kind', async () => {
     const machine = new Machine();
     await machine.play(async (disk) => {
       const file = await disk.open('/f', { create: true });
@@ -338,7 +338,7 @@ describe('simulated disk faults', () => {
     expect(text(machine.files.inspect('/f'))).toHaveLength(2);
   });
 
-  it('apply the latency of the most recent slowdown until it ends', async () => {
+  it('apply the latency of the most recent slow-disk fault until that fault ends', async () => {
     const machine = new Machine();
     const always = (us: number) => ({ fromUs: us, toUs: us });
     const every = (us: number) => ({ read: always(us), write: always(us), sync: always(us) });

@@ -103,7 +103,7 @@ describe('a full disk', () => {
 });
 
 describe('a database on a full disk', () => {
-  it('fails every later write on the handle until it is reopened, even if space is free again', async () => {
+  it('fails every write after one has run out of space, until the database is reopened, even if space is free again', async () => {
     const machine = new Machine();
     await machine.play(async () => {
       const db = machine.openDatabase('/db');
@@ -121,7 +121,7 @@ describe('a database on a full disk', () => {
     });
   });
 
-  it('fails to open, because LevelDB starts a new log each time', async () => {
+  it('fails to open, because LevelDB needs space for a new log file each time it opens', async () => {
     const machine = new Machine();
     await machine.play(async () => {
       const db = machine.openDatabase('/db');

@@ -126,7 +126,7 @@ describe('a simulated clock', () => {
     expect(fired).toEqual([['10', 10_000]]);
   });
 
-  it('applies a rate change to both the time and the pending timers', async () => {
+  it('applies a change of its speed both to the time that it reports and to its pending timers', async () => {
     const { simulation, machine, clock, fired, timer } = begin();
     timer('10', 10);
     timer('20', 20);
@@ -198,7 +198,7 @@ describe('a simulated clock', () => {
     expect(fired).toEqual([['next', 15_000]]);
   });
 
-  it('fires the timers that came due during a pause when it ends, unless they are cleared first', async () => {
+  it('fires the timers that came due while their process was paused once it resumes, unless they are cleared first', async () => {
     const { simulation, program, clock, fired, timer } = begin();
     clock.setTimer(1, () => {
       fired.push(['first', simulation.nowUs]);

@@ -14,7 +14,7 @@ const failureOf = (run: Promise<unknown>): Promise<SimulationFailed> =>
   );
 
 describe('a simulation running in virtual time', () => {
-  it('jumps from event to event, and does not advance within an event', async () => {
+  it('advances time from one event to the next, and never during an event', async () => {
     const simulation = new Simulation({ seed: 1 });
     const seen: [string, number][] = [];
     const note = (name: string) => () => seen.push([name, simulation.nowUs]);
@@ -248,7 +248,7 @@ describe('a failing simulation', () => {
     expect(ofBad.status).toBe('rejected');
   });
 
-  it("restores the process's previous unhandledRejection listeners when it ends", async () => {
+  it("restores the process's previous unhandledRejection listeners when the simulation ends", async () => {
     const before = process.rawListeners('unhandledRejection');
     const simulation = new Simulation({ seed: 1 });
     simulation.schedule(1, 'e', () => void Promise.reject(new Error('lost')));

@@ -81,7 +81,7 @@ describe('a machine on a simulated network', () => {
     expect(await send(b, 'a', 'a')).toEqual([]);
   });
 
-  it('is reachable at an alternative address, but not through a partition in either direction', async () => {
+  it('is reachable at an address that differs from its name, unless a partition cuts either direction of the link', async () => {
     const { network, start, send } = world();
     const a = await start('a', 'a');
     await start('b', 'b', 'elsewhere');
@@ -97,7 +97,7 @@ describe('a machine on a simulated network', () => {
     expect(await send(a, 'b', 'b', 'elsewhere')).toEqual(['elsewhere']);
   });
 
-  it('can use the replica id of another machine, and has its own links', async () => {
+  it("can run a replica with the same id as another machine's, and still has its own network links", async () => {
     const { network, start, send } = world();
     const a = await start('a', 'a');
     await start('b', 'b');

@@ -140,7 +140,7 @@ describe('a simulated network', () => {
     expect(new Set(cluster.rounds('n2')).size).toBe(2000 - lost);
   });
 
-  it('drops messages in one direction only, including those in flight, until the partition heals', async () => {
+  it('drops messages in only one direction during a one-way partition, including those in flight, until the partition heals', async () => {
     const cluster = new Cluster();
     const [a, b] = [await cluster.start('n1'), await cluster.start('n2')];
     a.transport.send(heartbeat('n1', 'n2', 1));
@@ -172,7 +172,7 @@ describe('a simulated network', () => {
     expect(network.isCut(link)).toBe(false);
   });
 
-  it('applies the latest override of a link, and removes overrides in any order', async () => {
+  it("applies the latest of several overlapping overrides of a link's settings, and lets them end in any order", async () => {
     const cluster = new Cluster({ latency: { fromUs: 100, toUs: 100 } });
     const a = await cluster.start('n1');
     await cluster.start('n2');
@@ -291,7 +291,7 @@ describe('a simulated network', () => {
     await expect(simulation.run()).rejects.toThrow(/no envelope/);
   });
 
-  it('produces the same digest for the same seed, and a different one for another seed', async () => {
+  it('produces the same hash of all simulation events for the same seed, and a different one for another seed', async () => {
     const digest = async (seed: number): Promise<string> => {
       const cluster = new Cluster({ lossPerMille: 100, duplicatePerMille: 100 }, seed);
       const peers = await Promise.all(IDS.map((id) => cluster.start(id)));
