@@ -54,7 +54,10 @@ export function encodeBackupHead(header: BackupHeader): Buffer {
   return Buffer.concat([prefix, text]);
 }
 
-/** Finishes the digest and returns it as the trailer, the last bytes of a backup. */
+/**
+ * Finishes the SHA-256 digest of everything written to a backup so far, and returns it as the backup's last
+ * bytes.
+ */
 export function encodeBackupTrailer(digest: Digest): Buffer {
   return Buffer.from(digest.finish(), 'hex');
 }

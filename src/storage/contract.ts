@@ -55,7 +55,7 @@ export interface StorageOpenRequest {
 export interface StorageSpace {
   readonly directory: string;
   readonly freeBytes: number;
-  /** The amount of space that should stay free, in bytes. */
+  /** The amount of disk space that should stay free, in bytes. Below it, the disk counts as nearly full. */
   readonly reserveBytes: number;
   /**
    * The free space at which `nearlyFull` becomes false again. After free space has dropped below
@@ -75,8 +75,8 @@ export interface StorageInstance {
    */
   readonly groups?: readonly GroupId[] | undefined;
   /**
-   * Makes the cluster id durable. The id is set only once in a storage's lifetime, while the storage is
-   * empty.
+   * Durably records which cluster the storage belongs to. The id is set only once in a storage's lifetime,
+   * while the storage is empty.
    */
   adoptCluster(clusterId: ClusterId): Promise<void>;
   /**
@@ -115,9 +115,9 @@ export interface OpenLogOptions {
    */
   readonly snapshot?: SnapshotMeta | null;
   /**
-   * Set if the caller knows that no vote was ever cast with this log. If the storage holds a hard state that
-   * is too damaged to tell which group it belongs to, it can then rule out this log and open it normally.
-   * Default false.
+   * Set if the caller knows that no vote was ever cast with this log. Normally, a stored hard state that is
+   * too damaged to tell which group it belongs to might be this log's lost vote. With this option the storage
+   * rules that out, and opens the log normally. Default false.
    */
   readonly isNew?: boolean;
 }
@@ -129,7 +129,8 @@ export interface StorageIdentity {
   /** The id of the cluster that the storage belongs to, or null until `adoptCluster` is called. */
   readonly clusterId: ClusterId | null;
   /**
-   * Present, permanently, if this storage was started empty after its damaged predecessor was quarantined.
+   * Present, permanently, if this storage was started empty after a damaged one in the same place was moved
+   * aside (quarantined). Says where the old data is and what was lost.
    */
   readonly putAside?: Quarantine;
 }
@@ -141,7 +142,10 @@ export interface StorageIdentity {
 export interface Quarantine {
   /** The directory that keeps all the quarantined data. */
   readonly directory: string;
-  /** A description of what was lost, for an operator. */
+  /**
+   * A description, for an operator, of what the quarantined storage had lost: its identity, vote or
+   * compaction point.
+   */
   readonly why: string;
 }
 
@@ -187,8 +191,8 @@ export interface LogDamage {
    */
   readonly holes: readonly LogHole[];
   /**
-   * The position of the log's last entry, even if that entry is missing. null if the end of the log is
-   * unknown.
+   * The index and term of the damaged log's last entry, even if that entry itself was lost. null if it is
+   * unknown where the log ended.
    */
   readonly end: LogPosition | null;
   /**
@@ -323,15 +327,18 @@ export interface StorageStats {
   readonly writes: number;
   readonly blocks: number;
   readonly syncs: number;
-  /** The total size of the written blocks as stored, after compression. */
+  /** The total size of the log blocks (batches of encoded entries) written to disk, after compression. */
   readonly bytesWritten: number;
   /**
-   * The size that the written blocks would have without compression. The compression ratio is `rawBytes /
-   * bytesWritten`.
+   * The size that the log blocks written to disk would have without compression. The compression ratio is
+   * `rawBytes / bytesWritten`.
    */
   readonly rawBytes: number;
   /** The number of writes that were submitted but are not durable yet. */
   readonly pendingWrites: number;
-  /** The duration of each log sync, including the append before it. Its count equals `syncs`. */
+  /**
+   * A histogram of how long it took to append to the log and sync it, with one sample for each sync counted
+   * in `syncs`.
+   */
   readonly syncLatency: HistogramValue;
 }

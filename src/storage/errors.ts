@@ -15,7 +15,10 @@ export type StorageRefusal =
  * vote, or the start of its log. The replica must not continue as the same server.
  */
 export interface LostPromises {
-  /** A description of what is lost, for an operator. */
+  /**
+   * A description, for an operator, of which durable state is lost: the replica's identity, its term and
+   * vote, or the start of its log.
+   */
   readonly what: string;
   /**
    * For each group, the latest cluster configuration that is still readable in the damaged storage, or null

@@ -25,10 +25,16 @@ export interface LogRecord {
    * deleted.
    */
   readonly use: 'live' | 'aside' | 'gone' | 'cleared';
-  /** The incarnation id of the replica that uses this log, or null if it is the same as the storage's. */
+  /**
+   * The incarnation (the unique id that a replica gets when its data is created) of the replica that uses
+   * this log, or null if it is the same as the storage's.
+   */
   readonly incarnation: Incarnation | null;
   readonly clusterId: ClusterId | null;
-  /** Present if this log replaced a quarantined one: the name of that log, and the reason. */
+  /**
+   * Present if this log replaced a damaged one that was set aside (quarantined): the name of the damaged log,
+   * and why it was set aside.
+   */
   readonly putAside?: { readonly log: GroupId; readonly why: string };
 }
 
@@ -93,7 +99,7 @@ export interface OpenedRegistry {
   readonly log: LogStorage;
   readonly snapshots: SnapshotStorage;
   readonly snapshot: SnapshotMeta | null;
-  /** The index of the first entry that is not included in a snapshot. */
+  /** The index of the first entry of the group registry's log that is not included in a snapshot. */
   readonly first: Index;
 }
 

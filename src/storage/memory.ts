@@ -139,7 +139,8 @@ class MemoryInstance implements StorageInstance {
   }
 
   async closeLog(name: GroupId): Promise<void> {
-    // Writes submitted earlier complete within one microtask.
+    // Let the log's pending writes finish before closing it. In a memory storage they complete within one
+    // microtask.
     await Promise.resolve();
     if (this.#opened.delete(name)) this.#closed.add(name);
   }
@@ -153,7 +154,10 @@ class MemoryInstance implements StorageInstance {
     return { ...this.#counts, syncLatency: this.#syncLatency.value() };
   }
 
-  /** Closes only once, because another instance may have opened the storage by the time of a second call. */
+  /**
+   * Closes this instance. Later calls do nothing, because they would otherwise release the storage after
+   * another instance has opened it.
+   */
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;

@@ -3,7 +3,7 @@ import type { LogHole, LogPosition, WriteRequest } from './contract.ts';
 
 /** The state that a log will have once all previously submitted writes are done. */
 export interface LogOutline {
-  /** The term of the hard state. */
+  /** The term that the log's hard state will have once all submitted writes are done. */
   readonly ownTerm: Term;
   readonly floorIndex: Index;
   readonly lastIndex: Index;
@@ -56,7 +56,8 @@ export function validateEntryOrder(entries: readonly Entry[], after: LogPosition
 }
 
 /**
- * Builds the error message outside the validation loop, where V8 would otherwise convert every index to a
+ * Builds the error message for an entry whose index or term does not follow from the previous entry. It is a
+ * separate function because, inside the loop of `validateEntryOrder`, V8 would convert every index to a
  * string in advance.
  */
 function describeOutOfOrder(entry: Entry, { index, term }: LogPosition): string {

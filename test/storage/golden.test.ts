@@ -40,7 +40,7 @@ it('a checked-in sample (golden) directory exists for the current storage format
 });
 
 it.each(backends)(
-  'the golden fixture covers entries, a truncation, a compaction point, a vote and a snapshot (%s)',
+  'the checked-in sample (golden) storage directory includes entries, a truncation, a compaction point, a vote and a snapshot (%s)',
   async (backend) => {
     const text = await readFile(join(fixtures, 'format-2', `${backend}.json`), 'utf8');
     const { orders, users, votes } = JSON.parse(text).groups;

@@ -7,7 +7,10 @@ export interface StorageFixture {
    * fixture acknowledged. For an in-memory storage, return the same object each time.
    */
   storage(): Storage;
-  /** Deletes the fixture's data. All storage instances are closed before this is called. */
+  /**
+   * Deletes the data that a test case stored in this location. All storage instances are closed before this
+   * is called.
+   */
   dispose(): Promise<void>;
 }
 

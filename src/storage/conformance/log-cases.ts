@@ -160,7 +160,8 @@ export function logCases(it: InPlace): void {
     sameEntries(await writer.log.read({ from: 2, to: 9, bytesMax: 3 * bytesPerEntry }), commands(2, 4, 1));
     sameEntries(await writer.log.read({ from: 2, to: 9, bytesMax: 0 }), commands(2, 2, 1));
     await rejects(writer.log.read({ from: 13, to: 13, bytesMax: 100 }), EntriesGone);
-    // A read that rejects with EntriesGone must not fail the storage.
+    // Check that the storage still accepts writes: a read that rejects with EntriesGone must not make it
+    // unusable.
     await writer.write({ entries: commands(13, 13, 1) });
   });
 

@@ -103,7 +103,11 @@ export function openingCases(it: InPlace): void {
     const log = await (await context.reopen()).openLog('a');
     const { lastIndex } = log.recovered;
     const acknowledged = written.at(-1) ?? 0;
-    strictEqual(lastIndex >= acknowledged, true, `${lastIndex} entries, ${acknowledged} acknowledged`);
+    strictEqual(
+      lastIndex >= acknowledged,
+      true,
+      `the reopened log ends at index ${lastIndex}, but entries up to ${acknowledged} were acknowledged`,
+    );
     sameEntries(await contentOf(log, lastIndex), commands(1, lastIndex, 1));
   });
 }

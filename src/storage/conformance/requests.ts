@@ -85,7 +85,10 @@ export const emptyLog: RecoveredLog = {
   damage: null,
 };
 
-/** Returns the position of a snapshot or compaction point. */
+/**
+ * Builds the position of a snapshot or compaction point: the given index and term, with a sample cluster
+ * configuration.
+ */
 export const positionAt = (index: Index, term: Term = 1) => ({ index, term, configuration });
 
 /** Opens the storage, and the snapshots and log of group `a`. */

@@ -115,8 +115,8 @@ export function snapshotCases(it: InPlace): void {
     const middle = await writeSnapshot(4);
     await bytesOf(snapshots, middle);
     for (const index of [5, 6]) await writeSnapshot(index);
-    // The storage retains the most recently read snapshot. Reading one that is pinned with `hold` does not
-    // count for that rule, so `middle` is still retained.
+    // The storage retains the most recently read snapshot, which here is `middle`. Reading `held` must not
+    // displace it, because `held` is pinned with `hold` and so is retained anyway.
     await bytesOf(snapshots, held);
     strictEqual((await bytesOf(snapshots, middle)).toString(), 'state at 4');
     await floorAt(6);

@@ -101,7 +101,8 @@ export function transferCases(it: InPlace): void {
     await new Writer(await reopened.openLog('a')).write({ floor: positionAt(11) });
     await eventually(() => rejects(bytesOf(reopened.snapshots('a'), older), SnapshotMismatch));
     strictEqual((await bytesOf(reopened.snapshots('a'), newer)).toString(), 'newer');
-    // A read that rejects with SnapshotMismatch must not fail the storage.
+    // Check that the storage still accepts writes: a read that rejects with SnapshotMismatch must not make it
+    // unusable.
     await reopened.snapshots('a').write(positionAt(21), [Buffer.from('newest')]);
   });
 

@@ -111,8 +111,9 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
   }
 
   /**
-   * The groups that have any data on disk, sorted. A group may be omitted once its log has been opened,
-   * because opening discards the group's scan results.
+   * The Raft groups that have any data on disk, sorted. A group that had only log blocks, and no hard state
+   * or other metadata, may be omitted once its log is open, because the list of its blocks found at startup
+   * is then discarded.
    */
   get groups(): GroupId[] {
     return groupsIn(this.#files(), this.#shards);
@@ -289,7 +290,8 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     const { group } = log;
     this.#opened.add(group);
     this.#closedLogs.delete(group);
-    // Wait for the log's pending work, such as background copying of its entries out of old segment files.
+    // Before reopening a closed log, wait for its pending work, such as background copying of its entries out
+    // of old segment files.
     await log.idle();
     await this.#changeIdentity('the new boot number', (identity) => ({
       ...identity,
@@ -449,8 +451,8 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     await this.#scrub.stop();
     for (const { shard } of this.#shards) await shard.idle();
     this.fail('the storage is closed', undefined);
-    // Wait for the storage shards again: writes submitted during the first wait (for a file deletion, or for
-    // another shard) may still be in flight.
+    // Wait a second time for each storage shard's write queue to empty. New writes are rejected by now, but
+    // those submitted during the first wait may still be in flight.
     for (const { shard } of this.#shards) await shard.idle();
     for (const snapshots of this.#snapshots.values()) await snapshots.idle();
     await this.#closeFiles();
@@ -465,8 +467,8 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
   }
 
   /**
-   * Returns a group's snapshot store. There is only one per group, because it must track all pending
-   * operations in its folder.
+   * Returns a group's snapshot store, creating it on first use. There is only one per group, because the
+   * store must know of all pending operations in the group's snapshot folder.
    */
   #snapshotsOf(group: GroupId): SnapshotFiles {
     let snapshots = this.#snapshots.get(group);
@@ -486,7 +488,8 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
 
   #shardOf(group: GroupId): OpenedShard {
     const shard = this.#shards[this.#shardNumberOf(group)];
-    if (shard === undefined) throw new Error(`there is no shard for group ${group}`);
+    if (shard === undefined)
+      throw new Error(`the storage shard that should hold the log of group ${group} is not open`);
     return shard;
   }
 

@@ -10,7 +10,9 @@ export interface FileStorageSettings {
   readonly shards: number;
   readonly segmentBytes: number;
   readonly scrub: ScrubPace;
-  /** The free space to keep in reserve. null selects the default, which depends on the size of the disk. */
+  /**
+   * The disk space to keep free, in bytes. null selects the default, which depends on the size of the disk.
+   */
   readonly reserveBytes: number | null;
   readonly platform: StoragePlatform;
   /**

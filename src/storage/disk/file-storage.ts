@@ -247,7 +247,10 @@ function refuseMismatch(
   }
 }
 
-/** The names of all options. The type makes a missing one a compile error. */
+/**
+ * The names of all options of `fileStorage`. Because of the `Record` type, leaving one out here is a compile
+ * error.
+ */
 const KNOWN_OPTIONS: Readonly<Record<keyof FileStorageOptions, true>> = {
   directory: true,
   backend: true,

@@ -27,7 +27,7 @@ export class SpaceWatch {
   readonly #disk: Disk;
   readonly #clock: Clock;
   readonly #directory: string;
-  /** The configured reserve, or null for the default. */
+  /** The disk space to keep free as configured by the user, in bytes, or null for the default. */
   readonly #reserveBytes: number | null;
   readonly #onSpace: (space: StorageSpace) => void;
   #nearlyFull = false;
@@ -69,8 +69,9 @@ export class SpaceWatch {
 
   #poll(): void {
     this.#isPolling = true;
-    // Bytes written while free space is being measured may show up both in the measurement and in this
-    // counter, which only makes the next check slightly early.
+    // Restart the count of bytes written since the last free-space check. Bytes written during the
+    // measurement may show up both in its result and in this count, which only makes the next check slightly
+    // early.
     this.#bytesSince = 0;
     this.#disk.space(this.#directory).then(
       ({ freeBytes, totalBytes }) => this.#onMeasured(freeBytes, totalBytes),

@@ -98,7 +98,8 @@ async function* bytesOf(
   for (let offset = from; offset < to; ) {
     signal?.throwIfAborted();
     const bytes = await file.read(offset, Math.min(READ_BYTES, to - offset));
-    // The file has shrunk since its size was checked. The caller's digest check will catch that.
+    // An empty read means that the backup file has shrunk since its size was checked. Just stop: the caller
+    // verifies the content's digest, which will then not match.
     if (bytes.length === 0) return;
     offset += bytes.length;
     yield bytes;

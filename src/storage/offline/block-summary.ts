@@ -6,7 +6,7 @@ import type { ClassifiedGroup, StoppedDirectory } from './stopped-directory.ts';
 export interface BlockSummary {
   readonly count: number;
   readonly entries: number;
-  /** The total size on disk, including headers. */
+  /** The total size on disk of the group's intact log blocks, including their headers. */
   readonly bytes: number;
   readonly codecs: readonly CodecSummary[];
 }

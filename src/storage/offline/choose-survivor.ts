@@ -3,7 +3,10 @@ import type { LogPosition } from '../contract.ts';
 
 /** The log chosen for recovering a cluster, and the entries of other logs that it lacks. */
 export interface Choice {
-  /** The position of the chosen log in the input list. */
+  /**
+   * The position, in the list passed to `chooseSurvivor`, of the log from which the cluster will be
+   * recovered.
+   */
   readonly chosen: number;
   /**
    * The entries of the other surviving logs that conflict with the chosen log or extend beyond it, and so are
@@ -55,7 +58,8 @@ export function chooseSurvivor(logs: readonly HeldLog[]): Choice {
     best = log;
     chosen = position;
   }
-  if (best === undefined) throw new Error('there is no log to choose');
+  if (best === undefined)
+    throw new Error('cannot choose a log to recover the cluster from: the list of surviving logs is empty');
   const leftOut: LeftOut[] = [];
   for (const [by, log] of logs.entries()) {
     const from = lastMatchingIndex(best, log) + 1;

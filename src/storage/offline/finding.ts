@@ -11,11 +11,11 @@ export interface Finding {
   readonly kind: 'damage' | 'note';
   readonly shard?: number;
   readonly group?: GroupId;
-  /** The numbers of the affected blocks. */
+  /** The numbers of the log blocks that this problem or remark is about. */
   readonly blocks?: NumberRange;
-  /** The indexes of the affected entries, inclusive at both ends. */
+  /** The indexes of the log entries that this problem or remark is about, inclusive at both ends. */
   readonly entries?: { readonly from: Index; readonly to: Index };
-  /** The path of the affected file, relative to the storage directory. */
+  /** The path of the file that this problem or remark is about, relative to the storage directory. */
   readonly file?: string;
   readonly what: string;
 }

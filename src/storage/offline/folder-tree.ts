@@ -47,7 +47,10 @@ export async function copyFolder(
 }
 
 interface Tree {
-  /** Relative folder paths with a leading slash, each listed after its parent. */
+  /**
+   * The paths of all subfolders relative to the root of the tree, each with a leading slash and listed after
+   * its parent.
+   */
   readonly folders: string[];
   readonly files: string[];
 }

@@ -23,7 +23,10 @@ import {
 /** The result of inspecting a stopped replica's directory, as plain data. */
 export interface Inspection {
   readonly directory: string;
-  /** The storage's identity, or null if it is unreadable, in which case nothing else can be read either. */
+  /**
+   * The content of the storage's identity file, or null if it is unreadable. Nothing else can be read in that
+   * case, because the checksums of all other files are seeded from the identity.
+   */
   readonly identity: IdentityRecord | null;
   readonly groups: readonly GroupInspection[];
   readonly findings: readonly Finding[];

@@ -38,7 +38,9 @@ export interface ClusterBootstrap {
 export interface NewCluster extends ClusterBootstrap {
   readonly group: GroupId;
   readonly members: readonly (NewMember & { readonly incarnation: Incarnation })[];
-  /** The position of the last entry, which all members hold. */
+  /**
+   * The index and term of the last entry in the new cluster's initial log, which is the same on all members.
+   */
   readonly last: { readonly index: Index; readonly term: Term };
 }
 
@@ -85,7 +87,8 @@ export async function writeNewCluster(
     }
     return { ...bootstrap, group: initialState.group, members, last };
   } finally {
-    // Everything written is already durable, so errors on close are ignored.
+    // Close the new members' storages. Errors are ignored, because everything written to them is already
+    // durable.
     await Promise.allSettled(opened.map((instance) => instance.close()));
   }
 }

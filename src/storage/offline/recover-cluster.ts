@@ -31,8 +31,9 @@ export interface RecoverOptions {
    */
   readonly group?: string | undefined;
   /**
-   * The confirmation phrase from the report (`account.phrase`) that an earlier call returned. If it is
-   * missing or different, nothing is recovered and only the report is returned.
+   * Confirms a recovery that may lose data. Pass the phrase (`account.phrase`) from the report that an
+   * earlier `recoverCluster` call returned. If it is missing or different, nothing is recovered and only the
+   * report is returned.
    */
   readonly confirm?: string | undefined;
   /** Aborts the recovery, leaving nothing behind. */
@@ -77,7 +78,8 @@ export async function recoverCluster(options: RecoverOptions): Promise<Recovery>
     throw new RecoveryRefused('wrong-options', 'survivors: expected at least one directory');
   }
   for (const directory of directories) refuseWithin(out, directory);
-  // Check the directories before locking them, because taking a lock creates a folder.
+  // Check that each path is a replica's directory before locking it, because taking the lock would create a
+  // `lock` folder there.
   for (const directory of directories) await identityIn(platform, directory);
   return withLocks(platform, directories, async () => {
     const found = await Promise.all(directories.map((directory) => identityIn(platform, directory)));
@@ -190,6 +192,7 @@ function onlyCluster(survivors: readonly Survivor[]): ClusterId {
 }
 
 function identityOf(found: FoundIdentity | undefined): IdentityRecord {
-  if (found?.kind !== 'found') throw new Error('a survivor without an identity was chosen');
+  if (found?.kind !== 'found')
+    throw new Error('the replica chosen as the source of the recovery has no readable identity file');
   return found.identity;
 }

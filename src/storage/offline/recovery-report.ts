@@ -68,7 +68,8 @@ export function buildRecoveryReport(
   }
   const { chosen: position, leftOut } = chooseSurvivor(sound.map(({ held }) => held.log));
   const chosen = sound[position];
-  if (chosen === undefined) throw new Error(`there is no survivor ${position}`);
+  if (chosen === undefined)
+    throw new Error(`the list of surviving replicas has no element at the chosen position ${position}`);
   refuseOtherGroups(sound);
   const last = lastOf(chosen.held.log);
   if (last.index === 0) {

@@ -7,7 +7,10 @@ const STAGING_SUFFIX = '.partial';
 
 /** The temporary folders in which an output folder is built before it is renamed into place. */
 export interface Staging {
-  /** The folder that is renamed to the target on success. */
+  /**
+   * The temporary folder in which the output is built. On success it is renamed to the output folder that the
+   * caller asked for.
+   */
   readonly result: string;
   /** A folder for temporary copies. It is always deleted afterwards. */
   readonly scratch: string;

@@ -146,7 +146,8 @@ export class StoppedDirectory {
 
   async classify(group: GroupId): Promise<ClassifiedGroup> {
     const shard = this.shards[shardNumberOf(group, this.identity.shards)];
-    if (shard === undefined) throw new Error(`there is no shard for group ${group}`);
+    if (shard === undefined)
+      throw new Error(`the storage shard that should hold the log of group ${group} has not been read`);
     const { hardStates } = this.#opened();
     const { records: found, floor } = await readRecords(group, this.#opened(), shard.found);
     // If both hard-state files are missing, it is unknown whether the replica voted.
@@ -166,9 +167,10 @@ export class StoppedDirectory {
   }
 
   /**
-   * Reports progress and checks for cancellation. Call it before each unit of work.
+   * Reports the progress of reading the directory, and checks for cancellation. Call it before each unit of
+   * work.
    *
-   * @throws the signal's abort reason.
+   * @throws the reason of the caller's abort signal, if it was aborted.
    */
   step(progress: Progress): void {
     this.#options.signal?.throwIfAborted();

@@ -22,10 +22,14 @@ import { liveGroups } from './hosted-groups.ts';
 export interface Survivor {
   readonly directory: string;
   /**
-   * The replica's identity, for the recovered group if the directory holds several. null if it is unreadable.
+   * The surviving replica's identity, or null if its identity file is unreadable. If the directory holds
+   * several groups, this is the replica's identity in the group being recovered.
    */
   readonly identity: Omit<IdentityRecord, 'format'> | null;
-  /** The recoverable data, or null if none is usable, in which case `damage` says why. */
+  /**
+   * The surviving replica's data from which a cluster can be recovered, or null if none is usable, in which
+   * case `damage` says why.
+   */
   readonly held: Held | null;
   /**
    * A description of the damage, or null if there is none. A survivor that lost only its term and vote still
@@ -49,11 +53,11 @@ export interface OpenedCopy {
   readonly held: Held;
   readonly log: LogStorage;
   readonly snapshots: SnapshotStorage;
-  /** Describes how the term and vote were lost, or null if they are intact. */
+  /** Describes how the surviving replica's term and vote were lost, or null if they are intact. */
   readonly lost: string | null;
   /**
-   * The replica's identity, with the cluster id and incarnation of the group being recovered if that group
-   * has its own.
+   * The surviving replica's identity. In a directory shared by several groups, the group being recovered may
+   * have its own cluster id and incarnation, which then replace those of the storage.
    */
   readonly identity: IdentityRecord;
 }
@@ -67,7 +71,10 @@ export interface CopyOptions {
   readonly group: GroupId | undefined;
 }
 
-/** The lock and any quarantined data are not part of the replica's current state, so they are not copied. */
+/**
+ * Matches the folders that are left out when a surviving replica's directory is copied: the lock and any
+ * quarantined data, which are not part of the replica's current state.
+ */
 const NOT_COPIED = /^(lock|damaged-\d+)$/;
 
 /**
@@ -167,7 +174,8 @@ export async function inspect(
     const damage = opened.lost === null ? null : `${directory}: ${opened.lost}`;
     return { directory, identity: inGroup, held: opened.held, damage };
   } catch (error) {
-    // The error names the temporary copy, so substitute the path that the operator knows.
+    // An error's message names the temporary copy of the replica's directory, so substitute the original
+    // path, which the operator knows.
     const messageOf = (what: Error): string => what.message.replaceAll(options.scratch, directory);
     if (error instanceof StorageRefused && error.reason === 'missing-codec') {
       throw new RecoveryRefused('unreadable', messageOf(error), { cause: error });

@@ -68,7 +68,7 @@ describe('the options of a file storage', () => {
     },
   );
 
-  it('may change the codec, and existing blocks stay readable', async () => {
+  it('may name a different compression codec than at the previous open, and existing log blocks stay readable', async () => {
     await fill();
     const instance = await fileStorage({ directory, codec: 'gzip' }).open({ id: 'n1' });
     const log = await instance.openLog('orders');
@@ -131,7 +131,7 @@ describe('the LevelDB storage backend', () => {
     }
   });
 
-  it('reports a lost tail when the database opens empty', async () => {
+  it("reports the end of the log as lost when the database's files were deleted, so that it opens empty", async () => {
     await fill({ backend: 'level' });
     const shard = join(directory, 'shard-0');
     for (const name of await readdir(shard)) await rm(join(shard, name));
@@ -167,7 +167,7 @@ describe('the LevelDB storage backend', () => {
       },
     },
     { what: 'is missing', damage: (shard: string) => rm(shard, { recursive: true }) },
-  ])('reports a lost tail at every open when the database $what', async ({ what, damage }) => {
+  ])('reports the end of the log as lost at every open when the database $what', async ({ what, damage }) => {
     await fill({ backend: 'level' });
     // Opening once more makes LevelDB convert its log into a table.
     await (await fileStorage({ directory, backend: 'level' }).open({ id: 'n1' })).close();
@@ -192,7 +192,7 @@ describe('the LevelDB storage backend', () => {
     if (kept.length > 0) expect(await readdir(join(directory, 'damaged-1', 'shard-0'))).toContain('CURRENT');
   });
 
-  it('reports a lost tail when a table disappears right after the database opens', async () => {
+  it("reports the end of the log as lost when the database's table files disappear right after it opens", async () => {
     await fill({ backend: 'level' });
     await (await fileStorage({ directory, backend: 'level' }).open({ id: 'n1' })).close();
     const openDatabase = (folder: string): Database => {
@@ -314,7 +314,7 @@ describe('a log segment file that cannot be read', () => {
     await reopened.close();
   });
 
-  it('but has an index file fails the first read of its entries, which are reported as lost at the next open', async () => {
+  it('goes unnoticed at open if it has an index file, but fails the first read of its entries, which are reported as lost at the next open', async () => {
     await fillSegments();
     await (await fileStorage({ directory }).open({ id: 'n1' })).close();
     const [, second = ''] = await blocksIn('shard-0');
@@ -331,7 +331,7 @@ describe('a log segment file that cannot be read', () => {
     await reopened.close();
   });
 
-  it('at the end of the log is reported as a lost tail even without a record of the highest durable block, and is never appended to', async () => {
+  it('makes the end of the log count as lost if it is the last segment, even without a record of the highest durable block, and is never appended to', async () => {
     const last = (await fillSegments()).at(-1) ?? '';
     await rm(join(directory, 'mark'));
     const before = await readFile(join(directory, 'shard-0', last));

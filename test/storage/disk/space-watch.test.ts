@@ -61,7 +61,7 @@ async function opened(options: Partial<FileStorageOptions> & { readonly freeByte
 const close = (instance: StorageInstance): Promise<void> => instance.close();
 
 describe("the free space on a storage's disk", () => {
-  it('is reported after opening', async () => {
+  it('is reported to the `onSpace` callback after the storage is opened', async () => {
     const { told: reports, instance } = await opened({ reserveBytes: 10 * MIB });
     expect(reports).toEqual([
       {
@@ -185,7 +185,7 @@ describe("the free space on a storage's disk", () => {
     await close(instance);
   });
 
-  it('has a default reserve of 128 MiB, or 5% of a small disk', async () => {
+  it('should by default stay above 128 MiB (`reserveBytes`), or above 5% of a small disk', async () => {
     const { disk, clock, write, told: reports, instance } = await opened();
     disk.totalBytes = 1_000 * MIB;
     clock.advance(1_000);

@@ -87,7 +87,7 @@ async function found(
 }
 
 describe('listing the entries of a repaired log offline', () => {
-  it('yields all of them, because a block that restores lost entries does not truncate the log', async () => {
+  it('yields every entry, because a block that restores lost entries does not truncate the log', async () => {
     const disk = await repaired([[11, 20]]);
     expect(await found(disk, 1, 35)).toEqual({
       verdict: 'clean',
@@ -98,7 +98,7 @@ describe('listing the entries of a repaired log offline', () => {
     expect((await found(disk, 22, 23)).ranges).toEqual(['22-23 in 3']);
   });
 
-  it('yields all of them after a repair in several pieces, last piece first', async () => {
+  it('yields every entry if the lost range was restored in several pieces, last piece first', async () => {
     const disk = await repaired([
       [18, 20],
       [11, 17],
@@ -107,7 +107,7 @@ describe('listing the entries of a repaired log offline', () => {
     expect(await found(disk, 1, 30)).toEqual({ verdict: 'clean', ranges });
   });
 
-  it('yields those in intact blocks if the log is damaged again', async () => {
+  it('yields the entries of the intact blocks, and reports the others as missing, if the log is damaged again after the repair', async () => {
     const disk = await repaired([[11, 20]]);
     damage(disk, textOf(5));
     expect(await found(disk, 1, 30)).toEqual({

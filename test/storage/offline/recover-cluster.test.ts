@@ -109,7 +109,7 @@ describe('recovering a cluster from the directories of its surviving replicas (s
     expect((await recover(disk, ['n1', 'n2'], { confirm: phrase })).cluster).not.toBeNull();
   });
 
-  it('gives every member the same log, in which the new configuration is the only configuration', async () => {
+  it("gives every new member the same log, in which the new cluster's configuration replaces all old configurations", async () => {
     const entries: Entry[] = [
       ...logOf([1, 1]),
       { kind: 'noop', index: 3, term: 2 },
@@ -165,18 +165,21 @@ describe('recovering a cluster from the directories of its surviving replicas (s
   it.each([
     ['beyond the end of the log', 9, 2],
     ['whose term conflicts with the log', 2, 2],
-  ])('discards the log in favour of a snapshot %s, as a normal open would', async (_what, index, term) => {
-    const snapshot = { index, term, content: 'the state', floor: false };
-    const disk = await diskWith({ n1: { id: 'n1', entries: logOf([1, 1, 1, 1]), term: 1, snapshot } });
-    const { account, cluster } = await confirmed(disk, ['n1']);
-    expect(account.last).toEqual({ index, term });
-    expect(cluster?.last).toEqual({ index, term });
-    const found = await openReplica(platformOn(disk), '/new/m1', { id: 'm1' });
-    expect(found).toMatchObject({ entries: [], content: 'the state' });
-    expect(found.recovered).toMatchObject({ lastIndex: index, hardState: { term: term + 1 } });
-  });
+  ])(
+    "discards a survivor's log and keeps only its snapshot, as a normal open would, given a snapshot %s",
+    async (_what, index, term) => {
+      const snapshot = { index, term, content: 'the state', floor: false };
+      const disk = await diskWith({ n1: { id: 'n1', entries: logOf([1, 1, 1, 1]), term: 1, snapshot } });
+      const { account, cluster } = await confirmed(disk, ['n1']);
+      expect(account.last).toEqual({ index, term });
+      expect(cluster?.last).toEqual({ index, term });
+      const found = await openReplica(platformOn(disk), '/new/m1', { id: 'm1' });
+      expect(found).toMatchObject({ entries: [], content: 'the state' });
+      expect(found.recovered).toMatchObject({ lastIndex: index, hardState: { term: term + 1 } });
+    },
+  );
 
-  it('reports the diverging entries that are left out, and the damage of a corrupt survivor', async () => {
+  it("reports the entries that are lost because they conflict with the chosen survivor's log, and the damage of a corrupt survivor", async () => {
     const disk = await diskWith({
       ...twoOfThree,
       n3: { id: 'n3', entries: logOf([1, 1, 2, 2, 2, 2]) },
@@ -307,7 +310,7 @@ describe('recovering a cluster from the directories of its surviving replicas (s
     expect(lost).toMatchObject({ isQuorum: false, voters: { all: 3, surviving: 1 } });
   });
 
-  it('preserves the backend and shard count, and leaves real survivor directories unchanged', async () => {
+  it("keeps the survivor's storage backend and number of storage shards, and leaves its directory unchanged, on the real file system", async () => {
     const folder = await mkdtemp(join(tmpdir(), 'kontiki-recover-'));
     onTestFinished(() => rm(folder, { recursive: true, force: true }));
     const platform = platformOn(nodeDisk());

@@ -60,7 +60,7 @@ describe('a cluster restored from a backup', () => {
     }
   });
 
-  it('supports an empty state, a non-default group, an existing empty folder and several shards', async () => {
+  it('can have an empty snapshot and a non-default group name, and be written to an existing empty folder with several storage shards', async () => {
     const disk = await diskWith(backupOf('', { group: 'orders' }));
     await disk.makeDirectory('/data/new');
     const cluster = await restore(disk, { shards: 3 });
@@ -195,7 +195,7 @@ describe('restoring a backup with invalid options', () => {
     expect(disk.files).toEqual(before);
   });
 
-  it('is refused if a killed run left a partial folder, which is kept', async () => {
+  it('is refused if an earlier restore was killed and left its `.partial` folder, which is not deleted', async () => {
     const disk = await diskWith(backup);
     await disk.makeDirectory('/data/new.partial/result');
     await expect(restore(disk)).rejects.toThrow('/data/new.partial already exists and is not empty');

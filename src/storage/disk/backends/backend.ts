@@ -3,7 +3,10 @@ import type { SealedBlock } from '../format/block.ts';
 import type { BlockHeader } from '../format/block-header.ts';
 import type { StrayBytes } from './stray-bytes.ts';
 
-/** The location of a block within a backend. Only the backend that created it may interpret it. */
+/**
+ * Where a block of log entries is stored. The value is opaque: only the storage backend that created it may
+ * interpret it.
+ */
 export type BlockLocation = { readonly backendLocation: unknown };
 
 /**
@@ -26,8 +29,9 @@ export interface Scan {
 
 export interface ScanOptions {
   /**
-   * If true, the scan reads every byte. Otherwise a backend may list blocks from the index files that it
-   * wrote earlier, and damage to a block is only detected when that block is read.
+   * If true, the startup scan that lists the stored log blocks reads every byte. Otherwise a backend may list
+   * blocks from the index files that it wrote earlier, and damage to a block is only detected when that block
+   * is read.
    */
   readonly isFullScan: boolean;
 }
@@ -38,7 +42,10 @@ export interface ScanOptions {
  */
 export interface PinnedFile {
   readonly bytes: number;
-  /** For each group that may still need the file, the group's highest block number in it. */
+  /**
+   * For each Raft group that may still need this log file, the highest number among the group's blocks in the
+   * file.
+   */
   readonly highest: ReadonlyMap<GroupId, number>;
 }
 
@@ -67,16 +74,17 @@ export interface Backend {
   /** Reads the current bytes of one block, without verifying them. */
   read(location: BlockLocation): Promise<Buffer>;
   /**
-   * Fetches several blocks with a single read: as many as fit in one, starting with the first. May return an
-   * empty array if only one block would fit. The blocks must belong to one group and be in log order.
+   * Fetches several log blocks with a single disk read. It may return only the first few, if the others lie
+   * too far away on disk. If that leaves just the first block, it may return an empty array, since the caller
+   * can fetch that one with `read` at the same cost. The blocks must belong to one group and be in log order.
    */
   readTogether(locations: readonly BlockLocation[]): Promise<Buffer[]>;
   /**
-   * Records that a block was found damaged, so that the next scan reads the actual data instead of trusting
-   * an index file.
+   * Records that a log block was found damaged, so that the next startup reads and verifies the stored data
+   * instead of trusting an index file that lists the block as intact.
    */
   flagDamaged(location: BlockLocation): Promise<void>;
-  /** Deletes the group's blocks with numbers below `number`, immediately or later. */
+  /** Deletes a Raft group's log blocks with numbers below `number`. The deletion may be deferred. */
   dropBelow(group: GroupId, number: number): Promise<void>;
   /**
    * Returns, oldest first, the files that cannot be deleted because some groups still need blocks in them,

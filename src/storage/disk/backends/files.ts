@@ -34,7 +34,10 @@ interface Segment {
   zeroedTo: number;
   /** True if the zeros preallocated at the end of the segment file were left by an earlier process. */
   hasOldZeros: boolean;
-  /** The highest block number of each group in this segment, counting damaged blocks too. */
+  /**
+   * For each Raft group, the highest number among its log blocks in this segment file, counting damaged
+   * blocks too.
+   */
   readonly highest: Map<GroupId, number>;
   /**
    * The headers of the segment's blocks, collected so that its index file can be written later. null if that
@@ -42,8 +45,8 @@ interface Segment {
    */
   headers: HeaderBuffer | null;
   /**
-   * True if the scan found an index file for the segment. A segment is indexed only once it is fully synced,
-   * and is never written again afterwards.
+   * True if the segment file had an index file (a list of its blocks) when the storage was opened. A segment
+   * is indexed only once it is fully synced, and is never written again afterwards.
    */
   isIndexed: boolean;
   /**
@@ -89,8 +92,8 @@ export class FilesBackend implements Backend {
   /** The names of the segment files that could not be read. They are never written to. */
   readonly #unreadable: string[] = [];
   /**
-   * The names of the segments that were flagged as possibly damaged, but which the scan read in full and
-   * found intact. `settle` clears their flags.
+   * The names of the segment files that were flagged on disk as possibly damaged, but were read in full at
+   * startup and found intact. `settle` clears their flags.
    */
   readonly #reverified: string[] = [];
   readonly #lowest = new Map<GroupId, number>();
@@ -178,8 +181,8 @@ export class FilesBackend implements Backend {
   async append(blocks: readonly SealedBlock[], whileSyncing?: () => void): Promise<BlockLocation[]> {
     const segment = this.#activeSegment() ?? (await this.#beginSegment());
     const bytes = concatBlocks(blocks);
-    // The file length left by an earlier process may not be durable, so its preallocated zeros are not
-    // reused.
+    // Remove the zeros that an earlier process preallocated at the end of the file instead of writing into
+    // them, because the file length that it left may not be durable.
     if (segment.hasOldZeros) await truncateZeros(segment);
     await this.#write(segment, bytes);
     const syncing = segment.file.sync();
@@ -231,8 +234,8 @@ export class FilesBackend implements Backend {
     this.#lowest.set(group, number);
     const isDead = (segment: Segment): boolean =>
       !segment.hasStrayDamage && [...segment.highest].every(([of]) => !this.#mayNeed(of, segment));
-    // The last segment is always kept: appends go there, and its name prevents segment numbers from being
-    // reused.
+    // The last segment file is never deleted, even if no group needs its blocks: appends go there, and its
+    // name prevents segment numbers from being reused.
     const dead = this.#segments.slice(0, -1).filter(isDead);
     for (const segment of dead) {
       this.#segments.splice(this.#segments.indexOf(segment), 1);
@@ -245,9 +248,9 @@ export class FilesBackend implements Backend {
   }
 
   /**
-   * Returns the segment files that only some of their groups still need. The last two segments are skipped:
-   * the last is still being written, and an active group may be about to compact away its blocks in the one
-   * before.
+   * Returns the segment files that cannot be deleted because some groups still need blocks in them, although
+   * other groups no longer do. The last two segments are skipped: the last is still being written, and an
+   * active group may be about to compact away its blocks in the one before.
    */
   pinnedFiles(): PinnedFile[] {
     return this.#segments.slice(0, -2).flatMap((segment): PinnedFile[] => {
@@ -291,7 +294,8 @@ export class FilesBackend implements Backend {
       segment.zeroedTo = size;
       segment.size = found.end;
       const isIntact = found.strays.length === 0 && found.blocks.every(({ intact }) => intact);
-      // A segment that contains damaged bytes gets no index file, so it is read in full on every open.
+      // An index file would list all of the segment's blocks as intact. A segment with damaged bytes
+      // therefore gets none (its headers are not kept), and is read in full on every open.
       segment.headers = isIntact ? headers : null;
       return found;
     }
@@ -366,7 +370,7 @@ export class FilesBackend implements Backend {
   #closeAfterReads({ file, reads }: Segment): void {
     const closing = Promise.allSettled([...reads])
       .then(() => file.close())
-      // The file is being deleted, so a failure to close it is harmless.
+      // Ignore a failure to close the segment file. It is harmless, because the file is being deleted.
       .catch(() => {})
       .finally(() => this.#closing.delete(closing));
     this.#closing.add(closing);
@@ -471,8 +475,9 @@ async function closeSegment(segment: Segment): Promise<void> {
 }
 
 /**
- * Reports to the tracker `stray`, in file order, a segment's intact blocks and the bytes that belong to no
- * identifiable block.
+ * Passes what was found in a segment file to `stray`, in file order: each intact block, and each range of
+ * bytes that belongs to no identifiable block. From that order, `stray` works out which groups may have lost
+ * their last block.
  */
 function recordStrays({ blocks, strays }: SegmentScan, stray: StrayBytes): void {
   const intactBlocks = blocks.filter((block) => block.intact);

@@ -44,7 +44,10 @@ export class LevelBackend implements Backend {
   readonly #openDatabase: OpenDatabase;
   #database: Database;
   readonly #seed: number;
-  /** For each group, the block number below which all blocks have been deleted. */
+  /**
+   * For each Raft group, the block number below which all of its log blocks have been deleted from the
+   * database.
+   */
   readonly #lowest = new Map<GroupId, number>();
   #bytesSinceCompaction = 0;
 
@@ -163,8 +166,8 @@ export class LevelBackend implements Backend {
       parsed.header.group === group &&
       parsed.header.number === number &&
       bodyIsIntact(parsed.header, value);
-    // Report the block as corrupt, not torn: LevelDB discards torn writes itself, so any value it returns was
-    // once written completely.
+    // Report an invalid block as corrupt, not as an interrupted (torn) write: LevelDB discards torn writes
+    // itself, so any value it returns was once written completely.
     if (!intact) return { intact: false, group, number, torn: false };
     return {
       intact: true,

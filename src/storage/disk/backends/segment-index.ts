@@ -26,7 +26,9 @@ export interface IndexedBlock {
 
 export interface DecodedIndex {
   readonly blocks: readonly IndexedBlock[];
-  /** True if the segment is now shorter than it was when it was indexed. */
+  /**
+   * True if the segment file is now shorter than the length recorded in its index file, so it has lost data.
+   */
   readonly isTruncated: boolean;
 }
 
@@ -73,8 +75,8 @@ export function decodeIndex(bytes: Buffer, segmentSize: number, seed: number): D
 }
 
 /**
- * Builds a segment's scan result from its index file alone, without reading the segment. All blocks are
- * assumed intact.
+ * Returns the result that scanning a segment file would give, using only the list of blocks from its index
+ * file. The segment is not read, so all blocks are assumed intact.
  */
 export function asIndexed(blocks: readonly IndexedBlock[]): SegmentScan {
   return { blocks: blocks.map((block) => ({ intact: true, ...block })), strays: [], endsClean: true };
@@ -142,8 +144,8 @@ const INDEX_NAME = /^\d{12}\.(?:index|doubted)$/;
 export interface FoundIndex {
   readonly blocks: readonly IndexedBlock[];
   /**
-   * True if a block was found damaged after indexing, or the segment has shrunk. The index then still lists
-   * the blocks, but each must be verified.
+   * True if a block of the segment was found damaged after this index file was written, or the segment has
+   * shrunk. The index then still lists the blocks, but each must be verified.
    */
   readonly isSuspect: boolean;
 }
@@ -163,7 +165,10 @@ export class SegmentIndexes {
   readonly #disk: Disk;
   readonly #directory: string;
   readonly #seed: number;
-  /** The tail of the queue of file operations, which run in call order. */
+  /**
+   * Resolves when the last queued operation on an index file has finished. New operations are chained to it,
+   * so that they run in call order.
+   */
   #work: Promise<void> = Promise.resolve();
 
   constructor(disk: Disk, directory: string, seed: number) {
@@ -231,7 +236,7 @@ export class SegmentIndexes {
     }
   }
 
-  /** Resolves when all queued operations have finished. */
+  /** Resolves when all queued writes, renames and deletions of index files have finished. */
   idle(): Promise<void> {
     return this.#work;
   }

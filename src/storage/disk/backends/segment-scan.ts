@@ -17,7 +17,10 @@ const SEARCH_BYTES = 64 * 1024;
 /** The result of scanning one segment file. */
 export interface SegmentScan {
   readonly blocks: readonly SegmentBlock[];
-  /** The byte ranges that cannot be attributed to any identifiable block, in file order. */
+  /**
+   * The byte ranges of the segment file that hold invalid data and belong to no identifiable log block, in
+   * file order.
+   */
   readonly strays: readonly { readonly offset: number; readonly stray: Stray }[];
   /** True if the segment is empty or its last write is intact, so that more blocks may be appended to it. */
   readonly endsClean: boolean;
@@ -107,7 +110,10 @@ export async function scanSegment(
   return { blocks, strays, endsClean: gaps.every(({ from }) => from < lastCommit), end: at };
 }
 
-/** Returns the offset of the next block magic at or after `from`, or the file size if there is none. */
+/**
+ * Returns the offset, at or after `from`, of the next occurrence of the magic bytes that start every log
+ * block. Returns the file size if there is none.
+ */
 async function nextMagic(bytes: SegmentBytes, from: number): Promise<number> {
   for (let at = from; at < bytes.size; ) {
     const piece = bytes.cached(at, SEARCH_BYTES) ?? (await bytes.load(at, SEARCH_BYTES));

@@ -15,24 +15,26 @@ export class StrayBytes {
   }
 
   /**
-   * Returns the worst state (`none`, `torn` or `damaged`) of the bytes that follow the group's last intact
-   * block and belong to no identifiable block.
+   * Classifies the bytes on disk that follow the group's last intact block and belong to no identifiable
+   * block: `none` if there are none, `torn` if an interrupted write could have left all of them, and
+   * otherwise `damaged`.
    */
   after(group: GroupId): Stray {
     return this.#afterLastIntact.get(group) ?? this.#all;
   }
 
   /**
-   * Records that the scan has reached an intact block of this group, so that unidentifiable bytes seen
-   * earlier no longer count for the group.
+   * Records that the startup scan has reached an intact block of this group. Unidentifiable bytes seen
+   * earlier then cannot have been the group's last block, so they are forgotten for this group.
    */
   addIntactBlock(group: GroupId): void {
     this.#afterLastIntact.set(group, 'none');
   }
 
   /**
-   * Records that the scan has reached bytes that belong to no identifiable block. They count against every
-   * group.
+   * Records that the startup scan has reached bytes that belong to no identifiable block. They could have
+   * been the last block of any group, so `after` reports them for every group until a later intact block of
+   * that group is found.
    */
   addStray(stray: Stray): void {
     this.#all = worse(this.#all, stray);

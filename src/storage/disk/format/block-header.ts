@@ -29,8 +29,9 @@ export interface BlockHeader {
   readonly group: GroupId;
   readonly number: number;
   /**
-   * The index from which the block replaces the log. This is also the index of its first entry, if it has
-   * any.
+   * The log index at which this block applies: earlier blocks' entries from this index on are truncated,
+   * unless this block only restores entries (`repairs`). It is also the index of the block's first entry, if
+   * it has any.
    */
   readonly firstIndex: Index;
   readonly entryCount: number;
@@ -41,9 +42,15 @@ export interface BlockHeader {
    * Recovery uses it to detect lost blocks.
    */
   readonly predecessor: LogEnd;
-  /** The term of the durable hard state when the block was submitted. */
+  /**
+   * The term of the replica's durable hard state when this log block was submitted for writing. A lower term
+   * on disk after a restart shows that the hard state was lost.
+   */
   readonly hardStateTerm: Term;
-  /** The group's highest block number that was known to be durable when this block was submitted. */
+  /**
+   * The highest number among the group's log blocks that was known to be durable when this block was
+   * submitted for writing. Recovery uses it to detect that acknowledged blocks are missing.
+   */
   readonly durableNumber: number;
   /**
    * Nonzero only in an open record, the first block written after opening a log. It declares that the blocks

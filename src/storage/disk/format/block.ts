@@ -10,7 +10,9 @@ const ENTRY_HEAD_BYTES = 5;
 /** An entry's kind is stored as its index in this array, so existing positions must never change. */
 const kinds = ['command', 'noop', 'configuration', 'session'] as const;
 
-/** The input for building a block. The remaining header fields are derived from the entries. */
+/**
+ * The input for building a log block: its entries, and the header fields that cannot be derived from them.
+ */
 export type BlockContent = BlockPosition & { readonly entries: readonly Entry[] };
 
 /**
@@ -30,7 +32,10 @@ type BodyInfo = Pick<
  */
 export interface PackedBody {
   readonly info: BodyInfo;
-  /** Space for the header, followed by the body. */
+  /**
+   * The buffer of the whole log block: unfilled space for the header, followed by the encoded entries (the
+   * body).
+   */
   readonly bytes: Buffer;
 }
 
@@ -166,7 +171,10 @@ interface EncodedBody {
   readonly runs: readonly TermRun[];
   readonly rawLength: number;
   readonly bytes: Buffer;
-  /** The offset of the body within `bytes`. */
+  /**
+   * The offset within `bytes` at which the block's encoded entries (its body) start, after the space for the
+   * header.
+   */
   readonly start: number;
 }
 

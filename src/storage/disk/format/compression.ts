@@ -17,11 +17,14 @@ const SKIP_FACTOR_STEP = 4;
  * similar.
  */
 interface Backoff {
-  /** The number of bytes still to store uncompressed before compression is tried again. */
+  /**
+   * How many more bytes of the group's log blocks are stored uncompressed, after one compressed poorly,
+   * before compression is tried again.
+   */
   skipBytes: number;
   /**
-   * How many times the size of the last poorly compressing block body is stored uncompressed before the next
-   * attempt. It grows with each failure, and is reset to 1 after a body compresses well.
+   * After a log block compresses poorly, compression is skipped for this multiple of the block's size. The
+   * factor grows with each poor result, and is reset to 1 when a block compresses well.
    */
   skipFactor: number;
 }

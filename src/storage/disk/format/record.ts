@@ -20,7 +20,10 @@ export function encodeRecord(value: unknown, seed: number): Buffer {
  */
 export function encodeRecordWithin(size: number, value: unknown, seed: number): Buffer {
   const bytes = encode(JSON.stringify(value), seed, size);
-  if (bytes.length > size) throw new RangeError(`${bytes.length} bytes do not fit into ${size}`);
+  if (bytes.length > size)
+    throw new RangeError(
+      `a record of ${bytes.length} bytes does not fit into the ${size} bytes reserved for it`,
+    );
   return bytes;
 }
 

@@ -40,7 +40,10 @@ export interface Draft {
 export class Batch {
   readonly writes: PendingWrite[] = [];
   readonly drafts: Draft[] = [];
-  /** The new compaction point, if the batch's only write sets one. */
+  /**
+   * The log whose compaction point this batch moves, and the new compaction point, or null if it moves none.
+   * Such a write is always alone in its batch.
+   */
   floor: { readonly log: GroupLog; readonly to: LogFloor } | null = null;
   /**
    * Resolves when `pack` has finished encoding and compressing the batch's entries. null if `pack` finished
@@ -48,7 +51,7 @@ export class Batch {
    */
   packing: Promise<unknown> | null = null;
   /**
-   * The collected writes (draft) of each log in the batch except the first, by log. The map is created
+   * For each log in the batch except the first, the writes collected for its next block. The map is created
    * lazily, so that a storage with a single log never allocates it.
    */
   #laterDrafts: Map<GroupLog, Draft> | null = null;

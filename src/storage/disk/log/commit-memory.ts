@@ -7,7 +7,10 @@ export class CommitMemory {
   #buffer = new ArrayBuffer(0);
   #used = 0;
 
-  /** Allocates `length` uninitialized bytes, from the arena if they fit. */
+  /**
+   * Allocates `length` uninitialized bytes: from the buffer that is reused for every disk write if they fit
+   * there, and otherwise as a new buffer.
+   */
   readonly allocate = (length: number): Buffer => {
     const from = this.#used;
     this.#used += length;
@@ -16,7 +19,10 @@ export class CommitMemory {
       : Buffer.allocUnsafe(length);
   };
 
-  /** Resets the arena. The caller must no longer use any buffer allocated so far. */
+  /**
+   * Makes the reusable buffer available for the next disk write. The caller must no longer use any bytes that
+   * `allocate` returned so far.
+   */
   release(): void {
     if (this.#used > this.#buffer.byteLength && this.#used <= USED_BYTES_MAX)
       this.#buffer = new ArrayBuffer(2 * this.#used);

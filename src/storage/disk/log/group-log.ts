@@ -51,14 +51,15 @@ export class GroupLog implements LogStorage {
   readonly label: string;
   readonly blocks: LiveBlocks<StoredBlock>;
   /**
-   * Whether the log's compaction point (floor) is the one stored on disk. False if damage made the log start
-   * at a snapshot instead, until the next compaction point is written.
+   * Whether the compaction point (floor) in use is the one stored on disk. If damage made the log start at a
+   * snapshot's index instead, this is false until the next compaction point is written.
    */
   isFloorOnDisk: boolean;
   readonly #shard: LogShard;
   /**
-   * The log's terms, up to the first missing entry, as they will be once all submitted writes are done.
-   * `#queuedHardState` is the matching hard state.
+   * The terms of the log's entries as they will be once all submitted writes are done, against which new
+   * writes are validated. In a damaged log they end before the first lost entry. `#queuedHardState` is the
+   * matching hard state.
    */
   #queued: TermRuns;
   #queuedHardState: HardState;
@@ -70,7 +71,10 @@ export class GroupLog implements LogStorage {
    * disk.
    */
   openRecord: OpenRecord | null;
-  /** The end of the log as of the last submitted block, even if that entry is missing. */
+  /**
+   * Where the log ends according to the last block submitted for writing: that block's number, and the index
+   * and term of the log's last entry, even if the disk has lost that entry.
+   */
   end: LogEnd;
   hardState: HardState;
   floor: LogFloor;
@@ -84,7 +88,10 @@ export class GroupLog implements LogStorage {
   readonly failed = new Promise<StorageFailed>((resolve) => {
     this.#resolveFailed = resolve;
   });
-  /** The most recently submitted operation. Operations finish in order, so it finishes last. */
+  /**
+   * The promise of the log's most recently submitted operation. Operations finish in order, so once it
+   * settles, all of them have.
+   */
   #last: Promise<unknown> = Promise.resolve();
 
   constructor(
@@ -201,7 +208,8 @@ export class GroupLog implements LogStorage {
       if (block !== null && (prefetched === null || (prefetched.size > 0 && !prefetched.has(block.block)))) {
         const range = { from: index, to, bytesMax: bytesMax - bytes };
         prefetched = await readAhead((at) => this.#blockOf(at), range, this.#shard.backend);
-        // Look the block up again: it may have been removed or moved during the read.
+        // Find the block that holds entry `index` again: while blocks were being prefetched, the entry may
+        // have been removed or copied to another block.
         block = this.#blockOf(index);
       }
       if (block === null) {
@@ -211,7 +219,8 @@ export class GroupLog implements LogStorage {
       const found = await this.#entriesOf(block, index, prefetched?.get(block.block));
       if (found === null) {
         if (entries.length > 0) return entries;
-        // The entry may have moved to another block, so look it up again.
+        // The block stopped holding entry `index` while it was being read. The entry may have been copied to
+        // a newer block, so retry.
         continue;
       }
       for (const entry of found) {
@@ -264,8 +273,8 @@ export class GroupLog implements LogStorage {
   #endsDamage({ cutFrom, entries, floor }: WriteRequest): boolean {
     if (this.recovered.damage?.end === null) return true;
     if (entries.length > 0 || cutFrom !== undefined) return true;
-    // A compaction point that matches no entry of the log replaces the whole log, including its missing
-    // ranges.
+    // If the log has no entry with the new compaction point's index and term, the write discards the whole
+    // log, so no lost entries remain to be repaired.
     return floor !== undefined && this.#queued.termAt(floor.index) !== floor.term;
   }
 

@@ -60,7 +60,10 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
    * Reset whenever more blocks turn out to be lost, since those may have truncated the log.
    */
   #knownPositions: LogPosition[] = [];
-  /** An entry known to be committed, which is therefore in the log whatever happens to the blocks. */
+  /**
+   * The index and term of an entry that is known to be committed, and so belongs to the log even if the block
+   * that stored it is lost. null if none is known.
+   */
   #committed: LogPosition | null;
   /**
    * True if lost blocks may have truncated some stored entries, and no later entry is known yet whose term
@@ -126,8 +129,11 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
   }
 
   /**
-   * Records, while the log is being rebuilt from its blocks, that some blocks are missing here. After them
-   * the log ended at `end`; term 0 means that the term is unknown.
+   * Records, while the log is being rebuilt from its blocks in number order, that some blocks are missing at
+   * the current point.
+   *
+   * @param end - The log's last entry after the missing blocks were written. Term 0 means that its term is
+   *   unknown.
    */
   noteLostBlocks(end: LogPosition): void {
     this.#epoch += 1;
@@ -261,7 +267,10 @@ export class LiveBlocks<B extends { readonly header: ReplayedHeader }> {
     return [...this.#knownPositions.filter(isBefore), committed, ...this.#knownPositions.filter(isAfter)];
   }
 
-  /** Returns the array index of the first block piece that matches, or the number of pieces if none does. */
+  /**
+   * Searches the list of block pieces (ranges of entries held by one block) for the first that satisfies
+   * `predicate`. Returns its array index, or the length of the list if there is none.
+   */
   #positionOf(predicate: (piece: LiveBlock<B>) => boolean): number {
     const position = this.#pieces.findIndex(predicate);
     return position === -1 ? this.#pieces.length : position;

@@ -18,7 +18,10 @@ export function sealDrafts(drafts: readonly Draft[], seed: number): NextBlock[] 
   let commitOffset = 0;
   for (const { log, firstIndex, entries, body } of drafts) {
     if (firstIndex === null) continue;
-    if (body === null) throw new Error(`a block of group ${log.group} cannot be sealed before it is packed`);
+    if (body === null)
+      throw new Error(
+        `cannot write the header of a log block of group ${log.group} before its entries are encoded`,
+      );
     const position = nextBlockPosition(log, { firstIndex, repairs: false, commitOffset });
     const block = seal(position, body, seed);
     const last = entries.at(-1);

@@ -67,7 +67,10 @@ export async function reclaimFiles(shard: ReclaimableShard): Promise<void> {
   }
 }
 
-/** The next entries of one log to rewrite out of old files. */
+/**
+ * The next entries of one log to copy from old segment files into a new block, so that those files can be
+ * deleted.
+ */
 interface Move extends Straggler, Fill {}
 
 /** Reads the next entries to copy out of old segment files, up to `MOVE_BYTES` in total. */
@@ -153,7 +156,7 @@ const LIVE_FRACTION_MAX = 1 / 8;
  */
 const MOVED_BYTES = 16 * 1024 * 1024;
 
-/** A log that keeps whole files alive for the sake of a few old blocks. */
+/** A log whose few old blocks keep whole segment files from being deleted. */
 export interface Straggler {
   readonly log: GroupLog;
   /** The log's entries in all blocks up to this block number are to be copied to newer files. */
@@ -211,7 +214,10 @@ class LiveBytes {
       .sort((a, b) => a.number - b.number);
   }
 
-  /** Adds the blocks up to `number`, and returns the size of those that were not added before. */
+  /**
+   * Extends the running total to the log's still needed blocks with numbers up to `number`. Returns the size
+   * in bytes of those that earlier calls had not counted.
+   */
   addUpTo(number: number): number {
     let bytes = 0;
     for (let block = this.#blocks[this.#added]; block !== undefined && block.number <= number; ) {

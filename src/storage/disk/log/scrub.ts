@@ -9,7 +9,10 @@ export interface ScrubPace {
    * disables it.
    */
   readonly intervalMs: number;
-  /** The average read rate. Each block is read in one piece, however large it is. */
+  /**
+   * The average rate at which the background check for corruption reads the log. Each block is read in one
+   * piece, however large it is.
+   */
   readonly bytesPerSecond: number;
 }
 
@@ -25,7 +28,7 @@ export class Scrub {
   readonly #pace: ScrubPace;
   readonly #logs: () => readonly GroupLog[];
   #timer: TimerHandle | null = null;
-  /** Ends the current rate-limiting pause early. */
+  /** Wakes the background check for corruption early from the pause that limits its read rate. */
   #resume: () => void = () => {};
   #currentPass: Promise<void> = Promise.resolve();
   #stopped = false;
@@ -56,8 +59,8 @@ export class Scrub {
     for (const log of this.#logs()) {
       for (const piece of log.blocks.held()) {
         if (this.#stopped) return;
-        // A corrupt block fails the storage, or only this log if the storage is shared. The next open reports
-        // the damage.
+        // Verify the block. A corrupt one makes the whole storage unusable, or only this log if several
+        // groups share the storage. The next open reports the damage.
         if (!(await log.check(piece))) {
           if (log.isFailedAlone) break;
           this.#stopped = true;

@@ -10,7 +10,7 @@ import type { GroupLog, LogHost } from './group-log.ts';
 export interface Commit {
   readonly blocks: number;
   readonly bytes: number;
-  /** The size that the blocks would have without compression. */
+  /** The size, without compression, of the log blocks that were appended with this sync. */
   readonly rawBytes: number;
   readonly tookMs: number;
 }

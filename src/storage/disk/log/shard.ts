@@ -35,7 +35,10 @@ const PACKED_AHEAD = 2;
  * opened log (its open record), or repair blocks, which store entries without truncating later ones.
  */
 interface PendingFill {
-  /** Runs the job, and returns a function that resolves its caller's promise. */
+  /**
+   * Runs this queued disk job. The result is a function that the write loop then calls to resolve the promise
+   * returned to the job's submitter.
+   */
   readonly run: () => Promise<() => void>;
   readonly reject: (error: Error) => void;
 }
@@ -251,8 +254,8 @@ export class Shard implements LogShard, ReclaimableShard {
       try {
         const resolveJob = await this.#startJob(job);
         this.#memory?.release();
-        // Acknowledge these writes even if another storage shard has failed the storage in the meantime,
-        // because they are durable.
+        // The finished job's writes are durable, so they are acknowledged even if an error in another storage
+        // shard has made the storage unusable in the meantime.
         this.#inFlight = 0;
         resolveJob();
       } catch (cause) {
@@ -362,14 +365,14 @@ export class Shard implements LogShard, ReclaimableShard {
    */
   async #moveFloor(log: GroupLog, floor: LogFloor): Promise<void> {
     const { index, term } = floor;
-    // A compaction point inside or after a range of lost entries replaces the whole log, because the caller
-    // knew only of the entries before that range.
+    // A compaction point inside or after a range of lost entries discards the whole log. The Raft core knew
+    // only of the entries before that range, so to it the compaction point lies beyond the end of the log.
     const isWithin = index <= lastBefore(log.holes(), log.end);
     const agrees = index === log.floor.index || (isWithin && log.termAt(index) === term);
     if (!agrees) log.blocks.clear();
     const needed = log.blocks.dropThrough(index, log.nextNumber);
-    // Keep the last block: if the log's last entries are missing, it is the only record of where the log
-    // ends.
+    // If the log continues after the compaction point, keep its last block even if no entry in it is needed:
+    // when the log's last entries are lost, that block is the only record of where the log ends.
     const lowestNumber = agrees && log.end.index > index ? Math.min(needed, log.end.number) : needed;
     const { durableNumber } = log;
     await this.host.saveFloor(log.group, { ...floor, lowestNumber, durableNumber });

@@ -4,8 +4,8 @@ import type { LogFloor } from '../../contract.ts';
 import { readRecordFile, replaceRecordFile } from '../format/record.ts';
 
 /**
- * A group's floor (compaction point) as stored on disk, with the range of its block numbers at the time of
- * writing.
+ * A group's floor (compaction point) as stored on disk, with the lowest and highest numbers of the log blocks
+ * that the group had when it was written.
  */
 export interface FloorRecord extends LogFloor {
   /** The lowest number of a block that is still part of the log. */

@@ -94,7 +94,10 @@ export class HardStateFiles {
     return this.#slots.flatMap((slot) => (isSlot(slot) ? [slot.group] : []));
   }
 
-  /** True if no hard state was ever written, or none was ever acknowledged. */
+  /**
+   * True if the files hold no hard state of any group: none was ever written, or the first write was
+   * interrupted before it could be acknowledged.
+   */
   get isEmpty(): boolean {
     return this.#slots.every((slot) => slot === null);
   }
@@ -181,8 +184,9 @@ function isSlot(content: SlotContent | undefined): content is Slot {
 function newerCopy([a, b]: readonly [SlotContent, SlotContent]): SlotContent {
   if (isSlot(a)) return isSlot(b) && b.number > a.number ? b : a;
   if (isSlot(b)) return b;
-  // Neither copy of this hard state is valid. Its first update is written to the second file only after it is
-  // durable in the first, so a blank second copy means that nothing was ever acknowledged or lost.
+  // Neither of the two files holds a valid copy of this hard state. A group's first hard state is written to
+  // the second file only after it is durable in the first. So if the second copy (`b`) is blank, that write
+  // was never acknowledged, and nothing is lost.
   return b === null ? null : 'damaged';
 }
 

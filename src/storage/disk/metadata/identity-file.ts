@@ -28,12 +28,15 @@ export interface IdentityRecord {
   readonly clusterId: ClusterId | null;
   readonly shards: number;
   readonly backend: 'files' | 'level';
-  /** Present if this storage was started empty after its predecessor was quarantined (see quarantine.ts). */
+  /**
+   * Present if this storage was started empty after a damaged one in the same directory was moved aside (see
+   * quarantine.ts).
+   */
   readonly putAside?: {
     /** The name of the subfolder that holds the quarantined data. */
     readonly folder: string;
     readonly why: string;
-    /** True once all of the old storage has been moved into the folder. */
+    /** True once all files of the old, damaged storage have been moved into the quarantine folder. */
     readonly isMoved: boolean;
   };
 }

@@ -21,7 +21,10 @@ const noWatermark: Watermark = { durableNumber: 0, lowestNumber: 0 };
  */
 interface Slots {
   readonly group: GroupId;
-  /** The index of the first of the group's two adjacent slots in the watermark file. */
+  /**
+   * The index of the first of two adjacent slots in the watermark file, to which the group's highest durable
+   * block number is written alternately.
+   */
   firstSlot: number;
   mark: Watermark;
   /**
@@ -107,8 +110,8 @@ export class WatermarkFile {
    */
   set(group: GroupId, moved: Partial<Watermark>): void {
     const slots = this.#slots.get(group) ?? this.#add(group, this.#allocateSlots());
-    // Copy field by field, because this runs for every block and merging with spread takes three times as
-    // long.
+    // Copy the watermark field by field, because this runs for every log block written, and merging with
+    // object spread takes three times as long.
     slots.mark = {
       durableNumber: moved.durableNumber ?? slots.mark.durableNumber,
       lowestNumber: moved.lowestNumber ?? slots.mark.lowestNumber,
@@ -191,7 +194,10 @@ export class WatermarkFile {
     return this.#nextSlot - 2;
   }
 
-  /** Syncs the file if nothing was written since the timer was set, and otherwise restarts the timer. */
+  /**
+   * Handles the idle timer. Syncs the watermark file if nothing was written to it since the timer was set,
+   * and otherwise restarts the timer.
+   */
   #onIdle(): void {
     this.#timer = null;
     if (this.#closed) return;

@@ -39,13 +39,19 @@ export interface FoundGroup {
  */
 export interface LogClassification {
   readonly verdict: Verdict;
-  /** Where the log starts: the compaction point stored on disk, or the snapshot that is used in its place. */
+  /**
+   * The position after which the log starts: normally the compaction point stored on disk, or a snapshot's
+   * last entry if damage makes the log start there instead.
+   */
   readonly floor: FloorRecord | null;
-  /** The missing entries that a snapshot covers, or null if there are none. */
+  /**
+   * The entries that the disk lost but that are not needed because a snapshot includes them, or null if there
+   * are none.
+   */
   readonly covered: CoveredHoles | null;
   /**
-   * If the snapshot behind the compaction point is lost, the compaction point as stored on disk. Otherwise
-   * null.
+   * The compaction point as stored on disk, if the snapshot that replaced the entries up to it is lost.
+   * Otherwise null.
    */
   readonly lostFloor: FloorRecord | null;
 }

@@ -18,7 +18,10 @@ export interface RecordSources {
   readonly marks: WatermarkFile;
 }
 
-/** Returns the groups that have any data on disk, sorted. `shards` holds the scan result of each shard. */
+/**
+ * Returns the Raft groups that have any data on disk, sorted. `shards` holds the log blocks found in each
+ * storage shard at startup.
+ */
 export function groupsIn(
   { hardStates, marks }: Pick<RecordSources, 'hardStates' | 'marks'>,
   shards: readonly { readonly found: FoundBlocks }[],

@@ -105,12 +105,13 @@ export async function reopenGroupLog(
   const { group, label, blocks, end, hardState, nextNumber, openRecord, isFloorOnDisk } = log;
   const common = { label, blocks, end, nextNumber, openRecord, isFloorOnDisk };
   if (openRecord !== null && openRecord.cutFrom <= end.index) {
-    // The log's tail was missing when it was first opened, and nothing has been written since.
+    // This log had already lost its last entries when it was first opened, and nothing has been written
+    // since. Unless more blocks have become unreadable, reuse the state that was recovered then.
     if (log.damaged.size === 0) return new GroupLog(shard, group, { ...common, recovered: log.recovered });
     throw shard.host.fail(`${label}: further blocks of an already damaged log cannot be read`, undefined);
   }
   for (const block of log.damaged) {
-    // Check the block again, because the disk error may have been transient.
+    // Reread a block that was unreadable earlier, because that disk error may have been transient.
     const isReadable = await retryOnIoError(() => checkBlock(block, shard.backend, shard.host.seed)).then(
       (read) => 'value' in read,
       () => false,

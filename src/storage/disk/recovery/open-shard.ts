@@ -14,7 +14,10 @@ import { describeMissingFolder, scanShard } from './scan-shard.ts';
 export interface OpenedShard {
   readonly shard: Shard;
   readonly found: FoundBlocks;
-  /** For each group whose log tail is lost, the number of a block that was lost with it. */
+  /**
+   * For each group that has lost the end of its log, the number of one of the missing blocks. It is recorded
+   * on disk as evidence of the loss before unreadable data is moved to quarantine.
+   */
   readonly lostNumbers: Map<GroupId, number>;
 }
 

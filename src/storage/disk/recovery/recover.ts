@@ -83,7 +83,10 @@ export type OpenVerdict = Opening &
         readonly kind: 'holes';
         readonly holes: readonly LogHole[];
         readonly end: LogPosition;
-        /** The numbers of the missing blocks. Empty if compaction has since made those numbers obsolete. */
+        /**
+         * The numbers of the lost blocks that held the missing entries. Empty if a later compaction has made
+         * all blocks with those numbers obsolete.
+         */
         readonly missing: readonly NumberRange[];
       }
     /**
@@ -108,11 +111,11 @@ export interface Opening {
   /** The numbers of the blocks that make up the log, in order. */
   readonly live: readonly number[];
   /**
-   * The position of the log's last entry according to its remaining blocks, even if that entry is missing.
-   * The next block written records it as its `predecessor`.
+   * Where the log ends according to its remaining blocks, even if the last entry itself is lost. The next
+   * block written records this position in its `predecessor` header field.
    */
   readonly end: LogEnd;
-  /** The index of the last entry before the first missing one. */
+  /** The index of the last entry before the first lost one, or of the log's last entry if none is lost. */
   readonly lastIndex: Index;
   /** The run-length encoded terms of the entries up to `lastIndex`. */
   readonly runs: readonly TermRun[];
@@ -124,8 +127,8 @@ export interface Opening {
   /** The number of the next block to write, higher than every block number seen on disk. */
   readonly nextNumber: number;
   /**
-   * Blocks `voidFrom` .. `nextNumber - 1` are not part of the log: they were never acknowledged, or are being
-   * discarded.
+   * The first block number that recovery discards. Blocks `voidFrom` .. `nextNumber - 1` are not part of the
+   * log: they were never acknowledged, or are given up because the end of the log is damaged.
    */
   readonly voidFrom: number;
 }

@@ -6,7 +6,10 @@ import { type Gap, LiveBlocks, type ReplayedHeader } from '../log/live-blocks.ts
 /** The log that results from replaying a sequence of blocks. */
 export interface Replay<B extends { readonly header: ReplayedHeader }> {
   readonly blocks: LiveBlocks<B>;
-  /** The log's last entry, even if no block provides it. Its term is 0 if it is unknown. */
+  /**
+   * Where the rebuilt log ends, even if the block that held its last entry is lost. The term is 0 if it is
+   * unknown.
+   */
   readonly end: LogEnd;
   /** The ranges of missing entries: no block holds them, or a lost block may have truncated them. */
   readonly gaps: readonly Gap[];
@@ -72,8 +75,9 @@ function continues(
   { isFirst, floorIndex }: { readonly isFirst: boolean; readonly floorIndex: Index },
 ): boolean {
   if (!isFirst && predecessor.number !== end.number) return false;
-  // A repair block only fills in earlier entries, so they do not show where the log ends. If it is the first
-  // block, return false, so that the caller takes the log's end from its `predecessor` field.
+  // A repair block only restores earlier entries, so its entries do not show where the log ends. If it is the
+  // first block replayed, return false, so that the caller takes the log's end from the block's `predecessor`
+  // header field.
   if (isFirst && repairs) return false;
   if (isFirst || predecessor.index <= floorIndex) {
     return firstIndex <= end.index + 1 || firstIndex + entryCount - 1 <= floorIndex;

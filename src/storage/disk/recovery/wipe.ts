@@ -33,7 +33,8 @@ export async function wipeStorage(settings: FileStorageSettings, identity: Ident
 }
 
 /**
- * Deletes the matching files in a folder. The folder itself stays, since an empty one is equivalent to none.
+ * Deletes the files in a folder whose names match `names`. The folder itself stays, since the storage treats
+ * an empty folder like a missing one.
  */
 async function removeFiles(disk: Disk, folder: string, names: RegExp): Promise<void> {
   for (const name of await disk.list(folder)) if (names.test(name)) await disk.remove(`${folder}/${name}`);

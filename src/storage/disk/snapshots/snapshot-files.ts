@@ -61,7 +61,10 @@ export class SnapshotFiles implements SnapshotStorage {
   readonly #sums = new Map<string, { readonly meta: SnapshotMeta; readonly sums: ContentChecksums }>();
   /** The highest durable compaction point passed to `dropBelow`. */
   #floor: Index = 0;
-  /** The file name of the most recently read snapshot. */
+  /**
+   * The file name of the most recently read snapshot. Newer snapshots do not cause its deletion, because it
+   * may be in transfer to a follower.
+   */
   #lastRead: string | null = null;
   readonly #held = new Set<{ readonly name: string }>();
   /**
@@ -148,7 +151,8 @@ export class SnapshotFiles implements SnapshotStorage {
     const isComplete = bytes.length >= first + length;
     const isIntact = sums === null || (bytes.length === wider.length && sums.match(wider.offset, bytes));
     if (isComplete && isIntact) return bytes.subarray(first, first + length);
-    // Clear the cached verification, so that the next call to `latest` reads the whole snapshot again.
+    // Forget that this snapshot was found intact, so that the next call to `latest` reads and verifies it in
+    // full again.
     if (this.#verified !== null && sameSnapshot(this.#verified, meta)) this.#verified = null;
     throw new SnapshotDamaged(
       isComplete
@@ -277,7 +281,10 @@ export class SnapshotFiles implements SnapshotStorage {
     return meta;
   }
 
-  /** Deletes unneeded snapshots. Runs are serialized, because two could try to delete the same file. */
+  /**
+   * Deletes the snapshots that are no longer needed. Calls run one after another, because two at once could
+   * try to delete the same file.
+   */
   #prune(): Promise<void> {
     this.#pruning = this.#pruning.catch(() => {}).then(() => this.#removeSuperfluous());
     return this.#pruning;
@@ -288,7 +295,8 @@ export class SnapshotFiles implements SnapshotStorage {
    * while the compaction point is beyond the verified snapshot, because a newer one must then exist.
    */
   async #removeSuperfluous(): Promise<void> {
-    // Use only the snapshot already known to be intact, to avoid reading a whole snapshot here to verify it.
+    // Decide what to delete from the newest snapshot already known to be intact. Looking for a newer one
+    // would mean reading a whole snapshot to verify it.
     const good = this.#verified;
     if (good === null || good.index < this.#floor) return;
     const newest = snapshotName(good);

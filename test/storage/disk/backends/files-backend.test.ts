@@ -59,7 +59,7 @@ describe('the storage backend that keeps the log in segment files', () => {
     expect(await segmentsOf(disk)).toEqual(['000000000006.blocks']);
   });
 
-  it('ignores a tail torn at any length, and appends to a new segment instead of after it', async () => {
+  it('ignores a partly written last block, wherever it is cut off, and then appends to a new segment instead of after it', async () => {
     const intact = block('a', 1, text(100));
     const last = block('a', 2, text(100));
     for (let length = 0; length < last.bytes.length; length += 1) {
@@ -171,7 +171,7 @@ describe('the zeros preallocated at the end of a segment file', () => {
     expect(await segmentsOf(disk)).toEqual([name]);
   });
 
-  it('are skipped if the disk has no space for them', async () => {
+  it('are not written if the disk has no space for them, and the append still succeeds', async () => {
     const appendTo = async (code: string): Promise<MemoryDisk> => {
       const disk = diskAhead();
       const { backend } = await open(disk);

@@ -45,7 +45,7 @@ it.each([
   },
 );
 
-it('the level backend compacts the deleted ranges of all groups once enough has been written', async () => {
+it('the LevelDB backend asks LevelDB to compact the deleted key ranges of all groups once 32 MiB have been written', async () => {
   const calls: string[] = [];
   const backend = new LevelBackend(
     { disk: new MemoryDisk(), openDatabase: () => recorded(calls) },

@@ -154,7 +154,7 @@ describe('the index file of a log segment', () => {
 });
 
 describe('damage in a log segment that has an index file', () => {
-  it('is missed by a normal scan, which trusts the index, but a full scan identifies the damaged block', async () => {
+  it('is missed by a normal startup scan, which trusts the index file, but is found by a scan that reads every byte', async () => {
     for (const at of [2, 60, 300]) {
       const disk = await threeSegments();
       flip(disk, '000000000001.blocks', at);
@@ -165,7 +165,7 @@ describe('damage in a log segment that has an index file', () => {
     }
   });
 
-  it('is detected by a normal scan, which identifies the lost blocks, if the segment was truncated', async () => {
+  it('is detected by a normal startup scan, which identifies the lost blocks, if the segment was truncated', async () => {
     const intact = await threeSegments();
     const bytes = bytesOf(intact, '000000000001.blocks');
     for (const length of [0, 1, bytes.length >> 1, bytes.length - 1]) {
@@ -198,7 +198,7 @@ describe('damage in a log segment that has an index file', () => {
     ]);
   });
 
-  it('is detected by every later scan once a failed read has flagged the segment as damaged', async () => {
+  it('is detected at every later startup once a failed read has flagged the segment as damaged', async () => {
     const disk = await threeSegments();
     flip(disk, '000000000001.blocks', 300);
     const { backend, scan } = await reopened(disk);
@@ -211,7 +211,7 @@ describe('damage in a log segment that has an index file', () => {
     }
   });
 
-  it('is still detected if a read flagged it before the segment was complete and indexed', async () => {
+  it('is detected at the next startup even if a failed read flagged it while the segment was still being written', async () => {
     const disk = new MemoryDisk();
     const { backend } = await open(disk, SEGMENT_BYTES);
     const [location] = await backend.append([block('a', 1, text(400))]);
@@ -224,7 +224,7 @@ describe('damage in a log segment that has an index file', () => {
     expect((await reopened(disk)).names).toEqual(['a2', 'a1 changed', 'a3']);
   });
 
-  it('does not prevent opening, even if the unreadable segment holds the most recent write', async () => {
+  it('does not prevent opening the log, even if it makes the segment with the most recent write unreadable', async () => {
     const disk = await threeSegments();
     disk.files.set('/s/000000000003.blocks', Buffer.alloc(0));
     const { open: openFile } = disk;
@@ -242,7 +242,7 @@ describe('damage in a log segment that has an index file', () => {
     expect(afterFlagging.scan.unreadable).toMatch(/^000000000002.blocks cannot be read/);
   });
 
-  it('is no longer suspected once a scan has read the segment flagged as damaged and found it intact', async () => {
+  it('is no longer suspected once a segment that was flagged as damaged has been reread in full and found intact', async () => {
     const disk = await threeSegments();
     const { backend, scan } = await reopened(disk);
     await backend.flagDamaged(locationOf(scan.blocks, 1));
@@ -260,7 +260,7 @@ describe('damage in a log segment that has an index file', () => {
     expect(await disk.list('/s')).toEqual(await (await threeSegments()).list('/s'));
   });
 
-  it('is detected by a normal scan if it affects a configuration entry, which opening must read', async () => {
+  it('is detected by a normal startup scan if it affects a configuration entry, because opening a log must read those entries', async () => {
     const disk = new MemoryDisk();
     const { backend } = await open(disk, SEGMENT_BYTES);
     const { header } = block('a', 1, text(10));

@@ -34,7 +34,7 @@ describe('scanning a segment file through a small read buffer', () => {
     }
   });
 
-  it('finds the block after a damaged one, even if its magic bytes straddle two of the ranges searched', async () => {
+  it('finds the block after a damaged one, even if the magic bytes that start it straddle two of the 64 KiB ranges that are searched for them', async () => {
     for (let length = 64 * KIB - 4; length < 64 * KIB + 4; length += 1) {
       const bytes = Buffer.concat([sized(1, length).fill(7, 0, 9), sized(2, 300)]);
       const { blocks } = await scan(bytes, 0);
@@ -73,7 +73,7 @@ describe('preallocated zeros at the end of a segment', () => {
     }
   });
 
-  it('let a write that was interrupted over them be recognized as torn, whichever of its sectors were written', async () => {
+  it('do not make an interrupted write into them look like corruption, whichever of its sectors reached the disk', async () => {
     const [from, to] = [Math.floor(first.length / SECTOR), Math.ceil((first.length + last.length) / SECTOR)];
     for (let kept = 0; kept < 2 ** (to - from) - 1; kept += 1) {
       const bytes = Buffer.concat([first, Buffer.alloc(complete.length - first.length)]);

@@ -88,7 +88,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend compressed w
 });
 
 describe('a log with 200,000 zstd blocks', () => {
-  it('is refused on a platform without zstd just like a small one', () => {
+  it('is refused on a platform without zstd, just as a log with few such blocks is', () => {
     const header = {
       group: 'a',
       firstIndex: 1,

@@ -73,7 +73,7 @@ describe('compaction of a log on disk', () => {
     expect(removed.filter((path) => path.endsWith('.index')).length).toBeGreaterThan(4);
   });
 
-  it('makes `close()` wait for its deletions, and for a write submitted in the meantime', async () => {
+  it("makes the storage's `close()` wait until the obsolete files are deleted, and for a write submitted during that wait", async () => {
     const disk = new MemoryDisk();
     const gate = (): { readonly opened: Promise<void>; open(): void } => {
       let open = (): void => {};

@@ -219,7 +219,7 @@ describe('a batch of log writes that has reached its size limit', () => {
     await fixture.end();
   });
 
-  it('fails the storage if it cannot be compressed, while the previous batch still succeeds', async () => {
+  it('makes the storage unusable if compressing it throws, while the batch before it is still acknowledged', async () => {
     const fixture = await Fixture.begin();
     fixture.gzip.failsAt = 1;
     const writes = [fixture.write('small', { entries: commands(2, 1) })];

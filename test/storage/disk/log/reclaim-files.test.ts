@@ -72,7 +72,7 @@ const writtenTo = (disk: MemoryDisk): number =>
   [...disk.files].reduce((sum, [path, bytes]) => (path.endsWith('.blocks') ? sum + bytes.length : sum), 0);
 
 describe('rarely written logs that share segment files with a busy log', () => {
-  it('keep only a few old segment files from being deleted, and keep all their entries', async () => {
+  it('prevent the deletion of only a few old segment files, and lose none of their entries', async () => {
     const disk = new MemoryDisk();
     const rare = ['r1', 'r2', 'r3', 'r4', 'r5'];
     const fileCounts: number[] = [];

@@ -134,7 +134,7 @@ describe('the background check for corruption (scrub)', () => {
     await instance.close();
   });
 
-  it('does not fail when compaction deletes blocks during a pass', async () => {
+  it('reports no corruption when log compaction deletes blocks while the check is running', async () => {
     const { clock, instance, log, disk } = await opened();
     await advance(clock, INTERVAL_MS + 2_000);
     const configuration = { id: '1.1', voters: [], outgoing: [], learners: [], retired: [] };

@@ -59,7 +59,7 @@ const indexesOf = async (log: LogStorage, from: number, to: number): Promise<num
 describe.each(['files', 'level'] as const)(
   'a log of the %s backend with a hole (a range of lost entries)',
   (backend) => {
-    it('opens undamaged and starts after the snapshot, every time, if the snapshot covers the hole', async () => {
+    it('opens without reporting damage and starts after a snapshot, at every open, if that snapshot includes the lost entries', async () => {
       const fixture = await new Fixture(backend).written(6);
       fixture.machine.damageBlock(textOf(3), 'flipped');
       for (let opening = 0; opening < 2; opening += 1) {
@@ -122,7 +122,7 @@ describe.each(['files', 'level'] as const)(
       });
     });
 
-    it('is undamaged after a snapshot from another leader, ending before the hole, replaces the log', async () => {
+    it("no longer reports damage once it is replaced by a leader's snapshot that conflicts with it and ends before the hole", async () => {
       const fixture = await new Fixture(backend).written(1);
       fixture.machine.damageBlock(textOf(5), 'flipped');
       await fixture.open(async (log, instance) => {

@@ -115,7 +115,7 @@ describe('a stopped storage with one corruption', () => {
     expect(tally.get('blocks tail-lost')).toBeGreaterThan(200);
   });
 
-  it('is fully restored by repairing the entries that were lost to a flipped byte in a block', async () => {
+  it('is fully restored by passing `repair` the entries that were lost to a flipped byte in a log block', async () => {
     const { disk, models } = await written();
     let repaired = 0;
     for (const [path, bytes] of disk.files) {
@@ -135,7 +135,7 @@ describe('a stopped storage with one corruption', () => {
     expect(repaired).toBeGreaterThan(40);
   });
 
-  it('opens with the exact data, reports a lost tail, or is refused when one file is emptied, zeroed or deleted', async () => {
+  it('opens with the exact data, reports the end of the log as lost, or is refused when one file is emptied, zeroed or deleted', async () => {
     const { disk, models } = await written();
     for (const [path, bytes] of disk.files) {
       for (const [what, now] of [

@@ -255,7 +255,7 @@ describe.each(['files', 'level'] as const)('a log on disk (%s backend)', (backen
   });
 
   it.each(damageKinds)(
-    'whose last block is damaged (%s) reports a lost tail until the hard state durably records the loss',
+    'whose last block is damaged (%s) reports its last entries as lost until a hard state that records the loss is durable',
     async (how) => {
       const outcomes = new Set<string>();
       await crashAtEveryEvent(async (events) => {
@@ -288,7 +288,7 @@ describe.each(['files', 'level'] as const)('a log on disk (%s backend)', (backen
     },
   );
 
-  it('that has lost both its tail and entries in the middle ends before the first lost entry, and never restores later ones', async () => {
+  it('that has lost entries both in the middle and at the end is cut off before the first lost entry, and the intact entries after that never reappear', async () => {
     const fixture = await Fixture.written(backend);
     const { truth, machine } = fixture;
     machine.damageBlock(textOf(6, 2), 'flipped');

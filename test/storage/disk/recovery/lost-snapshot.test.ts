@@ -123,7 +123,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend whose snapsh
     },
   );
 
-  it('still reports its last index and term if it has no entries after the snapshot', async () => {
+  it('still reports its last index and term if it has no entries after the lost snapshot', async () => {
     const fixture = await new Fixture(backend).written({ last: 10, snapshots: [10], floor: 10 });
     fixture.machine.deleteFiles(isSnapshot);
     await fixture.open(async (log) => {
@@ -153,7 +153,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend whose snapsh
     });
   });
 
-  it('is undamaged if the log still reaches back to an older intact snapshot', async () => {
+  it('reports no damage if an older snapshot is intact and the log still holds all entries after that one', async () => {
     const fixture = await new Fixture(backend).written({ last: 10, snapshots: [4, 8], floor: 4 });
     fixture.machine.flipBitInFile(stateOf(8));
     await fixture.open(async (log, instance) => {
@@ -206,7 +206,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend whose snapsh
     });
   });
 
-  it("accepts a leader's log from index 1 instead of a repair", async () => {
+  it("can be overwritten from index 1 with a leader's entries, as an alternative to restoring the lost entries with `repair`", async () => {
     const fixture = await new Fixture(backend).written({ last: 10, snapshots: [8], floor: 8 });
     fixture.machine.deleteFiles(isSnapshot);
     const hardState = { term: 3, votedFor: null, missing };
@@ -285,7 +285,7 @@ describe.each(['files', 'level'] as const)('a log of the %s backend whose snapsh
     });
   });
 
-  it('reports its last entry as unknown if the snapshot lay beyond the log and its compaction point was not written yet', async () => {
+  it("reports its last entry as unknown if the lost snapshot was ahead of the log's end, and the log had not been compacted up to it yet", async () => {
     const fixture = await new Fixture(backend).written({ last: 6, snapshots: [4], floor: 4 });
     // Simulate a leader's snapshot that was stored and acknowledged just before the machine stopped.
     await fixture.open((_log, instance) => fixture.takeSnapshot(instance, 9));

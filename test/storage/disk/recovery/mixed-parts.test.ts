@@ -132,7 +132,7 @@ describe('a storage directory in which one file or folder was rolled back to an 
     });
   });
 
-  it('reports a lost tail even if the blocks and the record of the highest durable block were rolled back together', async () => {
+  it('reports the end of the log as lost even if the log blocks and the record of the highest durable block were rolled back together', async () => {
     const { stages, model } = await runProcesses(3);
     const [earlier, , now] = stages;
     if (earlier === undefined || now === undefined) throw new Error('there is no disk stage');

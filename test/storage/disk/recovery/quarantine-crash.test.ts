@@ -125,7 +125,7 @@ function broken({ openDatabase, disk }: StorageDoors): OpenDatabase {
 }
 
 describe('a crash while an unopenable LevelDB is being quarantined', () => {
-  it('still reports a lost tail for every log, even one for which no other evidence of the loss exists', async () => {
+  it('still lets the next open report the end of every log as lost, even if the unopenable database was the only evidence of that loss', async () => {
     const groups = ['a', 'b'];
     const seen = new Map<string, number>();
     await crashAtEveryEvent(async (events) => {

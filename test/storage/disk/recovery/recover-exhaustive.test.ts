@@ -295,12 +295,12 @@ describe('recovery of the hard state (term and vote) from disk', () => {
     expect(recover({ ...records, hardState }).kind).toBe('hard-state-lost');
   });
 
-  it('accepts a term higher than that of every block', () => {
+  it('accepts a hard state whose term is higher than the term recorded in every log block', () => {
     const hardState = { kind: 'found', hardState: { term: 9, votedFor: null } } as const;
     expect(recover({ ...records, hardState })).toMatchObject({ kind: 'clean', hardState: { term: 9 } });
   });
 
-  it('reports a damaged one as lost even if there are no blocks, because a vote needs no entries', () => {
+  it('reports a damaged hard state as lost even if the log is empty, because a replica can vote without storing any entry', () => {
     const empty = { blocks: [], stray: 'none', markedNumber: 0, floor: null } as const;
     expect(recover({ ...empty, hardState: { kind: 'damaged' } }).kind).toBe('hard-state-lost');
     expect(recover({ ...empty, hardState: { kind: 'none' } })).toMatchObject({
@@ -323,7 +323,7 @@ describe("unidentifiable bytes after a log's last block", () => {
     expect(recover({ ...records, stray: 'torn' })).toMatchObject({ kind: 'clean', end: { index: 2 } });
   });
 
-  it('make recovery report a lost tail if they look corrupted, because they may have been an acknowledged block', () => {
+  it('make recovery report the end of the log as lost if they look corrupted, because they may have been an acknowledged block', () => {
     expect(recover({ ...records, stray: 'damaged' }).kind).toBe('tail-lost');
   });
 });

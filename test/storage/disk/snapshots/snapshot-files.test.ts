@@ -53,7 +53,7 @@ async function written(): Promise<MemoryDisk> {
 }
 
 describe('a snapshot on disk', () => {
-  it('is skipped if any byte of its metadata or content is flipped, and unaffected by a flip in the padding', async () => {
+  it('is skipped by `latest` if any byte of its metadata or content is flipped, but not if a byte of its unused padding is', async () => {
     const disk = await written();
     const length = disk.files.get(pathOf(disk, 2))?.length ?? 0;
     const contentAt = length - stateAt(2).length;
@@ -75,7 +75,7 @@ describe('a snapshot on disk', () => {
     expect(Object.keys(found)).toEqual(['1', '2']);
   });
 
-  it('is skipped if it is truncated', async () => {
+  it('is skipped by `latest` if its file is truncated', async () => {
     const disk = await written();
     const length = disk.files.get(pathOf(disk, 2))?.length ?? 0;
     for (const left of [0, 1, 11, 12, 100, 65_535, 65_536, 65_537, length - 1]) {
@@ -177,7 +177,7 @@ describe('a snapshot on disk', () => {
     expect(await latestOn(snapshotsOn(disk))).toBe(9);
   });
 
-  it('cannot be pinned once its deletion has started: `hold` rejects with SnapshotMismatch', async () => {
+  it('cannot be protected from deletion once that has started: `hold` rejects with SnapshotMismatch', async () => {
     const disk = new MemoryDisk();
     await disk.makeDirectory('/data');
     const snapshots = snapshotsOn(disk);
