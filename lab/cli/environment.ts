@@ -22,7 +22,11 @@ export interface CliEnvironment {
   readonly cores: number;
   /** Wall time in milliseconds. The results of a run never depend on it. */
   now(): number;
-  /** @throws FileRefused */
+  /**
+   * Returns the contents of a text file.
+   *
+   * @throws FileRefused if the file cannot be read.
+   */
   readText(path: string): string;
   /**
    * Checks that a file can be written, so that a command can fail early, before the work that produces the
@@ -46,9 +50,16 @@ export interface CliEnvironment {
 }
 
 export interface PreparedFile {
-  /** Writes the file atomically. @throws FileRefused */
+  /**
+   * Writes `text` atomically to the output file that `prepareFile` checked.
+   *
+   * @throws FileRefused if the file cannot be written.
+   */
   commit(text: string): void;
-  /** Discards the temporary file. Does nothing after `commit`. */
+  /**
+   * Cancels the writing of an output file, and deletes the temporary file that `prepareFile` created for it.
+   * Does nothing after `commit`.
+   */
   abandon(): void;
 }
 

@@ -7,11 +7,14 @@ export const exitCode = {
   ok: 0,
   /** A checker found a violation, or a run was inconclusive. */
   violation: 1,
-  /** `verify` found damage. */
+  /** `kontiki verify` found corrupt or missing data in a data directory. */
   damaged: 1,
   /** The options or input files are invalid. Nothing was done. */
   badInput: 2,
-  /** The test harness itself failed, so it is unknown whether the cluster would have passed. */
+  /**
+   * The test harness itself failed while running a scenario, so it is unknown whether the cluster under test
+   * would have passed.
+   */
   labFailed: 3,
   /**
    * A command that works on data directories hit a system error, such as a disk failure. Nothing was created.

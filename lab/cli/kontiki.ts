@@ -19,7 +19,8 @@ try {
     return runScenario;
   });
 } catch (error) {
-  // Catch the error, because Node would exit with code 1, which `kontiki` reserves for a failed check.
+  // Catch and print any unexpected error. If it went uncaught, Node would exit with code 1, which `kontiki`
+  // reserves for a failed check.
   console.error(error);
   process.exitCode = exitCode.labFailed;
 }

@@ -17,7 +17,10 @@ import { type CliEnvironment, FileRefused, messageOf, type PreparedFile } from '
 /** The signals sent by Ctrl-C, by a process manager, and by closing the terminal. */
 const TERMINATION_SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
 
-/** The real environment: this process, its terminal and the file system. */
+/**
+ * Returns the `CliEnvironment` that commands use outside tests: this process, its terminal and the real file
+ * system.
+ */
 export function nodeEnvironment(): CliEnvironment {
   const { stdout, stderr, env } = process;
   return {
@@ -113,8 +116,8 @@ function prepareFile(path: string): PreparedFile {
     settled = true;
     process.off('exit', abandon);
   };
-  // The process may exit before the output is committed, for example on a broken pipe. Remove the temporary
-  // file in that case too.
+  // Remove the temporary output file on exit too, because the process may exit (for example on a broken pipe)
+  // before that file is renamed to its final name.
   process.on('exit', abandon);
   return {
     commit(text) {

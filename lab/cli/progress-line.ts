@@ -25,8 +25,8 @@ export class ProgressLine {
   }
 
   /**
-   * Shows the text if an update is due. `text` is called only then, because progress is reported far more
-   * often than it is shown.
+   * Shows a new progress text, unless the previous one was shown too recently. `text` is a function so that
+   * it is computed only when shown, because progress is reported far more often than that.
    */
   update(text: () => string): void {
     const now = this.#env.now();

@@ -52,9 +52,9 @@ export interface Finding {
  */
 const RUNS_PER_ROUND = 16;
 /**
- * The share of runs, in thousandths, that mutate an earlier scenario. Most scenarios are generated from
- * scratch, because the mutations of a few scenarios may all miss a bug that one fresh scenario in a hundred
- * finds.
+ * The share of fuzzer runs, in thousandths, that use a mutation of an earlier scenario. The rest use
+ * scenarios generated from scratch. These are the majority, because mutations resemble their few ancestors,
+ * and may all miss a bug that one fresh scenario in a hundred finds.
  */
 const MUTATED_PER_MILLE = 300;
 /**

@@ -13,7 +13,10 @@ export interface CounterexampleFileOptions {
   readonly name: string;
   /** The path of the JSON Schema for scenarios, relative to the scenario file being written. */
   readonly schema: string;
-  /** Null if the failure rate was not measured. */
+  /**
+   * How often the saved scenario fails when it is run with a range of seeds, or null if that was not
+   * measured.
+   */
   readonly failureRate: FailureRate | null;
 }
 

@@ -54,7 +54,8 @@ export const families: readonly Family[] = [
     duplicate: `${random.integer(0, 60)}%`,
     latency: pick(random, ['1ms..50ms', '20ms..100ms']),
   })),
-  // Latency so high that a response can arrive after the next request was sent.
+  // A network fault with latency so high that the response to one Raft request can arrive after the next
+  // request was sent.
   family('network', 4_000, 3, (random, replicas) => ({
     on: pick(random, ['all', 'all', sampleTarget(random, replicas)]),
     latency: pick(random, ['80ms..120ms', '50ms..500ms', '10ms..1500ms']),
@@ -68,7 +69,7 @@ export const families: readonly Family[] = [
     fail: pick(random, ['read', 'write', 'sync']),
     times: pick(random, [1, 1, 2, 4]),
   })),
-  // Fail a single disk sync. Retrying the sync then reports success.
+  // A disk fault that fails a single sync. If the replica retries the sync, the retry reports success.
   family('disk', null, 1, (random, replicas) => ({ on: sampleTarget(random, replicas), fail: 'sync' })),
   family('disk', 4_000, 1, (random, replicas) => ({
     on: sampleTarget(random, replicas),
@@ -108,7 +109,10 @@ export const families: readonly Family[] = [
   family('wipe', 1_000, 3, (random) => ({ on: one(random), joins: true })),
 ];
 
-/** The faults that can make a leader keep acting as leader after it has been replaced. */
+/**
+ * The names of the faults that can make a deposed leader keep acting as leader after a new one has been
+ * elected.
+ */
 export const timingFaults: readonly string[] = [
   'suspend',
   'pause',

@@ -4,23 +4,27 @@ import type { ScenarioDocument, Settings, StepDocument } from './candidate.ts';
 
 /** The clock drift bound, in percent, that is configured for replicas that use leases. */
 export const driftPercent = 20;
-/** The slow and fast clock rates. Two clocks at these rates stay within `driftPercent` of each other. */
+/**
+ * The rates of a slow and a fast clock in generated clock faults, relative to true time. They differ by no
+ * more than `driftPercent`, the drift that lease reads are configured to tolerate.
+ */
 const SLOW = 0.9;
 const FAST = 1.1;
 /**
- * With lease reads, generated scenarios use at least this clock jump and this client operation rate. These
- * ensure that a replica reads its clock, and so detects the jump, before the fault ends and the clock jumps
- * back.
+ * The smallest clock jump, and below it the lowest client operation rate, in generated scenarios that combine
+ * clock jumps with lease reads. Leases are safe only if a replica detects the jump. These minimums ensure
+ * that the replica reads its clock, and so detects the jump, before the fault ends and the clock jumps back.
  */
 const JUMP_MIN_MS = 1_000;
 const OPERATIONS_PER_SECOND_MIN = 20;
-/** The seconds allowed for recovery after the last fault. */
+/** The seconds that a generated scenario allows the cluster for recovering after the last fault. */
 const RECOVERY_S = 30;
 /** The seconds allowed for a membership change to complete, counted from when the scenario requests it. */
 const MEMBERSHIP_CHANGE_S = 60;
 /**
- * The seconds allowed for a replica to restart after one injected disk or state machine failure. Deadlines
- * grow by this much per failure, because a restarted replica may hit the next one at once.
+ * The seconds allowed for a replica to restart after one injected disk or state machine failure. A generated
+ * scenario's deadlines for recovery and membership changes grow by this much per failure, because a restarted
+ * replica may hit the next failure at once.
  */
 const RESTART_WITHIN_S = 4;
 
@@ -69,9 +73,9 @@ export function restrictToFaultModel(document: ScenarioDocument): ScenarioDocume
 }
 
 /**
- * Limits the number of spare servers so that any two memberships of the run share a server, and an external
- * client therefore always knows a current member. This relies on random membership changes leaving at least
- * three voters, or the initial number if that is smaller.
+ * Limits the number of spare servers so that any two cluster configurations of a run have a member in common.
+ * A client outside the cluster then always knows the address of a current member. This relies on random
+ * membership changes leaving at least three voters, or the initial number if that is smaller.
  */
 function withOverlappingMemberships(cluster: ScenarioDocument['cluster']): ScenarioDocument['cluster'] {
   const { replicas, spares } = cluster;
@@ -98,8 +102,8 @@ type Timeline = readonly StepDocument[];
 
 function withOneLoss(timeline: Timeline, replicas: number): Timeline {
   const changes = timeline.filter(({ fault }) => 'membership' in fault);
-  // An explicit removal or demotion may leave only two voters, and a cluster of two cannot tolerate losing a
-  // server's disk.
+  // Check whether the scenario has a membership change that is not random. An explicit removal or demotion
+  // may leave only two voters, and a cluster of two cannot tolerate losing a server's disk.
   const shrinks = changes.some(({ fault: { membership } }) => !has(membership, 'any'));
   let mayLose = replicas >= 3 && !shrinks;
   const hasLateMessages = timeline.some(

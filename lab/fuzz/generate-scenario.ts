@@ -70,9 +70,9 @@ function generateTimeline(
 }
 
 /**
- * Returns the generators of partition faults, or the scenario's other generators if the cluster is too small
- * for a partition. Partitions are the most realistic long-lasting fault: machines restart, but a wrong
- * firewall rule stays.
+ * Returns the generators of partition faults, or the scenario's other fault generators if the cluster is too
+ * small for a partition. Partitions are preferred for faults that last the whole run because they are the
+ * most realistic: a crashed machine restarts, but a wrong firewall rule stays.
  */
 function partitionFamilies({ replicas, families: enabled }: StepLimits): readonly Family[] {
   const links = families.filter(({ name, replicasMin }) => name === 'partition' && replicas >= replicasMin);
@@ -90,16 +90,20 @@ function untilTheEnd(step: StepDocument, duration: number): StepDocument {
  * depend on them.
  */
 interface Profile {
-  /** Election timeouts are short, so a fault spans many elections. */
+  /** Whether the generated cluster has short election timeouts, so that one fault spans many elections. */
   readonly isFast: boolean;
   /**
-   * Only one or two faults are injected, at the start, and they last for the whole run. Liveness during a
-   * fault can be checked only if no other fault interferes.
+   * Whether the scenario has only one or two faults, which are injected at the start and last for the whole
+   * run. Such scenarios are needed because liveness during a fault can be checked only if no other fault
+   * interferes.
    */
   readonly hasFewFaults: boolean;
   readonly hasSessions: boolean;
   readonly readsByLease: boolean;
-  /** The network has high latency, so messages are always in flight when a fault is injected. */
+  /**
+   * Whether the generated network has high latency, so that messages are always in flight when a fault is
+   * injected.
+   */
   readonly hasHighLatency: boolean;
 }
 
@@ -113,13 +117,15 @@ function generateCluster(random: SimulatedRandom, { isFast, hasSessions, readsBy
   const snapshots = {
     entries: random.integer(5, 50),
     'keep-entries': pick(random, [0, 0, 5, 20]),
-    // Send snapshots either in many small chunks or in a single message.
+    // Sometimes set a tiny chunk size, so that a snapshot transfer takes many messages. With the default
+    // size, it takes a single message.
     ...(random.chance(400) ? { chunk: '256B' } : {}),
   };
   return {
     ...(isFast ? { 'election-timeout': '150ms..300ms', heartbeat: '30ms' } : {}),
     ...(readsByLease ? { 'clock-drift': `${driftPercent}%` } : {}),
-    // Sometimes allow fewer sessions than there are clients.
+    // Sometimes limit the cluster to fewer client sessions than there are clients, so that sessions get
+    // evicted.
     ...(hasSessions && random.chance(500) ? { sessions: { max: random.integer(1, 5) } } : {}),
     ...(random.chance(800) ? { snapshots } : {}),
     ...(random.chance(350) ? { limits } : {}),
@@ -144,8 +150,8 @@ function generateWorkload(
   const writesAtEach = random.chance(200);
   return {
     clients: random.integer(1, 7),
-    // Keep the rate low. One operation costs as much to simulate as 100 ms of idle time, and few bugs need
-    // many operations.
+    // Keep the client request rate low. One operation costs as much to simulate as 100 ms of an idle cluster,
+    // and few bugs need many operations.
     'operations-per-second': pick(random, [5, 10, 20, 40]),
     // Use few keys, because a stale read is visible only if its key was written in the meantime.
     keys: pick(random, [1, 1, 1, 2, 5]),
@@ -154,9 +160,9 @@ function generateWorkload(
     // resumes.
     ...(isFast ? { timeout: hasFewFaults ? '300ms' : pick(random, ['300ms', '1s']) } : {}),
     ...(readsByLease ? { reads: 'lease' } : {}),
-    // `reads-at: all` reads from every replica whenever a write is acknowledged by a different replica than
-    // the previous write. If clients write to each replica in turn, that would happen on every write, so they
-    // read from one replica at a time (`each`) instead.
+    // Choose where clients read. `all` reads from every replica whenever two consecutive writes are
+    // acknowledged by different replicas. If clients write to each replica in turn, that would add those
+    // reads to every write, so use `each` (one replica per read, in turn) instead.
     ...(random.chance(800) ? { 'reads-at': writesAtEach ? 'each' : 'all' } : {}),
     ...(writesAtEach ? { 'writes-at': 'each' } : {}),
     ...(random.chance(150) ? { outside: pick(random, ['half', 'all']) } : {}),

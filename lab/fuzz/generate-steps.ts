@@ -59,8 +59,9 @@ function withLeaderIsolated(
   step: StepWithDuration,
 ): StepDocument[] {
   const { burst: _, when: __, every: ___, times: ____, ...baseFault } = step.fault;
-  // Start the partition together with the other fault, or at most 500 ms later. Both target `leader`, which
-  // can no longer be resolved once the leader has stopped responding.
+  // Start the partition that isolates the leader together with the fault in `step`, or at most 500 ms later.
+  // Both select their target as `leader`, and that selector no longer finds a replica once the leader has
+  // stopped responding.
   const at = step.at + (random.chance(500) ? 0 : random.integer(0, Math.min(step.for, 500)));
   const isolatedForMs = Math.min(random.integer(500, 3_500), duration * 1_000 - at);
   return [

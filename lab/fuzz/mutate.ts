@@ -6,8 +6,8 @@ import { generateScenario } from './generate-scenario.ts';
 import { generateSteps } from './generate-steps.ts';
 
 /**
- * The most faults in a mutated scenario. With more, the cluster mostly just stops serving requests, which
- * reaches no new states.
+ * The maximum number of faults in a scenario that the fuzzer mutates. With more faults the cluster mostly
+ * just stops serving requests, so the run finds no new behaviour.
  */
 const STEPS_MAX = 16;
 
@@ -31,7 +31,8 @@ export function mutate(
     changed = { ...changed, timeline };
   }
   if (random.chance(300)) changed = withSettingsOf(changed, generateScenario(random));
-  // Usually keep the seed, so that the run is identical up to the first mutated step.
+  // Usually keep the original scenario's seed, so that the mutated scenario runs identically up to the first
+  // changed fault.
   return { document: changed, seed: random.chance(700) ? seed : random.integer(1, 2 ** 31) };
 }
 

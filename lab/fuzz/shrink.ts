@@ -10,7 +10,7 @@ import type { WorkerPool } from './worker-pool.ts';
 export interface Shrunk {
   readonly candidate: Candidate;
   readonly violation: Violation;
-  /** The number of runs that shrinking took. */
+  /** The number of scenario runs that it took to shrink (minimize) the failing scenario. */
   readonly runs: number;
 }
 
@@ -63,8 +63,8 @@ class Attempts {
   }
 
   /**
-   * Runs a smaller scenario and returns whether it shows the same kind of violation. If so, it becomes
-   * `smallest`.
+   * Runs a smaller scenario and returns whether it shows the same kind of violation as the scenario being
+   * shrunk. If so, stores it as the smallest failing scenario so far.
    */
   async fails(smaller: ScenarioDocument): Promise<boolean> {
     const document = restrictToFaultModel(smaller);
@@ -91,8 +91,8 @@ class Attempts {
     const isSameFailure = ({ violation }: CandidateOutcome): boolean =>
       violation !== null && bucketOf(violation) === this.#bucket;
     const requests = untried.map((seed) => ({ scenario, seed }));
-    // Stop at the first seed that reproduces the failure. How many later seeds were also run depends on the
-    // number of worker threads, which must not affect the result.
+    // Stop at the first seed that reproduces the failure, and ignore the outcomes of later seeds. How many of
+    // those were run depends on the number of worker threads, which must not affect the shrunk scenario.
     for (const [at, outcome] of (await this.#pool.runAll(requests, isSameFailure)).entries()) {
       const { violation } = outcome;
       const seed = untried[at];
@@ -109,8 +109,8 @@ class Attempts {
 }
 
 /**
- * Removes the faults that start after the violation. They cannot have caused it, and later runs are faster
- * without them.
+ * Removes from the failing scenario the faults that start after its violation occurred. They cannot have
+ * caused the violation, and the remaining shrink attempts run faster without them.
  */
 async function dropFaultsAfterViolation(attempts: Attempts): Promise<void> {
   const { candidate, violation } = attempts.smallest;
@@ -119,7 +119,10 @@ async function dropFaultsAfterViolation(attempts: Attempts): Promise<void> {
   if (timeline.length < document.timeline.length) await attempts.fails({ ...document, timeline });
 }
 
-/** Tries to remove faults in chunks: halves, then quarters, and finally one at a time. */
+/**
+ * Shrinks the failing scenario by removing groups of faults for as long as it still fails: halves, then
+ * quarters, and finally one fault at a time.
+ */
 async function dropFaults(attempts: Attempts): Promise<void> {
   const all = attempts.smallest.candidate.document.timeline.length;
   for (let size = Math.ceil(all / 2); size >= 1; size = size === 1 ? 0 : Math.ceil(size / 2)) {

@@ -16,7 +16,10 @@ export interface WorkerPool {
   close(): Promise<void>;
 }
 
-/** Runs the requests one after another in the current thread. */
+/**
+ * A `WorkerPool` without worker threads: it runs the fuzzer's scenarios one after another in the current
+ * thread.
+ */
 export const inlinePool: WorkerPool = {
   runAll: (requests, shouldStop) => distribute(1, runCandidate, requests, shouldStop),
   close: () => Promise.resolve(),
@@ -32,7 +35,9 @@ export function workerPool(jobs: number): WorkerPool {
   };
 }
 
-/** Runs up to `jobs` requests at a time, in request order. */
+/**
+ * Runs the fuzzer's scenarios on worker threads, up to `jobs` at a time, starting them in the order given.
+ */
 async function distribute(
   jobs: number,
   runOne: typeof runCandidate,

@@ -5,7 +5,10 @@ import type { NodeId } from '../../src/raft/identity.ts';
  * setup and its actions.
  */
 export type Action =
-  /** Proposes the next letter of the alphabet to the replica `to`. */
+  /**
+   * Proposes a command to the replica `to`. Playground commands are single letters, used in alphabetical
+   * order.
+   */
   | { readonly kind: 'propose'; readonly to: NodeId }
   | { readonly kind: 'crash'; readonly id: NodeId }
   | { readonly kind: 'restart'; readonly id: NodeId }

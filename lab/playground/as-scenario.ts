@@ -3,19 +3,19 @@ import type { Action } from './action.ts';
 import { Run } from './run.ts';
 import type { World } from './world.ts';
 
-/** One fault on the timeline of the exported scenario. */
+/** One fault on the timeline of a scenario file that is exported from the playground. */
 interface Fault {
   readonly atMs: number;
   readonly yaml: string;
   /**
-   * The links that must heal, or the replica that must restart, for the fault to end. Empty if the fault has
-   * no duration.
+   * The cut links or the crashed replica of this fault. The fault ends once the playground user has restored
+   * or restarted all of them. Empty if the fault has no duration.
    */
   readonly until: Set<string>;
   endMs: number | null;
 }
 
-/** How long the scenario keeps running after its last fault. */
+/** How long a scenario exported from the playground keeps running after its last fault. */
 const TRAILING_MS = 10_000;
 
 /**
@@ -111,7 +111,8 @@ function fileOf({ setup }: Run, faults: readonly Fault[], omitted: readonly stri
     `duration: ${Math.ceil((lastMs + TRAILING_MS) / 1000)}s`,
     ...(faults.length === 0 ? [] : ['timeline:']),
     ...faults.map(({ atMs, endMs, yaml }) => {
-      // A fault that ended in the same millisecond gets the shortest duration that a scenario allows.
+      // A scenario does not allow a duration of 0, so a fault that started and ended in the same millisecond
+      // gets 1 ms.
       const duration = endMs === null ? '' : `, for: ${Math.max(1, endMs - atMs)}ms`;
       return `  - {at: ${atMs}ms${duration}, ${yaml}}`;
     }),

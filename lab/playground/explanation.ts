@@ -2,8 +2,8 @@ export interface Explanation {
   /** One sentence that says what happened, without the final full stop. */
   readonly summary: string;
   /**
-   * The Raft rule that applied, with its section in the Raft paper or dissertation. Null if the step needs no
-   * explanation.
+   * The Raft rule that explains this playground step, with its section in the Raft paper or dissertation.
+   * Null if the step needs no explanation.
    */
   readonly rule: string | null;
   /**

@@ -9,7 +9,7 @@ import { randomStream } from './random.ts';
 const LATENCY_MS = { from: 14, to: 30 };
 
 export interface InFlightMessage {
-  /** A sequence number, starting at 1, in the order of sending. */
+  /** The message's sequence number, starting at 1, in the order in which messages were sent. */
   readonly id: number;
   readonly envelope: Envelope;
   sentAt: number;
@@ -17,7 +17,8 @@ export interface InFlightMessage {
   /** The time at which the user paused the message, or null while it is moving. */
   heldAt: number | null;
   /**
-   * True if the message's link was cut before the message had travelled halfway. The message will not arrive.
+   * True if the message will not arrive, because the user cut its network link before it was halfway to its
+   * recipient.
    */
   lost: boolean;
 }

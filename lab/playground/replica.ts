@@ -16,14 +16,15 @@ interface Disk {
 }
 
 /**
- * The production Raft core on a simulated disk that completes every write immediately, so that one step of
- * the core is one step on the page. Slow or faulty disks are left to scenarios.
+ * One replica in the playground: the production Raft core on a simulated disk that completes every write
+ * immediately, so that the user never has to step through disk writes. To simulate slow or faulty disks, use
+ * `kontiki run` instead.
  */
 export class Replica {
   readonly id: NodeId;
   readonly #disk: Disk;
   readonly #random: RandomSource;
-  /** Null while the replica is down. */
+  /** The replica's Raft core, or null while the replica is down. */
   #core: Raft | null = null;
 
   constructor(id: NodeId, initial: Pick<Disk, 'hardState' | 'entries'>, random: RandomSource) {
@@ -74,7 +75,10 @@ export class Replica {
     this.#core = null;
   }
 
-  /** Performs the core's effects until none are left, and returns them. */
+  /**
+   * Performs the effects that the Raft core has requested, such as sending messages and writing to disk,
+   * until none are left. Returns the effects performed.
+   */
   drain(now: number, send: (envelope: Envelope) => void): Effect[] {
     const done: Effect[] = [];
     if (this.#core === null) return done;

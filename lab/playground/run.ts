@@ -4,7 +4,7 @@ import { type Setup, World } from './world.ts';
 
 /** A user action and the point in the run at which it was performed. */
 export interface RecordedAction {
-  /** The number of steps that preceded the action. */
+  /** The number of simulation steps that had run when the user performed this action. */
   readonly after: number;
   readonly atMs: number;
   readonly action: Action;
@@ -20,8 +20,8 @@ export interface Moment {
 }
 
 /**
- * The limit on steps in a run. Going back replays the run from the start, which would take too long beyond
- * this.
+ * The maximum number of steps in a playground run. Rewinding replays the run from its start, which would take
+ * too long with more steps.
  */
 export const STEPS_MAX = 30_000;
 
@@ -130,7 +130,7 @@ export class Run {
     return abandoned;
   }
 
-  /** Moves forward or back to the given step. */
+  /** Moves the playground run forward or back to the point at which `steps` steps have been taken. */
   goTo(steps: number): void {
     if (steps < this.#world.steps.length) {
       this.#world = new World(this.setup);

@@ -8,13 +8,19 @@ import type { RaftState } from '../../src/raft/state.ts';
 import type { Timers } from '../../src/raft/timers.ts';
 import type { Action } from './action.ts';
 
-/** One event in a run, with the effects that the affected replica's core produced. */
+/**
+ * One event in a playground run (a message arrival, a timer or a user action), with the effects that the Raft
+ * core produced in response.
+ */
 export interface Step {
   readonly atMs: number;
-  /** The affected replica, or null for an action on a link or a message. */
+  /** The replica that handled this event, or null for a user action on a network link or a message. */
   readonly replica: NodeId | null;
   readonly cause: Cause;
-  /** The replica's state before the step. Null if no replica is affected or it was down. */
+  /**
+   * The state, before this step, of the replica that handled it. Null if the step involved no replica, or
+   * that replica was down.
+   */
   readonly before: StateBefore | null;
   readonly effects: readonly Effect[];
 }

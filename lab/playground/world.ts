@@ -69,8 +69,8 @@ export class World {
   }
 
   /**
-   * Advances the clock, and discards messages that reach crashed replicas. No event for a running replica may
-   * be due before `atMs`.
+   * Advances the simulated clock to `atMs`, and discards messages that reach crashed replicas by then. The
+   * caller must first have run every earlier event of the running replicas.
    */
   advanceTo(atMs: number): void {
     this.#now = atMs;

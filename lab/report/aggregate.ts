@@ -4,7 +4,10 @@ import { rerunCommand } from './replay.ts';
 import type { Style } from './style.ts';
 import { formatVerdict, operationsLine, row, titleOf } from './terminal.ts';
 
-/** The maximum number of seeds that a summary lists individually. Any further seeds are only counted. */
+/**
+ * The maximum number of seeds in a list, such as the seeds that failed, in the printed summary of many runs.
+ * For further seeds, only their number is printed.
+ */
 const SEEDS_LISTED_MAX = 10;
 
 /**

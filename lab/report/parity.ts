@@ -17,8 +17,8 @@ export function comparisonOf({ simulated, processes }: ParityResult): 'agreed' |
 const HEADINGS = ['', 'verdict', 'leaders', 'acknowledged', 'unavailable', 'median', 'p99'];
 
 /**
- * Formats a comparison of the two results, with a line for each, and lists the settings that real processes
- * do not support. Ends with a newline.
+ * Formats a comparison of one scenario's results in the simulator and on real processes, with a line for
+ * each. Also lists the scenario settings that real processes do not support. Ends with a newline.
  */
 export function formatPair(pair: ParityResult, style: Style): string {
   const { simulated, processes } = pair;

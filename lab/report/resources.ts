@@ -4,7 +4,7 @@ import type { ResourceSample } from '../world/results/run-result.ts';
 const ROWS = 12;
 /**
  * The minimum time covered by a row of the resource-use table. Each replica reports its memory, open files
- * and disk use at least once in this time.
+ * and disk use at least once in this time, so no row lacks values.
  */
 const ROW_MS_MIN = 4_000;
 
@@ -85,7 +85,8 @@ function splitByTime(samples: readonly ResourceSample[], count: number): Resourc
 }
 
 function spanOf(samples: readonly ResourceSample[]): { readonly fromMs: number; readonly ms: number } {
-  // Use `reduce` instead of spreading: a day has more samples than a call can take arguments.
+  // Use `reduce` instead of `Math.min(...times)`: a day-long run has more samples than a function call can
+  // take arguments.
   const fromMs = samples.reduce((least, { atMs }) => Math.min(least, atMs), Number.POSITIVE_INFINITY);
   const toMs = samples.reduce((most, { atMs }) => Math.max(most, atMs), 0);
   return { fromMs, ms: toMs - fromMs + 1 };

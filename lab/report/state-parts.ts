@@ -1,6 +1,6 @@
 /**
- * A replica's state description, split into its parts and keyed by topic: for example, `commit` maps to
- * `commit=7`.
+ * The fields of the one-line text that `describeState` prints for a replica's Raft state, keyed by field
+ * name. For example, the key `commit` maps to the text `commit=7`.
  */
 export type StateParts = Map<string, string>;
 
@@ -9,12 +9,18 @@ const PART =
 const ROLE = /^(follower|pre-candidate|candidate|leader)$/;
 const REMOVED_PREFIX = 'no more ';
 
-/** Splits the output of `describeState`, which starts with the replica's id, into its parts. */
+/**
+ * Splits a replica's one-line state, as printed by `describeState`, into fields such as `commit=7`. The
+ * replica id at the start of the line is dropped.
+ */
 export function parseStateParts(state: string): StateParts {
   return applyChanges(new Map(), state.slice(state.indexOf(' ') + 1));
 }
 
-/** Returns the state that results from applying the output of `describeChanges` to `before`. */
+/**
+ * Returns a replica's state fields after applying `changes`, a list of added, changed and removed fields from
+ * `describeChanges`, to `before`.
+ */
 export function applyChanges(before: StateParts, changes: string): StateParts {
   const parts = new Map(before);
   for (const part of changes.match(PART) ?? []) {

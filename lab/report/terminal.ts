@@ -88,7 +88,8 @@ function injectionLines(injections: readonly Injection[]): string[] {
 }
 
 /**
- * Returns a suffix that names the affected replicas, unless the fault's description already names them all.
+ * Returns a suffix such as `(on n1, n2)` for a printed fault, naming the replicas that the fault was injected
+ * into. Returns an empty string if the fault's description already names them all.
  */
 function affectedSuffix({ what, on }: Injection): string {
   const words = what.split(/[^\w.-]+/);

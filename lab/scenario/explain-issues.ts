@@ -3,15 +3,18 @@ import { spellingHint } from './did-you-mean.ts';
 import type { ScenarioProblem } from './problems.ts';
 import type { Path, YamlDocument } from './yaml-document.ts';
 
-/** A zod issue with its full path, extracted from any unions that contained it. */
+/**
+ * A zod validation issue with its full path from the root of the scenario. Issues that zod nests inside a
+ * union's issue are lifted out to this form.
+ */
 export interface FlatIssue {
   readonly path: Path;
   readonly issue: z.core.$ZodIssue;
 }
 
 /**
- * Flattens zod issues. If a value matches no branch of a union, returns the issues of the branch that the
- * author evidently intended.
+ * Flattens nested zod validation issues into a list. If a value matches no branch of a union, returns the
+ * issues of the branch that the scenario's author evidently meant, judging by the value's type.
  */
 export function flattenIssues(issues: readonly z.core.$ZodIssue[], above: Path = []): FlatIssue[] {
   return issues.flatMap((issue) => {

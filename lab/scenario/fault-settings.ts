@@ -231,7 +231,10 @@ const membership = section({
       'Parts that are no longer valid by then are skipped. This fault ends by itself, so it takes no `for`.',
   );
 
-/** The keys that name the fault of a timeline step, as listed in messages and in the reference. */
+/**
+ * The YAML keys that choose the kind of fault in a timeline step, as listed in error messages and in the
+ * scenario reference.
+ */
 export const faultKeys = [
   'partition',
   'network',
@@ -262,7 +265,10 @@ export const triggers = [
   'storage-opened',
 ] as const satisfies readonly TriggerName[];
 
-/** The schema of one timeline step. The parser adds the line number afterwards. */
+/**
+ * The schema of one step (one fault) of a scenario's timeline. The result lacks the step's line number in the
+ * file, which `parseScenario` adds afterwards.
+ */
 export const step = section({
   at: duration({ positive: false }).describe(
     'When the fault starts, measured from the election of the first leader.',

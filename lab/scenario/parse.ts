@@ -62,8 +62,8 @@ function readScenario(document: YamlDocument, problems: ScenarioProblem[], file:
 }
 
 function explainContradiction(document: YamlDocument, contradiction: Contradiction): ScenarioProblem {
-  // Report the conflict at the longest prefix of its path that exists in the file. For example, the shorthand
-  // `partition: leader` has no `on` key to point to.
+  // Report a conflict between settings at the longest prefix of the setting's path that exists in the YAML
+  // file. For example, the shorthand `partition: leader` has no `on` key to point to.
   const path = contradiction.path.filter(
     (_, at, all) => valueAt(document.value, all.slice(0, at + 1)) !== undefined,
   );

@@ -93,7 +93,10 @@ export interface SnapshotSpec {
 
 export interface NetworkSpec {
   readonly latency: DurationRange;
-  /** Probabilities in thousandths (0 to 1000), so that the simulation needs only integer arithmetic. */
+  /**
+   * The probability that a message is lost, and below it that a message is duplicated. Both are in
+   * thousandths (0 to 1000), so that the simulation needs only integer arithmetic.
+   */
   readonly lossPerMille: number;
   readonly duplicatePerMille: number;
   /** The bandwidth of each link. Null or undefined means no limit. */
@@ -219,7 +222,10 @@ export type Fault =
   | {
       readonly kind: 'network';
       readonly on: Selector;
-      /** The replicas at the other end of the links. Default: all others. */
+      /**
+       * Limits the network fault to the links between the replicas in `on` and these replicas. Default: all
+       * other replicas.
+       */
       readonly from?: Selector;
       readonly latency: DurationRange | null;
       readonly lossPerMille: number | null;
@@ -293,7 +299,7 @@ export type PartitionShape =
   | { readonly shape: 'ring'; readonly on: Selector };
 
 export type StateMachineFaultSpec =
-  /** The state machine finishes applying no command until the fault ends. */
+  /** A fault that makes the state machine hang: no command finishes applying until the fault ends. */
   | { readonly how: 'hangs' }
   /** Each command takes `latency` to apply. */
   | { readonly how: 'slows'; readonly latency: DurationRange }
@@ -313,7 +319,9 @@ export type DiskFaultSpec =
    * `places` is `all`.
    */
   | { readonly how: 'rots'; readonly what: RotTarget; readonly places: number | 'all' }
-  /** The disk completes no operation until the fault ends, and then completes all of them. */
+  /**
+   * A fault that makes the disk hang: its operations are held until the fault ends, and then all complete.
+   */
   | { readonly how: 'hangs' }
   /** Each disk operation takes `latency`. */
   | { readonly how: 'slows'; readonly latency: DurationRange };

@@ -30,9 +30,11 @@ import {
 import { parseSize, sizeExpected, sizePattern } from './values/sizes.ts';
 
 /**
- * Schema builders for the kinds of value in a scenario. The message of each zod issue states only what was
- * expected; explain-issues.ts adds what was found and where. A message that begins with `one of ` must
- * continue with words separated by `, `, from which spelling suggestions are taken.
+ * Returns the schema of a scenario setting whose value is one of `words`.
+ *
+ * In all schemas of this file, a zod error message states only what was expected; explain-issues.ts adds what
+ * was found and where. A message that begins with `one of ` must continue with words separated by `, `,
+ * because spelling suggestions are taken from that list.
  */
 export function keyword<const Words extends readonly string[]>(words: Words) {
   return z.enum(words, { error: `one of ${words.join(', ')}` });
@@ -56,7 +58,11 @@ export function flag() {
   return z.boolean({ error: 'true or false' });
 }
 
-/** @param options.least - The minimum duration, in scenario syntax such as `1s`. */
+/**
+ * Returns the schema of a duration setting, such as `150ms`.
+ *
+ * @param options.least - The minimum duration, in scenario syntax such as `1s`.
+ */
 export function duration(options: { readonly positive: boolean; readonly least?: string }) {
   const { least = '0ms' } = options;
   return text(durationExpected, (found) => {
@@ -82,7 +88,11 @@ export function percentage() {
   return text(percentageExpected, parsePercentage).meta({ pattern: percentagePattern });
 }
 
-/** @param least - The minimum size, in scenario syntax such as `64KiB`. */
+/**
+ * Returns the schema of a size setting, such as `256KiB`.
+ *
+ * @param least - The minimum size, in scenario syntax such as `64KiB`.
+ */
 export function size(least = '0B') {
   return text(sizeExpected, (found) => {
     const result = parseSize(found);

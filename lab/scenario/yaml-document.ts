@@ -16,9 +16,12 @@ export type Path = readonly PropertyKey[];
 /** A YAML document as plain values, with a way to look up their positions in the source text. */
 export interface YamlDocument {
   readonly value: unknown;
-  /** Returns the position of the value at `path`, or of its nearest existing ancestor. */
+  /**
+   * Returns the line and column, in the YAML text, of the value at `path`, or of its nearest existing
+   * ancestor.
+   */
   locate(path: Path): Position;
-  /** Returns the position of the last key in `path`. */
+  /** Returns the line and column, in the YAML text, of the last key in `path` (rather than of its value). */
   locateKey(path: Path): Position;
 }
 

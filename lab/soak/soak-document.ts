@@ -5,7 +5,8 @@ import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
 
 const REPLICAS = 3;
 /**
- * The interval between faults. A fault lasts for at most half of it, and the cluster recovers in the rest.
+ * The interval between the faults of a soak test. A fault lasts for at most half of the interval, which
+ * leaves the other half for the cluster to recover.
  */
 const FAULT_INTERVAL_MS = 4_500;
 /**

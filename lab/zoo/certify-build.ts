@@ -2,7 +2,10 @@ import { type FileStorageOptions, fileStorage } from '../../src/storage/index.ts
 import { certify } from '../certification/certify.ts';
 import type { Detection } from './detection.ts';
 
-/** Certifies this build's file storage with each backend, and stops at the first failure. */
+/**
+ * Runs the storage certification (simulated crashes and corruption) on this build's file storage, with each
+ * backend in turn, to detect a deliberately inserted bug. Stops at the first failure.
+ */
 export async function certifyBuild(seed: number, now: () => number): Promise<Detection> {
   const startedAt = now();
   let runs = 0;

@@ -6,7 +6,7 @@ import type { Detection } from './detection.ts';
 import type { Mutant } from './mutant.ts';
 import { soakBuild } from './soak-build.ts';
 
-/** The settings of one attempt to detect a mutant. */
+/** The settings of one attempt to detect a mutant (a build with one deliberate bug). */
 export interface MutantRunRequest {
   readonly instrument: Mutant['instrument'];
   readonly seed: number;
@@ -18,8 +18,9 @@ export interface MutantRunRequest {
 }
 
 /**
- * Tests the build that contains this module, normally a mutated copy, until the requested instrument finds a
- * violation or gives up.
+ * Searches for a bug in the build that contains this module, normally a copy with one deliberate bug. Runs
+ * the tool that the request names (the fuzzer, storage certification, or faults on real processes) until it
+ * finds a violation or gives up.
  */
 export function runMutant(request: MutantRunRequest, now: () => number): Promise<Detection> {
   switch (request.instrument) {
@@ -48,7 +49,8 @@ async function fuzzAndShrink(
 ): Promise<Detection> {
   const startedAt = now();
   const { findings, runs } = await runCampaign({
-    // Skip the rest of the round after the first violation.
+    // The fuzzer runs scenarios in batches. One violation is enough to detect the deliberate bug, so skip the
+    // rest of the batch after the first.
     pool: {
       runAll: (requests) => pool.runAll(requests, ({ violation }) => violation !== null),
     },

@@ -1,6 +1,6 @@
 /** A known bug that can be planted (patched) into a copy of the build, to check that the lab detects it. */
 export interface Mutant {
-  /** The name that selects the mutant on the command line of `kontiki zoo`. */
+  /** The name that selects this deliberate bug (mutant) on the command line of `kontiki zoo`. */
   readonly name: string;
   /** A one-sentence description of the bug. */
   readonly description: string;
@@ -15,8 +15,9 @@ export interface Mutant {
    */
   readonly instrument?: 'fuzz' | 'certify' | 'processes';
   /**
-   * Marks a mutant that only a hand-written test has to detect (see test/lab/zoo/detection.test.ts).
-   * `kontiki zoo` skips it unless it is named on the command line.
+   * Marks a deliberate bug that the general-purpose tools, such as the fuzzer, are not expected to find. A
+   * dedicated test in test/lab/zoo/detection.test.ts detects it instead. `kontiki zoo` skips it unless it is
+   * named on the command line.
    */
   readonly testOnly?: true;
   /** The path of the compiled file to patch, relative to the build directory. */
@@ -29,8 +30,8 @@ export interface Edit {
   /** The text to replace, formatted as the compiler emits it. It must occur exactly once in the file. */
   readonly find: string;
   /**
-   * The replacement text. The compiler does not check it, so update it by hand when an identifier that it
-   * uses is renamed.
+   * The JavaScript that replaces `find` to introduce the bug. The compiler does not check this string, so
+   * update it by hand when an identifier that it uses is renamed.
    */
   readonly plant: string;
 }

@@ -8,7 +8,9 @@ import { snapshotMutants } from './mutants/snapshots.ts';
 import { storageMutants } from './mutants/storage.ts';
 import { transportMutants } from './mutants/transport.ts';
 
-/** All mutants, sorted by name. `kontiki zoo` runs them in this order. */
+/**
+ * All deliberate bugs (mutants) for mutation testing, sorted by name. `kontiki zoo` tests them in this order.
+ */
 export const mutants: readonly Mutant[] = [
   ...electionMutants,
   ...membershipMutants,

@@ -5,7 +5,10 @@ import { runOnProcesses } from '../world/processes/run-scenario.ts';
 import { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import type { Detection } from './detection.ts';
 
-/** The duration of one run, not counting cluster startup and the final checks. */
+/**
+ * The duration of one run of random faults on real processes, not counting cluster startup and the final
+ * checks.
+ */
 const RUN_SECONDS = 30;
 
 /**

@@ -15,7 +15,10 @@ export interface FuzzRequest {
   readonly shard: { readonly part: number; readonly of: number };
 }
 
-/** Parses the arguments, and appends any errors to `problems`. The request is valid only if there are none. */
+/**
+ * Parses the arguments of `kontiki fuzz`, and appends any errors to `problems`. The returned settings are
+ * valid only if no error was appended.
+ */
 export function readFuzzRequest(args: FuzzArguments, env: CliEnvironment, problems: string[]): FuzzRequest {
   const timeMs = durationOption('--time', args.time, problems);
   if (timeMs === 0)

@@ -118,8 +118,8 @@ async function shrinkAndSave(
 }
 
 /**
- * Returns a scenario name that is not yet used in the folder, so that earlier findings, which the user may
- * have edited, are not overwritten.
+ * Returns `wanted`, with a number appended if the folder already has a scenario file of that name. This keeps
+ * the failing scenarios saved by earlier fuzzing, which the user may have edited, from being overwritten.
  */
 function unusedName(folder: string, wanted: string): string {
   let name = wanted;

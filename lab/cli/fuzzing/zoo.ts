@@ -21,8 +21,8 @@ import { zooHeading, zooRow, zooSummary } from './zoo-table.ts';
 
 const SHRINK_MS = 20_000;
 /**
- * The folder of this build. Copies of it with deliberate bugs are created next to it, so that they resolve
- * the same dependencies.
+ * The folder of the running build of Kontiki. Mutation testing creates its copies with deliberate bugs next
+ * to this folder, so that they resolve the same npm dependencies.
  */
 const build = fileURLToPath(new URL('../../..', import.meta.url));
 

@@ -7,7 +7,10 @@ import { formatCount, formatCounted } from '../../report/quantities.ts';
 
 const TEXT_SHOWN = 200;
 const HEX_BYTES_SHOWN = 64;
-/** Longer commands are shown as hex: decoding one only to print its beginning is not worth the cost. */
+/**
+ * The size limit for decoding a log entry's command for display. Longer commands are shown as hex, because
+ * only their beginning is printed, which is not worth the cost of decoding.
+ */
 const DECODE_BYTES_MAX = 64 * 1024;
 
 const codec = msgpackCodec();
@@ -55,7 +58,8 @@ export function formatCommand(bytes: Uint8Array): string {
 function msgpackText(bytes: Uint8Array): string | null {
   try {
     const value = codec.decode(bytes);
-    // Many byte strings happen to decode. Accept the value only if it encodes back to the same bytes.
+    // Bytes in another format often happen to be valid MessagePack. Accept the decoded value only if it
+    // encodes back to the same bytes.
     return isJsonValue(value) && Buffer.compare(codec.encode(value), bytes) === 0
       ? truncate(JSON.stringify(value))
       : null;

@@ -45,7 +45,10 @@ export async function inspectCommand(
   });
 }
 
-/** Prints each entry as soon as it is read, because the range may be large. */
+/**
+ * Prints the log entries that `--entries` requests. Each is printed as soon as it is read, because there may
+ * be very many.
+ */
 async function printEntries(
   found: StoppedDirectory | UnidentifiedDirectory,
   { range, group, env }: { range: EntryRange; group: string | undefined; env: CliEnvironment },

@@ -3,8 +3,8 @@ import { type CliEnvironment, interruptible, messageOf, refuse } from '../enviro
 import { type ExitCode, exitCode } from '../exit-code.ts';
 
 /**
- * Runs a command that creates data directories, either all of them or none. Ctrl-C stops the command at its
- * next step, after it has removed its partial output.
+ * Runs a CLI command that creates data directories, such as `kontiki restore`. Either all the directories are
+ * created or none: on Ctrl-C, the command stops at its next step and removes its partial output.
  */
 export async function offlineCommand(
   name: 'restore' | 'recover' | 'adopt',

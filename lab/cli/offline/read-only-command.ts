@@ -16,8 +16,8 @@ export type ReadResult<T> =
   | { readonly directory: string; readonly refused: InspectionRefused };
 
 /**
- * Reads directories one after another, continuing after a directory is refused. Calls `onResult` for each
- * directory, and `onFinished` with all results.
+ * Reads data directories one after another, continuing even if one is refused (for example because it is in
+ * use). Calls `onResult` for each directory, and `onFinished` with all results.
  *
  * @returns Exit code 2 if any directory was refused, otherwise the code that `onFinished` returns.
  */

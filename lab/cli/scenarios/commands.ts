@@ -21,8 +21,8 @@ export const run = {
       repeats: true,
     },
   },
-  // Pass unknown options on to the command, so that it can report them together with all other invalid
-  // arguments.
+  // Do not let the argument parser refuse unknown options. `kontiki run` reports them itself, together with
+  // all other invalid arguments.
   allowsUnknownOptions: true,
   help: `
 Exit codes:

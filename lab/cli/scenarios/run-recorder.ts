@@ -5,7 +5,10 @@ import { type RunResult, verdicts } from '../../world/results/run-result.ts';
 import type { ReportMode } from './run-request.ts';
 import type { ChosenWorld, Runner } from './world.ts';
 
-/** Selects the runs that get an HTML report. */
+/**
+ * Selects the runs that get an HTML report: in mode `one` the run with the worst result, and otherwise the
+ * first run that failed each checker.
+ */
 export function runsToReport(results: readonly RunResult[], mode: ReportMode): readonly RunResult[] {
   const [first] = results;
   if (first === undefined) return [];

@@ -25,7 +25,10 @@ export interface RunRequest {
   readonly files: readonly ResultFile[];
   /** Which runs get an HTML report, or null for none. */
   readonly reportMode: ReportMode | null;
-  /** Whether stdout carries machine-readable results. Output for humans then goes to stderr. */
+  /**
+   * Whether the user asked for JSON or other result files on stdout (as with `--json -`). Output for humans
+   * then goes to stderr.
+   */
   readonly printsResults: boolean;
 }
 
@@ -33,8 +36,8 @@ const RUNS_MAX = 1_000_000;
 const OPTIONS = [...Object.keys(run.parameters).flatMap((syntax) => /^--\S+/.exec(syntax) ?? []), '--help'];
 
 /**
- * Validates all arguments before anything runs, and returns the request. If any is invalid, appends all
- * errors to `problems` and returns null.
+ * Validates all arguments of `kontiki run` before any scenario runs, and returns them in parsed form. If any
+ * is invalid, appends all errors to `problems` and returns null.
  */
 export function readRunRequest(
   { scenarios: positionals, seed, runs, jobs, json, junit, report, world }: RunArguments,
@@ -43,7 +46,8 @@ export function readRunRequest(
 ): RunRequest | null {
   const first = integerOption('--seed', seed ?? '1', 0, SEED_MAX, problems);
   const count = integerOption('--runs', runs ?? '1', 1, RUNS_MAX, problems);
-  // Parallel runs on real processes would compete for the CPU, which makes their time bounds meaningless.
+  // Allow only one run at a time on real processes. Parallel runs would compete for the CPU, and could miss a
+  // scenario's deadlines for that reason alone.
   const jobsMax = world === 'processes' ? 1 : JOBS_MAX;
   const threads = integerOption(
     '--jobs',

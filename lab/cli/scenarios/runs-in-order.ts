@@ -7,8 +7,8 @@ import type { RunRequest } from './run-request.ts';
 import type { ChosenWorld } from './world.ts';
 
 /**
- * The number of runs queued per worker thread. Results are consumed in order, so without a queue the other
- * threads would sit idle while one long run finishes.
+ * The number of scenario runs queued per worker thread. Results are consumed in a fixed order, so without
+ * queued work the other threads would sit idle while the next result waits for one long run.
  */
 const RUNS_AHEAD_PER_JOB = 4;
 

@@ -28,7 +28,10 @@ interface Schema {
   readonly anyOf?: readonly Schema[];
 }
 
-/** An example value for each kind of fault, used in the sample timeline steps. */
+/**
+ * An example value for each kind of fault, for the sample timeline steps in the Markdown reference of
+ * scenario settings.
+ */
 const faultExamples: Readonly<Record<(typeof faultKeys)[number], string>> = {
   partition: '{on: leader, from: one follower, direction: outgoing}',
   network: '{on: all, latency: 50ms..200ms, loss: 5%}',

@@ -108,8 +108,8 @@ async function validateBuild(path: string, build: string): Promise<string | null
 }
 
 /**
- * Checks that a Toxiproxy answers at the URL. Otherwise a wrong URL would only be noticed after all processes
- * have started.
+ * Checks that a Toxiproxy answers at the URL given with `--toxiproxy`, and returns any error messages.
+ * Without this check, a wrong URL would only be noticed after all replica processes had started.
  */
 async function validateToxiproxy(url: string): Promise<string[]> {
   const found = `--toxiproxy: found ${JSON.stringify(url)}`;

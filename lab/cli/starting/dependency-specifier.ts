@@ -19,8 +19,8 @@ export interface DependencySpecifier {
  */
 export function dependencySpecifier(folder: string): DependencySpecifier {
   const declared = [folder, packageFolder].flatMap(foldersUpFrom).flatMap(declaredDependency)[0];
-  // No `package.json` depends on Kontiki, so it runs from a checkout or a global install. Refer to its
-  // folder.
+  // No `package.json` that depends on Kontiki was found, so this CLI runs from a checkout or a global
+  // install. Make the new project depend on the folder that the CLI runs from.
   if (declared === undefined) return { specifier: `file:${relative(folder, packageFolder)}`, tarball: null };
   const { specifier, path } = declared;
   if (path === null) return { specifier, tarball: null };

@@ -37,8 +37,9 @@ export function initCommand({ folder: directory }: ArgumentsOf<typeof init>, env
 }
 
 /**
- * Names the project's Raft group after its folder. Two projects on one machine use the same ports, and
- * distinct group names keep each from mistaking the other's servers for its own.
+ * Names the Raft group of a project created by `kontiki init` after the project's folder. All such projects
+ * use the same ports, so distinct group names keep two projects on one machine from mistaking each other's
+ * servers for their own.
  */
 function setGroupName(folder: string): void {
   const server = join(folder, 'server.mjs');
@@ -50,8 +51,8 @@ function setGroupName(folder: string): void {
 }
 
 /**
- * Writes `package.json`, and copies Kontiki's tarball if it was installed from one, so that `npm install`
- * also works in a copy of the project.
+ * Writes the new project's `package.json`. If Kontiki was installed from a tarball, also copies that tarball
+ * into the project, so that `npm install` still works when the project is copied elsewhere.
  *
  * @returns The names of the files written.
  */

@@ -6,7 +6,7 @@ import { shippedScenarios } from '../scenarios/shipped-scenarios.ts';
 interface CommandCompletions {
   readonly name: string;
   readonly options: readonly string[];
-  /** Argument values to offer in addition to file names. */
+  /** The values that shell completion offers for this command's arguments, in addition to file names. */
   readonly values: readonly string[];
 }
 

@@ -8,7 +8,10 @@ import { statusLabels, statusOf, termOf } from './replica-status.ts';
 interface ClusterDiagramProps {
   readonly player: Player;
   readonly select: (id: NodeId) => void;
-  /** If true, messages are shown at a fixed position and are not animated. */
+  /**
+   * Whether the user prefers reduced motion. If so, the cluster diagram shows messages in flight at a fixed
+   * position instead of animating them.
+   */
   readonly reducedMotion: boolean;
 }
 

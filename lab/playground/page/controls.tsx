@@ -2,7 +2,7 @@ import { type Player, speeds } from './player.ts';
 
 interface ControlsProps {
   readonly player: Player;
-  /** Applies an update to the player and re-renders the page. */
+  /** Applies `update` to the playground's state (`Player`) and re-renders the page. */
   readonly change: (update: (player: Player) => void) => void;
 }
 

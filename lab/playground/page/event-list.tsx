@@ -4,13 +4,16 @@ import type { Step } from '../step.ts';
 
 const ITEMS = 40;
 /**
- * The number of recent steps that are searched for events to list. It is large because an idle cluster
- * produces many heartbeats and few events worth showing.
+ * The number of recent simulation steps that the playground searches to fill its list of events. It is large
+ * because in an idle cluster most steps are heartbeats, which are not listed individually.
  */
 const SCANNED_STEPS_MAX = 2_000;
 
 interface Item {
-  /** The number of the step that this list item shows, or of the latest step if the item combines several. */
+  /**
+   * The number of the simulation step that this item of the event list shows, or of the latest step if the
+   * item combines several.
+   */
   readonly number: number;
   readonly step: Step;
   readonly explanation: Explanation;
@@ -26,7 +29,8 @@ function explanationOf(step: Step): Explanation {
 }
 
 /**
- * Returns the items of the event list, newest first. Consecutive routine steps are combined into one item.
+ * Returns the items of the playground's event list, newest first. Consecutive routine steps, such as
+ * heartbeats, are combined into one item.
  */
 function itemsOf(steps: readonly Step[]): Item[] {
   const items: Item[] = [];

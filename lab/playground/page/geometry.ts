@@ -10,7 +10,10 @@ export const SIZE = { width: 530, height: 530 };
 export const RADIUS = 50;
 const RING = 200;
 const MIDDLE: Point = { x: 265, y: 265 };
-/** The sideways offset of a message from its link, so that messages in opposite directions do not overlap. */
+/**
+ * How far to the side of the line between two replicas a message is drawn, so that messages in opposite
+ * directions do not overlap.
+ */
 const LANE_OFFSET = 9;
 
 /** Returns the position of each replica on a ring, with the first at the top. */
@@ -24,7 +27,8 @@ export function positionsOf({ replicas }: World): Map<NodeId, Point> {
 }
 
 /**
- * Returns the point at `fraction` (0 to 1) of the way from the edge of one replica to the edge of the other.
+ * Returns the point at `fraction` (0 to 1) of the way between two replicas in the cluster diagram, measured
+ * between the edges of their circles.
  */
 export function pointOnLink(from: Point, to: Point, fraction: number): Point {
   const length = Math.hypot(to.x - from.x, to.y - from.y);

@@ -18,7 +18,7 @@ const entries: Message = {
 };
 const beat: Message = { kind: 'Heartbeat', term: 1, round: 1, leaderCommit: 0, freshness: null };
 
-/** The legend for the message symbols. */
+/** The legend that explains the symbols for Raft messages in the playground's cluster diagram. */
 export function Legend() {
   return (
     <p class="legend hint">

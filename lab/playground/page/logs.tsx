@@ -3,7 +3,10 @@ import type { Replica } from '../replica.ts';
 import type { World } from '../world.ts';
 import { letterOf } from './letters.ts';
 
-/** The number of log entries shown, which is as many as fit across a phone screen. */
+/**
+ * The number of entries of each replica's log that the playground shows, which is as many as fit across a
+ * phone screen.
+ */
 const SHOWN = 9;
 
 /** A table of the latest entries in each replica's log. */

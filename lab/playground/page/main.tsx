@@ -21,8 +21,8 @@ import css from './style.css';
  */
 const FIRST_SEED = 46;
 /**
- * The most time that one animation frame may advance, so that events are not skipped after the browser
- * pauses.
+ * The most real time by which one animation frame advances the playground. Without this limit, playback would
+ * jump over many events after the browser had suspended the page.
  */
 const FRAME_MS_MAX = 100;
 

@@ -11,7 +11,10 @@ interface MessagesProps {
   readonly reducedMotion: boolean;
 }
 
-/** How far along its link a message is shown when animations are disabled. */
+/**
+ * When animations are disabled, a message in flight is drawn at this fraction of the way from its sender to
+ * its recipient.
+ */
 const STATIC_FRACTION = 0.3;
 
 export function Messages({ player, positionOf, reducedMotion }: MessagesProps) {

@@ -36,9 +36,15 @@ export class Player {
   isPlaying = true;
   speed: number = 2;
   selected: NodeId | null = null;
-  /** Incremented whenever a different run is shown. */
+  /**
+   * A counter that is incremented whenever the playground switches to a different run, so that the page knows
+   * to re-render.
+   */
   generation = 0;
-  /** The simulated time since the last whole millisecond, used for smooth animation. */
+  /**
+   * The playback time beyond the simulation's clock, which counts only whole milliseconds. It is used to
+   * animate messages smoothly.
+   */
   #fractionMs = 0;
 
   constructor(run: Run) {

@@ -1,7 +1,8 @@
 import type { Replica } from '../replica.ts';
 
 /**
- * The status that a replica is shown with. Each status has its own label and outline, as well as a colour.
+ * The status of a replica as the playground displays it. Each status has its own label, outline and colour.
+ * `asks` means that the replica is in a pre-vote, and `learns` that it is a learner.
  */
 export type ReplicaStatus = 'leads' | 'follows' | 'asks' | 'campaigns' | 'down' | 'learns' | 'outside';
 

@@ -5,7 +5,7 @@ import type { Player } from './player.ts';
 interface Export {
   readonly title: string;
   readonly text: string;
-  /** The file name to offer for download. */
+  /** The file name under which the exported text is offered for download, if it can be downloaded. */
   readonly file?: string;
 }
 

@@ -20,8 +20,9 @@ const STEPS_BYTES_MAX = 12_000_000;
  */
 const INDEXES_MAX = 5_000;
 /**
- * Matches the descriptions of faults that end by themselves. Any other fault that was not healed lasted until
- * the end of the run.
+ * Matches the descriptions of faults that end by themselves, such as a failed disk write. The report's
+ * timeline shows these as a point in time, and any other fault that was never healed as lasting until the end
+ * of the run.
  */
 const MOMENTARY = /^(membership|hand-over):|( fails| rot| throws( \d+ times)?)$/;
 /**
@@ -36,7 +37,7 @@ export interface PageData {
   readonly operationLines: PackedLines;
   /**
    * The run's recorded events, in compressed blocks that each cover a time range. A block is null if it was
-   * omitted to limit the size of the page.
+   * omitted to limit the size of the HTML report.
    */
   readonly blocks: readonly (StepBlock | null)[];
 }

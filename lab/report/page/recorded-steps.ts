@@ -14,7 +14,7 @@ import type { PackedSteps } from './timeline.ts';
 export interface StepBlock {
   readonly fromMs: number;
   readonly toMs: number;
-  /** `PackedSteps` as JSON, deflated. */
+  /** The events of this block: a `PackedSteps` value, serialized as JSON and compressed with deflate. */
   readonly bytes: Uint8Array;
 }
 
@@ -43,8 +43,9 @@ export class RecordedSteps {
   readonly #closed: StepBlock[] = [];
   readonly #open: OpenBlock[] = [];
   /**
-   * Messages that are in flight or lost, and writes that are not yet durable, keyed by description, oldest
-   * first.
+   * The recorded send and write events that still lack an end time, because the message has not arrived (it
+   * may be lost) or the disk write is not yet durable. Keyed by a description of the message or write; each
+   * list is oldest first.
    */
   readonly #inFlight = new Map<string, Step[]>();
   readonly #states = new Map<string, StateParts>();

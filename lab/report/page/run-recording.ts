@@ -18,7 +18,8 @@ interface MutableLane {
 }
 
 /**
- * The minimum interval between samples of the commit and applied indexes. More points would not be visible.
+ * The minimum interval between samples of a replica's commit and applied indexes for the chart in the HTML
+ * report. More points would not be visible.
  */
 const INDEXES_EVERY_MS = 50;
 
@@ -34,7 +35,10 @@ export class RunRecording {
   readonly #hasFullState: boolean;
   operations: readonly Operation[] = [];
 
-  /** @param hasFullState - False on real processes, which report only part of their state. */
+  /**
+   * @param hasFullState - Whether replicas report their complete Raft state, as they do in the simulator.
+   *   Pass false for a run on real processes, which report only part of it.
+   */
   constructor({ hasFullState = true }: { readonly hasFullState?: boolean } = {}) {
     this.#hasFullState = hasFullState;
     this.steps = new RecordedSteps(hasFullState ? describeState : describeRole);
@@ -117,7 +121,7 @@ function isOutOfSpace(error: unknown): boolean {
 
 /**
  * Describes only a replica's role and term, for runs on real processes. A process reports its state only when
- * one of those changes, so the log state in its last report would be out of date.
+ * its role or term changes, so anything else in that report, such as its log indexes, would be out of date.
  */
 function describeRole({ self, role, hardState }: RaftState): string {
   return `${self.id} ${role} term=${hardState.term}`;

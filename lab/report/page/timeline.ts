@@ -9,7 +9,10 @@ export interface TimelineData {
   readonly lanes: readonly Lane[];
   readonly faults: readonly TimelineFault[];
   readonly operations: OperationColumns;
-  /** The longest period in which clients were waiting and no operation was acknowledged. */
+  /**
+   * The longest period of the run in which clients were waiting and no operation was acknowledged, or null if
+   * there was none.
+   */
   readonly outage: { readonly fromMs: number; readonly toMs: number } | null;
   readonly violation: ViolationEvidence | null;
   /**
@@ -18,8 +21,8 @@ export interface TimelineData {
    */
   readonly blocks: readonly { readonly fromMs: number; readonly toMs: number; readonly isKept: boolean }[];
   /**
-   * The `kontiki replay` command with which a reader can print events that were omitted from the page. Null
-   * for a run on real processes, which cannot be replayed.
+   * The `kontiki replay` command with which a reader can print events that were omitted from the HTML report.
+   * Null for a run on real processes, which cannot be replayed.
    */
   readonly replay: string | null;
 }
@@ -68,7 +71,7 @@ export interface OperationColumns {
    * if it had none.
    */
   readonly took: readonly number[];
-  /** One letter per operation: `o` for ok, `f` for failed, `u` for unknown. */
+  /** The outcome of each client operation, as one letter: `o` for ok, `f` for failed, `u` for unknown. */
   readonly outcomes: string;
 }
 
@@ -77,9 +80,12 @@ export interface ViolationEvidence {
   readonly atMs: number;
   readonly message: string;
   readonly checker: string;
-  /** The operations that cannot be linearized. Empty for other kinds of violation. */
+  /**
+   * If the run violated linearizability, the client operations that cannot be linearized. Empty for other
+   * kinds of violation.
+   */
   readonly nonLinearizable: readonly EvidenceOperation[];
-  /** An excerpt of each replica's log around the entry that the violation concerns. */
+  /** If the run's violation concerns a log entry, an excerpt of each replica's log around that entry. */
   readonly logs: readonly LogExcerpt[];
 }
 
@@ -87,8 +93,8 @@ export interface EvidenceOperation {
   readonly client: number;
   readonly fromMs: number;
   /**
-   * When the operation was acknowledged. Null if it never was, in which case it may have taken effect at any
-   * time.
+   * When this client operation was acknowledged. Null if it never was, in which case it may have taken effect
+   * at any time after its call.
    */
   readonly toMs: number | null;
   readonly what: string;

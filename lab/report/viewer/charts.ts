@@ -5,9 +5,9 @@ import type { Painter } from './painter.ts';
 import { type Span, ticksOf } from './span.ts';
 
 /**
- * The charts are rendered without a library because they must share one time axis with the rest of the
- * timeline, which shows each replica's roles and messages. Chart libraries give each chart its own axis,
- * canvas and cursor.
+ * This file draws the HTML report's charts without a chart library, because they must share one time axis
+ * with the rest of the timeline, which shows each replica's roles and messages. Chart libraries give each
+ * chart its own axis, canvas and cursor.
  */
 
 const LATENCIES_MS = { least: 0.1, most: 10_000 };

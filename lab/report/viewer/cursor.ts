@@ -8,18 +8,18 @@ const OPERATIONS_MAX = 12;
 export interface Moment {
   readonly atMs: number;
   /**
-   * The recorded events around the time at the cursor, in order. Null if they were omitted to limit the size
-   * of the page.
+   * The recorded events around the time that the reader selected on the timeline, in order. Null if they were
+   * omitted to limit the size of the HTML report.
    */
   readonly steps: readonly Step[] | null;
   readonly states: ReadonlyMap<string, StateParts> | null;
-  /** The client operations that were pending at the time of the cursor. */
+  /** The client operations that were pending at the time that the reader selected on the timeline. */
   readonly operations: readonly ClientOperation[];
 }
 
 /**
- * Shows the details at the cursor: each replica's state with the latest changes highlighted, the pending
- * operations, and the surrounding steps.
+ * Shows the details of the moment that the reader selected on the timeline: each replica's state with the
+ * latest changes highlighted, the pending client operations, and the events just before and after.
  */
 export function showMoment(
   { atMs, steps, states, operations }: Moment,

@@ -3,7 +3,12 @@
  */
 export interface Actions {
   move(fraction: number): void;
-  /** @param fraction - The position to zoom around, or null for the cursor or the centre of the view. */
+  /**
+   * Zooms the timeline by `factor`.
+   *
+   * @param fraction - The position to zoom around, as a fraction of the timeline's width. Null means the
+   *   selected time if it is visible, and otherwise the centre of the view.
+   */
   zoom(factor: number, fraction: number | null): void;
   all(): void;
   pick(fraction: number, y: number): void;
@@ -12,7 +17,10 @@ export interface Actions {
 
 const CLICK_PX = 4;
 
-/** Connects keyboard, button, mouse and touch input to the actions. */
+/**
+ * Registers the keyboard, button, mouse and touch listeners that control the report's timeline, for example
+ * by zooming and panning, through `actions`.
+ */
 export function listen(container: HTMLElement, canvas: HTMLCanvasElement, actions: Actions): void {
   const handlers: Readonly<Record<string, () => void>> = {
     earlier: () => actions.move(-0.25),
@@ -65,7 +73,8 @@ function listenToPointer(canvas: HTMLCanvasElement, actions: Actions): void {
   canvas.addEventListener('pointercancel', () => {
     from = null;
   });
-  // Without a modifier key, the vertical wheel still scrolls the page.
+  // Ctrl+wheel zooms the timeline, and Shift+wheel or a horizontal wheel pans it. The plain vertical wheel is
+  // left to scroll the page.
   canvas.addEventListener(
     'wheel',
     (event) => {

@@ -11,7 +11,10 @@ interface Label {
   readonly text: string;
   readonly x: number;
   readonly y: number;
-  /** The vertical space between the timeline rows of two replicas, in which this label must stay. */
+  /**
+   * The vertical space, between the timeline rows of two replicas, within which this message's label must be
+   * drawn.
+   */
   readonly gap: Band;
   readonly isBold: boolean;
 }
@@ -54,7 +57,7 @@ function drawArrow(
 ): Label {
   const x1 = painter.x(atMs);
   const isLost = transit.untilMs === null;
-  // A lost message is a steep arrow that stops partway.
+  // Draw a lost message as a steep arrow that stops before it reaches the recipient's row of the timeline.
   const x2 = isLost ? x1 + 8 : painter.x(transit.untilMs);
   const y = isLost ? y1 + (y2 - y1) * 0.4 : y2;
   const stroke = isLost ? 'bad' : colourOf(transit.description);
@@ -104,7 +107,10 @@ function colourOf(text: string): Colour {
   return text.startsWith('Heartbeat') ? 'faint' : 'leader';
 }
 
-/** Renders as many labels as fit without overlapping, starting with those at the cursor. */
+/**
+ * Draws as many message labels on the timeline as fit without overlapping. Labels of messages at the time
+ * that the reader selected have priority.
+ */
 function drawLabels(painter: Painter, labels: readonly Label[]): void {
   const placed: { readonly x: number; readonly y: number; readonly end: number }[] = [];
   for (const { text, x, y, gap, isBold } of [...labels].sort((a, b) => Number(b.isBold) - Number(a.isBold))) {

@@ -4,7 +4,10 @@ export interface Span {
   readonly toMs: number;
 }
 
-/** The narrowest time range that can be shown. Steps of a run can be only microseconds apart. */
+/**
+ * The narrowest time range to which the timeline can be zoomed. It is this small because the events of a run
+ * can be only microseconds apart.
+ */
 const WIDTH_MIN_MS = 0.02;
 
 /**

@@ -9,9 +9,15 @@ export interface Step {
   readonly atMs: number;
   readonly replica: string;
   readonly line: string;
-  /** Set if this step sends a message or starts a disk write. */
+  /**
+   * The destination and completion time of the message that this event sends, or of the disk write that it
+   * starts. Null for other events.
+   */
   readonly transit: Transit | null;
-  /** The changes to the replica's state, or null if this step is not a state change. */
+  /**
+   * The fields of a replica's state that this event changed, as text such as `commit=7`. Null if this event
+   * is not a state change.
+   */
   readonly changes: string | null;
 }
 
@@ -34,7 +40,10 @@ interface Block {
  */
 const BLOCKS_CACHED = 6;
 
-/** The widening distances at which to search for steps around a time. A small distance is usually enough. */
+/**
+ * The successively larger time distances within which the HTML report searches for recorded events around a
+ * given time. The search starts small because that usually finds enough events.
+ */
 const SEARCH_RADII_MS = [2, 20, 200, 2_000, 20_000];
 const STEPS_AROUND = 40;
 
@@ -61,8 +70,8 @@ export class Steps {
   }
 
   /**
-   * Returns the steps in a time span, including messages sent earlier that were still in flight. Returns null
-   * if the steps were omitted from the page.
+   * Returns the recorded events in a time span, including messages sent earlier that were still in flight.
+   * Returns null if those events were omitted to limit the size of the HTML report.
    */
   async in(span: Span): Promise<readonly Step[] | null> {
     const last = this.#blockAt(span.toMs);
@@ -80,8 +89,8 @@ export class Steps {
   }
 
   /**
-   * Returns the steps nearest to a time, widening the search until there are enough to show. Returns null if
-   * they were omitted from the page.
+   * Returns the recorded events nearest to a time, widening the search until there are enough to show.
+   * Returns null if they were omitted to limit the size of the HTML report.
    */
   async around(atMs: number): Promise<readonly Step[] | null> {
     let steps: readonly Step[] | null = null;
@@ -92,7 +101,10 @@ export class Steps {
     return steps;
   }
 
-  /** Returns the time of the next or previous step, or null if there is none nearby. */
+  /**
+   * Returns the time of the next (`direction` 1) or previous (-1) recorded event, or null if there is none
+   * near `atMs`.
+   */
   async next(atMs: number, direction: 1 | -1): Promise<number | null> {
     for (const radiusMs of SEARCH_RADII_MS) {
       const [fromMs, toMs] = direction > 0 ? [atMs, atMs + radiusMs] : [atMs - radiusMs, atMs];
@@ -105,8 +117,8 @@ export class Steps {
   }
 
   /**
-   * Returns each replica's state after all steps up to a time, or null if those steps were omitted from the
-   * page.
+   * Returns each replica's state after all recorded events up to `atMs`, or null if the events at that time
+   * were omitted to limit the size of the HTML report.
    */
   async statesAt(atMs: number): Promise<ReadonlyMap<string, StateParts> | null> {
     const block = await this.#block(this.#blockAt(atMs));

@@ -12,8 +12,8 @@ import { type Step, Steps } from './steps.ts';
 import { summarize } from './summary.ts';
 
 /**
- * Individual messages are drawn only when few enough events are in view: at most this fraction of one block
- * of recorded events (a block holds a fixed number).
+ * The zoom threshold for drawing individual messages on the timeline. Events are stored in blocks of a fixed
+ * count, and messages are drawn only when the events in view amount to at most this fraction of a block.
  */
 const ZOOMED_IN_BLOCKS = 0.12;
 const SUMMARY_DELAY_MS = 300;
@@ -31,7 +31,10 @@ export class Viewer {
   readonly #canvas: HTMLCanvasElement;
   #span: Span;
   #cursorMs: number | null = null;
-  /** The decoded messages and writes for a time range that contains the visible one. */
+  /**
+   * A cache of the decoded message and disk write events for `span`, a time range that contains the visible
+   * part of the timeline.
+   */
   #near: { readonly span: Span; readonly steps: readonly Step[] } | null = null;
   #frame = 0;
   #summaryTimer = 0;
@@ -91,8 +94,8 @@ export class Viewer {
   }
 
   /**
-   * Moves the cursor to the client operation or event nearest to a click. When zoomed in, only events of the
-   * replica whose row was clicked count.
+   * Selects the time of the client operation or event that is nearest to a click on the timeline. When zoomed
+   * in, only events of the replica whose row was clicked are considered.
    */
   async #pick(atMs: number, y: number | null): Promise<void> {
     const called = y === null ? null : this.#calledNear(atMs, y);
@@ -191,8 +194,8 @@ export class Viewer {
   }
 
   /**
-   * Returns the visible messages and writes that are already decoded. Starts decoding the rest, and renders
-   * again when that is done.
+   * Returns the message and disk write events in the visible time range that are already decompressed. Starts
+   * decompressing the rest, and redraws the timeline when that is done.
    */
   #nearSteps(): readonly Step[] {
     const { fromMs, toMs } = this.#span;

@@ -58,7 +58,10 @@ function checkElectionTimeout({ electionTimeout, heartbeatMs, latency }: Partial
   return found;
 }
 
-/** Rejects the combinations of memory limits that the Raft core would refuse. */
+/**
+ * Rejects a scenario whose memory limits the Raft core would refuse: the replication window must hold one
+ * message, and the disk backlog must hold the window plus one message.
+ */
 function checkLimits({ limits }: PartialScenario): Contradiction[] {
   if (limits === null) return [];
   const { messageBytes, windowBytes, diskBacklogBytes } = limits;
@@ -154,8 +157,8 @@ function sizeOf({ replicas, spares, timeline, timelineComplete }: PartialScenari
 function checkSelector(faultPath: Path, { fault }: TimelineStep, size: ClusterSize): Contradiction[] {
   if (fault.kind === 'membership') return [];
   const { on } = fault;
-  // Report problems at the fault's `on` key. If the file uses the shorthand without `on` (`pause: leader`),
-  // the parser falls back to the nearest enclosing key.
+  // Report an invalid replica selector at the fault's `on` key. If the file uses the shorthand without `on`
+  // (`pause: leader`), the error is reported at the nearest enclosing key instead.
   const at = [...faultPath, 'on'];
   const problem = validateSelectorSize(on, size);
   if (problem !== null) return [{ path: at, expected: problem }];
@@ -204,7 +207,10 @@ function checkOtherSide(
   return expected === null ? [] : [{ path: [...path, 'from'], expected }];
 }
 
-/** Whether both selectors always select the same single replica. */
+/**
+ * Whether two replica selectors of a scenario, such as `leader` or `n1`, always select the same single
+ * replica.
+ */
 function isSameReplica(one: Selector, other: Selector): boolean {
   if (one.kind === 'leader') return other.kind === 'leader';
   if (one.kind !== 'ids' || other.kind !== 'ids') return false;

@@ -1,8 +1,8 @@
 import type { Contradiction, PartialScenario } from './partial-scenario.ts';
 
 /**
- * Rejects settings that are not supported with several groups, where every replica is a member of every group
- * for the whole run.
+ * Rejects settings, such as spares and membership changes, that a scenario with several Raft groups does not
+ * support. In such a scenario every machine is a member of every group for the whole run.
  */
 export function checkGroups({ groups, spares, timeline, expect }: PartialScenario): Contradiction[] {
   if (groups === null || groups === 1) return [];

@@ -27,8 +27,8 @@ export function staysWithinDrift(
 }
 
 /**
- * Checks the lease settings. Lease reads need a declared bound on clock drift, and a stale read can only be
- * expected if a clock fault exceeds that bound.
+ * Checks a scenario's lease settings. A workload with lease reads requires `cluster.clock-drift`, the bound
+ * on clock drift. A scenario may expect a stale read only if one of its clock faults exceeds that bound.
  */
 export function checkLeases(scenario: PartialScenario): Contradiction[] {
   const { clockDriftPerMille: declared, reads, expect, timeline, timelineComplete } = scenario;

@@ -23,7 +23,7 @@ describe('whether output is coloured, given', () => {
 describe('prepareFile', () => {
   const { prepareFile } = nodeEnvironment();
 
-  it('replaces an existing file only on commit', () => {
+  it('replaces an existing file only when `commit()` is called', () => {
     const folder = temporaryFolder();
     const path = join(folder, 'a.json');
     writeFileSync(path, 'old');
@@ -35,7 +35,7 @@ describe('prepareFile', () => {
     expect(readdirSync(folder)).toEqual(['a.json']);
   });
 
-  it('leaves no file behind when abandoned', () => {
+  it('leaves no file behind after `abandon()`', () => {
     const folder = temporaryFolder();
     const prepared = prepareFile(join(folder, 'a.json'));
     prepared.abandon();
@@ -43,7 +43,7 @@ describe('prepareFile', () => {
     expect(readdirSync(folder)).toEqual([]);
   });
 
-  it('refuses a commit that cannot replace the target, and leaves no temporary file', () => {
+  it('makes `commit()` throw if a directory has appeared at the output path, and leaves no temporary file', () => {
     const folder = temporaryFolder();
     const path = join(folder, 'a.json');
     const prepared = prepareFile(path);
@@ -78,7 +78,7 @@ describe('prepareFile', () => {
 
 describe('onInterrupt', () => {
   const signals = ['SIGINT', 'SIGTERM', 'SIGHUP'] as const;
-  it.each(signals)('calls back once on %s, and not after the listener is removed', (signal) => {
+  it.each(signals)('calls back once on the signal %s, and not after the listener is removed', (signal) => {
     const listeners = () => signals.map((name) => process.listenerCount(name));
     const before = listeners();
     const calls: number[] = [];

@@ -29,7 +29,7 @@ function scenarioFile(name = 'one.yaml'): string {
 
 describe('the command line', () => {
   it.each([[['--help']], [['-h']], [['run', '--help']], [['schema', '--help']], [['--version']]])(
-    '%j prints to stdout and exits with 0',
+    'prints the help or the version to stdout and exits with 0, given %j',
     async (args) => {
       const { code, out, err } = await kontiki(...args);
       expect(code).toBe(0);
@@ -45,7 +45,7 @@ describe('the command line', () => {
     expect((await kontiki('--version')).out).toBe(`${manifest.version}\n`);
   });
 
-  it('lists the exit codes in the help of run', async () => {
+  it('lists the exit codes in the help of `kontiki run`', async () => {
     expect((await kontiki('run', '--help')).out).toContain(
       'Exit codes:\n  0    all runs passed\n  1    violation, or an inconclusive run\n  2    invalid input',
     );
@@ -119,7 +119,7 @@ describe('the command line', () => {
     expect(await kontiki('help')).toEqual(await kontiki('--help'));
   });
 
-  it('narrates the partition, the crash and the elections in the demo, and finds no violation', async () => {
+  it('`kontiki demo` narrates a partition, a crash and the resulting elections, and finds no violation', async () => {
     const { code, out } = await kontiki('demo');
     expect(code).toBe(0);
     const [, cutOff] = /partition: (n\d) cut off from/.exec(out) ?? [];
@@ -148,7 +148,7 @@ describe('the command line', () => {
     expect((await kontiki('run', '--', scenarioFile())).code).toBe(0);
   });
 
-  it('prints the JSON Schema', async () => {
+  it('prints the JSON Schema of scenario files', async () => {
     expect(await kontiki('schema')).toMatchObject({ code: 0, out: scenarioJsonSchema(), err: '' });
   });
 });

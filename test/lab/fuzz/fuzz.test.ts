@@ -138,7 +138,7 @@ describe('randomly generated scenarios', () => {
     expect(keptFaults({}, wipe, late('50ms..500ms'))).toEqual([wipe, late('50ms..500ms')]);
   });
 
-  it('get a higher client operation rate when they combine clock jumps with lease reads', () => {
+  it('get a higher client operation rate when they combine clock jumps with lease reads, so that replicas read their clocks and detect the jump', () => {
     const generated = generateScenario(SimulatedRandom.fromSeed(1));
     const asked = (cluster: Settings, offset: string) =>
       restrictToFaultModel({
@@ -178,7 +178,7 @@ describe('randomly generated scenarios', () => {
     expect(slower.expect['membership-within']).toBe('140s');
   });
 
-  it('are the same for the same campaign seed, including mutated ones', async () => {
+  it('are the same whenever the fuzzer starts from the same seed, including those derived by mutation', async () => {
     const requestsOf = async (guided: boolean) => {
       const requests: CandidateRequest[] = [];
       const pool: WorkerPool = {

@@ -36,7 +36,7 @@ function runWithFaults(): Run {
   return run;
 }
 
-it('rewinding a run reproduces the state that it had at that step', () => {
+it('rewinding a playground run to an earlier step reproduces the cluster state at that step', () => {
   const run = runWithFaults();
   const last = 300;
   run.goTo(0);
@@ -51,7 +51,7 @@ it('rewinding a run reproduces the state that it had at that step', () => {
   }
 });
 
-it('an action after rewinding starts a new branch of the run, and returns the actions of the old branch', () => {
+it('a user action after rewinding the playground starts a new branch of the run, and `act()` returns the actions of the old branch', () => {
   const run = runWithFaults();
   const { steps } = run.moment;
   const actions = run.actions;
@@ -67,7 +67,7 @@ it('an action after rewinding starts a new branch of the run, and returns the ac
   expect(old.world.replicas).toHaveLength(6);
 });
 
-it('an action after rewinding starts a new branch of the run, even if the rewound steps had no user actions', () => {
+it('a user action after rewinding the playground starts a new branch of the run, even if the rewound steps had no user actions', () => {
   const run = new Run({ seed: 1, replicas: 3 });
   run.advanceTo(1_000);
   expect(run.act({ kind: 'propose', to: 'n1' })).toBeNull();
@@ -76,7 +76,7 @@ it('an action after rewinding starts a new branch of the run, even if the rewoun
   expect(run.act({ kind: 'crash', id: 'n1' })).toHaveLength(1);
 });
 
-it('a playground link reproduces the exact state of the run', () => {
+it('a shared playground URL reproduces the exact state of the run that it was made from', () => {
   const run = runWithFaults();
   const link = encodeLink(run.setup, run.actions, run.moment);
   expect(link).toMatch(/^5\.7_propose-n\d\.\d+\.1200_crash-n\d\.\d+\.1333_.*_at\.\d+\.6000$/);
@@ -92,7 +92,7 @@ it.each([
   '5.1_crash-n8.1.1_at.0.0',
   '5.1_melt-n1.1.1_at.2.2',
   '5.1_crash-n1',
-])('an invalid playground link decodes to null: %j', (link) => {
+])('an invalid playground URL fragment decodes to null: %j', (link) => {
   expect(decodeLink(link)).toBeNull();
 });
 
@@ -148,7 +148,7 @@ const action: fc.Arbitrary<Action> = fc.oneof(
   fc.record({ kind: fc.constantFrom('drop', 'hold', 'release'), message: fc.integer({ min: 1, max: 300 }) }),
 );
 
-it('any sequence of playground actions can be explained, linked to, rewound and exported', () => {
+it('any sequence of playground actions can be explained, encoded as a URL, rewound and exported as a scenario', () => {
   const timedActions = fc.array(fc.tuple(action, fc.integer({ min: 0, max: 900 })), { maxLength: 25 });
   fc.assert(
     fc.property(

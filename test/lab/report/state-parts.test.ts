@@ -22,10 +22,13 @@ it('the countdown until a replica may vote again ("silent for N ms") is not repo
 it.each([
   [follower, leader],
   [leader, follower],
-])('applying the changes between two states to the first gives the second', (before, now) => {
-  const next = applyChanges(
-    parseStateParts(before),
-    describeChanges(parseStateParts(before), parseStateParts(now)),
-  );
-  expect(new Map([...next].sort())).toEqual(new Map([...parseStateParts(now)].sort()));
-});
+])(
+  '`applyChanges` turns one replica state into another, given the differences that `describeChanges` lists for them',
+  (before, now) => {
+    const next = applyChanges(
+      parseStateParts(before),
+      describeChanges(parseStateParts(before), parseStateParts(now)),
+    );
+    expect(new Map([...next].sort())).toEqual(new Map([...parseStateParts(now)].sort()));
+  },
+);

@@ -12,11 +12,11 @@ describe('the printed result of one run', () => {
     await expect(formatVerdict(passedRun(), plain)).toMatchFileSnapshot('golden/passed.txt');
   });
 
-  it('shows a violation with the last steps before it', async () => {
+  it('shows a violation with the last events before it', async () => {
     await expect(formatVerdict(violatedRun(), plain)).toMatchFileSnapshot('golden/violated.txt');
   });
 
-  it('says so if the run had no faults, no leaders and no trace of events', async () => {
+  it('states explicitly that a run had no faults, no leaders and no trace of events, instead of leaving those parts empty', async () => {
     const bare = violatedRun({
       injections: [],
       leaders: [],

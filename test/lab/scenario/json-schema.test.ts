@@ -14,8 +14,8 @@ interface SchemaNode {
   readonly items?: SchemaNode;
 }
 
-describe('the JSON Schema', () => {
-  it('in schema/ matches the parser (regenerate it with `npm run schema`)', () => {
+describe('the JSON Schema of scenario files', () => {
+  it('is committed in schema/ in a version that matches the parser (regenerate it with `npm run schema`)', () => {
     expect(readFileSync(file, 'utf8')).toBe(scenarioJsonSchema());
   });
 
@@ -43,7 +43,7 @@ describe('the JSON Schema', () => {
     expect(Object.keys(step).filter((key) => step[key]?.deprecated)).toEqual(['hand-over']);
   });
 
-  it('accepts valid scenarios and rejects invalid ones without the parser', () => {
+  it('accepts valid scenarios and rejects invalid ones on its own, without the scenario parser', () => {
     const text = JSON.parse(scenarioJsonSchema());
     // zod ignores a subschema that has only `required`, unlike other validators, so check those separately.
     const { oneOf, ...item } = text.properties.timeline.items;

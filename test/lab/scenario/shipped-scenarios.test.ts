@@ -12,7 +12,7 @@ const shipped = (name: string): Scenario =>
 
 describe('every built-in scenario', () => {
   it.each(files)(
-    '%s is valid, is named like its file, and has a description, a schema header and an availability bound',
+    '%s is valid, is named like its file, and has a description, a comment that links the JSON Schema, and a limit on unavailability',
     (file) => {
       const text = textOf(file);
       const scenario = parseScenario({ text, file });
@@ -25,11 +25,11 @@ describe('every built-in scenario', () => {
 });
 
 describe('the basic scenarios', () => {
-  it('baseline has no faults', () => {
+  it('the `baseline` scenario has no faults', () => {
     expect(shipped('baseline').timeline).toEqual([]);
   });
 
-  it('partition-leader isolates the leader of three replicas for 30 s, and expects a new leader within 2 s', () => {
+  it('the `partition-leader` scenario isolates the leader of three replicas for 30 s, and expects a new leader within 2 s', () => {
     const { cluster, timeline, expect: bounds } = shipped('partition-leader');
     expect(cluster.replicas).toBe(3);
     expect(timeline).toMatchObject([
@@ -39,7 +39,7 @@ describe('the basic scenarios', () => {
     expect(bounds.stepDownWithinMs).not.toBeNull();
   });
 
-  it('persist-failure fails one write on a follower and one on the leader, and expects both to reopen their storage', () => {
+  it('the `persist-failure` scenario fails one disk write on a follower and one on the leader, and expects both to reopen their storage', () => {
     const { cluster, timeline, expect: bounds } = shipped('persist-failure');
     expect(cluster.replicas).toBe(3);
     expect(timeline.map(({ fault }) => fault)).toEqual([
@@ -49,7 +49,7 @@ describe('the basic scenarios', () => {
     expect(bounds.storageReopened).toBe(true);
   });
 
-  it('clock-skew shifts a clock in a cluster of two by more than 500 ms for 10 s, forwards and backwards', () => {
+  it('the `clock-skew` scenario shifts a clock in a cluster of two by more than 500 ms for 10 s, forwards and backwards', () => {
     const { cluster, timeline } = shipped('clock-skew');
     expect(cluster.replicas).toBe(2);
     for (const step of timeline) expect(step).toMatchObject({ forMs: 10_000, fault: { kind: 'clock' } });
@@ -61,7 +61,7 @@ describe('the basic scenarios', () => {
 
 describe('the network scenarios', () => {
   it.each(['bridge', 'ring'])(
-    '%s keeps its partition until the end of the run, and pauses the leader meanwhile',
+    'the `%s` scenario keeps its partition until the end of the run, and pauses the leader meanwhile',
     (name) => {
       const { timeline, expect: bounds } = shipped(name);
       expect(timeline).toContainEqual(
@@ -74,7 +74,7 @@ describe('the network scenarios', () => {
     },
   );
 
-  it('one-way drops the incoming and then the outgoing messages of the leader, and leaves two one-way links until the end', () => {
+  it('the `one-way` scenario drops the incoming and then the outgoing messages of the leader, and leaves two links cut in one direction until the run ends', () => {
     const { timeline, expect: bounds } = shipped('one-way');
     const cuts = timeline.map(({ forMs, fault }) =>
       fault.kind === 'partition' && fault.shape === 'cut-off'
@@ -99,7 +99,7 @@ describe('the disk scenarios', () => {
       return `${operation}${how} ${on}`.trim();
     });
 
-  it('power-cut simulates power loss on all replicas 100 times, with time to elect a leader in between', () => {
+  it('the `power-cut` scenario simulates power loss on all replicas 100 times, with time to elect a leader in between', () => {
     const { timeline, cluster } = shipped('power-cut');
     expect(timeline).toHaveLength(100);
     for (const { fault } of timeline)
@@ -112,7 +112,7 @@ describe('the disk scenarios', () => {
     { name: 'bit-rot', what: 'blocks', scrubbed: ['n2', 'n5'] },
     { name: 'snapshot-rot', what: 'snapshots', scrubbed: [] },
   ])(
-    '$name corrupts the $what of every replica, and detects each corruption by a restart or a scrub',
+    'the $name scenario corrupts the stored $what of every replica, and follows each corruption with a restart or a background integrity check that detects it',
     ({ name, what, scrubbed }) => {
       const { timeline, cluster, durationMs, expect: bounds } = shipped(name);
       const foundByScrub: string[] = [];
@@ -139,7 +139,7 @@ describe('the disk scenarios', () => {
     },
   );
 
-  it('lost-hard-state destroys the stored term and vote, the identity or the log database of a minority at a time, and restarts those replicas', () => {
+  it('the `lost-hard-state` scenario destroys the stored term and vote, the identity or the log database of a minority at a time, and restarts those replicas', () => {
     const { timeline, cluster, expect: bounds } = shipped('lost-hard-state');
     const lost = timeline.flatMap(({ atMs, fault }) =>
       fault.kind === 'disk' && fault.how === 'rots' && fault.places === 'all' && fault.on.kind === 'ids'
@@ -168,7 +168,7 @@ describe('the disk scenarios', () => {
     expect(bounds.damageRepaired).toBe(true);
   });
 
-  it('disk-full and disk-full-at-once fill and then free the disks of a follower, the leader, and all replicas', () => {
+  it('the `disk-full` and `disk-full-at-once` scenarios fill and then free the disks of a follower, the leader, and all replicas', () => {
     for (const name of ['disk-full', 'disk-full-at-once']) {
       expect(describeFaults(name)).toEqual(['fills followers', 'fills leader', 'fills all']);
       for (const { forMs } of shipped(name).timeline) expect(forMs).not.toBeNull();
@@ -186,7 +186,7 @@ describe('the disk scenarios', () => {
     expect([atOnce.storageReopened, atOnce.newLeaderWithinMs !== null]).toEqual([true, true]);
   });
 
-  it('disk-errors fails reads, writes and syncs on the leader and on followers in turn', () => {
+  it('the `disk-errors` scenario fails reads, writes and syncs on the leader and on followers in turn', () => {
     expect(describeFaults('disk-errors')).toEqual([
       'write fails leader',
       'sync fails followers',
@@ -217,7 +217,7 @@ describe('the overload scenario', () => {
 describe('the membership and snapshot scenarios', () => {
   const changes = (name: string): readonly Fault[] => shipped(name).timeline.map(({ fault }) => fault);
 
-  it('rolling-replacement replaces every initial member, one by one', () => {
+  it('the `rolling-replacement` scenario replaces every initial member, one by one', () => {
     const { cluster } = shipped('rolling-replacement');
     const replaced = changes('rolling-replacement').flatMap((fault) =>
       fault.kind === 'membership' ? fault.replace : [],
@@ -225,7 +225,7 @@ describe('the membership and snapshot scenarios', () => {
     expect(replaced.map(({ id }) => id)).toEqual(idsUpTo(cluster.replicas));
   });
 
-  it('grow-and-shrink grows the cluster to five members, and shrinks it to one', () => {
+  it('the `grow-and-shrink` scenario grows the cluster to five members, and shrinks it to one', () => {
     let members = idsUpTo(shipped('grow-and-shrink').cluster.replicas);
     const sizes = changes('grow-and-shrink').flatMap((fault) => {
       if (fault.kind !== 'membership') return [];
@@ -237,7 +237,7 @@ describe('the membership and snapshot scenarios', () => {
     expect([Math.max(...sizes), sizes.at(-1)]).toEqual([5, 1]);
   });
 
-  it('remove-leader removes the current leader', () => {
+  it('the `remove-leader` scenario removes the current leader', () => {
     expect(changes('remove-leader')).toContainEqual(
       expect.objectContaining({ kind: 'membership', remove: { kind: 'leader' } }),
     );
@@ -247,11 +247,11 @@ describe('the membership and snapshot scenarios', () => {
     ['wiped-follower', { kind: 'followers', count: 1 }],
     ['wiped-leader', { kind: 'leader' }],
     ['two-of-five-wiped', { kind: 'ids', ids: ['n2'] }],
-  ])('%s wipes the disk of the intended replica', (name, on) => {
+  ])('the `%s` scenario wipes the disk of the replica selected by %j', (name, on) => {
     expect(changes(name)).toContainEqual({ kind: 'wipe', on });
   });
 
-  it('snapshot-catch-up isolates a follower until it needs a snapshot, then degrades its link and disrupts the leader three times', () => {
+  it('the `snapshot-catch-up` scenario isolates a follower until it needs a snapshot, then degrades its link and disrupts the leader three times', () => {
     const { timeline, cluster, workload } = shipped('snapshot-catch-up');
     const [isolation, link] = timeline;
     expect(isolation?.fault).toMatchObject({ kind: 'partition', on: { kind: 'ids', ids: ['n3'] } });
@@ -262,7 +262,7 @@ describe('the membership and snapshot scenarios', () => {
     expect(during.filter(({ fault }) => 'on' in fault && fault.on.kind === 'leader')).toHaveLength(3);
   });
 
-  it('compaction-hour runs for an hour, with a log bound far below the number of entries written', () => {
+  it('the `compaction-hour` scenario runs for an hour, and limits the log length to far fewer entries than are written', () => {
     const { durationMs, workload, expect: bounds } = shipped('compaction-hour');
     expect(durationMs).toBe(3_600_000);
     const entries = (durationMs / 1000) * workload.operationsPerSecond;
@@ -271,7 +271,7 @@ describe('the membership and snapshot scenarios', () => {
   });
 });
 
-it('any-replica sends writes to every replica over lossy links, and injects faults into leaders and followers', () => {
+it('the `any-replica` scenario sends writes to every replica over lossy links, and injects faults into leaders and followers', () => {
   const { cluster, network, workload, timeline } = shipped('any-replica');
   expect(workload.writesAt).toBe('each');
   expect(Math.min(network.lossPerMille, network.duplicatePerMille)).toBeGreaterThan(0);
@@ -284,7 +284,7 @@ it('any-replica sends writes to every replica over lossy links, and injects faul
 });
 
 describe('the client session scenarios', () => {
-  it('exactly-once drops responses to clients, disrupts leaders, and isolates a follower until it needs a snapshot', () => {
+  it('the `exactly-once` scenario drops responses to clients, disrupts leaders, and isolates a follower until it needs a snapshot', () => {
     const { cluster, workload, timeline } = shipped('exactly-once');
     expect(workload.sessions).toBe(true);
     expect(workload.lostAnswersPerMille).toBeGreaterThan(0);
@@ -304,7 +304,7 @@ describe('the client session scenarios', () => {
   });
 });
 
-it('outside-clients replaces every member that its external clients first knew, and partitions some clients', () => {
+it('the `outside-clients` scenario replaces every member that its external clients first knew, and partitions some clients', () => {
   const { cluster, workload, timeline } = shipped('outside-clients');
   expect(workload.outside).toBe('all');
   // There must be a client next to each machine, so that a partition has clients on both sides.
@@ -320,7 +320,7 @@ describe('the multi-group scenarios', () => {
   const injected = (name: string): string[] =>
     shipped(name).timeline.map(({ fault }) => (fault.kind === 'disk' ? fault.how : fault.kind));
 
-  it('several-groups runs more than two Raft groups, injects a fault into each process, and uses crash, partition, pause and close faults', () => {
+  it('the `several-groups` scenario runs more than two Raft groups, injects a fault into each process, and uses crash, partition, pause and close faults', () => {
     const { cluster, timeline } = shipped('several-groups');
     expect(cluster.groups).toBeGreaterThan(2);
     const named = timeline.flatMap(({ fault }) =>
@@ -332,7 +332,7 @@ describe('the multi-group scenarios', () => {
     );
   });
 
-  it('shared-disk injects every kind of disk fault into a disk shared by several groups', () => {
+  it('the `shared-disk` scenario injects every kind of disk fault into a disk shared by several groups', () => {
     expect(shipped('shared-disk').cluster.groups).toBeGreaterThan(2);
     expect(new Set(injected('shared-disk'))).toEqual(
       new Set(['fails', 'hangs', 'slows', 'fills', 'rots', 'crash']),

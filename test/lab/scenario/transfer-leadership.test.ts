@@ -5,19 +5,22 @@ const parseStep = (settings: string) =>
   parseScenario({ file: 'a.yaml', text: `duration: 9s\ntimeline:\n  - {at: 1s, ${settings}}` }).timeline[0];
 
 describe.each(['transfer-leadership', 'hand-over'])('the scenario key %s', (key) => {
-  it.each(['n2', '{on: n2}'])('parses %s as a fault of the kind hand-over', (value) => {
-    expect(parseStep(`${key}: ${value}`)?.fault).toEqual({
-      kind: 'hand-over',
-      on: { kind: 'ids', ids: ['n2'] },
-    });
-  });
+  it.each(['n2', '{on: n2}'])(
+    'parses the value %s as a leadership transfer (fault kind `hand-over`)',
+    (value) => {
+      expect(parseStep(`${key}: ${value}`)?.fault).toEqual({
+        kind: 'hand-over',
+        on: { kind: 'ids', ids: ['n2'] },
+      });
+    },
+  );
 
   it.each([
     ['leadr', '', 'found "leadr", expected a selector'],
     ['n9', '', 'found "n9", expected ids from n1 to n3'],
     ['it', '', 'found "it", expected a `when` in this step'],
     ['{on: n9}', '.on', 'found "n9", expected ids from n1 to n3'],
-  ])('is named in the error for the value %s', (value, below, message) => {
+  ])('appears in the path of the validation error for the invalid value %s', (value, below, message) => {
     expect(() => parseStep(`${key}: ${value}`)).toThrow(`timeline[0].${key}${below}: ${message}`);
   });
 
@@ -27,13 +30,13 @@ describe.each(['transfer-leadership', 'hand-over'])('the scenario key %s', (key)
   });
 });
 
-it('a step with both transfer-leadership and hand-over is rejected as having two faults', () => {
+it('a timeline step with both `transfer-leadership` and its deprecated alias `hand-over` is rejected as having two faults', () => {
   expect(() => parseStep('transfer-leadership: n2, hand-over: n2')).toThrow(
     /expected exactly one fault: .*, state-machine, transfer-leadership, membership$/,
   );
 });
 
-it('the error for an unknown key lists transfer-leadership, but not hand-over', () => {
+it('the error for an unknown key in a timeline step lists `transfer-leadership`, but not its deprecated alias `hand-over`', () => {
   expect(() => parseStep('transfer-leadershp: n2')).toThrow(
     /state-machine, transfer-leadership, membership; did you mean transfer-leadership\?/,
   );

@@ -203,25 +203,28 @@ const certificationCases: readonly CertificationCase[] = [
 /** The mutant whose violation the report test renders. */
 const reportMutant = 'commit-without-a-quorum';
 
-it.each(scenarioCases)('checker $checker detects mutant $mutant', async (row) => {
+it.each(scenarioCases)('the $checker checker detects the deliberately inserted bug $mutant', async (row) => {
   const run = await firstViolation(await mutatedBuild(row.mutant), row.scenario, row.seeds);
   expect(run?.violation).toMatchObject({ checker: row.checker, message: expect.stringMatching(row.message) });
   expect(run?.trace.length).toBeGreaterThan(10);
 });
 
-it.each(certificationCases)('certification detects mutant $mutant', async (row) => {
-  const { certifyAfter, fileStorage, formatCertification } = await mutatedBuild(row.mutant);
-  const result = await certifyAfter(
-    row.after ?? [],
-    (platform) => fileStorage({ directory: '/data', backend: 'files', ...row.storage, platform }),
-    row.states ?? { crashStates: 4000, damagedStates: 0 },
-  );
-  const report = formatCertification(result);
-  expect(result.failure, report).toMatchObject({ workload: row.workload ?? expect.any(String) });
-  for (const pattern of row.report) expect(report).toMatch(pattern);
-});
+it.each(certificationCases)(
+  'storage certification detects the deliberately inserted bug $mutant',
+  async (row) => {
+    const { certifyAfter, fileStorage, formatCertification } = await mutatedBuild(row.mutant);
+    const result = await certifyAfter(
+      row.after ?? [],
+      (platform) => fileStorage({ directory: '/data', backend: 'files', ...row.storage, platform }),
+      row.states ?? { crashStates: 4000, damagedStates: 0 },
+    );
+    const report = formatCertification(result);
+    expect(result.failure, report).toMatchObject({ workload: row.workload ?? expect.any(String) });
+    for (const pattern of row.report) expect(report).toMatch(pattern);
+  },
+);
 
-it('every mutant that `kontiki zoo` skips by default has a test in this file', () => {
+it('every deliberate bug (mutant) that `kontiki zoo` skips by default has a test in this file', () => {
   const tested = [...scenarioCases, ...certificationCases].map(({ mutant }) => mutant);
   const skipped = mutants.filter(({ testOnly }) => testOnly).map(({ name }) => name);
   expect(skipped).not.toEqual([]);

@@ -33,7 +33,7 @@ it('fuzz reports all invalid options at once', async () => {
   expect(stderr).toContain('--shard: found "3/2", expected <part>/<total>');
 });
 
-it('fuzz runs random scenarios, and prints the injected faults and the command to repeat the campaign', async () => {
+it('`kontiki fuzz` runs random scenarios, and prints the injected faults and the command that repeats the same runs', async () => {
   const out = join(temporaryFolder(), 'found');
   const { code, stdout } = await kontiki('fuzz', '--runs', '16', '--seed', '5', '--jobs', '1', '--out', out);
   expect(stdout).toMatch(
@@ -44,7 +44,7 @@ it('fuzz runs random scenarios, and prints the injected faults and the command t
   expect(() => readdirSync(out)).toThrow();
 });
 
-it('fuzz --machine finds a non-deterministic state machine, and refuses a missing module', async () => {
+it('`kontiki fuzz --machine` finds a non-deterministic state machine, and refuses a module path that does not exist', async () => {
   const folder = temporaryFolder();
   const file = join(folder, 'counter.mjs');
   const fastCheck = fileURLToPath(import.meta.resolve('fast-check'));
@@ -80,7 +80,7 @@ it('fuzz --machine prints progress while it runs', async () => {
   );
 });
 
-it('fuzz --machine reports invalid options in the module as invalid input', async () => {
+it('`kontiki fuzz --machine` reports invalid input if the given module exports invalid options', async () => {
   const file = join(temporaryFolder(), 'options.mjs');
   const arbitrary = '{ generate() {} }';
   writeFileSync(file, `export default { stateMachine: () => ({}), commands: ${arbitrary}, replicas: 99 };`);

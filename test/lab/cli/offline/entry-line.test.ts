@@ -33,7 +33,7 @@ describe('formatCommand', () => {
   });
 });
 
-it('a session entry is shown with its session id and sequence number', () => {
+it('a log entry with a command from a client session is printed with its session id and sequence number', () => {
   const payload = encodeSessionRecord(
     {
       kind: 'command',

@@ -179,7 +179,7 @@ describe('kontiki recover', () => {
     return { folder, args: ['recover', of('n1'), of('n2'), of('n3'), '--out', of('new'), ...two] };
   }
 
-  it('prints a report and exits with 4 until given the confirmation phrase, then creates the cluster', async () => {
+  it('prints what may be lost and exits with 4 until `--confirm` gives the printed phrase, then creates the new cluster', async () => {
     const { folder, args } = await survivors();
     const report = await kontiki(...args);
     expect({ code: report.code, err: report.err }).toEqual({ code: 4, err: '' });

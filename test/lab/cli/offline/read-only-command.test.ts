@@ -113,7 +113,7 @@ const flip = (path: string, at: number): void =>
   });
 
 describe.each(backends)('a replica directory with backend %s', (backend) => {
-  it('inspect prints the identity and the contents of each group, and no damage', async () => {
+  it('`kontiki inspect` prints the replica identity and the contents of each group, and reports no damage', async () => {
     const directory = replica(backend);
     const { code, out, err } = await runReadOnly(directory, 'inspect', directory);
     expect({ code, err }).toEqual({ code: 0, err: '' });
@@ -157,7 +157,7 @@ describe.each(backends)('a replica directory with backend %s', (backend) => {
     await (await fileStorage({ directory, backend, shards: 2 }).open({ id: 'n1' })).close();
   });
 
-  it('inspect --entries prints each entry, and explains why others are not available', async () => {
+  it('`kontiki inspect --entries` prints the requested entries, and says which are compacted or beyond the end of the log', async () => {
     const directory = replica(backend);
     const args = ['inspect', directory, '--group', 'orders', '--entries'];
     const { code, out, err } = await runReadOnly(directory, ...args, '5..25');
@@ -361,7 +361,7 @@ const databaseDamages: [string, (directory: string) => void, RegExp][] = [
   ],
 ];
 
-describe('a segment with one flipped bit', () => {
+describe('a log segment file with one flipped bit', () => {
   it('is reported as damaged by `kontiki verify`, wherever the bit is', async () => {
     const directory = replica('files');
     const path = segment(directory);
@@ -417,7 +417,7 @@ describe('files left behind by a crash', () => {
 });
 
 describe('the entries of a damaged log', () => {
-  it('are printed from the intact blocks, and the missing ranges are listed', async () => {
+  it('are printed by `kontiki inspect` if their blocks are intact, and the missing ranges are listed', async () => {
     const directory = replica('files');
     flip(segment(directory), -2);
     const { code, out } = await runReadOnly(
@@ -434,7 +434,7 @@ describe('the entries of a damaged log', () => {
   });
 });
 
-describe('several directories', () => {
+describe('several data directories given to `kontiki verify`', () => {
   it('are all verified even if one is damaged or missing, and the worst result sets the exit code', async () => {
     const [intact, damaged] = [replica('files'), replica('level')];
     flip(join(damaged, 'mark'), 20);
@@ -548,7 +548,7 @@ describe('input that cannot be read', () => {
     expect(err).toContain(message);
   });
 
-  it('--entries requires a valid --group if there are several groups, and lists them', async () => {
+  it('`kontiki inspect --entries` requires a valid --group if the directory has several groups, and lists the groups', async () => {
     const directory = replica('files');
     for (const args of [[], ['--group', 'others']]) {
       const { code, err } = await kontiki('inspect', directory, '--entries', '1..2', ...args);

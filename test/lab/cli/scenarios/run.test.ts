@@ -173,7 +173,7 @@ describe('kontiki run', () => {
     },
   );
 
-  it('reports elapsed wall time, not the sum of overlapping runs', async () => {
+  it('reports the elapsed wall time of parallel runs, not the sum of their durations', async () => {
     const env = testMachine();
     const runner: Runner = async (_, { seed }) => {
       // Each run appears to start while the previous one is still in progress.
@@ -203,7 +203,7 @@ describe('kontiki run', () => {
     ]);
   });
 
-  it('redraws one progress line within the terminal width, and clears it before the verdict', async () => {
+  it('redraws one progress line within the terminal width, and clears it before printing the result', async () => {
     const env = testMachine({ liveColumns: 40 });
     const runner: Runner = async (scenario, { seed, onProgress }) => {
       for (let step = 1; step <= 1000; step++) {
@@ -343,7 +343,7 @@ describe('kontiki run, stopped early', () => {
     expect(readFileSync(json, 'utf8')).toBe('previous results');
   });
 
-  it('adds only one abort listener, however many scenarios there are', async () => {
+  it('keeps only one listener on the Ctrl-C abort signal, however many scenarios are run', async () => {
     const { folder } = files();
     const many = Array.from({ length: 12 }, (_, at) => join(folder, `${at}.yaml`));
     for (const file of many) writeFileSync(file, 'duration: 5s\n');

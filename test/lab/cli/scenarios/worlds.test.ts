@@ -42,7 +42,7 @@ it.each([
   expect(await kontiki(...commandLine.split(' '))).toMatchObject({ code: 2, first: problem });
 });
 
-it('--replica refuses a folder without a runnable Kontiki build before any scenario runs', async () => {
+it('`kontiki run --replica` refuses a folder without a runnable Kontiki build before any scenario runs', async () => {
   const folder = temporaryFolder();
   for (const part of ['', 'storage', 'transport']) {
     mkdirSync(join(folder, 'dist/src', part), { recursive: true });
@@ -59,7 +59,7 @@ it('--replica refuses a folder without a runnable Kontiki build before any scena
   );
 });
 
-it('soak exits with 3 and suggests setting TMPDIR if the temporary directory is missing', async () => {
+it('`kontiki soak` exits with 3 and suggests setting TMPDIR if the temporary directory is missing', async () => {
   const { TMPDIR } = process.env;
   const folder = temporaryFolder();
   process.env.TMPDIR = join(folder, 'none');

@@ -25,7 +25,7 @@ timeline:
 describe('the HTML report of a run', () => {
   const crashed = recordedRun(crash);
 
-  it('records when each replica was leader, down or paused, and every step', async () => {
+  it('records when each replica was leader, down or paused, and every event of the run', async () => {
     const { result, recording } = await crashed;
     const page = formatPage([result], { result, recording });
     const { lanes, operations, blocks, outage } = embeddedIn<TimelineData>(page, 'timeline');
@@ -127,7 +127,7 @@ timeline:
     expect(page).toContain('&lt;script&gt;alert(&quot;1&quot;)&lt;/script&gt;&amp;amp;');
   });
 
-  it('has only the table of runs, violated runs first, if no run was recorded', () => {
+  it('shows no timeline but only a table of results, with violations first, if the events of no run were recorded', () => {
     const page = formatPage([passedRun(), violatedRun({ seed: 8 })], null);
     expect([...page.matchAll(/<tr><td>[^<]*<\/td><td>(\d)/g)].map(([, seed]) => seed)).toEqual(['8', '7']);
     expect(page).toContain('kontiki run scenarios/partition-leader.yaml --seed 8');

@@ -89,7 +89,7 @@ describe('a range of durations', () => {
   });
 });
 
-describe('an offset', () => {
+describe('a clock offset in a scenario file', () => {
   it.each([
     ['600ms', 600],
     ['+600ms', 600],

@@ -12,7 +12,7 @@ import {
   selectorWords,
 } from '../../../../lab/scenario/values/selectors.ts';
 
-describe('a selector', () => {
+describe('a replica selector in a scenario file', () => {
   it.each([
     ['leader', { kind: 'leader' }],
     ['follower', { kind: 'followers', count: 1 }],
@@ -36,7 +36,7 @@ describe('a selector', () => {
     expect(parseSelector('  2   followers ')).toEqual({ ok: true, value: { kind: 'followers', count: 2 } });
   });
 
-  it('that error messages give as an example is valid', () => {
+  it('is valid if it is one of the examples given in error messages', () => {
     for (const word of selectorWords) expect(parseSelector(word).ok, word).toBe(true);
   });
 
@@ -77,7 +77,7 @@ describe('a list of replica ids', () => {
   });
 });
 
-describe('replacements', () => {
+describe('member replacements in a scenario file, such as `{n1: n4}`,', () => {
   it('are parsed into pairs, in order', () => {
     expect(parseReplacements({ n1: 'n4', n3: 'n5' })).toEqual({
       ok: true,
