@@ -44,7 +44,10 @@ export class Applier<Command, Result> {
   readonly #onApplied: (entry: Entry, result: unknown) => void;
   #appliedIndex: Index = 0;
   #running: Promise<void> = Promise.resolve();
-  /** While set, no entry is applied until this promise resolves. The promise never rejects. */
+  /**
+   * A promise that pauses the applier: no entry is applied until it resolves. It never rejects. Null while
+   * applying is not paused.
+   */
   #held: Promise<void> | null = null;
   #midCommand = false;
   #isTorn = false;
@@ -76,8 +79,8 @@ export class Applier<Command, Result> {
   }
 
   /**
-   * True while an `apply` or `restore` is pending, and after one has failed. The state then corresponds to no
-   * log index.
+   * True while a call to the state machine's `apply` or `restore` is pending, and after one has failed. The
+   * state machine may then be partly updated, so its state corresponds to no log index.
    */
   get midCommand(): boolean {
     return this.#midCommand || this.#isTorn;
@@ -120,7 +123,8 @@ export class Applier<Command, Result> {
 
   /**
    * Applies consecutive entries, starting at `appliedIndex + 1`. Runs synchronously, and returns a promise
-   * only if the state machine is asynchronous, applying is paused, or the time slice runs out.
+   * only if the state machine is asynchronous, applying is paused, or the entries take so long that the
+   * applier yields to the event loop.
    *
    * @throws StateMachineFailed, synchronously or as a rejection. The failed entry does not count as applied.
    */
@@ -203,8 +207,9 @@ export class Applier<Command, Result> {
   /**
    * Applies the entries from position `start` onwards.
    *
-   * @param beganAt - When the current time slice began. It carries over across asynchronous commands, because
-   *   promises that resolve immediately do not yield to the event loop.
+   * @param beganAt - When the applier last resumed after yielding to the event loop, which determines when it
+   *   must yield again. The value carries over across asynchronous commands, because promises that resolve
+   *   immediately do not yield.
    */
   #applyFrom(entries: readonly Entry[], start: number, beganAt = this.#clock.now()): void | Promise<void> {
     for (let position = start; position < entries.length; position += 1) {

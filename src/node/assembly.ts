@@ -124,8 +124,9 @@ export class NodeParts<Command, Result, Query, Answer> {
     stateMachine: StateMachine<Command, Result, Query, Answer>,
   ): ReturnType<typeof withSnapshotHead> {
     const chunks = stateMachine.snapshot?.();
-    // The types do not allow `snapshot()` to return a promise, but it may. An async `snapshot()` can read the
-    // state at any time before it settles, so applying is paused until then.
+    // The types do not allow the user's `snapshot()` to return a promise, but untyped code may do so anyway.
+    // An async `snapshot()` can read the state at any time before it settles, so applying is paused until
+    // then.
     if (isPromiseLike(chunks)) this.applier.holdUntil(chunks);
     return withSnapshotHead(this.sessions.applied.table.content(), chunks);
   }

@@ -26,8 +26,8 @@ import { SnapshotContent } from './snapshots/snapshot-content.ts';
 import { openStorage, type RejoinSettings } from './storage/lost-storage.ts';
 
 /**
- * One opening of the storage, and the Raft core built on it. `self.boot` is the boot number. A failed write
- * ends the boot and discards both.
+ * One opening of the storage, and the Raft core built on it. `self.boot` is the boot number, which counts the
+ * openings. A failed write ends the boot: the open storage and the core are both discarded.
  */
 export interface Boot {
   readonly self: ReplicaId;
@@ -202,7 +202,8 @@ function refuseBeyondRepair(
   const { damage } = recovered;
   if (damage === null) return;
   const { configurations, floor } = reconcile(recovered, snapshot);
-  // If the log lost its beginning, use the configuration that the storage recorded for the end of the log.
+  // A log that lost its beginning may contain no configuration entry, so prefer the latest configuration that
+  // the storage recorded in its damage report.
   const { voters, outgoing } =
     damage.configuration ?? configurations.at(-1)?.configuration ?? floor.configuration ?? emptyConfiguration;
   const isSoleVoter =

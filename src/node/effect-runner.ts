@@ -17,8 +17,9 @@ export interface EffectRunnerParts {
 }
 
 /**
- * The smallest batch of committed entries that a follower applies at the end of the event-loop turn, so that
- * its disk write can start first. A smaller batch is applied in about the time that deferring it would cost.
+ * A follower defers applying a batch of at least this many committed entries to the end of the event-loop
+ * turn, so that the disk write of newly received entries can start first. A smaller batch is applied at once,
+ * because that takes about as long as deferring it would.
  */
 const DEFER_APPLY_ENTRIES_MIN = 16;
 
@@ -76,8 +77,8 @@ export class EffectRunner {
       },
       storageFailed: this.#actions.storageFailed,
     });
-    // Report the existing snapshot so that the log is compacted now. Otherwise a crash between storing a
-    // snapshot and compacting would retain the log until the next snapshot.
+    // Report a snapshot found at startup to the Raft core, so that the log is compacted now. Otherwise, after
+    // a crash between storing a snapshot and compacting, the old entries would stay until the next snapshot.
     const { snapshot } = core.state;
     if (snapshot === null) return;
     this.#actions.input((now) => core.snapshotTaken(now, snapshot, this.#taker.keepFrom(snapshot.index)));
@@ -133,7 +134,8 @@ export class EffectRunner {
     const feed = (entries: readonly Entry[] | null): void =>
       this.#actions.input((now, core) => core.loaded(now, loadId, entries));
     this.#boot.log.read({ from, to, bytesMax }).then(feed, (error: unknown) => {
-      // The entries were compacted after the core requested them. The core sends its snapshot instead.
+      // The entries were compacted after the Raft core asked to load them for a follower. Given null, the
+      // core sends that follower a snapshot instead.
       if (error instanceof EntriesGone) feed(null);
       else this.#actions.storageFailed(error);
     });
@@ -271,7 +273,8 @@ export class EffectRunner {
 
 function requestOf(effect: WriteEffect): WriteRequest {
   const { writeId, hardState, cutFrom, floor, entries } = effect;
-  // Fast path for nearly all writes. V8 is slow at copying an object while omitting a field.
+  // Fast path for a write that has only entries, as nearly all do: build the object directly, because V8 is
+  // slow at copying an object while omitting a field.
   if (hardState === undefined && cutFrom === undefined && floor === undefined) return { writeId, entries };
   const { kind: _, ...request } = effect;
   return request;

@@ -116,8 +116,8 @@ export class Lifecycle {
 
   /**
    * Wipes the storage and reopens it as a new incarnation, which must ask to join like any new server. Called
-   * when a peer has seen a higher boot number (count of storage openings) for this member. That means that
-   * the disk was copied or rolled back, so its votes and entries cannot be trusted.
+   * when a peer has seen a higher boot number (count of storage openings) for this member than the storage
+   * now has. That means that the disk was copied or rolled back, so its votes and entries cannot be trusted.
    */
   #wipeAndReopen(boot: Boot): void {
     if (boot !== this.#replica.boot || this.#replica.stopped !== undefined) return;

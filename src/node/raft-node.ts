@@ -336,8 +336,9 @@ export class RaftNode<Command, Result, Query, Answer>
     }
     const { logger } = this.#options;
     const platform = this.#options[platformKey(this.#options)];
-    // Report an event that has no user listener through process warnings and the exit code. Skip this with a
-    // custom platform, because a simulated replica does not own the process.
+    // Report an event that has no user listener through process warnings and the exit code. Skip this if the
+    // `platform` option replaces the clock, because the replica is then probably simulated and does not own
+    // the process.
     if (platform === undefined && listeners.length === (logger === undefined ? 0 : 1)) {
       onUnhandledEvent(
         { ...this.#parts.instruments.node, name, event } as EventMessage,

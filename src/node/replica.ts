@@ -164,7 +164,8 @@ export class Replica implements ReplicaHandle {
 
   /**
    * Returns whether the group is quiescent (idle, with heartbeats paused), or was a moment ago, so that no
-   * staleness bound can be proven yet. If so, also schedules a run of the replica's event loop.
+   * staleness bound can be proven yet. If so, also schedules a run of the replica's event loop, which
+   * requests a read index for any queued reads.
    */
   wakeIfQuiescent(): boolean {
     const isUnproven = this.#running !== null && isFreshnessSuspended(this.#running.state);
@@ -238,8 +239,9 @@ export class Replica implements ReplicaHandle {
   }
 
   /**
-   * Returns the time for the next input to the core. First reports any jump of the wall clock, such as a
-   * suspension of the machine, because the core's leases have aged by that much.
+   * Returns the current time, to pass to the Raft core with an input. First tells the core of any jump of the
+   * wall clock, such as after a suspension of the machine, because a leader lease may have expired during
+   * that time.
    */
   #now(core: Raft): number {
     const now = this.#settings.clock.now();
@@ -316,7 +318,8 @@ export class Replica implements ReplicaHandle {
       this.#parts.taker.afterDrain();
       running.afterDrain();
       this.#parts.disk.emitIfChanged();
-      // An event listener may have closed the node. A timer set after that would never be cleared.
+      // An event listener may have closed the node in the meantime. Return before setting the timer for the
+      // Raft core's next deadline, because nothing would clear it.
       if (running !== this.#running) return;
       this.#parts.sessions.stamps.afterDrain(core.state);
       this.#timer.arm(core.deadline);

@@ -57,7 +57,8 @@ export class RunningBoot {
    */
   receive(envelope: Envelope): boolean {
     return (
-      // A host heartbeat is meant for a `RaftHost`. A node that receives one directly ignores it.
+      // Ignore a heartbeat between hosts (`HostWord`). Only a `RaftHost`, which runs many groups, has a use
+      // for it.
       envelope.message.kind === 'HostWord' ||
       this.startup.receive(envelope) ||
       this.forwarding.receive(envelope) ||

@@ -21,7 +21,7 @@ async function turnsFor(act: (node: Node) => unknown): Promise<number> {
   return spent;
 }
 
-it('status() costs a replica no event-loop turn', async () => {
+it('calling status() does not schedule any work for a later event-loop turn', async () => {
   expect(await turnsFor((node) => node.status())).toBe(0);
 });
 

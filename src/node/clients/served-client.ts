@@ -21,11 +21,14 @@ import type { ServingNode } from './serving-node.ts';
 
 /** The maximum number of in-flight requests per client. */
 const REQUESTS_MAX = 8192;
-/** The maximum total size of the in-flight requests of all clients. A single request is always accepted. */
+/**
+ * The maximum total size of the in-flight requests of all clients. A request of any size is accepted if it is
+ * the only one.
+ */
 const REQUEST_BYTES_MAX = 64 * 1024 * 1024;
 /**
- * The maximum size of the answers queued for one client. An answer to an empty queue may be as large as a
- * frame.
+ * The maximum total size of the answers queued for one client. If nothing is queued, one answer may exceed
+ * this, up to the transport's frame size limit.
  */
 const ANSWER_BYTES_MAX = 16 * 1024 * 1024;
 
@@ -49,9 +52,9 @@ export class ServedClient implements ChannelOwner {
   constructor(node: ServingNode, channel: ClientChannel) {
     this.#node = node;
     this.#channel = channel;
-    // Register this watcher first, so that `#isDisconnected` is set before any request is aborted. The
-    // watcher also keeps the abort signal's listener installed, which would otherwise be added and removed
-    // with each request.
+    // Register this abort watcher before any request registers its own, so that `#isDisconnected` is already
+    // set when a disconnect aborts the requests. The watcher also keeps the abort signal's listener
+    // installed, which would otherwise be added and removed with each request.
     SignalWatchers.of(this.#signal).add({
       onAborted: () => {
         this.#isDisconnected = true;
@@ -68,8 +71,8 @@ export class ServedClient implements ChannelOwner {
     }
     this.#inFlight += 1;
     this.#node.requestBytes += message.length;
-    // Always forward: a client contacts the leader directly if it can, and uses another replica only if it
-    // cannot.
+    // Always let this replica forward the client's command to the leader. A client contacts the leader
+    // directly if it can, so it uses a follower only when it cannot reach the leader.
     const options = { timeoutMs: head.timeoutMs, signal: this.#signal, forward: true };
     const accepted = { id: head.id, kind: request.kind, bytes: message.length };
     if (request.kind === 'command') this.#propose(request, options, accepted);
@@ -101,8 +104,8 @@ export class ServedClient implements ChannelOwner {
   }
 
   /**
-   * Handles any request except a command. A read uses only the promise that the node returns, because extra
-   * promises are costly at high request rates.
+   * Handles any client request except a command. Reads chain as few promises as possible onto the one that
+   * `node.read` returns, because extra promises are costly at high request rates.
    */
   #handle(
     request: Exclude<ClientRequest, RequestOf<'command'>>,

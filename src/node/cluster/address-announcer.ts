@@ -34,8 +34,8 @@ export class AddressAnnouncer {
   readonly #settings: AddressAnnouncerSettings;
   readonly #actions: AddressAnnouncerActions;
   /**
-   * This replica's address in the configuration at startup. If the configuration changes it later, that
-   * change is newer than the startup options and takes precedence.
+   * This replica's address in the cluster configuration at startup. If the configuration later lists a
+   * different address, that address is newer than the one in the startup options and takes precedence.
    */
   readonly #addressAtStart: string | null;
   #configuration: Configuration | null = null;
@@ -143,8 +143,9 @@ export class AddressAnnouncer {
   }
 
   /**
-   * Whether the address in the configuration must be corrected. Only an address that the operator specified
-   * counts, because a listening address can differ from the name by which peers reach the same socket.
+   * Whether the cluster configuration lists this replica at an outdated address that must be corrected. The
+   * configuration is compared only with an address that the operator specified, never with the transport's
+   * listening address, because peers may reach that same socket under a different name.
    */
   #isConfiguredAddressStale(): boolean {
     const { specified } = this.#settings.ownAddress;

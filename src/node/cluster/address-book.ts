@@ -20,8 +20,8 @@ export class AddressBook {
   #configuration: Configuration | null = null;
   #previous: Configuration | null = null;
   /**
-   * The last known configuration of a log whose beginning was lost. Until the log is repaired, the core knows
-   * of no members.
+   * The last known cluster configuration, if disk damage destroyed the beginning of the log. It supplies the
+   * peers' addresses until the log is repaired, because until then the Raft core knows of no members.
    */
   #lastKnown: Configuration | null = null;
   #newcomers: readonly Newcomer[] = [];

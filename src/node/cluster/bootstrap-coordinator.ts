@@ -14,9 +14,15 @@ const EMPTY_LOG_REPORT_VALID_MS = 1_000;
 
 /** The reasons why a cluster cannot be bootstrapped yet. */
 export interface BootstrapWaiting {
-  /** The members that have not responded. Empty if another replica coordinates the bootstrap. */
+  /**
+   * The members of the bootstrap list that have not responded to this replica's bootstrap query. Empty if
+   * another replica coordinates the bootstrap.
+   */
   readonly unanswered: readonly NodeId[];
-  /** The members that already belong to a cluster or are configured to join one. */
+  /**
+   * The members of the bootstrap list that cannot take part in a new cluster, because they already belong to
+   * one or are configured to join one.
+   */
   readonly notEmpty: readonly NodeId[];
   /** This replica's own bootstrap list. */
   readonly members: readonly BootstrapMember[];
@@ -63,7 +69,10 @@ export function sameList(a: readonly BootstrapMember[], b: readonly BootstrapMem
 export class BootstrapCoordinator {
   readonly #members: readonly BootstrapMember[];
   readonly #self: ReplicaId & { readonly metadata: Metadata };
-  /** The metadata that the other members sent, keyed by incarnation. */
+  /**
+   * The application-defined metadata that the other initial members sent for the first configuration, keyed
+   * by the sender's incarnation.
+   */
   readonly #metadata = new Map<Incarnation, Metadata>();
   readonly #clock: Clock;
   readonly #actions: BootstrapCoordinatorActions;

@@ -22,7 +22,10 @@ export interface BootstrappingSettings {
   readonly self: ReplicaId;
   /** The operator's bootstrap list, or null if none was given. */
   readonly listed: readonly BootstrapMember[] | null;
-  /** This replica's metadata. */
+  /**
+   * This replica's application-defined metadata (the `metadata` option), to be stored in the first
+   * configuration.
+   */
   readonly metadata: Metadata;
   readonly clock: Clock;
   readonly raft: RaftOptions;
@@ -80,7 +83,10 @@ export class Bootstrapping {
     return this.#coordinator !== null;
   }
 
-  /** Starts coordinating the bootstrap if this replica is the first in the list. */
+  /**
+   * Starts coordinating the creation of a new cluster if this replica is the first member of the bootstrap
+   * list.
+   */
   start(): void {
     const { self, listed, metadata, clock } = this.#settings;
     if (listed === null || listed[0]?.id !== self.id) return;
@@ -88,8 +94,9 @@ export class Bootstrapping {
       send: (to, message) => this.#actions.send({ id: to, incarnation: null }, message),
       bootstrap: (configuration) => this.#actions.bootstrap(configuration),
       mayBootstrap: () => this.#differing.length === 0 && this.#detector.isUnknown(),
-      // Reuse the `boot-went-back` answer, because every version of Kontiki reacts to it by wiping its
-      // storage and taking a new incarnation, which drops the cluster id.
+      // To make a replica give up the id of a cluster that never started, send it the join answer that
+      // normally reports a rolled-back disk (`boot-went-back`). Every version of Kontiki reacts to that
+      // answer by wiping its storage and taking a new incarnation, which drops the cluster id.
       release: (replica) =>
         this.#actions.send(replica, {
           kind: 'JoinAnswer',
@@ -102,7 +109,10 @@ export class Bootstrapping {
     this.#coordinator.start();
   }
 
-  /** Called when the replica has joined a cluster or its storage is being closed. */
+  /**
+   * Ends this replica's part in bootstrapping. Called when the replica has joined a cluster or its storage is
+   * being closed.
+   */
   stop(): void {
     this.#stopped = true;
     this.#coordinator?.stop();
@@ -119,8 +129,8 @@ export class Bootstrapping {
     // A replica that coordinates its own bootstrap does not take part in another. So if two bootstrap lists
     // start with different members, both coordinators wait and neither creates a cluster.
     const isFree = this.#actions.mayParticipate() && this.#coordinator === null;
-    // Do not answer until it is certain that no existing cluster has this replica as a member. The bootstrap
-    // coordinator repeats its query.
+    // Do not answer the bootstrap query until it is certain that no existing cluster has this replica as a
+    // member. Ignoring the query is harmless, because the bootstrap coordinator repeats it.
     if (isFree && !differs && !this.#detector.isUnknown()) return;
     if (isFree) this.#sendMetadata(from, members);
     this.#actions.send(from, {
@@ -131,8 +141,9 @@ export class Bootstrapping {
   }
 
   /**
-   * Sends this replica's metadata in a `JoinRequest`, because `BootstrapAnswer` has no field for it. A
-   * coordinator of an earlier release ignores the request.
+   * Sends this replica's metadata to the bootstrap coordinator, for the first configuration. It travels in a
+   * `JoinRequest`, because `BootstrapAnswer` has no field for it. A coordinator of an earlier release ignores
+   * the request.
    */
   #sendMetadata(coordinator: ReplicaId, listed: readonly BootstrapMember[]): void {
     const { self, metadata } = this.#settings;

@@ -164,7 +164,10 @@ export class ClusterStartup {
     return this.#settings.bootstrap?.[0] ?? null;
   }
 
-  /** How long this replica has had a cluster id but an empty log, or 0 if that is not the case. */
+  /**
+   * How long this replica has been waiting for its first entry from the cluster whose id it has stored. 0 if
+   * it has no cluster id, or already has entries.
+   */
   get invitedForMs(): number {
     return this.#invitedAt === null ? 0 : this.#settings.clock.now() - this.#invitedAt;
   }
@@ -179,8 +182,8 @@ export class ClusterStartup {
 
   start(): void {
     this.#joining.afterDrain();
-    // Test for an empty log, not for a missing cluster id: an interrupted bootstrap may have persisted the id
-    // but not the first entry.
+    // Bootstrapping requires an empty log but not a missing cluster id, because an interrupted bootstrap may
+    // have persisted the id without the first entry, and must be able to resume.
     const mayBootstrap = this.#settings.join === null && !this.#isReplacement() && this.#logIsEmpty();
     // A replica that stored the id of a cluster created by another node may bootstrap only after the other
     // members confirm that this cluster never started. If it is alone in the bootstrap list, there are none
@@ -284,8 +287,8 @@ export class ClusterStartup {
     const { state } = this.#boot.core;
     const contact: Peer = { id: from.id, incarnation: from.incarnation, address };
     if (state.clusterId === null || this.#logIsEmpty()) {
-      // A replica without data admits no other node. Instead it asks to join the cluster of a sender that has
-      // data.
+      // This replica has no data, so it cannot admit the sender of the join request. If the sender has data,
+      // this replica asks to join the sender's cluster instead.
       this.#bootstrapping.observe(envelope);
       if (clusterId !== null && lastLogIndex > 0) this.#joining.addSeed(contact);
       return true;
@@ -327,8 +330,9 @@ export class ClusterStartup {
   }
 
   /**
-   * Whether the envelope shows that a cluster lists this replica. Only a sender whose configuration has this
-   * exact incarnation can address a Raft message to it, so such a message can be trusted.
+   * Whether the envelope shows that a cluster has this replica as a member. A Raft message addressed to this
+   * replica's exact incarnation shows that, because a sender learns the incarnation to address only from its
+   * own configuration.
    */
   #isInvitation(envelope: Envelope): boolean {
     return (
@@ -412,8 +416,9 @@ export class ClusterStartup {
   }
 
   /**
-   * Emits `bootstrap-waiting` if the reasons for waiting have changed. Call this only from the replica's
-   * event loop, which first runs after the caller of `open` has had a chance to attach listeners.
+   * Emits `bootstrap-waiting` if the reasons why the bootstrap is blocked have changed. Call this only from
+   * the replica's event loop, which first runs after the caller of `open` has had a chance to attach
+   * listeners.
    */
   #reportWaitingIfChanged(): void {
     const { waiting } = this;

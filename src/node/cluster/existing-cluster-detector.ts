@@ -23,8 +23,9 @@ const memberOnlyKinds: readonly Message['kind'][] = [
 ];
 
 /**
- * Whether the message shows that its sender has an empty log. A `BootstrapQuery` does: a coordinator that was
- * killed after persisting the cluster id, but before the first entry, sends its queries again.
+ * Whether the message shows that its sender has an empty log. A `BootstrapQuery` shows this even if it
+ * carries a cluster id: it then comes from a bootstrap coordinator that was killed after persisting the id,
+ * but before writing the first entry.
  */
 export function reportsEmptyLog(message: Message): boolean {
   return message.kind === 'BootstrapQuery' || (message.kind === 'JoinRequest' && message.lastLogIndex === 0);
@@ -51,8 +52,9 @@ export class ExistingClusterDetector {
   constructor(transport: CallerSource, clock: Clock, { electionTimeoutMaxMs }: RaftOptions) {
     this.#transport = transport;
     this.#clock = clock;
-    // If the transport does not report incoming connections, wait for messages instead. A node without a
-    // leader campaigns within this time, and a leader sends more often.
+    // If the transport does not report incoming connections, an existing cluster can be detected only by its
+    // messages, so wait longer. Within two election timeouts a member without a leader asks for votes, and a
+    // leader sends heartbeats more often than that.
     const messageWithinMs = transport.callers === undefined ? 2 * electionTimeoutMaxMs : 0;
     this.#waitUntil = clock.now() + (transport.callsAgainWithinMs ?? 0) + messageWithinMs;
   }

@@ -30,11 +30,14 @@ export interface JoiningSettings {
 export interface JoiningActions {
   send(to: string, message: JoinRequest): void;
   answered(from: string, answer: JoinAnswer): void;
-  /** Called when the cluster has retired this incarnation, which can never rejoin. */
+  /**
+   * Called when the answer to a join request says that the cluster has permanently retired this replica's
+   * incarnation, which can never rejoin.
+   */
   retired(): void;
   /**
-   * Called when this incarnation was copied or rolled back. The storage must be wiped and take a new
-   * incarnation.
+   * Called when the answer to a join request shows that this replica's disk was copied or rolled back. The
+   * storage must be wiped, and the replica must take a new incarnation.
    */
   bootRolledBack(): void;
   /** Called when this replica learns that it has been removed from the cluster. */
@@ -62,7 +65,8 @@ export class Joining {
   #clusterId: ClusterId | null = null;
   #requesting = false;
   /**
-   * Cluster members that contacted this replica although its seed list does not have them at that address.
+   * Additional targets for join requests: cluster members that contacted this replica from an id or address
+   * that is not in its seed list.
    */
   #discovered: readonly BootstrapMember[] = [];
   #leader: BootstrapMember | null = null;
@@ -151,16 +155,18 @@ export class Joining {
     this.#clusterId = state.clusterId;
     if (hasEmptyLog(state)) {
       if (this.#seeds().length === 0) return null;
-      // Without a cluster id, ask soon. A replica that has adopted one is already known to the future leader,
-      // so it need not ask while the cluster is bootstrapping.
+      // A replica without a cluster id sends a join request soon. One that has a cluster id and an empty log
+      // waits longer: the cluster is probably still bootstrapping, and its future leader already knows this
+      // replica.
       if (state.clusterId === null) return this.#leaderlessSince + REQUEST_INTERVAL_MS;
     }
-    // A leader is known but missing from the local configuration, because it joined after the end of this
-    // log. Ask soon: this replica cannot respond to the leader until it learns the leader's address.
+    // A leader is known but missing from the local configuration, because the entry that added it lies beyond
+    // the end of this replica's log. Send a join request soon: this replica cannot respond to the leader
+    // until it learns the leader's address.
     if (state.leader !== null) return this.#leaderlessSince + REQUEST_INTERVAL_MS;
     if (selfIsSoleVoter(state)) return null;
-    // A replica that appears to be removed asks for confirmation at once, because it has no election to wait
-    // for.
+    // A replica that its own log shows as removed sends a join request at once, to have the removal
+    // confirmed. Other members first wait to see whether an election produces a leader.
     const seemsRemoved = state.wasMember && !isMember(currentConfiguration(state), state.self);
     return this.#leaderlessSince + (seemsRemoved ? 0 : LEADERLESS_AFTER * state.options.electionTimeoutMaxMs);
   }
@@ -213,8 +219,8 @@ export class Joining {
   }
 
   #setHints(): void {
-    // An address in the configuration overrides a seed's, and the leader's address from a join answer
-    // overrides both.
+    // If several addresses are known for one node, the one in the configuration overrides the one in the seed
+    // list, and the leader's address from a join answer overrides both.
     const known = members(currentConfiguration(this.#state));
     const seeds = this.#seeds().map((seed) => known.find(({ id }) => id === seed.id) ?? seed);
     const asked = this.#leader === null ? seeds : [this.#leader, ...seeds];
@@ -234,8 +240,9 @@ function hasEmptyLog({ log }: RaftState): boolean {
 }
 
 /**
- * Whether a `waiting-for-operator` answer means that this replica was removed. It does not if the replica was
- * never a member, or if it now has a leader: then it was added again and the answer is stale.
+ * Whether this replica was removed from the cluster, given that its join request was answered with
+ * `waiting-for-operator` (only an operator can admit it). It was not if it was never a member, or if it now
+ * has a leader: then it was added again and the answer is stale.
  */
 function wasRemoved({ wasMember, leader }: RaftState): boolean {
   return wasMember && leader === null;

@@ -18,7 +18,10 @@ const RETRY_INTERVAL_MS = 10_000;
 
 export interface MetadataAnnouncerActions {
   send(to: MemberId, message: JoinRequest): void;
-  /** Called when this replica is the leader and the configuration lacks its own metadata. */
+  /**
+   * Proposes adding this replica's metadata to the configuration. Called when the configuration lacks it and
+   * this replica is itself the leader.
+   */
   proposeMetadata(): void;
 }
 
@@ -59,8 +62,9 @@ export class MetadataAnnouncer {
       this.#configuration = configuration;
       const local = members(configuration).find((member) => sameMember(member, this.#state.self));
       this.#memberWithoutMetadata = local !== undefined && local.metadata === undefined ? local : null;
-      // Restart the timer on every new configuration. The leader makes one membership change at a time, so
-      // when several replicas send their metadata together, all but one must retry.
+      // Restart the timer for sending this replica's metadata to the leader whenever the configuration
+      // changes. The leader makes one membership change at a time, so when several replicas send their
+      // metadata together, all but one must retry.
       this.#clearTimer();
     }
     if (this.#memberWithoutMetadata === null || this.#state.leader === null || this.#timer !== null) return;

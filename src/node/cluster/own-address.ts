@@ -22,8 +22,8 @@ export interface OwnAddressSettings {
 export class OwnAddress {
   readonly #settings: OwnAddressSettings;
   /**
-   * The address in the configuration, if a probe reached this replica there although the startup options give
-   * another.
+   * This replica's address in the cluster configuration, if the startup options give a different one but a
+   * test connection to the configured address did reach this replica. Otherwise null.
    */
   #confirmed: string | null = null;
 
@@ -84,10 +84,17 @@ export class OwnAddress {
   }
 }
 
-/** The address that a probe found to be correct. `given` is the one from the startup options. */
+/**
+ * Which of this replica's two conflicting addresses a test connection found to be correct: the one in the
+ * cluster configuration (`configured`), the one in the startup options (`given`), or neither for certain
+ * (`unknown`).
+ */
 export type ProbeResult = 'configured' | 'given' | 'unknown';
 
-/** The probe results, ordered from least to most widely reachable. */
+/**
+ * The answers to "who can reach this replica at a given address?", ordered from least to most widely
+ * reachable.
+ */
 const reachabilityOrder: readonly FoundBy[] = ['nobody', 'this-machine', 'others'];
 
 /** Returns this replica's address in the current configuration, or null if it is not listed. */

@@ -7,7 +7,10 @@ import type { ProposeAnswer, ProposeRequest } from '../../raft/message.ts';
 import type { ProposeResult } from '../../raft/raft.ts';
 import type { RaftState } from '../../raft/state.ts';
 
-/** A member that forwards proposals, and the answer to its latest request. */
+/**
+ * A member that forwards proposals to this leader, and the answer to its latest request, cached in case the
+ * member repeats that request.
+ */
 interface LastAnswer {
   readonly sender: ReplicaId;
   readonly answer: ProposeAnswer;

@@ -18,8 +18,8 @@ interface InFlightRequest {
   readonly term: Term;
   readonly proposals: readonly QueuedProposal[];
   /**
-   * True if the next message must include the proposals: initially, and after the leader answered that it
-   * never received them.
+   * True if the next message to the leader must carry this request's proposals, instead of only asking about
+   * them. That is so for the first message, and after the leader answered that it never received them.
    */
   isLost: boolean;
 }

@@ -11,8 +11,8 @@ export interface NodeMessage {
 }
 
 /**
- * The message on `tracing:kontiki:propose:*`, which spans a `propose` call until its outcome, and on
- * `kontiki:append`. Every stage of a proposal gets the same object.
+ * The message on the diagnostics channels `tracing:kontiki:propose:*`, which spans a `propose` call until its
+ * outcome, and `kontiki:append`. All events of one proposal carry the same object.
  */
 export interface ProposeMessage extends NodeMessage {
   readonly payloadBytes: number;
@@ -23,7 +23,7 @@ export interface ProposeMessage extends NodeMessage {
    * it is the session outcome, which has a `kind` and either the result as bytes or the reason for refusal.
    */
   result?: unknown;
-  /** The reason for the failure. Set for the `error` event. */
+  /** The reason why the proposal failed. Set for the tracing channel's `error` event. */
   error?: unknown;
 }
 

@@ -5,9 +5,12 @@ interface Slot {
   readonly from: Index;
   readonly to: Index;
   readonly term: Term;
-  /** The number of entries in the range that count towards the histogram. */
+  /** The number of samples that this batch of entries adds to the latency histogram. */
   readonly count: number;
-  /** The time at which the entries started waiting, in milliseconds. */
+  /**
+   * The time in milliseconds at which this batch of entries started waiting to become durable, committed or
+   * applied.
+   */
   readonly since: number;
 }
 
@@ -23,7 +26,10 @@ const SLOTS = 256;
  */
 export class EntryTimes {
   readonly #histogram: Histogram;
-  /** A ring buffer that grows only on demand, because a process may have thousands of idle instances. */
+  /**
+   * The batches of entries being timed, in a ring buffer. It grows only on demand, because a process may host
+   * thousands of idle Raft groups.
+   */
   #slots: Slot[] = [];
   #head = 0;
   #size = 0;

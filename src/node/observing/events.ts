@@ -88,11 +88,15 @@ export interface RaftNodeEvents {
   'storage-failed': [{ readonly error: unknown }];
   /** An attempt to reopen the storage failed. The next attempt follows after `retryInMs`. */
   'storage-reopen-failed': [{ readonly error: unknown; readonly retryInMs: number }];
-  /** The storage was reopened, and the replica resumed from the state found on disk. */
+  /**
+   * The storage was reopened after a failure, and the replica resumed from the state found on disk. `boot`
+   * counts the openings of this storage.
+   */
   'storage-reopened': [{ readonly boot: number }];
   /**
-   * Free disk space fell below the reserve. This replica accepts no entries, and transfers leadership if it
-   * is the leader and the others can continue without it. `report` says what to do.
+   * Free disk space fell below the amount that the storage keeps in reserve. This replica accepts no entries,
+   * and transfers leadership if it is the leader and the others can continue without it. `report` tells the
+   * operator what to do.
    */
   'disk-nearly-full': [StorageSpace & { readonly report: string }];
   /** The disk has enough free space again, and the replica accepts entries as before. */
@@ -130,22 +134,26 @@ export interface RaftNodeEvents {
 
 /** Describes how a damaged log was repaired. */
 export interface LogRepaired {
-  /** A description of the damage that was found, or null if it was found at an earlier opening. */
+  /**
+   * A description of the damage to the log. Null if the damage was found before the storage was last opened,
+   * so that its details are no longer known.
+   */
   readonly report: string | null;
   /**
-   * The source of the repair. It is `leader` if peers did not have all the entries or if the end of the log
-   * was missing.
+   * Where the missing entries came from: `peers` if they were fetched with repair requests, or `leader` if
+   * normal replication supplied them, because peers did not have them all or the end of the log was missing.
    */
   readonly by: 'peers' | 'leader';
-  /** The number of entries that peers supplied. */
+  /** The number of missing entries that peers supplied for the repair. */
   readonly entries: number;
   /** The peers that supplied entries. */
   readonly peers: readonly NodeId[];
 }
 
 /**
- * The names under which events are raised, logged and published on the diagnostics channel. A quarantine is
- * raised once, as `storage-put-aside`, and reaches the listeners of both of its names.
+ * The names under which events are raised, logged and published on the diagnostics channel.
+ * `storage-quarantined` is excluded: that event is raised only under its old name, `storage-put-aside`, and
+ * reaches the listeners of both names.
  */
 export type EventName = Exclude<keyof RaftNodeEvents, 'storage-quarantined'>;
 
@@ -153,8 +161,9 @@ export type EventName = Exclude<keyof RaftNodeEvents, 'storage-quarantined'>;
 export type Emit = <Name extends EventName>(name: Name, event: RaftNodeEvents[Name][0]) => void;
 
 /**
- * Emits a core event to the node's listeners. Per-message events are omitted. So are configuration changes,
- * which the node emits itself because opening a log also changes the configuration.
+ * Emits an event of the Raft core to the node's listeners. Events that occur for every message are omitted.
+ * So are configuration changes: the node emits those itself, so that they also cover a configuration loaded
+ * from the log at startup.
  */
 export function emitRaftEvent(event: RaftEvent, emit: Emit): void {
   switch (event.kind) {

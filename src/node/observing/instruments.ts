@@ -55,7 +55,10 @@ export class Instruments {
   readonly #committing = new EntryTimes(this.latencies.commit);
   readonly #applying = new EntryTimes(this.latencies.apply);
   readonly #dropsBefore: Drops = {};
-  /** The core state that was last observed, with its durable and commit indexes at that time. */
+  /**
+   * The Raft core's state at the last `observe` call, with its durable and commit indexes at that time. The
+   * next call compares with them to find the newly durable and committed entries.
+   */
   #observed: Observed | null = null;
 
   constructor(node: NodeMessage, clock: Clock) {
@@ -65,7 +68,11 @@ export class Instruments {
 
   // ---- requests
 
-  /** @returns The start time, to pass to `requestEnded`. */
+  /**
+   * Counts the start of a request in the metrics.
+   *
+   * @returns The start time, to pass to `requestEnded`.
+   */
   requestBegan(kind: RequestKind): number {
     this.requests[kind].total += 1;
     return this.clock.now();
@@ -172,8 +179,9 @@ export class Instruments {
   }
 
   /**
-   * Publishes one message per term in the range, so that a subscriber can distinguish an entry from one that
-   * overwrote it.
+   * Publishes on a diagnostics channel that the entries `from` to `to` became durable or committed. There is
+   * one message per term in that range, so that a subscriber can distinguish an entry from one that overwrote
+   * it.
    */
   #publish(stage: 'persist' | 'commit', { log }: ObservedState, from: Index, to: Index): void {
     if (!channels[stage].hasSubscribers) return;

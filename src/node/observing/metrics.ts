@@ -46,7 +46,10 @@ export function countEvent(counters: EventCounters, name: EventName, event: obje
   else if (name === 'snapshot-installed') counters.snapshotsInstalled += 1;
 }
 
-/** Computes every metric in the catalogue. A missing or unknown metric is a compile error. */
+/**
+ * Computes the current value of every metric that Kontiki declares. The `Metrics` type makes a missing or
+ * undeclared metric a compile error.
+ */
 export function metricsOf(parts: AnyNodeParts, counters: EventCounters): Metrics {
   const { replica, instruments } = parts;
   const state = replica.lastState;

@@ -20,8 +20,8 @@ import type { Instruments } from './instruments.ts';
 
 /**
  * Wraps the user's storage to measure every write and publish it on the `kontiki:storage-write` tracing
- * channel. The counters continue from those of the previous instance, so they do not go backwards when the
- * storage is reopened.
+ * channel. The storage's statistics are summed over all its openings, so they do not go backwards when it is
+ * reopened.
  */
 export class ObservedStorage implements Storage {
   readonly #storage: Storage;

@@ -53,8 +53,8 @@ export interface NodeStatus {
   readonly sessions: number;
   readonly configuration: Configuration;
   /**
-   * An upper bound on how far the applied state lags behind any commit acknowledged in the cluster, or null
-   * if no bound is known.
+   * An upper bound, in milliseconds, on how stale this replica's state machine is: it reflects every command
+   * that was acknowledged anywhere in the cluster at least that long ago. Null if no bound is known.
    */
   readonly stalenessMs: number | null;
   /** Whether a quorum of voters is in contact, and which voters are not. */
@@ -67,7 +67,10 @@ export interface NodeStatus {
   readonly peers: readonly PeerStatus[];
   /** Details of damage to the log. Null if no damage is known or the storage is not open. */
   readonly damage: DamageStatus | null;
-  /** The disk space at the last check, which was at most a second before the last write. Null if unknown. */
+  /**
+   * The free disk space that the storage last reported, or null if unknown. The storage checks it when it
+   * writes, so the figure was at most a second old at the last write.
+   */
   readonly disk: StorageSpace | null;
   /**
    * The reason why this replica is not ready, or null if it is. Ready means a caught-up member, so that
@@ -103,8 +106,8 @@ export interface NewcomerStatus {
 }
 
 export function statusOf({ replica, applier, sessions, disk, settings }: AnyNodeParts): NodeStatus {
-  // Call `staleness()` first: it advances the core's time, on which the other fields depend. An idle replica
-  // has no other input that would do so.
+  // Call `staleness()` first, because it also brings the Raft core's clock up to date, and other status
+  // fields depend on that clock. On an idle replica nothing else would update it.
   const stalenessMs = replica.staleness();
   const { running, lastState: last } = replica;
   const state = running?.state ?? null;

@@ -30,8 +30,8 @@ export class LeaderWait {
    */
   wait(options: RequestLimits): Promise<LeaderAddress> {
     const { stopped, leader } = this.#replica;
-    // Only the signal is validated, so that a caller can pass a timeout of 0 to ask whether a leader is known
-    // right now.
+    // Validate the abort signal but not the timeout, so that a caller can pass a timeout of 0 to ask whether
+    // a leader is known right now.
     const refused =
       stopped === undefined ? refusalOf({ signal: options.signal }, notStartedError) : new Closed(stopped);
     if (refused !== null) return Promise.reject(refused);
@@ -46,7 +46,8 @@ export class LeaderWait {
   #add(request: AwaitedRequest<LeaderAddress>): void {
     this.#waiting.add(request);
     if (this.#waiting.size > 1) return;
-    // The leader's address is part of the configuration, which may arrive after the leader change.
+    // Also listen for configuration changes, because the caller needs the leader's address, and the
+    // configuration that contains it may arrive after the leader becomes known.
     this.#node.on('leader-changed', this.#checkLeader).on('configuration-changed', this.#checkLeader);
     this.#node.on('stopped', this.#onStopped);
   }

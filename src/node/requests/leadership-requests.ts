@@ -77,7 +77,13 @@ export class LeadershipRequests {
     for (const { request } of this.#transfers.splice(0)) request.fail(new Closed(cause));
   }
 
-  /** @param onEnded - Called when the transfer ends on this replica, before the new leader is known. */
+  /**
+   * Transfers leadership to the voter `to`, or to the most suitable voter if `to` is null, and resolves with
+   * the new leader.
+   *
+   * @param onEnded - Called when this replica has stepped down or the transfer has failed, before the new
+   *   leader is known.
+   */
   transfer(to: NodeId | null, options: RequestLimits, onEnded = (): void => {}): Promise<LeaderAddress> {
     const refused = refusalOf(options, giveUp);
     if (refused !== null) return Promise.reject(refused);

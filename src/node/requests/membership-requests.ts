@@ -43,9 +43,15 @@ interface PendingChange {
   readonly request: AwaitedRequest<Configuration>;
   /** The id that the current configuration must have, or null to accept any. */
   expected: ConfigurationId | null;
-  /** The precondition that the change is waiting for. Null once the core has accepted the change. */
+  /**
+   * The precondition that must be met before this membership change is submitted to the Raft core. Null once
+   * the core has accepted the change.
+   */
   waitsFor: Precondition | null;
-  /** The change as submitted to the core, with addresses and incarnations filled in. */
+  /**
+   * The membership change as submitted to the Raft core, with the new members' addresses and incarnations
+   * filled in.
+   */
   resolved: MembershipChange | null;
 }
 
@@ -107,8 +113,8 @@ export class MembershipRequests {
   }
 
   /**
-   * Aborts the membership change in progress, whether it is still waiting here or already in the core.
-   * Resolves with the resulting configuration.
+   * Aborts the membership change in progress, whether it is still waiting for a precondition or was already
+   * submitted to the Raft core. Resolves with the resulting configuration.
    */
   abort(options: RequestOptions): Promise<Configuration> {
     const refused = refusalOf(options, giveUpAbort);
@@ -149,7 +155,7 @@ export class MembershipRequests {
     }
   }
 
-  /** Rejects all pending changes and aborts. Called when the node stops. */
+  /** Rejects all pending `changeMembership` and `abortMembershipChange` calls. Called when the node stops. */
   stop(cause: Error | null): void {
     this.#stopped = { cause };
     for (const { request } of [...this.#waiting, ...this.#running.values()]) {
@@ -171,8 +177,9 @@ export class MembershipRequests {
       const { state } = core;
       const configuration = currentConfiguration(state);
       const resolved = resolveChange(pending.change, state);
-      // Examine the requested change only on the leader, and only if `expected` matches the current
-      // configuration. Otherwise pass it on, so that the Raft core refuses it for that more basic reason.
+      // Check the members named in the requested change only if this replica is the leader and the caller's
+      // `expected` configuration id is current. Otherwise submit the change unchecked, so that the Raft core
+      // refuses it for one of those more basic reasons.
       if (state.role === 'leader' && (expected === null || expected === configuration.id)) {
         if ('refused' in resolved) return new MembershipRefused(resolved.refused, resolved.why);
         if ('missing' in resolved) {
@@ -204,8 +211,9 @@ export class MembershipRequests {
   }
 
   /**
-   * Returns the error for a request that got no answer from the core. If no core was running, nothing was
-   * proposed. If the core failed part way, it may have appended the entry.
+   * Returns the error for a membership request that got no answer from the Raft core. If no core was running
+   * because the storage is being reopened, nothing was proposed. If the core threw part way, it may have
+   * appended the configuration entry, so the outcome is unknown.
    */
   #noCoreError(): Error {
     if (this.#stopped === null) return new MembershipRefused('not-leader', NOT_SERVING);
@@ -255,9 +263,9 @@ export class MembershipRequests {
   }
 
   /**
-   * Restarts an aborted change if a server that it names only by id has since asked to join with a different
-   * incarnation. This happens when the server asked once, had its directory wiped, and asked again. The
-   * latest join request wins.
+   * Restarts an aborted membership change if a new server that the change names only by id has since asked to
+   * join with a different incarnation. This happens when the server asked once, had its directory wiped, and
+   * asked again. The restarted change uses the incarnation from the latest join request.
    *
    * @returns true if the change was restarted.
    */
@@ -268,8 +276,9 @@ export class MembershipRequests {
       return state.role === 'leader' && hasChanged ? currentConfiguration(state) : null;
     });
     if (configuration === null) return false;
-    // Update the caller's compare-and-set configuration id for the restart. This is safe: the id matched when
-    // the membership change started, and only that change and its abort have altered the configuration since.
+    // The membership change is being restarted after an abort, so update the configuration id that its caller
+    // expects (compare-and-set). This is safe: the id matched when the change first started, and only that
+    // change and its abort have altered the configuration since.
     if (pending.expected !== null) pending.expected = configuration.id;
     pending.request.inLog = false;
     this.#propose(pending);

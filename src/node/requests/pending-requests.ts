@@ -37,7 +37,7 @@ export class PendingRequests {
   readonly #byIndex = new RenewedMap<Index, Registered>();
   /**
    * Callers still waiting for an entry at an index where this replica has since proposed another entry, in a
-   * later term. Nearly always empty.
+   * later term. Their entries may yet be committed by another leader. Nearly always empty.
    */
   #displaced: Registered[] = [];
   #lastAppliedTerm: Term = 0;

@@ -98,7 +98,8 @@ export class ProposalQueue<Command, Result> {
     try {
       this.#replica.refuseWhenStopped('proposal');
       // Check the limits before encoding, so that an overloaded node does no extra work for commands that it
-      // refuses. While proposals are traced, skip this, so that refused proposals are traced too.
+      // refuses. Skip this early check while the tracing channel has subscribers, so that they also see
+      // refused proposals.
       const refused = channels.propose.hasSubscribers ? null : this.#refusal(options);
       if (refused !== null) {
         this.#instruments.requestRefused('proposal', refused);
@@ -116,8 +117,8 @@ export class ProposalQueue<Command, Result> {
   }
 
   /**
-   * Queues a session record, and reports its outcome to `caller`. An immediate refusal is reported before
-   * this method returns, unless proposals are being traced.
+   * Queues a client-session entry (open, command or close), and reports its outcome to `caller`. An immediate
+   * refusal is reported before this method returns, unless the tracing channel for proposals has subscribers.
    */
   proposeSession(payload: Uint8Array, options: ProposeOptions, caller: Caller<SessionOutcome>): void {
     try {
@@ -215,9 +216,9 @@ export class ProposalQueue<Command, Result> {
   }
 
   /**
-   * Passes all queued proposals to the core in batches, so that the first part of an oversized burst is still
-   * accepted. During a leadership transfer the proposals stay queued, because a transfer takes no longer than
-   * an election.
+   * Passes all queued proposals to the Raft core in batches, so that if the core's limits cannot take them
+   * all, the first batches are still accepted. During a leadership transfer the proposals stay queued instead
+   * of failing, because a transfer takes no longer than an election.
    *
    * @param refusal - Creates the error for proposals that the core refused.
    */
@@ -290,7 +291,10 @@ export class ProposalQueue<Command, Result> {
     }
   }
 
-  /** Puts proposals at the front of the queue, because they were made before the ones now queued. */
+  /**
+   * Returns proposals to the queue. They go to the front to preserve call order, because they were made
+   * before the ones now queued.
+   */
   #requeueFirst(proposals: readonly QueuedProposal[]): void {
     const later = this.#proposals;
     this.#proposals = [];
@@ -303,8 +307,8 @@ export class ProposalQueue<Command, Result> {
   #refusal(options: RequestOptions): Error | null {
     const refused = refusalOf(options, giveUpProposal);
     if (refused !== null) return refused;
-    // A proposal that timed out or was aborted stays registered until its entry, or a conflicting one, is
-    // applied.
+    // Count proposals that timed out or were aborted towards the pending limit too, because each stays
+    // registered until its entry, or a conflicting one, is applied.
     const pending = Math.max(this.#tally.unsettled, this.#pending.size);
     if (pending < this.#limits.pendingMax) return null;
     return new Overloaded(

@@ -36,8 +36,8 @@ export class CountedProposal implements RequestOwner<unknown> {
   }
 
   onSucceeded(value: unknown): void {
-    // A refused session command counts as a failure in the metrics, and this error serves only that purpose.
-    // The session builds the caller's error itself, because only the session knows about earlier attempts.
+    // Create an error for a refused session command only to count it as a failure in the metrics. The error
+    // that the caller gets is built by `ClientSession`, because only that class knows about earlier attempts.
     const refusal = this.#kind === 'session' ? refusalError(value as SessionOutcome, false) : null;
     this.#end(refusal === null ? null : { error: refusal });
     this.#caller.resolve(value);

@@ -24,7 +24,7 @@ export interface Batch<Query, Answer> {
   index: Index | null;
 }
 
-/** The queue that holds a read, as seen by the read. */
+/** The interface through which a queued read calls back into the `ReadQueue` that holds it. */
 export interface ReadOwner<Query, Answer> {
   readonly timers: Timers;
   /** Explains what the read is waiting for, for its timeout or abort error. */
@@ -47,7 +47,10 @@ export class QueuedRead<Query, Answer> implements RequestOwner<Answer> {
   readonly request: Request<Answer>;
   readonly maxStalenessMs: number | null;
   readonly beganAt: number;
-  /** The batch of this read. Null for a local read, and until the read index is requested. */
+  /**
+   * The batch of reads with which this read shares a read index request. Null for a local read, which needs
+   * no read index, and until the request is made.
+   */
   batch: Batch<Query, Answer> | null = null;
   readonly #owner: ReadOwner<Query, Answer>;
   readonly #caller: Caller<Answer>;

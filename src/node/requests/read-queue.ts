@@ -64,8 +64,8 @@ export class ReadQueue<Query, Answer> {
   };
   readonly #local = new RenewedSet<QueuedRead<Query, Answer>>();
   /**
-   * The batches that await a read index, keyed by the sequence number of their request id. All are from the
-   * current core.
+   * The batches of reads that await a read index, keyed by the sequence number of their request id. The
+   * number alone is unique, because all requests here were made to the Raft core that is running now.
    */
   readonly #requested = new RenewedMap<number, Batch<Query, Answer>>();
   readonly #unrequested = new RenewedSet<Batch<Query, Answer>>();
@@ -156,8 +156,9 @@ export class ReadQueue<Query, Answer> {
   }
 
   /**
-   * Records the read index that the core granted to one batch. Earlier batches are not granted with it,
-   * because a grant based on a lease proves nothing about them.
+   * Records the read index that the Raft core granted to one batch of reads. Batches requested earlier keep
+   * waiting for their own grant, because this one may rest on a leader lease, which is not enough for reads
+   * that asked for confirmation by a quorum.
    */
   granted(readId: RequestId, index: Index): void {
     const batch = this.#takeRequested(readId);
@@ -169,8 +170,8 @@ export class ReadQueue<Query, Answer> {
   }
 
   /**
-   * Fails a batch of reads that could wait for a long time on this replica, so that its callers can try
-   * another replica.
+   * Fails a batch of reads whose read index this replica cannot reach for now, because its disk is nearly
+   * full. The callers can then try another replica instead of waiting on this one.
    */
   refuse(readId: RequestId, why: string): void {
     const reads = this.#takeRequested(readId)?.reads ?? [];
@@ -218,7 +219,8 @@ export class ReadQueue<Query, Answer> {
     this.#isContinuationScheduled = true;
     this.#clock.endOfTurn(() => {
       this.#isContinuationScheduled = false;
-      // If a command is being applied, `answerReady` is called again when it finishes.
+      // Reads cannot be answered while a command is being applied. They are not forgotten: `answerReady` is
+      // called again when the command finishes.
       if (this.#applier.readableIndex !== null) this.#answerDue();
     });
   }

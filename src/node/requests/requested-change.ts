@@ -123,8 +123,9 @@ function memberOf(requested: RequestedMember, state: RaftState): Member | null {
 }
 
 /**
- * Returns whether a join request comes from the requested server. Existing members never match. Servers that
- * can never be admitted match only if their incarnation was named explicitly.
+ * Returns whether a join request comes from the server that a membership change wants to add. Existing
+ * members never match. A server that can never be admitted (it is from another cluster, retired or rolled
+ * back) matches only if the change names its incarnation explicitly.
  */
 function isRequestedNewcomer(newcomer: Newcomer, requested: RequestedMember, state: RaftState): boolean {
   const { member, answer } = newcomer;

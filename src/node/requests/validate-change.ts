@@ -105,8 +105,8 @@ function findMisspelledFields(item: unknown, at: string, known: readonly string[
 }
 
 /**
- * Detects a misspelled override, as in `{ ...member, adress }`. A name such as `address2` is an extra field,
- * not a typo.
+ * Whether `name` looks like a misspelled attempt to override the item's `address` or `metadata`, as in `{
+ * ...member, adress }`. A name such as `address2` is an extra field, not a typo.
  */
 function isMisspelledOverride(item: Change, name: string): boolean {
   return ['address', 'metadata'].some(

@@ -43,8 +43,8 @@ export function whyNotAnswered({ stall, log }: RaftState, index: Index): string 
 }
 
 /**
- * The Raft state and the bootstrap or join state from which error messages explain why a request is still
- * waiting.
+ * The inputs for explaining, in an error message, why a request is still waiting: the Raft core's state, and
+ * the replica's progress in bootstrapping or joining a cluster.
  */
 export interface WaitingBoot {
   readonly state: RaftState;
@@ -54,7 +54,11 @@ export interface WaitingBoot {
   >;
 }
 
-/** A cluster that is bootstrapping admits its members well within this time, even on very slow machines. */
+/**
+ * How long a replica may wait to be admitted before its error messages suggest that the cluster which invited
+ * it no longer exists. A cluster that is bootstrapping admits its members well within this time, even on very
+ * slow machines.
+ */
 const BOOTSTRAP_WITHIN_MS = 30_000;
 
 /**
@@ -110,8 +114,8 @@ function whyNotAdmitted({ state, startup }: WaitingBoot): string {
   const { waiting, answer, otherGroup, bootstrapNode, invitedForMs } = startup;
   if (otherGroup !== null) {
     const differs = `${otherGroup.by} serves group ${otherGroup.name}, but this replica serves ${group}: give all members the same \`group\``;
-    // Also report the bootstrap's state, because the group name may be correct and the addresses may point to
-    // a different cluster instead.
+    // Besides the mismatch of group names, report what the bootstrap is waiting for. The group name may be
+    // correct, and the real mistake may be that the addresses point to a different cluster.
     return waiting === null
       ? differs
       : `${differs}. If the groups are meant to differ: ${describeWaiting(waiting)}`;

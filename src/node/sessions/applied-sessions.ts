@@ -16,8 +16,8 @@ import {
 import { readSnapshotHead } from './snapshot-head.ts';
 
 /**
- * The session table that accompanies the state machine. Both advance together, entry by entry, and a snapshot
- * replaces both. Like the state machine, the table survives a reopening of the storage.
+ * Holds the table of client sessions and keeps it in step with the state machine: both advance entry by
+ * entry, and a snapshot replaces both. Like the state machine, the table survives a reopening of the storage.
  */
 export class AppliedSessions {
   readonly counts: SessionCounts = { expired: 0, evicted: 0, repeated: 0 };
@@ -61,7 +61,8 @@ export class AppliedSessions {
     const verdict = this.#table.apply(entry.index, parseSessionRecord(entry.payload));
     if (verdict.kind !== 'execute') return verdict;
     const answer = execute(verdict.command, entry);
-    // The result is stored only when the command finishes. No other entry is applied in the meantime.
+    // If `apply` is asynchronous, the result is stored in the session table only when it resolves. That is
+    // safe, because no other entry is applied in the meantime.
     return isPromiseLike(answer)
       ? answer.then(this.#executed.bind(this, entry.index, verdict))
       : this.#executed(entry.index, verdict, answer);
@@ -110,8 +111,8 @@ export class AppliedSessions {
     try {
       found = await readSnapshotHead(reader, content.bytes);
     } catch (error) {
-      // Verify the digest first and prefer that error, because corrupt bytes can look like any format
-      // version.
+      // The session table could not be read. Verify the snapshot's digest first and prefer that error,
+      // because corrupt bytes could otherwise be misreported as an unknown format version.
       await content.finish();
       throw error;
     }

@@ -7,7 +7,11 @@ import { formatSessionId, parseSessionToken, type SessionToken } from './session
 
 /** The operations that a `ClientSession` needs from the node. */
 export interface SessionPort<Command, Result> {
-  /** @throws ProposalDropped */
+  /**
+   * Encodes a command for the log.
+   *
+   * @throws ProposalDropped if the encoded command is too large.
+   */
   encode(command: Command): Uint8Array;
   decode(result: Uint8Array): Result;
   /**
@@ -216,9 +220,9 @@ export class ClientSession<Command, Result> {
   }
 
   /**
-   * Returns the result decoded from its stored bytes. This is what a retry would get, and it is a copy that
-   * the caller can modify without affecting the state machine. A result that cannot be stored exactly is
-   * returned as the state machine gave it.
+   * Returns a command's result, decoded from the bytes stored for it in the session table. This is what a
+   * retry would get, and it is a copy that the caller can modify without affecting the state machine. A
+   * result that cannot be stored exactly is returned as the state machine gave it.
    */
   #resultOf(outcome: SessionOutcome): Result {
     if (outcome.kind !== 'executed' && outcome.kind !== 'repeated') {

@@ -1,6 +1,6 @@
 import type { Term } from '../../raft/log/entry.ts';
 
-/** The facts about the current leader that `LeaderTime` needs. */
+/** The facts about the current leader's term that `LeaderTime` needs to timestamp session entries. */
 export interface LeaderTerm {
   readonly term: Term;
   /**

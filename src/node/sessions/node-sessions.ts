@@ -71,8 +71,9 @@ export class NodeSessions<Command, Result> {
     this.#queue = queue;
     this.#defaults = defaults;
     this.#limits = resolveSessionLimits(options);
-    // A custom codec may expose the encoded bytes to user code, which may transfer the underlying ArrayBuffer.
-    // So commands share buffers only with the default codec.
+    // Commands are packed into shared buffers only with the default codec. A custom codec may expose the
+    // encoded bytes to user code, which could transfer the underlying ArrayBuffer and so detach the other
+    // commands in it.
     this.#memory = options.codec === undefined ? logMemory() : Buffer.alloc;
     this.#firstAttempts = new FirstAttempts(clock, codec, replica);
     this.applied = new AppliedSessions(
@@ -95,8 +96,9 @@ export class NodeSessions<Command, Result> {
   }
 
   /**
-   * Makes one attempt to propose a session record. The outcome must be passed through `checkRetry`. Fails
-   * with the same errors as `RaftNode.propose`.
+   * Makes one attempt to propose a client-session entry. Pass the outcome through `checkRetry`, which detects
+   * a different command under an already used sequence number. Fails with the same errors as
+   * `RaftNode.propose`.
    */
   attempt(record: Unstamped, options: ProposeOptions, caller: Caller<SessionOutcome>): void {
     const payload = encodeSessionRecord(record, this.stamps.stamp(), this.#memory);
@@ -111,7 +113,8 @@ export class NodeSessions<Command, Result> {
 
   async #open(options: ProposeOptions): Promise<SessionToken> {
     const salt = Buffer.from(this.#random.bytes(8)).toString('hex');
-    // If an attempt with an unknown outcome did open a session, that session expires unused.
+    // Retrying the `open` entry is harmless. If an earlier attempt with an unknown outcome did open a
+    // session, that session expires unused.
     const outcome = await this.#proposeWithRetry({ kind: 'open', salt, ...this.#limits }, options, () => {});
     if (outcome.kind !== 'opened')
       throw new Error(`unexpected outcome when opening a session: ${outcome.kind}`);
@@ -149,7 +152,8 @@ export class NodeSessions<Command, Result> {
       this.attempt(record, limits, caller);
       return caller.promise;
     };
-    // Only a forwarded call is retried while its outcome is unknown.
+    // Retry after an unknown outcome only if the call may be forwarded, because only then can this replica
+    // reach a new leader.
     if (forward !== true || timeoutMs === null) return attempt(options);
     return retryWhileUnknown(this.#clock, withTimeout(options, timeoutMs), attempt, onLost);
   }

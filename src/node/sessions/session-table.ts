@@ -19,7 +19,10 @@ export type SessionVerdict =
 
 type SettledOutcome = Exclude<SessionOutcome, { readonly kind: 'executed' }>;
 
-/** Counters since the node was opened. They are not part of the replicated table. */
+/**
+ * Counters of session expiries, evictions and retries since the node was opened. They are local, and not part
+ * of the replicated session table.
+ */
 export interface SessionCounts {
   expired: number;
   evicted: number;
@@ -74,8 +77,8 @@ interface Session {
   readonly window: number;
   lastActiveMs: number;
   /**
-   * Results below this sequence number are discarded. Every stored result has `lowestUnanswered <= sequence <
-   * lowestUnanswered + window`.
+   * The lowest sequence number whose result the client has not acknowledged. Results below it are discarded,
+   * so every stored result has `lowestUnanswered <= sequence < lowestUnanswered + window`.
    */
   lowestUnanswered: number;
   readonly results: RenewedMap<number, HeldResult>;
@@ -114,9 +117,14 @@ interface HeldResult extends KeptResult {
  */
 export class SessionTable {
   readonly #counts: SessionCounts;
-  /** The sessions, keyed by the unique index in their id, with the least recently active first. */
+  /**
+   * The sessions, least recently active first. The key is the log index of the entry that opened the session.
+   */
   readonly #sessions = new RenewedMap<Index, Session>();
-  /** The most recently active session. Its next command needs no reordering of `#sessions`. */
+  /**
+   * The most recently active session. It is already last in `#sessions`, which is ordered by activity, so its
+   * next command need not move it.
+   */
   #latest: Session | null = null;
   /**
    * The results whose encoded bytes are still stored, in log order. The oldest are dropped first when the
@@ -128,8 +136,8 @@ export class SessionTable {
   #timeStepMaxMs = 0;
   #resultBytesMax = 0;
   /**
-   * A lower bound on the next expiry, which avoids scanning all sessions for every entry. It is a cache, not
-   * replicated state.
+   * A lower bound on the time at which the next session expires, which avoids scanning all sessions for every
+   * entry. It is a cache, not replicated state.
    */
   #nextExpiryMs = Number.POSITIVE_INFINITY;
 
@@ -326,7 +334,8 @@ export class SessionTable {
     const { lowestUnanswered, results } = session;
     if (below <= lowestUnanswered) return;
     session.lowestUnanswered = below;
-    // Fast path: most commands acknowledge exactly one result, so avoid scanning a full window of results.
+    // Fast path: most commands acknowledge exactly one earlier result, so remove that one directly instead of
+    // scanning all of the session's stored results.
     if (below === lowestUnanswered + 1) {
       const result = results.get(lowestUnanswered);
       if (result !== undefined) this.#deleteResult(session, result);
@@ -338,8 +347,8 @@ export class SessionTable {
   }
 
   /**
-   * Stores a result. If it alone exceeds `resultBytesMax`, its bytes are dropped instead of evicting the
-   * other results.
+   * Stores a command's result for retries. If that result alone exceeds `resultBytesMax`, the limit for all
+   * stored results, its bytes are dropped instead of evicting the others.
    */
   #keep(session: Session, result: HeldResult): void {
     session.results.set(result.sequence, result);

@@ -19,7 +19,11 @@ export function formatSessionId({ index, salt }: SessionId): string {
   return `${index}.${salt}`;
 }
 
-/** @throws RangeError if no session could have produced this token. */
+/**
+ * Validates a token from which a client session is resumed, and returns it with the parsed session id.
+ *
+ * @throws RangeError if no session could have produced this token.
+ */
 export function parseSessionToken(token: SessionToken): { id: SessionId; token: SessionToken } {
   const { id, unanswered, nextSequence, window } = (token ?? {}) as Partial<SessionToken>;
   const [, index = '', salt = ''] = /^(\d{1,16})\.([0-9a-f]{16})$/.exec(String(id)) ?? [];

@@ -67,7 +67,11 @@ export class SnapshotReceiver {
     );
   }
 
-  /** @returns False if the transfer was abandoned in the meantime, so its outcome must be ignored. */
+  /**
+   * Ends the incoming snapshot transfer that uses `channel`, if it is still the current one.
+   *
+   * @returns False if that transfer was abandoned in the meantime, so its outcome must be ignored.
+   */
   #finishIfCurrent(channel: ChunkChannel): boolean {
     if (this.#current?.channel !== channel) return false;
     this.#current = null;

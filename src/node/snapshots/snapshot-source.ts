@@ -35,7 +35,8 @@ export class SnapshotSource implements AsyncIterable<Uint8Array> {
         yield step.value;
       }
     } finally {
-      // Do not await this, because a hung generator would block here too.
+      // Close the user's iterator without awaiting it, because `return()` on a hung generator would never
+      // settle.
       Promise.resolve(iterator.return?.()).catch(() => {});
     }
   }

@@ -51,8 +51,8 @@ export class SnapshotTaker {
   #retryAt: Index | null = null;
   #retryAfterEntries = 1;
   /**
-   * The index of the last snapshot that was superseded by another while being written. Reset when a snapshot
-   * succeeds.
+   * The index of the last snapshot that the storage rejected because it already had a later one, or another
+   * at that index. A second rejection at this index counts as a failure. Reset when a snapshot succeeds.
    */
   #supersededAt: Index | null = null;
   /** The callers waiting for the next snapshot. */
@@ -84,7 +84,8 @@ export class SnapshotTaker {
 
   begin(boot: SnapshotTakerBoot): void {
     this.#boot = boot;
-    // Opening the storage verified the latest snapshot in full, so it needs no replacement.
+    // Opening the storage verified the latest snapshot in full, so cancel any pending replacement of a
+    // snapshot that was reported as damaged.
     this.#replaces = false;
     this.#takeIfPossible();
   }
@@ -148,8 +149,8 @@ export class SnapshotTaker {
   }
 
   /**
-   * Called when the state machine's state equals this snapshot, which then satisfies every pending snapshot
-   * request.
+   * Called when the state machine is known to match this stored snapshot, for example after restoring it. No
+   * new snapshot is then needed, so all pending requests for one resolve with this one.
    */
   onRestored(meta: SnapshotMeta): void {
     this.#sinceIndex = meta.index;
@@ -161,9 +162,9 @@ export class SnapshotTaker {
   }
 
   /**
-   * Takes a snapshot to free space on a nearly full disk, since that lets the log drop the entries since the
-   * last one. It does so only if those entries are larger than the last snapshot, and a snapshot twice that
-   * size would still fit.
+   * Takes a snapshot to free space on a nearly full disk, by letting the log be compacted. It does so only if
+   * the entries applied since the previous snapshot take more bytes than that snapshot, and the free space is
+   * at least twice that snapshot's size.
    */
   freeSpace(freeBytes: number): void {
     const size = this.#boot?.core.state.snapshot?.size ?? Number.POSITIVE_INFINITY;
@@ -274,7 +275,11 @@ export class SnapshotTaker {
     this.#supersededAt = null;
   }
 
-  /** @returns False if the storage was closed while this snapshot was being written. */
+  /**
+   * Marks the given snapshot write as finished, if it is still the current one.
+   *
+   * @returns False if the storage was closed during the write, so its outcome must be ignored.
+   */
   #finishIfCurrent(writing: Writing): boolean {
     if (this.#writing !== writing) return false;
     this.#writing = null;

@@ -10,13 +10,14 @@ interface DiskSpaceParts {
 }
 
 /**
- * Tracks the free space that the storage reports. It passes the state to the core, again after each
- * reopening, and emits an event when the disk becomes nearly full or recovers.
+ * Tracks the free space that the storage reports. It tells the Raft core whether the disk is nearly full,
+ * including each new core after a reopening, and emits an event when the disk becomes nearly full or
+ * recovers.
  */
 export class DiskSpace {
   readonly #parts: DiskSpaceParts;
   #last: StorageSpace | null = null;
-  /** True if the last event emitted was `disk-nearly-full`. */
+  /** True if the last disk space event emitted was `disk-nearly-full` rather than `disk-has-space`. */
   #nearlyFullEmitted = false;
 
   constructor(parts: DiskSpaceParts) {

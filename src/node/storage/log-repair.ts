@@ -14,8 +14,8 @@ import { Repairer, type RepairFailure } from './repairer.ts';
 /** Describes what is missing from a replica's log and the progress of its repair. See docs/damage.md. */
 export interface DamageStatus {
   /**
-   * A description of the damage found when the storage was opened, or null if it was found at an earlier
-   * opening.
+   * A description of the damage to the log. Null if the damage was found before the storage was last opened,
+   * so that its details are no longer known.
    */
   readonly report: string | null;
   /**
@@ -174,10 +174,11 @@ export class LogRepair {
 
   #peers(hints: readonly Peer[]): NodeId[] {
     const { leader, configurations } = this.#boot.core.state;
-    // Also ask the members of the previous configuration, because the latest one may not have reached any
-    // other replica.
+    // Request the missing entries from the members of the previous configuration too, because the latest
+    // configuration may not have reached any other replica.
     const listed = configurations.slice(-2).flatMap(({ configuration }) => members(configuration));
-    // The remaining log may contain no configuration, so also use the last known one.
+    // The intact part of the damaged log may contain no configuration, so also take peers from the last
+    // configuration that the storage knows of.
     const { damage } = this.#boot.log.recovered;
     const lastKnown = damage?.configuration === undefined ? [] : members(damage.configuration);
     const known = [...(leader === null ? [] : [leader]), ...listed, ...lastKnown, ...hints];

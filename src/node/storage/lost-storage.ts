@@ -38,7 +38,10 @@ export async function openStorage(
   }
 }
 
-/** Returns the reason why the storage must be left in place, or null if it should be quarantined. */
+/**
+ * Decides what to do with a storage whose durable Raft state is lost. Returns the reason why it must be left
+ * in place, or null if it should be quarantined (moved aside and replaced by an empty one).
+ */
 function whyNotQuarantine(
   { configurations }: LostPromises,
   { id, bootstrap, join }: RejoinSettings,

@@ -82,9 +82,9 @@ export class RepairSource {
   }
 
   /**
-   * Reads a run of entries that ends at `to` and fits the size limit, or returns none if they are gone. The
-   * storage reads only forwards, so the count is found by trial: each retry uses the number of entries that
-   * the last read returned, but at most half the previous count.
+   * Reads as many entries from the end of the requested range as fit the byte limit, or returns none if the
+   * log no longer has them. The storage reads only forwards, so the start is found by trial. If a read stops
+   * short of `to`, the next one asks for as many entries as it returned, but at most half as many as before.
    */
   async #readEnd({ from, to, bytesMax }: RepairRequest): Promise<Entry[]> {
     let count = this.#heldBefore({ from, to });

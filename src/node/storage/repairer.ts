@@ -77,7 +77,10 @@ export class Repairer {
    */
   #awaited: number | null = null;
   #lastSupplier: NodeId | null = null;
-  /** The bytes of entries written since the disk became nearly full. */
+  /**
+   * The bytes of repaired entries written since the disk became nearly full. The repair pauses when they
+   * reach the small write allowance (`spareBytes`) of a nearly full disk.
+   */
   #bytesSpent = 0;
   #timer: TimerHandle | null = null;
   #ended = false;
@@ -88,12 +91,12 @@ export class Repairer {
     this.#holes = settings.log.recovered.damage?.holes ?? [];
   }
 
-  /** The ranges that are still missing. */
+  /** The ranges of entries that are still missing from the damaged log. */
   get holes(): readonly LogHole[] {
     return this.#holes;
   }
 
-  /** For each peer, the reason why the last request to it returned no entries. */
+  /** For each peer, the reason why the last repair request to it returned no entries. */
   get failures(): ReadonlyMap<NodeId, RepairFailure> {
     return this.#failures;
   }

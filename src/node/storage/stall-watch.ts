@@ -3,7 +3,11 @@ import type { Stalled } from '../../raft/event.ts';
 import type { Index } from '../../raft/log/entry.ts';
 
 export interface StallActions {
-  /** @param forMs - The time since the component last finished anything or was given work. */
+  /**
+   * Called when the storage or the state machine has stopped making progress.
+   *
+   * @param forMs - The time since that component last finished anything or was given work.
+   */
   stalled(component: Stalled, forMs: number): void;
   resumed(component: Stalled): void;
 }
@@ -65,7 +69,8 @@ class Watch {
   /** Returns a number that changes whenever the activity makes progress without ending. */
   readonly #progress: () => number;
   /**
-   * The timer is left running when an activity ends, because the next one usually starts soon and reuses it.
+   * The timer that checks for a stall. It is left running when the watched write or command ends, because the
+   * next one usually starts soon and reuses it.
    */
   #timer: TimerHandle | null = null;
   /** The time at which the activity started or last made progress, or null if none is in progress. */

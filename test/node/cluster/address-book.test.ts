@@ -74,7 +74,7 @@ describe('the list of peer addresses that a replica gives its transport (Address
     expect(peerLists.at(-1)).toEqual(['n2/i@n2', 'n1/double@there']);
   });
 
-  it('lists the target of a join request before a member with the same id', () => {
+  it('lists the address to which a join request is sent before that of a configured member with the same id', () => {
     const { peerLists, follow } = createAddressBook(configuration('1.1', [member('n1'), member('n2')]));
     follow([{ id: 'n2', incarnation: null, address: 'moved' }]);
     expect(peerLists).toEqual([['n2/?@moved', 'n2/i@n2']]);

@@ -200,7 +200,7 @@ async function fakeSeed(node: { id: string }, outcome: (asked: Envelope) => Join
 describe("the answer to a replica's request to join the cluster", () => {
   const join = { seeds: [{ id: 'seed', address: 'seed' }] };
 
-  it('`retired` stops the replica permanently', async () => {
+  it('`retired` (this incarnation may never rejoin) stops the replica permanently', async () => {
     const transport = await fakeSeed({ id: 'n1' }, () => 'retired');
     const node = await nodes.open({ id: 'n1', join });
     const { error } = await next(node, 'stopped');
@@ -254,7 +254,7 @@ describe("the answer to a replica's request to join the cluster", () => {
     expect(again.status().incarnation).not.toBe(incarnation);
   });
 
-  it('is ignored if it is unsolicited, or addressed to another boot number or incarnation', async () => {
+  it('is ignored if no request is pending, or if it is addressed to another incarnation or another opening of the storage (boot number)', async () => {
     const transport = await fakeSeed({ id: 'n1' }, () => null);
     const node = await nodes.open({ id: 'n1', join });
     const answers: unknown[] = [];

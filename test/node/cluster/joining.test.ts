@@ -96,7 +96,7 @@ describe("a replica's requests to join the cluster", () => {
     expect(calls.slice(4)).toEqual(['ask n7 here 9', 'ask n2 here 9', 'ask s1 here 9', 'ask s2 here 9']);
   });
 
-  it('are postponed once the replica adopts a cluster id, however long it has already waited', () => {
+  it('are postponed by two election timeouts when an empty replica stores the id of a cluster that contacted it, however long it has already waited', () => {
     const { clock, calls, state, joining } = joiningOf(null);
     joining.afterDrain();
     clock.advance(299);
@@ -136,7 +136,7 @@ describe("a replica's requests to join the cluster", () => {
     }
   });
 
-  it('that are answered with `waiting-for-operator` make a replica consider itself removed only if it was a member', () => {
+  it('that are answered with `waiting-for-operator` (only an operator can admit it) make the replica consider itself removed only if it was once a member', () => {
     const stranger = joiningOf(null);
     const member = joiningOf(listing('n1', 'n2'));
     member.state.wasMember = true;
@@ -170,7 +170,7 @@ describe("a replica's requests to join the cluster", () => {
     expect(calls).toContain('removed');
   });
 
-  it('have their answers ignored before the first one is sent and after stop()', () => {
+  it('must be in progress for an answer to count: an answer before the first request or after stop() is ignored', () => {
     const { calls, clock, joining, answer } = joiningOf(null);
     joining.afterDrain();
     answer('retired');

@@ -20,7 +20,7 @@ const members = ['n1', 'n2', 'n3'].map((id) => ({ id, address: id }));
 const open = (id: string, group: string, more = {}) =>
   nodes.open({ id, group, bootstrap: { members }, ...more });
 
-it('a replica with a misspelled group reports the group of its peers, and joins with the same directory once corrected', async () => {
+it('a replica with a misspelled `group` option reports which group its peers serve, and joins them with the same directory once the option is corrected', async () => {
   const storage = fileStorage({ directory });
   const [wrong] = await Promise.all([
     open('n3', 'countres', { storage }),
@@ -35,7 +35,7 @@ it('a replica with a misspelled group reports the group of its peers, and joins 
   await right.ready();
 });
 
-it('once the misspelled group of the bootstrap node is corrected, its peer stops reporting the mismatch and it bootstraps with the same directory', async () => {
+it('the first initial member can create the cluster with the same directory once its misspelled `group` option is corrected, and its peer stops reporting the mismatch', async () => {
   const storage = fileStorage({ directory });
   const [wrong, second] = await Promise.all([open('n1', 'countres', { storage }), open('n2', 'counters')]);
   const isBlamed = () => /n1 serves group countres/.test(second.status().notReady ?? '');

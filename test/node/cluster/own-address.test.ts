@@ -58,7 +58,7 @@ describe('the address that a replica advertises', () => {
     ['nobody', 'others', 'given', 'first:7001'],
     ['nobody', 'nobody', 'unknown', 'first:7001'],
   ] as const)(
-    'is the configured one if a probe reaches it there at least as widely as at its startup address (configured reachable by %s, startup by %s, result: %s)',
+    'is the one in the cluster configuration if test connections show it to be at least as widely reachable as the one in the startup options (configured reachable by %s, startup by %s, result: %s)',
     async (there, atGiven, result, advertised) => {
       const foundBy = async (address: string): Promise<FoundBy> =>
         address === 'updated:7001' ? there : atGiven;

@@ -30,7 +30,7 @@ const isVoterAgain = (node: Node): boolean => {
   return leader !== null && configuration.voters.some((voter) => voter.incarnation === incarnation);
 };
 
-describe('a bootstrap node that lost its disk and restarts with its original options', () => {
+describe('the node that created a cluster (bootstrap node), restarted with an empty disk and its original options,', () => {
   it('rejoins the cluster that it bootstrapped alone instead of creating a second one', async () => {
     const { first, later } = await grownCluster(['n1'], ['n2', 'n3']);
     const clusterId = first[0]?.status().clusterId;
@@ -94,7 +94,7 @@ describe('a bootstrap node that lost its disk and restarts with its original opt
   });
 });
 
-describe('a bootstrap node that lost its disk before the cluster had a leader', () => {
+describe('the node that created a cluster (bootstrap node), if it lost its disk before the cluster had a leader,', () => {
   it('bootstraps a new cluster, and the members that adopted the first cluster id give it up', async () => {
     const members = list('n1', 'n2', 'n3');
     const open = (id: string): Promise<Node> => nodes.open({ id, bootstrap: { members } });
@@ -133,7 +133,7 @@ describe('a replica whose storage is left over from a different cluster than tha
 });
 
 describe('a replica of another group that starts at the address of a stopped member', () => {
-  it('is not admitted, and bootstraps its own cluster after a restart without the old members', async () => {
+  it("is not admitted to that member's cluster, and can create its own once that cluster's servers are stopped and it is restarted", async () => {
     const members = list('n1', 'n2', 'n3');
     const { nodes: others } = await nodes.bootstrap(['n1', 'n2', 'n3'], () => ({ group: 'counters' }));
     const clusterId = others[0]?.status().clusterId;
@@ -195,7 +195,7 @@ describe('a bootstrap node that was killed after persisting the cluster id but b
   });
 });
 
-describe('a bootstrap node that lost its disk and was killed while being readmitted', () => {
+describe('the node that created a cluster (bootstrap node), if it lost its disk and was killed while being readmitted,', () => {
   it('does not become leader on its own while partitioned, and rejoins once the partition heals', async () => {
     const { first, later } = await grownCluster(['n1'], ['n2', 'n3']);
     const clusterId = first[0]?.status().clusterId ?? '';

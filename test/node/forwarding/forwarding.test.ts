@@ -163,7 +163,7 @@ describe("a follower's request that forwards commands to the leader", () => {
   );
 
   it(
-    'whose answer from the leader is lost makes the follower ask again, and resolves with the result that it cached on applying the entry',
+    "is asked about again if the leader's answer is lost, and the caller gets the result that the follower cached when it applied the entry",
     withCluster(async ({ cluster, leader, follower }) => {
       interceptOnce(cluster, isAcceptance, 0);
       const proposal = follower.propose(5);
@@ -175,7 +175,7 @@ describe("a follower's request that forwards commands to the leader", () => {
   );
 
   it(
-    'whose answer arrives after the follower applied the entry resolves with the cached result',
+    "gives its caller the cached result if the leader's answer arrives only after the follower applied the entry",
     withCluster(async ({ cluster, leader, follower }) => {
       const { opens, open } = gate();
       cluster.fate = (message) => (isAcceptance(message) ? opens : undefined);

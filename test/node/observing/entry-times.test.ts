@@ -36,7 +36,7 @@ describe('log entries whose latency is being measured for a histogram (EntryTime
     expect(measured()).toEqual([4, 8]);
   });
 
-  it('add as many samples to the histogram as the `count` of their batch', () => {
+  it('add as many samples to the histogram as the `count` field of their batch specifies', () => {
     const { times, measured } = setUp();
     times.begin({ ...batch(1, 4, 1, 0), count: 3 });
     times.reach(4, 1000, always(1));
@@ -52,7 +52,7 @@ describe('log entries whose latency is being measured for a histogram (EntryTime
     expect([...measured(), times.waiting]).toEqual([0, 0, 0]);
   });
 
-  it('are measured without a term check if no term lookup is given', () => {
+  it('are measured without checking whether they were overwritten if no function to look up terms is given', () => {
     const { times, measured } = setUp();
     times.begin(batch(1, 2, 1, 0));
     times.reach(2, 500, null);
@@ -91,7 +91,7 @@ describe('log entries whose latency is being measured for a histogram (EntryTime
     expect(histogram.value().sum).toBeCloseTo(sum, 3);
   });
 
-  it('lose their oldest batch when the buffer is full and no batches share a term to be merged', () => {
+  it('lose their oldest batch when the fixed-size buffer is full and no two batches can be merged, because their terms differ', () => {
     const { times, measured } = setUp();
     for (let index = 1; index <= 257; index += 1) times.begin(batch(index, index, index, 0));
     expect(times.waiting).toBe(256);
@@ -99,7 +99,7 @@ describe('log entries whose latency is being measured for a histogram (EntryTime
     expect(measured()).toEqual([256, 256]);
   });
 
-  it('are measured the same as by an unbounded reference list', () => {
+  it('give the same measurements as a naive reference implementation without a memory bound', () => {
     const steps = fc.array(
       fc.record({
         size: fc.integer({ min: 1, max: 5 }),

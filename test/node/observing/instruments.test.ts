@@ -71,7 +71,7 @@ describe('the latency metrics of log entries', () => {
     ]);
   });
 
-  it('are not measured for overwritten entries or for their replacements', () => {
+  it('record nothing for a batch whose last entry was overwritten, nor for the entries that overwrote it', () => {
     const { clock, log, propose, advanceTo, measured } = setUp();
     propose(3, 1);
     truncate(log, 2);
@@ -85,7 +85,7 @@ describe('the latency metrics of log entries', () => {
     ]);
   });
 
-  it('until apply are measured from when an entry is known to be committed, even if it was proposed elsewhere', () => {
+  it('measure apply latency from when an entry is known to be committed, even if another replica proposed it', () => {
     const { clock, instruments, log, advanceTo, measured } = setUp();
     for (const index of [1, 2, 3]) append(log, { kind: 'noop', index, term: 1 });
     advanceTo({ commit: 2 });
@@ -99,7 +99,7 @@ describe('the latency metrics of log entries', () => {
     expect(measured('apply')).toEqual([3, 7 + 7 + 1]);
   });
 
-  it('until apply are not recorded for entries that a snapshot replaced', () => {
+  it('record no apply latency for entries that a snapshot replaced', () => {
     const { clock, instruments, log, advanceTo, measured } = setUp();
     for (const index of [1, 2]) append(log, { kind: 'noop', index, term: 1 });
     advanceTo({ commit: 2 });
@@ -112,7 +112,7 @@ describe('the latency metrics of log entries', () => {
     expect(measured('apply')).toEqual([1, 5]);
   });
 
-  it('until apply are recorded for entries that are compacted after being applied', () => {
+  it('record apply latency for entries that are compacted after being applied', () => {
     const { clock, instruments, log, advanceTo, measured } = setUp();
     for (const index of [1, 2, 3]) append(log, { kind: 'noop', index, term: 1 });
     advanceTo({ commit: 3 });
@@ -123,7 +123,7 @@ describe('the latency metrics of log entries', () => {
     expect(measured('apply')).toEqual([3, 6]);
   });
 
-  it('are still measured after the Raft core is replaced, except for applying entries that the new core starts with as committed', () => {
+  it('continue when reopening the storage replaces the Raft core, but record no apply latency for entries that are already committed when the new core starts', () => {
     const { clock, instruments, propose, state, advanceTo, measured } = setUp();
     propose(2, 1);
     advanceTo({ durable: 2 });
@@ -139,7 +139,7 @@ describe('the latency metrics of log entries', () => {
 });
 
 describe('counts of dropped messages', () => {
-  it('are summed over the current core and all earlier ones', () => {
+  it('are summed over the current Raft core and those that ran before the storage was reopened', () => {
     const { instruments, state } = setUp();
     state.drops['stale-term'] = 3;
     state.drops.malformed = 1;

@@ -152,7 +152,7 @@ describe('read metrics', () => {
 });
 
 describe("the request counters in a replica's metrics", () => {
-  it('count a session refusal as a failure, and ignore timestamp-only entries', async () => {
+  it('count a command that its session refuses as a failure, and ignore the internal entries that only advance the session clock', async () => {
     const { clock, node, settled } = await singleNode();
     const opening = node.session();
     await settled();

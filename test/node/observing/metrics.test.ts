@@ -28,7 +28,7 @@ async function proposeOnes(node: Node, count: number): Promise<void> {
 }
 
 describe('the metrics of a cluster', () => {
-  it('include every metric in the catalogue on every replica, each with its declared shape', async () => {
+  it('include every declared metric on every replica, each with its declared shape', async () => {
     const { nodes: all } = await nodes.bootstrap(['n1', 'n2', 'n3'], () => ({ raft: steady }));
     for (const node of all) {
       const metrics = node.metrics();

@@ -54,7 +54,7 @@ it('a replica that fails without a `stopped` listener emits a warning with advic
   expect(process.exitCode).toBe(1);
 });
 
-it('a snapshot that throws undefined causes a warning like any other failure', async () => {
+it('a snapshot for which the state machine throws undefined causes a process warning like any other snapshot failure', async () => {
   const snapshot = () => {
     throw undefined;
   };
@@ -67,7 +67,7 @@ it('a snapshot that throws undefined causes a warning like any other failure', a
   await node.close();
 });
 
-it('a logger suppresses the warning, and a `stopped` listener also suppresses the exit code', async () => {
+it('a replica that fails emits no process warning if it has a logger, and also sets no exit code if it has a `stopped` listener', async () => {
   const logged: string[] = [];
   const level = (_event: unknown, text: string) => logged.push(text);
   const logger = { child: () => ({ info() {}, warn: level, error: level, fatal: level }) };
@@ -81,7 +81,7 @@ it('a logger suppresses the warning, and a `stopped` listener also suppresses th
   expect([warnings, process.exitCode]).toEqual([[], undefined]);
 });
 
-it('closing a node causes no warning, and a failure keeps an exit code that is already set', async () => {
+it('closing a node causes no process warning, and a failing node does not overwrite a process exit code that is already set', async () => {
   await (await open()).close();
   expect([warnings, process.exitCode]).toEqual([[], undefined]);
   process.exitCode = 3;
@@ -105,7 +105,7 @@ it('a failed snapshot causes a warning, because the log grows until one succeeds
   );
 });
 
-it('results that cannot be stored for retries cause only one warning', async () => {
+it('several command results that cannot be stored in their session for retries cause only one process warning', async () => {
   const node = await open();
   const session = await node.session();
   for (const command of ['one', 'two'])

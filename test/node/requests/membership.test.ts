@@ -56,7 +56,7 @@ describe('a server that joins a cluster', () => {
     expect(await leader.propose(1)).toBe(6);
   });
 
-  it('a change requested as soon as a leader is elected waits for the first entry of its term', async () => {
+  it('a membership change requested as soon as a leader is elected waits until that leader has committed an entry of its own term', async () => {
     const bootstrapNode = await nodes.open({
       id: 'n1',
       bootstrap: { members: [{ id: 'n1', address: 'n1' }] },

@@ -120,7 +120,7 @@ describe('a caller that waits for its log entry to be applied', () => {
   });
 });
 
-describe('a caller whose forwarded proposal is registered only when the leader reports its index', () => {
+describe('a caller whose proposal was forwarded, when the leader reports the log index of its entry,', () => {
   const late = (pending: PendingRequests, index: number, term: number): unknown[] => {
     const w = waiter();
     pending.registerLate(index, term, w);

@@ -162,7 +162,7 @@ describe('the proposals of one event-loop turn', () => {
 });
 
 describe('an exception in the Raft core', () => {
-  it('immediately fails the flushed proposals with OutcomeUnknown', async () => {
+  it('immediately fails the proposals that were being passed to the core with OutcomeUnknown', async () => {
     const { queue } = setUp();
     const proposal = queue.propose(bytes(1), {});
     const broken = (): never => {
@@ -280,7 +280,7 @@ describe('a burst of proposals', () => {
     expect(batches.flat().map((one) => (one.kind === 'noop' ? 0 : one.payload.length))).toEqual([50, 10]);
   });
 
-  it('counts towards the byte limit during a leadership transfer, until it is flushed', async () => {
+  it("counts towards the queue's byte limit for as long as a leadership transfer keeps it queued", async () => {
     const { queue, batches, flush } = setUp();
     for (const size of [4, 6]) outcome(queue.propose(new Uint8Array(size), {}));
     flush('transferring-leadership');

@@ -88,7 +88,7 @@ describe('linearizable reads', () => {
     expect(queue.unsettled).toBe(1);
   });
 
-  it('are requested again after the storage is reopened, while earlier grants remain valid', async () => {
+  it('request their read index again after the storage is reopened, unless they were already granted one', async () => {
     const { queue, requests, core, state } = setUp();
     const granted = queue.read('granted', linearizable, {});
     queue.flush();
@@ -138,7 +138,7 @@ describe('linearizable reads', () => {
     expect(await read).toBe('x at 6');
   });
 
-  it('report what they waited for on timeout, and the last one to time out cancels the read index request', async () => {
+  it('report what they waited for on timeout, and their shared read index request is cancelled when the last of them times out', async () => {
     const { clock, queue, cancelled } = setUp();
     const first = queue.read('x', linearizable, {});
     const second = queue.read('y', linearizable, { timeoutMs: 200 });
@@ -279,7 +279,7 @@ describe('local reads', () => {
     expect(requests).toEqual([]);
   });
 
-  it('with maxStalenessMs are refused unless that bound is proven', async () => {
+  it('with maxStalenessMs are refused unless the replica can prove that its state is at most that stale', async () => {
     const { queue, core } = setUp();
     const outcome = async (maxStalenessMs: number): Promise<string> => {
       const read = queue.read('x', 'local', { maxStalenessMs });

@@ -3,7 +3,7 @@ import { whyNoLeader } from '../../../src/node/requests/why-no-leader.ts';
 import { defaultRaftOptions } from '../../../src/raft/options.ts';
 import { initialState } from '../../../src/raft/start.ts';
 
-it('whyNoLeader advises emptying the storage only once a bootstrap can no longer be in progress', () => {
+it('the error message of a replica that was invited to a cluster but not admitted advises emptying its storage only after it has waited longer than a bootstrap takes', () => {
   const state = initialState(
     {
       self: { id: 'n2', incarnation: '00000000000000a2', boot: 1 },

@@ -124,7 +124,7 @@ describe('the window of a session (its limit on commands in flight)', () => {
 });
 
 describe('the error of a failed command in a client session', () => {
-  it('has outcomeKnown only if no other attempt can have been applied', async () => {
+  it('has outcomeKnown set only if no other attempt at the same command can have been applied', async () => {
     const only = setUp(() => refused('session-gone'));
     const error = await only.session.propose('x').catch((e: unknown) => e);
     expect(error).toBeInstanceOf(SessionExpired);
@@ -151,14 +151,14 @@ describe('the error of a failed command in a client session', () => {
     await expect(resumed.session.retry('x')).rejects.toMatchObject({ outcomeKnown: false });
   });
 
-  it('has an unknown outcome in a resumed session, because the command may have been sent after the token was stored', async () => {
+  it('has an unknown outcome in a session resumed from a token, because the previous holder may have sent the command after saving the token', async () => {
     // As documented, the token is stored with the command before it is sent. That process then crashes.
     const stored = newSessionToken({ id, window: 3 });
     const { session } = setUp(() => refused('session-gone'), JSON.parse(JSON.stringify(stored)));
     await expect(session.propose('x')).rejects.toMatchObject({ outcomeKnown: false });
   });
 
-  it('has an unknown outcome while another attempt is still in flight', async () => {
+  it('has an unknown outcome while another attempt at the same command is still in flight', async () => {
     const { session } = setUp((_record, attempt) => (attempt === 1 ? never() : refused('session-gone')));
     void session.propose('x');
     await expect(session.retry('x')).rejects.toMatchObject({ outcomeKnown: false });
@@ -192,7 +192,7 @@ describe('closing a client session', () => {
     }
   });
 
-  it('makes a retry fail with an unknown outcome if its earlier attempt may have been applied', async () => {
+  it("makes a later retry of a command fail with an unknown outcome if the command's earlier attempt may have been applied", async () => {
     const { session } = setUp((record) =>
       record.kind === 'close' ? { kind: 'closed' } : new OutcomeUnknown('late'),
     );

@@ -5,7 +5,7 @@ const table = (timeMs: number) => ({ timeMs, timeStepMaxMs: 100 });
 const leads = (term: number, termApplied = true) => ({ term, termApplied });
 
 describe("the leader's estimate of the session clock kept in the log", () => {
-  it('is the time of the session table at the start of its term plus the time since its election', () => {
+  it("is that clock's value at the start of the leader's term plus the time since its election", () => {
     const time = new LeaderTime();
     expect(time.estimate(5_000, leads(1, false), table(700))).toBe(700);
     expect(time.estimate(5_060, leads(1, false), table(700))).toBe(700);
@@ -22,7 +22,7 @@ describe("the leader's estimate of the session clock kept in the log", () => {
     expect(time.estimate(1_000_030, leads(3), table(60))).toBe(90);
   });
 
-  it('advances by only timeStepMaxMs when the local clock jumps, and never catches up on the rest', () => {
+  it('advances by at most the per-entry limit (timeStepMaxMs) when the local clock jumps, and never makes up the rest of the jump', () => {
     const time = new LeaderTime();
     time.estimate(0, leads(1), table(0));
     expect(time.estimate(1e12, leads(1), table(0))).toBe(100);

@@ -100,7 +100,7 @@ describe('a retried session command', () => {
     expect(driver.counts.repeated).toBe(2);
   });
 
-  it('is refused if its sequence number has been acknowledged, even if it was never executed', () => {
+  it('is refused if the client has already acknowledged its sequence number, even if it was never executed', () => {
     const driver = new TableDriver();
     driver.apply(open());
     driver.apply(send(1, 1));
@@ -136,7 +136,7 @@ describe('a retried session command', () => {
     expect(driver.executed).toHaveLength(2);
   });
 
-  it('is refused if its result alone exceeded the byte limit, which evicts no other results', () => {
+  it('is refused if its result was not stored because it alone exceeded the byte limit for all results, and the other results are kept', () => {
     const driver = new TableDriver();
     driver.apply(open());
     driver.apply(send(1, 1));
@@ -145,7 +145,7 @@ describe('a retried session command', () => {
     expect(driver.apply(send(1, 1))).toBe('repeated x@2');
   });
 
-  it('is refused if its session id has the right index but the salt of another cluster', () => {
+  it('is refused if its session id has the log index of an open session but a different random salt, as an id from another cluster would', () => {
     const driver = new TableDriver();
     driver.apply(open());
     expect(driver.apply(send(1, 1, { salt: 'cd'.repeat(8) }))).toBe('refused session-gone');

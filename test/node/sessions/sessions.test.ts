@@ -63,7 +63,7 @@ describe('a client session, which deduplicates retried commands,', () => {
     expect(node.status().sessions).toBe(0);
   });
 
-  it('returns the same results as a plain proposal, while a retry gets an approximation or `result-dropped` for those that cannot be encoded', async () => {
+  it('returns any result unchanged on the first attempt, but on a retry returns an approximation or fails with `result-dropped` if the result cannot be encoded exactly', async () => {
     class Point {
       readonly x = 1;
     }

@@ -56,7 +56,7 @@ describe('two clients that use the same session', () => {
     expect(paid).toEqual(['ann']);
   });
 
-  it('are detected when the original client is second, which then knows that its command was not applied', async () => {
+  it('are detected when the client that opened the session is the second to use a sequence number, and it learns that its command was not applied', async () => {
     const { node, paid } = await bank();
     const old = await node.session();
     await (await node.session({ resume: old.token })).propose({ pay: 'ann' });
@@ -67,7 +67,7 @@ describe('two clients that use the same session', () => {
     expect(paid).toEqual(['ann']);
   });
 
-  it('are detected even if the first result was not stored', async () => {
+  it('are detected even if the result of the first command under their shared sequence number was not stored', async () => {
     const { node } = await bank({ sessionResultBytesMax: 1 });
     const old = await node.session();
     const { token } = old;
@@ -81,7 +81,7 @@ describe('two clients that use the same session', () => {
 });
 
 describe('a client that resumes its session', () => {
-  it('gets the first result even if it now encodes the same command differently', async () => {
+  it('gets the original result on a retry, even if it now encodes the same command to different bytes', async () => {
     let spaces = 0;
     const codec = {
       encode: (command: Payment) => Buffer.from(JSON.stringify(command, null, spaces)),

@@ -92,7 +92,7 @@ describe('a snapshot of the local state machine', () => {
     expect(calls).toEqual(['taken 10, keep from 1']);
   });
 
-  it('is taken when the byte limit is reached, and the byte count then restarts', async () => {
+  it("is taken when the entries applied since the last one reach the policy's byte limit, and the byte count then restarts", async () => {
     const bytes = 5 * entryBytes(entry(1));
     const { taker, calls, apply, boot } = await takerOf({ entries: 1_000, bytes, keepEntries: 0 });
     taker.begin(boot);
@@ -103,7 +103,7 @@ describe('a snapshot of the local state machine', () => {
     expect(calls).toEqual(['taken 5, keep from 6', 'taken 10, keep from 11']);
   });
 
-  it('is taken only once, after the current write, however many become due during that write', async () => {
+  it('is taken only once, after the previous snapshot has been written, however often one becomes due during that write', async () => {
     const gate = gated();
     const { taker, calls, apply, boot } = await takerOf({
       entries: 10,
@@ -260,7 +260,7 @@ describe('a snapshot of the local state machine', () => {
     expect(calls).toEqual([5, 10, 10, 12].map((index) => `failed ${index}: no`));
   });
 
-  it('is taken again if the storage rejects it as superseded, and fails on a second rejection without failing the storage', async () => {
+  it('is taken again if the storage rejects it for conflicting with a stored snapshot, and a second rejection fails the snapshot but not the storage', async () => {
     const { taker, calls, apply, snapshots, boot } = await takerOf({ entries: 1_000 });
     let mismatches = 1;
     const write: typeof snapshots.write = (at, chunks) => {
@@ -318,7 +318,7 @@ describe('a snapshot of the local state machine', () => {
     expect(calls).toEqual(['failed 1: no opinion']);
   });
 
-  it('resolves its callers if a received snapshot replaces it, and rejects them if the node stops', async () => {
+  it('that callers are waiting for resolves them with a snapshot from the leader if one is installed first, and rejects them if the node stops', async () => {
     const gate = gated();
     const { taker, apply, boot } = await takerOf({ entries: 10, chunks: gate.chunks });
     taker.begin(boot);

@@ -176,7 +176,7 @@ describe('a leader on a nearly full disk', () => {
   });
 });
 
-describe('the number of bytes of entries that a nearly full disk may still accept for a new leader', () => {
+describe('the bytes of entries that a replica with a nearly full disk may still write so that a new leader can commit', () => {
   it.each([
     [999, 249],
     [400, 100],

@@ -139,7 +139,7 @@ describe('a replica that lost its durable state', () => {
     expect(others).toEqual([]);
   });
 
-  it('reports its quarantined storage if a majority is affected at once, and the intact replica reports that it has no quorum', async () => {
+  it('reports that its storage was moved aside (quarantined) if a majority lost theirs at once, and the intact replica reports that it has no quorum', async () => {
     const { incarnations } = await stopped();
     await Promise.all(['n1', 'n2'].map(loseHardState));
     const started = await Promise.all(ids.map(start));

@@ -144,7 +144,7 @@ describe('entries that a peer requests to repair its damaged log (RepairSource)'
     expect(Math.min(...reads)).toBeGreaterThan(990_000);
   });
 
-  it('may include the anchor, the entry whose index and term the request gives to identify the log', async () => {
+  it('may include the entry whose index and term the request gives to check that both logs match (the anchor)', async () => {
     expect(held(await sourceOver(log).ask(request(100, 100, { anchor: { index: 100, term: 2 } })))).toEqual([
       100,
     ]);
@@ -152,7 +152,7 @@ describe('entries that a peer requests to repair its damaged log (RepairSource)'
 });
 
 describe("the reason given for refusing a peer's request for entries to repair its log", () => {
-  it('is `not-held` if this log lacks the entry that the request names as its anchor, or has it with another term', async () => {
+  it('is `not-held` if this log lacks the entry that the request names to check that both logs match, or has it with another term', async () => {
     const { ask } = sourceOver(log);
     expect(held(await ask(request(40, 70, { anchor: { index: 71, term: 3 } })))).toBe('not-held');
     expect(held(await ask(request(40, 100, { anchor: { index: 101, term: 2 } })))).toBe('not-held');

@@ -113,7 +113,7 @@ beforeEach(async () => {
 });
 
 describe('a range of entries missing from a damaged log', () => {
-  it('is filled backwards from one peer, and each request identifies the log by the entries received last', async () => {
+  it('is filled backwards from one peer, and each request names the index and term of the entry after the remaining gap so that the peer can check that its log matches', async () => {
     expect(r.takeCalls()).toEqual(['ask n2 10..15 at 16/1']);
     expect(r.asked().request).toMatchObject({
       requestId: { boot: 2, sequence: 1 },
@@ -136,7 +136,7 @@ describe('a range of entries missing from a damaged log', () => {
     expect(await log.read({ from: 1, to: 30, bytesMax: 1e6 })).toEqual(entries);
   });
 
-  it('is filled only after later missing ranges, also at the start and the end of the log', async () => {
+  it('is filled before any missing range at lower indexes, including ranges at the very start and end of the log', async () => {
     r = new RepairerHarness(await damagedLog({ from: 1, to: 2 }, { from: 10, to: 15 }, { from: 30, to: 30 }));
     await r.give(span(30, 30));
     await r.give(span(10, 15));
@@ -167,7 +167,7 @@ describe('a range of entries missing from a damaged log', () => {
     ]);
   });
 
-  it('is the only cause of repair requests: with an intact log, the repairer sends none and sets no timer', async () => {
+  it('does not exist in an intact log, so the repairer sends no requests and sets no timer', async () => {
     r = new RepairerHarness(await damagedLog());
     expect([r.takeCalls(), r.clock.timersSet]).toEqual([[], 0]);
   });
@@ -284,7 +284,7 @@ describe("a peer's response with entries to repair a damaged log", () => {
     expect(r.takeCalls()).toEqual(['6 of n2', 'repaired']);
   });
 
-  it('is ignored if it is for an outdated range, another boot number or request, or from another peer', async () => {
+  it('is ignored if its range has since been partly filled, if it answers an unknown request or one from before the storage was reopened, or if its sender was not asked', async () => {
     const { to, request } = r.asked();
     const answer = answerWith(request, span(10, 15));
     r.repairer.onAnswer('n3', answer);
