@@ -16,7 +16,7 @@ export interface MetricsSource {
 /** The nodes whose metrics are exported, or a function that returns the current nodes. */
 export type MetricsSources = Iterable<MetricsSource> | (() => Iterable<MetricsSource>);
 
-/** The name and definition of every metric. */
+/** The name and definition of every metric that a node reports. */
 export const definitions: readonly (readonly [name: string, definition: MetricDefinition])[] =
   Object.entries(metricCatalogue);
 

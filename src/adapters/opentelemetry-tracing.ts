@@ -41,7 +41,9 @@ export function traceNodes(options: { readonly tracerProvider?: TracerProvider |
 
 interface Proposal {
   readonly span: Span;
-  /** The caller's context, with the proposal's span as the active span. */
+  /**
+   * The OpenTelemetry context of the code that called `propose`, with the proposal's span as the active span.
+   */
   readonly context: Context;
 }
 
@@ -66,8 +68,8 @@ class Tracing {
       subscribe(channels.persist, (message: RangeMessage) => this.#reached('raft.persist', message)),
       subscribe(channels.commit, (message: RangeMessage) => this.#reached('raft.commit', message)),
       subscribe(channels.apply.start, (message: ApplyMessage) => this.#applying(message)),
-      // If the state machine's `apply` returned a promise, the message has no result or error yet. The span
-      // then stays open until the tracing channel's `asyncEnd` event.
+      // The `end` event fires when the state machine's `apply` returns. If it returned a promise, the event
+      // has no result or error yet, and the `raft.apply` span stays open until the `asyncEnd` event.
       subscribe(channels.apply.end, (message: ApplyMessage) => {
         if ('result' in message || 'error' in message) this.#applied(message);
       }),
@@ -120,15 +122,15 @@ class Tracing {
     const addEvent = (propose: ProposeMessage | undefined): void => {
       if (propose?.entry?.term === term) this.#proposals.get(propose)?.span.addEvent(event);
     };
-    // Iterate over whichever is smaller, the index range or the map of pending proposals. Either can be
-    // large.
+    // Find the traced proposals with a log index in `from..to` by iterating over whichever is smaller, that
+    // range or the map of traced proposals. Either can be large.
     if (to - from < inLog.size) for (let index = from; index <= to; index += 1) addEvent(inLog.get(index));
     else for (const [index, propose] of inLog) if (index >= from && index <= to) addEvent(propose);
   }
 
   /**
-   * Starts the `raft.apply` span of a traced proposal. An entry with the same index but another term is a
-   * different entry, and is ignored.
+   * Starts a `raft.apply` span if the entry being applied belongs to a traced proposal. Both index and term
+   * must match, because another leader's entry may have replaced the proposal at its index.
    */
   #applying(message: ApplyMessage): void {
     const propose = this.#inLog.get(keyOf(message))?.get(message.index);

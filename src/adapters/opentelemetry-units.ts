@@ -16,8 +16,9 @@ export const units: Readonly<Record<MetricDefinition['unit'], string>> = {
 };
 
 /**
- * Returns whether to export the metric as a monotonic sum. The translation to Prometheus appends `_total` to
- * those, so a counter without that suffix is exported as non-monotonic in order to keep its name.
+ * Returns whether to export the metric as an OpenTelemetry monotonic sum. OpenTelemetry's Prometheus
+ * exporters append `_total` to the names of monotonic sums, so a counter without that suffix is exported as
+ * non-monotonic in order to keep its name.
  */
 export function isTotal(name: string, { kind }: MetricDefinition): boolean {
   return kind === 'counter' && name.endsWith('_total');

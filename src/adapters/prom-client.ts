@@ -37,7 +37,8 @@ export function collectMetrics(options: {
   }
   const scrape = new Scrape(nodes);
   for (const [name, definition] of definitions) {
-    // A registry only needs a metric's name, type and `get` method, so the cast is safe.
+    // This is not a real prom-client `Metric`, but the cast is safe: a registry only needs a metric's name,
+    // type and `get` method.
     registry.registerMetric(new CollectedMetric(name, definition, scrape) as unknown as Metric);
   }
 }
@@ -70,8 +71,8 @@ class Scrape {
 
 class CollectedMetric {
   /**
-   * The metric name. It is mutable because an OpenMetrics registry strips `_total` from counter names here,
-   * and adds it again in its output.
+   * The metric name. It is mutable because a prom-client registry in OpenMetrics mode strips `_total` from a
+   * counter's `name` field, and adds the suffix again in its output.
    */
   name: string;
   readonly help: string;

@@ -23,7 +23,10 @@ export abstract class ClientCall<Value> implements DispatchedCall, RequestOwner<
   readonly request: Request<Value>;
   readonly timeoutMs: number;
   readonly begunAt: number;
-  /** True if a failed attempt may nevertheless have taken effect. */
+  /**
+   * True if some attempt of this call failed in a way that leaves open whether the cluster executed it, for
+   * example because its answer was lost.
+   */
   protected outcomeUnknown = false;
   readonly #dispatcher: Dispatcher;
   readonly #caller = new AwaitingCaller<Value>();

@@ -78,7 +78,7 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
    */
   propose(command: Command, options: RequestOptions = {}): Promise<Result> {
     // `propose` and `read` are deliberately not `async` methods, because that would allocate two more
-    // promises per call.
+    // promises per call. This `try` turns synchronous errors into rejections instead.
     try {
       const limits = this.#limitsOf(options, giveUpProposal);
       const encoded = this.#settings.codecs.command.encode(command);

@@ -4,9 +4,9 @@ import type { BootstrapMember } from '../raft/message.ts';
 import { type LinkSettings, ReplicaLink } from './replica-link.ts';
 
 /**
- * A client's view of the cluster: a link to every member, and the current leader. It starts from the
- * configured members and then follows the configuration that the replicas report, so it finds members that
- * were added or moved.
+ * A client's view of the cluster: a connection (link) to every member, and the current leader. The view
+ * starts from the members passed to `connect` and then follows the configuration that the replicas report, so
+ * it finds members that were added or moved.
  */
 export class ClusterView {
   readonly #seeds: readonly BootstrapMember[];
@@ -36,10 +36,9 @@ export class ClusterView {
   }
 
   /**
-   * The link to the leader, or null if the leader is unknown or unreachable. The link is used only once the
-   * leader itself has reported its leadership over it, which a leader does immediately. If only other
-   * replicas have reported it, the leader's connection may have died without being closed, as after a power
-   * loss.
+   * The connection to the leader, or null if the leader is unknown or unreachable. The connection is used
+   * only once the leader has announced its own leadership on it, which a new leader does immediately. Until
+   * then the connection may be dead without having been closed, as after a power loss.
    */
   get leaderLink(): ReplicaLink | null {
     const latest = this.#latest;
@@ -49,8 +48,8 @@ export class ClusterView {
   }
 
   /**
-   * The link for requests that need the leader: the leader itself or, if the client cannot reach it, a
-   * replica that knows the leader and forwards to it.
+   * The connection on which to send requests that need the leader. It leads to the leader itself or, if the
+   * client cannot reach the leader, to a replica that knows the leader and forwards requests to it.
    */
   get routeToLeader(): ReplicaLink | null {
     return this.#routeToLeader;
@@ -68,7 +67,10 @@ export class ClusterView {
     return this.leaderLink ?? [...this.#links.values()].find(({ topology }) => topology !== null) ?? null;
   }
 
-  /** Describes the known leader and the state of each link, for the error of a call that timed out. */
+  /**
+   * Text for the error of a call that timed out: which replica is known to lead, if any, and the state of the
+   * connection to each member.
+   */
   get whyNoLeader(): string {
     const links = [...this.#links.values()];
     const unreached = links.filter(({ topology }) => topology === null).map(({ why }) => why);
@@ -81,8 +83,8 @@ export class ClusterView {
   }
 
   /**
-   * Notifies all links that a call is waiting for a leader. They then check that their connections are alive,
-   * because a dead connection would never report the new leader.
+   * Tells the connection to every replica that a call is waiting for a leader. Each then checks that it is
+   * still alive, because a dead connection would never report the new leader.
    */
   expectNews(): void {
     for (const link of this.#links.values()) link.expectNews();
@@ -115,8 +117,9 @@ export class ClusterView {
   }
 
   /**
-   * Opens and closes links so that there is one per member id. An id can be listed twice for a while, for a
-   * server before and after its disk was wiped; its link then tries both addresses.
+   * Opens and closes connections (links) so that there is one per member id. A configuration can briefly list
+   * one id twice, for a server before and after its disk was wiped; the link for that id then tries both
+   * addresses.
    */
   #syncLinks(members: readonly BootstrapMember[]): void {
     const ids = new Set(members.map(({ id }) => id));

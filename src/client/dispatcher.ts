@@ -9,7 +9,10 @@ import type { BootstrapMember } from '../raft/message.ts';
 import { ClusterView } from './cluster-view.ts';
 import type { LinkSettings, ReplicaLink, ResponseHandler } from './replica-link.ts';
 
-/** The parts of a client call that the dispatcher uses. */
+/**
+ * The parts of a client call (a proposal or read) that `Dispatcher` needs in order to send it to a replica
+ * and retry it.
+ */
 export interface DispatchedCall extends ResponseHandler {
   readonly request: Pick<Request<unknown>, 'settled' | 'inLog'>;
   readonly timeoutMs: number;
@@ -32,11 +35,15 @@ export class Dispatcher {
   /** The calls for which no suitable replica is reachable at the moment. */
   readonly #waiting = new Set<DispatchedCall>();
   readonly #waitingForLeader = new Set<AwaitedRequest<BootstrapMember>>();
-  /** The link most recently chosen for requests that need the leader. */
+  /**
+   * The connection most recently chosen for requests that need the leader. It leads to the leader, or to a
+   * replica that forwards to the leader.
+   */
   #leader: ReplicaLink | null = null;
   /**
-   * The links that were previously used to reach the leader. Each has a grace timer; when it fires, the
-   * requests still unanswered on that link are treated as lost.
+   * The connections that were used to reach the leader before the client switched to another, each with a
+   * timer for a short grace period. When the timer fires, the requests still unanswered on that connection
+   * are treated as lost.
    */
   readonly #deposed = new Map<ReplicaLink, TimerHandle>();
 
@@ -70,10 +77,10 @@ export class Dispatcher {
   }
 
   /**
-   * Dispatches a call that had to wait for a session, or because the session had too many unanswered
-   * commands. Short waits are common, so after a wait of under a tenth of the timeout the replica is still
-   * sent the full timeout. That is cheaper for the replica, where requests with equal timeouts can share a
-   * timer.
+   * Sends a proposal that was queued on the client until its session was open and had room for another
+   * command. After a long wait, the request tells the replica how much of the timeout is left. After a wait
+   * of under a tenth of the timeout, which is common, it carries the full timeout instead, because requests
+   * with equal timeouts can share one timer on the replica.
    */
   dispatchAfterWait(call: DispatchedCall): void {
     if (this.clock.now() - call.begunAt < call.timeoutMs / 10) this.dispatch(call);
@@ -95,7 +102,10 @@ export class Dispatcher {
     this.clock.setTimer(this.#random.integer(1, 2 + Math.min(BACKOFF_MS_MAX, 2 ** failures)), callback);
   }
 
-  /** Removes a settled call from the calls that are waiting for a replica. */
+  /**
+   * Removes a call from the queue of calls that are waiting for a reachable replica. Used when the call is
+   * sent or has settled.
+   */
   remove(call: DispatchedCall): void {
     if (this.#waiting.size > 0) this.#waiting.delete(call);
   }
@@ -140,9 +150,10 @@ export class Dispatcher {
   }
 
   /**
-   * Switches to a new route to the leader, and gives the old link a short grace period to answer its
-   * outstanding requests. A former leader that transferred leadership soon answers the requests in its log. A
-   * partitioned one may never answer, so after the grace period its requests are retried on the new link.
+   * Switches requests for the leader from the connection `former` to `next`, and gives `former` a short grace
+   * period to answer its outstanding requests. A leader that transferred leadership soon answers the requests
+   * in its log. A partitioned one may never answer, so after the grace period its requests are retried on
+   * `next`.
    */
   #onDeposed(former: ReplicaLink | null, next: ReplicaLink): void {
     this.#leader = next;

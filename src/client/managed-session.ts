@@ -11,9 +11,9 @@ import { ReadCall } from './read-call.ts';
 import { SessionWindow } from './session-window.ts';
 
 /**
- * The session in which a client proposes its commands, which makes it safe to resend a command whose answer
- * is missing. The session is opened for the first command, and a new one is opened if the cluster has dropped
- * it.
+ * The session in which a client proposes its commands. The cluster deduplicates commands within a session, so
+ * it is safe to resend a command whose answer is missing. A session is opened for the first command, and
+ * again whenever the cluster has dropped the previous one.
  */
 export class ManagedSession<Result> {
   readonly dispatcher: Dispatcher;
@@ -46,8 +46,8 @@ export class ManagedSession<Result> {
   }
 
   /**
-   * Rejects the waiting proposals and asks the cluster to close the session. If that request is lost, the
-   * session expires by itself.
+   * Rejects the proposals that have not been sent yet, and asks the cluster to close the session. If that
+   * request is lost, the session expires by itself.
    */
   async close(timeoutMs: number): Promise<void> {
     for (const proposal of [...this.#waiting]) proposal.end(new Closed(null, 'client'));
@@ -92,8 +92,9 @@ export class ManagedSession<Result> {
   }
 
   /**
-   * Sends the queued proposals that the session has room for, but only in a microtask. The abort signal or
-   * timer that just ended one proposal may be about to end the queued ones too, and those must not be sent.
+   * Schedules a microtask that sends as many queued proposals as the session has room for, opening a session
+   * first if there is none. Sending is deferred because the abort signal or timeout that just cancelled one
+   * proposal may be about to cancel the queued ones too, and cancelled proposals must not be sent.
    */
   #admitSoon(): void {
     if (this.#admitsSoon) return;

@@ -24,8 +24,8 @@ export interface ClientOptions<Command, Result, Query, Answer> {
   /** The name of the Raft group, which must match the nodes' `group` option. Default: `'default'`. */
   readonly group?: GroupId | undefined;
   /**
-   * Encodes commands. This codec and the three below must match the nodes' options of the same names.
-   * Default: `msgpackCodec`.
+   * Encodes commands. This codec, like those for results, queries and answers, must match the nodes' option
+   * of the same name. Default: `msgpackCodec`.
    */
   readonly codec?: CommandCodec<Command> | undefined;
   readonly resultCodec?: CommandCodec<Result> | undefined;
@@ -123,7 +123,10 @@ export function clientSettings<Command, Result, Query, Answer>(
   };
 }
 
-/** All option names. The type makes an omission a compile error. */
+/**
+ * The names of all client options, used to detect unknown ones. The `Record` type makes it a compile error to
+ * leave an option out.
+ */
 const KNOWN_OPTIONS: Readonly<Record<keyof ClientOptions<unknown, unknown, unknown, unknown>, true>> = {
   members: true,
   group: true,

@@ -11,8 +11,9 @@ export interface ReadCallContext<Answer> {
 }
 
 /**
- * A client call that does not change the state machine: a read, or opening or closing a session. It never
- * fails with `OutcomeUnknown`; a lost attempt is reported as `ReadFailed`.
+ * A client call that does not change the state machine: a read, or opening or closing a session. Repeating
+ * such a call is harmless, so it never fails with `OutcomeUnknown`; a missing answer is reported as
+ * `ReadFailed`.
  */
 export class ReadCall<Answer> extends ClientCall<Answer> {
   readonly #context: ReadCallContext<Answer>;

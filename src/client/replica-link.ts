@@ -16,7 +16,10 @@ export interface LinkSettings extends Backoff {
   readonly group: GroupId;
 }
 
-/** Callbacks from a link to the cluster view that owns it. */
+/**
+ * The callbacks through which a client's connection to one replica (`ReplicaLink`) reports to the
+ * `ClusterView` that owns it.
+ */
 export interface LinkOwner {
   /** Returns why the connected replica must not be used, or null if it belongs to this client's cluster. */
   checkClusterId(clusterId: ClusterId | null): string | null;
@@ -25,8 +28,8 @@ export interface LinkOwner {
 }
 
 /**
- * The outcome of one attempt. `lost` means that no answer will arrive, and the request may or may not have
- * been executed.
+ * The outcome of sending a request to a replica once. `lost` means that no answer will arrive, and the
+ * request may or may not have been executed.
  */
 export type Outcome = RequestOutcome | { readonly kind: 'lost'; readonly why: string };
 
@@ -99,8 +102,9 @@ export class ReplicaLink {
   }
 
   /**
-   * Asks the channel to check that the connection is alive. The client is waiting to hear of a new leader,
-   * and would wait forever on a connection that died without being closed.
+   * Asks the connection to check that the replica is still alive, although no request is being sent. The
+   * client is waiting to hear of a new leader, and would wait forever on a connection that died without being
+   * closed.
    */
   expectNews(): void {
     this.#channel?.expectNews?.();
@@ -113,7 +117,10 @@ export class ReplicaLink {
     for (const handler of waiting) handler.onOutcome({ kind: 'lost', why });
   }
 
-  /** Closes the link permanently. The owner receives no further callbacks. */
+  /**
+   * Closes the connection to the replica and stops reconnecting. No `LinkOwner` callback is called
+   * afterwards.
+   */
   close(): void {
     this.#closed = true;
     this.#clearTimer();
@@ -157,7 +164,7 @@ export class ReplicaLink {
       this.#owner.onTopologyUpdate();
       return;
     }
-    // There is no handler if the request was already reported as lost.
+    // A late answer finds no handler, and is ignored, if the client has already given up its request as lost.
     const handler = this.#handlers.get(answer.id);
     this.#handlers.delete(answer.id);
     handler?.onOutcome(answer);

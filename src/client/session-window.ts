@@ -21,8 +21,9 @@ export class SessionWindow {
   }
 
   /**
-   * The lowest sequence number whose command has not finished. It must never advance past a pending command,
-   * because it is sent to the cluster, which then discards the cached results below it.
+   * The lowest sequence number whose command has not finished. The client sends this number with each
+   * command, and the cluster discards the cached results below it, so it must never advance past a pending
+   * command.
    */
   get lowestUnanswered(): number {
     return this.#lowestUnanswered;

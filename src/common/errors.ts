@@ -60,7 +60,10 @@ export class ProposalDropped extends KontikiError {
 export class ValueRefused extends KontikiError {
   readonly code = 'KONTIKI_VALUE_REFUSED';
   readonly outcomeKnown = true;
-  /** The path to the offending part of the value, such as `.items[3].at`. Empty if it is the value itself. */
+  /**
+   * The path to the part of the value that cannot be encoded, such as `.items[3].at`. Empty if the top-level
+   * value itself cannot be encoded.
+   */
   readonly part: string;
   constructor(part: string, what: string, instead: string) {
     super(
@@ -106,7 +109,7 @@ export type OverloadReason =
   | 'pending-requests'
   /** The total size of the commands proposed in one event-loop turn exceeds `raft.uncommittedBytesMax`. */
   | 'queued-bytes'
-  /** The session already has `sessionWindow` commands in flight. */
+  /** The session already has as many unanswered commands as the `sessionWindow` option allows. */
   | 'session-window';
 
 /**
@@ -215,7 +218,7 @@ export class TransferFailed extends KontikiError {
     options: {
       readonly leader?: TransferFailed['leader'];
       readonly cause?: unknown;
-      /** Whether the transfer had started. Default: true. */
+      /** Whether the leadership transfer had already started when it failed. Default: true. */
       readonly isBegun?: boolean;
     } = {},
   ) {
@@ -274,8 +277,8 @@ export class MembershipRefused extends KontikiError {
   readonly code = 'KONTIKI_MEMBERSHIP_REFUSED';
   readonly outcomeKnown = true;
   /**
-   * Why the membership change was refused. `newcomer-not-heard` means that a server to be added did not ask
-   * to join while the call was waiting for it.
+   * Why the membership change was refused. `newcomer-not-heard` means that a server to be added did not send
+   * its join request while the membership call was waiting for one.
    */
   readonly reason: MembershipRefusal | 'newcomer-not-heard';
   /**

@@ -35,8 +35,8 @@ export interface AdoptOptions {
   readonly replace?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
   /**
-   * The interfaces to the disk and the rest of the system. The default is the real machine's; a simulation
-   * supplies its own.
+   * The interfaces to the disk and the rest of the operating system. By default the real ones are used; a
+   * simulation supplies its own.
    */
   readonly platform?: StoragePlatform | undefined;
 }
@@ -45,7 +45,7 @@ export interface AdoptedGroup {
   readonly group: GroupId;
   readonly id: NodeId;
   readonly clusterId: ClusterId;
-  /** True if the host already had data for this group, which was replaced. */
+  /** True if the destination host already had data for this group, and `adoptGroup` replaced that data. */
   readonly hasReplaced: boolean;
 }
 
@@ -79,7 +79,8 @@ export async function adoptGroup(options: AdoptOptions): Promise<AdoptedGroup> {
   }
   return withLocks(platform, [made], async () => {
     const scratch = `${made}.partial`;
-    // An existing scratch directory can only be left over from a run that was killed.
+    // If the scratch directory already exists, it is left over from an earlier `adoptGroup` call that was
+    // killed, so it is safe to delete.
     await removeFolder(platform.disk, scratch);
     const adopted = await withCopy(made, member, { platform, scratch, signal, group: undefined }, (copy) =>
       withHostStorage(into, hostIdentity, platform, (storage) =>
@@ -163,7 +164,8 @@ async function adopt(
   const hasUnregisteredLog = logs.includes(group) && !registry.isTaken(group);
   const unregistered: LogRecord = { group, log: group, use: 'live', incarnation: null, clusterId: null };
   const before = registry.find(group) ?? (hasUnregisteredLog ? unregistered : null);
-  // An earlier run adopted the group but was killed before it removed the source directory.
+  // The host already has this incarnation of the replica, so an earlier `adoptGroup` call moved the group but
+  // was killed before it removed the source directory.
   if (before?.incarnation === incarnation) return { group, id, clusterId, hasReplaced: false };
   if (before !== null && !replace) {
     throw new RecoveryRefused(

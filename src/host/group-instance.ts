@@ -28,8 +28,9 @@ export class GroupInstance implements StorageInstance {
   readonly #actions: GroupInstanceActions;
   #record: LogRecord;
   /**
-   * The storage's boot number (a counter that grows with each opening) when this group opened it. It is
-   * copied, because the shared storage may later increase its boot number for other groups.
+   * The shared storage's boot number (a counter that grows with each opening) at the time when this group
+   * opened its log. The group keeps its own copy, because the storage's number may grow later on behalf of
+   * other groups.
    */
   readonly #boot: number;
   readonly #statsBefore: StorageStats;
@@ -76,7 +77,10 @@ export class GroupInstance implements StorageInstance {
     return this.#shared.storage.snapshots(this.#record.log);
   }
 
-  /** Returns the statistics of the entire shared storage, counted since this view was opened. */
+  /**
+   * Returns the I/O statistics of the shared storage, including other groups' writes, counted since this
+   * group opened its log.
+   */
   stats(): StorageStats {
     const now = this.#shared.storage.stats();
     const before = this.#statsBefore;

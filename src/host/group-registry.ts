@@ -34,10 +34,11 @@ export class GroupRegistry {
   #snapshot: SnapshotMeta | null;
   #lastIndex: number;
   #writes = 0;
-  /** The number of registry entries that are not durable yet. */
+  /** The number of writes to the group registry's log that are not durable yet. */
   #pendingWrites = 0;
   /**
-   * The running task that writes snapshots until the latest covers every entry, or null if none is running.
+   * The running task that writes snapshots of the group registry until the latest one covers the registry's
+   * whole log, or null if no such task is running.
    */
   #snapshotting: Promise<void> | null = null;
 
@@ -52,8 +53,9 @@ export class GroupRegistry {
   }
 
   /**
-   * @throws StorageRefused (`damaged`) if the registry is damaged, because the replicas' identities are then
-   *   unknown.
+   * Opens the registry that records each group's log and replica identity in a shared storage.
+   *
+   * @throws StorageRefused (`damaged`) if the registry is damaged, because those identities are then unknown.
    */
   static async open(instance: StorageInstance): Promise<GroupRegistry> {
     const opened = await openRegistry(instance);
@@ -80,7 +82,10 @@ export class GroupRegistry {
     );
   }
 
-  /** Returns the records of logs that are no longer needed and have not been cleared yet. */
+  /**
+   * Returns the registry records of logs that no group needs any longer, and whose disk space has not been
+   * freed yet.
+   */
   unusedLogs(): LogRecord[] {
     return this.#records.all.filter(({ use }) => use === 'gone');
   }
@@ -113,14 +118,16 @@ export class GroupRegistry {
     try {
       await this.#log.write({
         writeId: this.#nextWriteId(),
-        // The registry holds no elections, but its entries still need a term.
+        // The group registry is stored as a Raft log but holds no elections. Its entries still need a term,
+        // so the first write sets term 1.
         ...(this.#lastIndex === 1 ? { hardState: { term: 1, votedFor: null } } : {}),
         entries: [entry],
       });
     } finally {
       this.#pendingWrites -= 1;
     }
-    // Many groups may be bootstrapped at once, so let one snapshot cover all their records.
+    // Snapshot the registry, unless a snapshot task is already running. Many groups may be bootstrapped at
+    // once, and one snapshot can cover all their records.
     this.#snapshotting ??= this.#writeSnapshots().finally(() => {
       this.#snapshotting = null;
     });
@@ -129,7 +136,8 @@ export class GroupRegistry {
   #watch(instance: StorageInstance): void {
     this.#log.failed
       ?.then(() => this.#repair(instance))
-      // If the repair fails, the next append fails too and causes the storage to be reopened.
+      // Ignore a failed repair of the registry's log: the next append to that log then fails too, which
+      // causes the storage to be reopened.
       .catch(() => {});
   }
 
@@ -139,8 +147,8 @@ export class GroupRegistry {
     await instance.closeLog(REGISTRY);
     this.#log = await instance.openLog(REGISTRY, { snapshot: this.#snapshot });
     this.#boot = instance.identity.boot;
-    // Replace each lost log entry with one that holds all current records. Replaying the later entries on top
-    // of it still gives the same state.
+    // Replace each entry that the registry's log has lost with one that holds all current registry records.
+    // Replaying the later entries on top of it still gives the same state.
     const payload = Buffer.from(JSON.stringify(this.#records.all));
     let { damage } = this.#log.recovered;
     while (damage !== null) {
@@ -161,14 +169,14 @@ export class GroupRegistry {
       while (this.#pendingWrites === 0 && (this.#snapshot?.index ?? 0) < this.#lastIndex)
         await this.#writeSnapshot();
     } catch {
-      // Ignore the error: the storage is closed, or has failed and reports that itself. The snapshot is
-      // written the next time the registry is opened.
+      // Ignore a failure to snapshot the registry: the storage is closed, or has failed and reports that
+      // itself. The snapshot is written the next time the registry is opened.
     }
   }
 
   /**
-   * Writes a snapshot of all records. The log is compacted only up to the previous snapshot, so that either
-   * snapshot is enough to recover.
+   * Writes a snapshot of all registry records. The registry's log is compacted only up to the previous
+   * snapshot, so that the records can still be recovered if either of the two snapshots is lost.
    */
   async #writeSnapshot(): Promise<void> {
     const before = this.#snapshot;

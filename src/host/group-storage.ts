@@ -42,8 +42,8 @@ export class GroupStorage implements Storage {
     try {
       const known = await this.#recordIn(instance.registry);
       if (storage.closeLog === undefined && instance.opened.has(known.log)) {
-        // This storage cannot close and reopen a single log. Fail the whole storage instance instead, so that
-        // it is reopened for all groups.
+        // This group's log was opened before, and a storage without `closeLog` cannot reopen a single log.
+        // Mark the whole storage as failed instead, so that it is reopened for all groups.
         instance.fail(new StorageFailed(`the log of group ${this.#group} must be reopened`));
         return await this.open(request);
       }
@@ -58,8 +58,8 @@ export class GroupStorage implements Storage {
         if (request.putAside !== true || !(error instanceof StorageRefused)) throw error;
         const { lostPromises } = error;
         if (lostPromises === null) throw error;
-        // The replica lost its durable state and starts over as a new server. Keep its cluster id, because it
-        // may be readmitted only to the cluster that it belonged to.
+        // The replica lost its record of votes and acknowledgements, so it starts over as a new server. Keep
+        // its cluster id, because it may rejoin only the cluster that it belonged to.
         const { log, clusterId } = known;
         const fields: NewIncarnation = {
           clusterId,

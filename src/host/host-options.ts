@@ -29,7 +29,10 @@ export type GroupOptions<Command, Result, Query, Answer> = Omit<
   keyof RaftHostOptions | 'group'
 >;
 
-/** The names of all host options. Omitting one here is a compile error. */
+/**
+ * The names of all host options, used to detect unknown ones. The `Record` type makes it a compile error to
+ * leave an option out.
+ */
 const KNOWN: Readonly<Record<keyof RaftHostOptions, true>> = {
   id: true,
   storage: true,

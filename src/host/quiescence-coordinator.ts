@@ -55,13 +55,14 @@ export class QuiescenceCoordinator {
   readonly #followed = new Map<GroupId, FollowedGroup>();
   readonly #received = new Map<NodeId, ReceivedHeartbeat>();
   /**
-   * The groups to examine at the next tick: those that are active or may have to leave quiescence. Quiescent
-   * groups are skipped for as long as every other host keeps sending an unchanged heartbeat.
+   * The groups to examine at the next heartbeat tick: those that are active, and idle (quiescent) ones that
+   * may have to wake. Other quiescent groups are skipped for as long as every other host keeps sending an
+   * unchanged heartbeat.
    */
   readonly #groupsToCheck = new Set<GroupId>();
   /**
-   * True if all groups must be checked at the next tick, because a host's heartbeat or the tick interval has
-   * changed.
+   * True if the next tick must check every group for whether it should suspend or resume its Raft heartbeats,
+   * because another host's heartbeat or the tick interval has changed.
    */
   #needsFullCheck = false;
   /**
@@ -70,7 +71,10 @@ export class QuiescenceCoordinator {
    */
   #bodies: Map<NodeId, Uint8Array> | null = null;
   #timer: TimerHandle | null = null;
-  /** The tick interval, which is the shortest heartbeat interval of any group. */
+  /**
+   * The time between ticks, at which this host sends its heartbeats to other hosts. It is the shortest
+   * heartbeat interval of any open group.
+   */
   #intervalMs = Number.POSITIVE_INFINITY;
   /**
    * The longest time for which any quiescent group tolerates missing heartbeats from another host before it
@@ -78,8 +82,9 @@ export class QuiescenceCoordinator {
    */
   #timeoutMs = 0;
   /**
-   * The number of ticks so far. Timeouts are counted in ticks, not clock time: after a pause of this process,
-   * other hosts' heartbeats are waiting to be read, and those hosts must not appear to have failed.
+   * The number of heartbeat intervals (ticks) processed so far. The silence of another host is measured in
+   * ticks, not clock time: after a pause of this process, that host's heartbeats are still waiting to be
+   * read, and it must not appear to have failed.
    */
   #ticks = 0;
 
@@ -88,7 +93,10 @@ export class QuiescenceCoordinator {
     this.#actions = actions;
   }
 
-  /** Called when a group is opened or closed. */
+  /**
+   * Called when a group is opened or closed. Starts or stops tracking whether the group is idle, and
+   * recomputes the tick interval from the open groups.
+   */
   watch(group: GroupId): void {
     this.#groupsToCheck.add(group);
     this.#actions
@@ -98,7 +106,8 @@ export class QuiescenceCoordinator {
     const replicas = [...this.#actions.replicas().values()];
     this.#intervalMs = Math.min(...replicas.map(({ heartbeatIntervalMs }) => heartbeatIntervalMs));
     this.#timeoutMs = Math.max(0, ...replicas.map(({ electionTimeoutMinMs }) => electionTimeoutMinMs));
-    // Timeouts are counted in ticks, and the tick interval may have changed.
+    // Opening or closing a group may change the tick interval. Every group's timeout for missing heartbeats
+    // is counted in ticks, so all groups must be checked again.
     this.#needsFullCheck = true;
     if (this.#timer === null) this.#arm();
   }
@@ -108,7 +117,10 @@ export class QuiescenceCoordinator {
     this.#timer = null;
   }
 
-  /** Schedules the next tick. Ticks repeat until no group is open. */
+  /**
+   * Schedules the next tick, which checks for idle groups and sends this host's heartbeats. Ticks repeat
+   * until no group is open.
+   */
   #arm(): void {
     const intervalMs = this.#intervalMs;
     if (intervalMs === Number.POSITIVE_INFINITY) return;
@@ -132,7 +144,8 @@ export class QuiescenceCoordinator {
     if (heartbeat === null) return;
     this.#needsFullCheck ||= !isSame;
     const { led, followed } = heartbeat;
-    // Copy the body, because the received bytes are a view into a larger buffer.
+    // Copy the heartbeat's body before storing it. The received bytes are a view into a larger buffer, which
+    // the view would keep alive.
     const kept = isSame ? last.body : Uint8Array.from(body);
     this.#received.set(from.id, { led, followed, from, sequence, body: kept, atTick: this.#ticks });
   }
@@ -143,8 +156,8 @@ export class QuiescenceCoordinator {
     if (this.#needsFullCheck || this.#isAnyHostLate(intervalMs)) {
       for (const group of replicas.keys()) this.#groupsToCheck.add(group);
     }
-    // If the tick interval changed after this tick was scheduled, the timeouts below are computed from the
-    // old interval, so check all groups again at the next tick.
+    // If the tick interval changed after this tick was scheduled, this tick still computes the groups'
+    // heartbeat timeouts from the old interval, so check all groups again at the next tick.
     this.#needsFullCheck = intervalMs !== this.#intervalMs;
     for (const group of this.#groupsToCheck) {
       const replica = replicas.get(group);
@@ -217,8 +230,9 @@ export class QuiescenceCoordinator {
 
   #takeOffers(replicas: ReadonlyMap<GroupId, RestingReplica>): void {
     for (const [leader, { led, atTick }] of this.#received) {
-      // Accept a leader's offer to quiesce its groups only from a heartbeat received since the previous tick.
-      // The last heartbeat of a failed host stays in `#received`, and must not put groups back to sleep.
+      // A leader's host lists idle groups in its heartbeat to ask their followers to stop expecting Raft
+      // heartbeats. Act on that list only if it arrived since the previous tick: the last heartbeat of a
+      // failed host stays in `#received`, and must not make its groups quiescent again.
       if (atTick < this.#ticks - 1) continue;
       for (const [group, still] of led) {
         if (this.#followed.has(group) || !replicas.get(group)?.restUnder(leader, still)) continue;
@@ -235,7 +249,8 @@ export class QuiescenceCoordinator {
   }
 
   /**
-   * Returns the groups that a host listed in its last heartbeat, or undefined if that heartbeat is too old.
+   * Returns the idle groups that `host` listed as led or followed (according to `field`) in its last
+   * heartbeat, or undefined if none has arrived within `timeoutTicks`.
    */
   #listedBy(field: keyof HostHeartbeatBody, host: NodeId, timeoutTicks: number): QuiescentGroups | undefined {
     return this.#ticksSinceHeartbeat(host) <= timeoutTicks ? this.#received.get(host)?.[field] : undefined;
@@ -248,15 +263,16 @@ export class QuiescenceCoordinator {
   #sendHeartbeats(): void {
     this.#bodies ??= this.#bodiesByHost();
     for (const [host, body] of this.#bodies) {
-      // Send only rarely to a peer that sends no host heartbeats. It may be a standalone node or run an
-      // earlier release.
+      // Send host-to-host heartbeats only rarely to a peer that sends none back. That peer may be a
+      // standalone node or run an earlier release, and then has no use for them.
       const isResponsive = this.#ticksSinceHeartbeat(host) <= UNRESPONSIVE_TICKS;
       if (isResponsive || this.#ticks % UNRESPONSIVE_TICKS === 0)
         this.#actions.send(host, { kind: 'HostWord', sequence: this.#ticks, body });
     }
-    // A host whose heartbeat still lists quiescent groups shared with this one relies on this host listing
-    // them too. If there are none left to list, send an empty heartbeat: the host sees that its groups are
-    // missing, and wakes them without waiting for a timeout.
+    // Another host keeps a shared group quiescent only while this host's heartbeats list that group. If the
+    // other host still lists groups but this host has none left to list for it, send an empty heartbeat. The
+    // other host then sees that its groups are no longer listed, and wakes them without waiting for a
+    // timeout.
     for (const [host, { led, followed }] of this.#received) {
       const dependsOnThisHost =
         led.size + followed.size > 0 && this.#ticksSinceHeartbeat(host) <= UNRESPONSIVE_TICKS;

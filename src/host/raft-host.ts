@@ -30,7 +30,7 @@ export interface RaftHostEvents {
   transport: [event: TransportEvent];
 }
 
-/** A node of a host, with any command and query types. */
+/** A `RaftNode` that runs on a `RaftHost`, whatever its command and query types. */
 export type HostedNode = RaftNode<never, unknown, never, unknown>;
 
 /**
@@ -53,7 +53,7 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
   readonly #endpoint: SharedEndpoint;
   readonly #storage: SharedStorage;
   readonly #nodes = new Map<GroupId, HostedNode>();
-  /** The pending operation of each group that is being opened or removed. */
+  /** For each group that is being opened or removed, the promise of that operation. */
   readonly #busy = new Map<GroupId, Promise<unknown>>();
   #closing: Promise<void> | null = null;
 
@@ -116,7 +116,7 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
       if (before !== undefined && isRunning(before)) {
         throw new InvalidOptions([`group: ${group} is already open; close its node first`]);
       }
-      // The previous node may still be closing.
+      // The node that served this group before may still be closing, so wait for it to finish.
       await before?.close();
       const { id, logger } = this.#options;
       const node = await RaftNode.open<Command, Result, Query, Answer>({
@@ -174,8 +174,8 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
       return node.close();
     };
     await Promise.all([...this.#nodes.values()].map(closeNode));
-    // A storage or transport that did not respond to the nodes is unlikely to respond now, so wait only
-    // briefly.
+    // If closing the nodes already timed out on the shared storage or transport, that component is unlikely
+    // to respond now either, so wait only briefly for it to close.
     const withinMs = isResponsive ? CLOSE_WITHIN_MS : CLOSE_UNRESPONSIVE_WITHIN_MS;
     await unsettledAfter(this.#platform.clock, withinMs, {
       transport: this.#endpoint.close(),

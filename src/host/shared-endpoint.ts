@@ -96,7 +96,8 @@ export class SharedEndpoint {
         if (local.resting !== undefined) this.#quiescibleReplicas.set(group, local.resting);
         this.#quiescence.watch(group);
       },
-      // The endpoint uses the storage's identity, so a group cannot change it.
+      // Ignore a group's identity changes. The endpoint is shared by all groups, so its handshakes use the
+      // identity of the host's storage.
       setIdentity: () => {},
       setPeers: (peers) => {
         if (this.#groups.has(group) && this.#peers.set(group, peers)) this.#updatePeers();

@@ -4,8 +4,9 @@ import type { StorageFailed } from '../storage/errors.ts';
 import type { GroupRegistry } from './group-registry.ts';
 
 /**
- * The group of a replica that was given no `group` option. Its cluster id is also the storage's, so a host
- * and a standalone node can open each other's directories.
+ * The group name of a replica that was given no `group` option. A host stores this group's cluster id as that
+ * of its whole storage, where a standalone node keeps its own, so that hosts and standalone nodes can open
+ * each other's directories.
  */
 export const DEFAULT_GROUP: GroupId = 'default';
 
@@ -16,12 +17,12 @@ export const DEFAULT_GROUP: GroupId = 'default';
 export class SharedInstance {
   readonly storage: StorageInstance;
   readonly registry: GroupRegistry;
-  /** The names of the logs that have been opened in this instance. */
+  /** The names of the logs that have been opened since the shared storage was last opened. */
   readonly opened = new Set<GroupId>();
   /** The failure that requires every group to reopen the storage, or null if there has been none. */
   failure: StorageFailed | null = null;
   #resolveFailed: (failure: StorageFailed) => void = () => {};
-  /** Resolves with the failure when this instance fails. */
+  /** Resolves with the error when the shared storage fails and has to be reopened. */
   readonly failed = new Promise<StorageFailed>((resolve) => {
     this.#resolveFailed = resolve;
   });

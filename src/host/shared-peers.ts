@@ -13,7 +13,10 @@ interface AddressUses {
 interface SharedPeer {
   readonly id: Peer['id'];
   readonly incarnation: Peer['incarnation'];
-  /** The use counts of each address, in the order in which the addresses were added. */
+  /**
+   * For each address of this peer, how many groups use it as the primary address and as a fallback. The
+   * addresses are in the order in which they were added.
+   */
   readonly uses: Map<string, AddressUses>;
 }
 
@@ -27,7 +30,11 @@ export class SharedPeers {
   readonly #peers = new Map<string, SharedPeer>();
   #hasChanged = false;
 
-  /** @returns Whether the merged peers or their addresses changed. */
+  /**
+   * Replaces one group's peer list.
+   *
+   * @returns Whether this changed the merged peer list of all groups, including its addresses.
+   */
   set(group: GroupId, peers: readonly Peer[]): boolean {
     this.#hasChanged = false;
     const before = this.#lists.get(group) ?? [];
@@ -77,8 +84,9 @@ export class SharedPeers {
     const counts = uses.get(address) ?? { first: 0, other: 0 };
     const before = counts[as];
     counts[as] += by;
-    // Report a change whenever the primary or the fallback count moves to or from zero. The order of a peer's
-    // addresses depends on whether any group uses this one as primary.
+    // The merged peer list counts as changed whenever an address gains its first user or loses its last,
+    // either as a primary or as a fallback address. The two uses are tracked separately because a primary
+    // address is listed first.
     if (before > 0 !== counts[as] > 0) this.#hasChanged = true;
     if (counts.first + counts.other > 0) uses.set(address, counts);
     else uses.delete(address);

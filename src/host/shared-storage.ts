@@ -29,7 +29,8 @@ export class SharedStorage {
   }
 
   /**
-   * Returns the open instance, first opening a new one if there is none or it has failed.
+   * Returns the open storage. If the storage has not been opened yet or has failed, it is opened (again)
+   * first.
    *
    * @throws StorageRefused, and any other error that the storage throws.
    */
@@ -124,15 +125,15 @@ export class SharedStorage {
  */
 async function clearLog({ storage, registry, opened }: SharedInstance, record: LogRecord): Promise<void> {
   const { log: name } = record;
-  // This storage cannot close a single log, so one that was already opened in this instance cannot be opened
-  // again.
+  // A storage without `closeLog` can open each log only once, so skip a log that has already been opened. It
+  // is cleared after the whole storage is reopened.
   if (storage.closeLog === undefined && opened.has(name)) return;
   const snapshots = storage.snapshots(name);
   const snapshot = await snapshots.latest();
   opened.add(name);
   const log = await storage.openLog(name, { snapshot });
   const { hardState, floor, lastIndex, damage } = log.recovered;
-  // A log whose term is still 0 has no entries to clear.
+  // A log whose stored term is still 0 has never received an entry, so there is nothing to clear.
   if (hardState.term > 0) {
     const ends = [lastIndex, floor.index, damage?.end?.index ?? 0, snapshot?.index ?? 0];
     const at = { index: Math.max(...ends) + 1, term: hardState.term, configuration: emptyConfiguration };

@@ -13,7 +13,8 @@ export function sharedTurns(clock: Clock): Clock {
       try {
         callback();
       } catch (error) {
-        // A callback threw. Reschedule the remaining callbacks before rethrowing, so that they still run.
+        // One of the end-of-turn callbacks threw. Reschedule the remaining ones before rethrowing, so that
+        // they still run.
         const others = callbacks.slice(at + 1);
         if (others.length > 0 && due.length === 0) clock.endOfTurn(run);
         due.unshift(...others);

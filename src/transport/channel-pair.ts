@@ -8,8 +8,9 @@ import type {
 import { MalformedFrame } from './errors.ts';
 
 /**
- * Schedules a delivery to the other end of a channel. `deliver` runs later and in order, or never. `message`
- * is set if the delivery is a message and not a connect or close.
+ * Schedules a delivery to the other end of a socketless client connection. The `deliver` callbacks run
+ * asynchronously and in the order scheduled, but may never run. `message` is set when a message is delivered,
+ * and omitted when the connection is being opened or closed.
  */
 export type ScheduleDelivery = (deliver: () => void, message?: Uint8Array) => void;
 

@@ -14,7 +14,7 @@ export interface ClientChannel {
   /** The number of bytes waiting to be sent. */
   readonly queuedBytes: number;
   /**
-   * Closes the connection and calls the owner's `closed` immediately. Messages already queued are still sent
+   * Closes the connection and calls `ChannelOwner.closed` immediately. Messages already queued are still sent
    * if the other end is reading.
    */
   close(reason: string): void;
@@ -33,7 +33,7 @@ export interface ClientHello {
   readonly group: GroupId;
 }
 
-/** The replica's response to a `ClientHello` that it accepts. */
+/** A replica's handshake response when it accepts a client's connection. */
 export interface ClientWelcome {
   readonly id: NodeId;
   readonly clusterId: ClusterId | null;

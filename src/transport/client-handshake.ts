@@ -25,7 +25,8 @@ export function encodeClientHello({ group }: ClientHello): Uint8Array {
 }
 
 /**
- * Decodes a client's hello. Returns null if the version shows that the sender is not a client.
+ * Decodes the first handshake message (hello) of a client. Returns null if the message's protocol version
+ * shows that the sender is not a client.
  *
  * @throws MalformedFrame
  */

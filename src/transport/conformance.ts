@@ -5,7 +5,10 @@ import { type ConformanceFixture, type TestCase, World } from './conformance/wor
 
 export type { ConformanceFixture } from './conformance/world.ts';
 
-/** The two test-runner functions that the suite needs. Those of vitest and node:test both fit. */
+/**
+ * The two test-runner functions, `describe` and `it`, that the transport conformance suite needs. Those of
+ * vitest and node:test both fit.
+ */
 export interface ConformanceHooks {
   describe(name: string, body: () => void): void;
   it(name: string, body: () => Promise<void>): void;

@@ -25,8 +25,9 @@ export interface Transport {
   callers?(): readonly TransportIdentity[];
   /**
    * The longest time in milliseconds, counted from `open`, that a disconnected peer may take to reconnect to
-   * this endpoint. A node waits this long before it bootstraps, so that a replica that lost its disk does not
-   * create a second cluster. If omitted, reconnecting is taken to be immediate.
+   * this endpoint. A node waits this long before it bootstraps a cluster, so that a replica that lost its
+   * disk hears from its existing cluster instead of creating a second one. If omitted, reconnecting is taken
+   * to be immediate.
    */
   readonly callsAgainWithinMs?: number | undefined;
   /**
@@ -84,13 +85,19 @@ export interface TransportIdentity extends ReplicaId {
 
 export interface LocalEndpoint {
   readonly identity: TransportIdentity;
-  /** Called with every envelope that arrives intact and decodes. Never throws. */
+  /**
+   * The transport calls this with every incoming message (envelope) that arrives intact and can be decoded.
+   * Never throws.
+   */
   receive(envelope: Envelope): void;
-  /** Called with connection events that an operator should see. */
+  /**
+   * The transport calls this with connection events that an operator should see, such as a lost connection or
+   * a refused handshake.
+   */
   observe(event: TransportEvent): void;
   /**
-   * Lets an endpoint that is shared by several Raft groups suspend the heartbeats of idle groups
-   * (quiescence). Other endpoints ignore it.
+   * The handle with which an endpoint that is shared by several Raft groups suspends this replica's
+   * heartbeats while its group is idle (quiescence). Other endpoints ignore it.
    */
   readonly resting?: RestingReplica;
 }
@@ -109,9 +116,10 @@ export interface RestingReplica {
    */
   onStirred(callback: () => void): void;
   /**
-   * If this replica leads an idle group and is still sending heartbeats, returns the log position at which
-   * the group is idle and the other members. Those members must become quiescent before the leader stops its
-   * heartbeats. Otherwise returns null.
+   * Returns what a leader needs in order to propose suspending the heartbeats of its idle group: the log
+   * position at which the group is idle, and the other members, who must first stop expecting heartbeats.
+   * Returns null if this replica is not the leader, the group is not idle, or the heartbeats are already
+   * suspended.
    */
   offer(): { readonly still: IdleState; readonly members: readonly NodeId[] } | null;
   rest(): void;
@@ -180,14 +188,14 @@ export type HandshakeRefusal =
   | 'other-receiver'
   | 'not-kontiki'
   | 'timeout'
-  /** There are too many connections or unfinished handshakes. */
+  /** The handshake was refused because the endpoint has too many connections or unfinished handshakes. */
   | 'overloaded'
   /** The other side has no trusted certificate, or presented the certificate of a different member. */
   | 'not-trusted'
   /** A client connected to a node that does not serve clients. */
   | 'not-served';
 
-/** Counters since the endpoint was opened. */
+/** The message and connection statistics of a transport endpoint, counted since it was opened. */
 export interface TransportStats {
   /**
    * Messages accepted into a send queue. Queued messages that are lost when a connection breaks are not
@@ -195,10 +203,7 @@ export interface TransportStats {
    */
   readonly messagesSent: number;
   readonly messagesReceived: number;
-  /**
-   * Messages that `send` dropped because the peer was unknown. The next two fields count the other reasons
-   * for a drop.
-   */
+  /** The number of messages that `send` dropped because the recipient was not in the peer list. */
   readonly droppedUnknownPeer: number;
   readonly droppedQueueFull: number;
   readonly droppedDisconnected: number;

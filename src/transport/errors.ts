@@ -1,4 +1,7 @@
-/** The endpoint could not be opened. The message says what to do. */
+/**
+ * A transport endpoint could not be opened, for example because its port is in use. The error message says
+ * how to fix the problem.
+ */
 export class TransportFailed extends Error {
   readonly code = 'KONTIKI_TRANSPORT_FAILED';
   constructor(message: string, options?: { cause?: unknown }) {

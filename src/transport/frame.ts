@@ -49,7 +49,10 @@ export class FrameReader {
   /** The start of a frame that was incomplete at the end of the previous chunk. */
   #partial: Uint8Array = EMPTY;
   #partialBytes = 0;
-  /** The unused part of the shared buffer that small chunks are copied into. */
+  /**
+   * The unused remainder of a larger buffer (slab) into which small chunks of received bytes are copied, so
+   * that they do not each need an allocation.
+   */
   #slab: Uint8Array = EMPTY;
 
   constructor(bodyBytesMax: number) {
@@ -57,12 +60,12 @@ export class FrameReader {
   }
 
   /**
-   * Adds a chunk. `next` must already have consumed the previous chunk, and the caller must not modify the
-   * chunk afterwards.
+   * Adds a chunk of received bytes. Before each call, `next` must have returned null, which means that it has
+   * consumed the previous chunk. The caller must not modify the chunk afterwards.
    */
   push(chunk: Uint8Array): void {
-    // Convert to a plain Uint8Array. Payloads are views of frame bodies and must not be Buffers, whose
-    // `slice` does not copy.
+    // Convert the chunk to a plain Uint8Array. Decoded entry payloads are views of it, and they must not be
+    // Buffers, because `Buffer.slice` shares memory where callers of `slice` expect a copy.
     this.#chunk =
       chunk.length > SMALL_BYTES_MAX
         ? new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length)

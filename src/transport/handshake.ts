@@ -36,8 +36,9 @@ export function encodeHello(hello: Hello): Uint8Array {
   const writer = writePreamble();
   writeIdentity(writer, hello.sender);
   writer.name('receiver', hello.receiver);
-  // Only the second connection to a peer, for urgent messages such as heartbeats, adds this field. It is
-  // opened only to peers that support it, so older releases never see the field.
+  // Only the handshake of the second connection to a peer, which carries urgent messages such as heartbeats,
+  // has this extra field. That connection is opened only to peers that support it, so older releases never
+  // see the field.
   if (hello.lane === 'urgent') writer.text(URGENT);
   return writer.pack();
 }
@@ -163,12 +164,18 @@ const reasons: readonly HandshakeRefusal[] = [
   'not-trusted',
 ];
 
-/** Starts a handshake frame with the magic string and a protocol version. */
+/**
+ * Starts a handshake frame with the fixed string that identifies the Kontiki protocol, followed by a protocol
+ * version.
+ */
 export function writePreamble(version: number = protocolVersion): HeaderWriter {
   return new HeaderWriter().text(MAGIC).integer('protocol version', version);
 }
 
-/** Reads the start of a handshake frame. `count` is the number of values in the entire frame. */
+/**
+ * Reads the start of a handshake frame: the fixed string that identifies the protocol, and the protocol
+ * version. `count` is the number of MessagePack values in the entire frame.
+ */
 export function readPreamble(body: Uint8Array): { reader: HeaderReader; count: number; version: number } {
   const reader = new HeaderReader(body);
   const count = reader.arrayLength('handshake');

@@ -9,9 +9,10 @@ export type Lane = 'data' | 'urgent';
 
 /**
  * Chooses which of the two connections to a peer carries a message. Kinds that can be large use the `data`
- * connection, even when a message is an empty probe, because a probe must arrive after the data that it asks
- * about. All other messages are a few hundred bytes and use the `urgent` connection. Messages are not ordered
- * across the two, which is safe because the Raft core tolerates reordering.
+ * connection. That includes an empty message of such a kind, because a leader uses it to ask whether earlier
+ * data has arrived, so it must not overtake that data. All other messages are a few hundred bytes and use the
+ * `urgent` connection. Messages are not ordered across the two, which is safe because the Raft core tolerates
+ * reordering.
  */
 export function laneOf({ kind }: Message): Lane {
   return mayBeLarge.includes(kind) ? 'data' : 'urgent';

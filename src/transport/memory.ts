@@ -36,8 +36,8 @@ export interface MemoryNetwork {
   /** Creates an endpoint. An address can be reused after the endpoint that opened it is closed. */
   transport(address: string): Transport;
   /**
-   * Connects clients to these endpoints: `connect({ members, platform: { dial: network.dial } })`. `cut` does
-   * not affect client connections.
+   * Lets a client connect to the endpoints of this in-memory network: `connect({ members, platform: { dial:
+   * network.dial } })`. Cutting a link with `cut` does not affect client connections.
    */
   readonly dial: Dial;
   /** Drops all messages sent over this link from now on. Messages already in flight still arrive. */
@@ -216,7 +216,8 @@ class MemoryTransport implements Transport {
   #arrive(bytes: Uint8Array): void {
     if (this.#closed || !this.#local) return;
     const envelope = decodeEnvelope(bytes);
-    // The replica at an address may not be the one that the sender intended.
+    // Drop a message that is addressed to another replica. The sender may have a wrong or outdated address
+    // for it.
     if (envelope.to.id !== this.#identity?.id) return;
     this.#counters.messagesReceived += 1;
     this.#counters.bytesReceived += bytes.length;

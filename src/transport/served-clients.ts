@@ -4,7 +4,10 @@ import type { AcceptClient, ChannelOwner, ClientChannel } from './client-channel
 import type { TransportIdentity } from './contract.ts';
 import { defaultFrameBytesMax } from './frame.ts';
 
-/** Tracks the connected clients of an endpoint that has no sockets, and the groups that they may use. */
+/**
+ * Tracks the clients connected to a socketless (in-memory or simulated) endpoint, and the Raft groups that
+ * accept clients on it.
+ */
 export class ServedClients {
   readonly #groups = new Map<GroupId, AcceptClient>();
   readonly #channels = new Set<ClientChannel>();

@@ -13,8 +13,8 @@ export interface TcpTransportOptions {
   /** The `host:port` to listen on. Port 0 lets the operating system choose. */
   readonly listen: string;
   /**
-   * The address that peers should connect to, if it differs from `listen`. Port 0 means the port that is
-   * listened on.
+   * The address that peers should connect to, if it differs from `listen`. A port of 0 is replaced by the
+   * port on which the endpoint actually listens.
    */
   readonly advertise?: string | undefined;
   /** The maximum number of bytes queued for one peer. Beyond it, new messages are dropped. Default 16 MiB. */
@@ -118,7 +118,10 @@ export function tcpSettings(options: TcpTransportOptions): TcpSettings {
   return { ...settings, tls: certificates === null ? null : new TlsLinks(certificates, settings) };
 }
 
-/** The names of all options. The type makes a missing name a compile error. */
+/**
+ * The names of all `tcpTransport` options, used to detect unknown ones. The `Record` type makes it a compile
+ * error to leave an option out.
+ */
 const KNOWN_OPTIONS: Readonly<Record<keyof TcpTransportOptions, true>> = {
   listen: true,
   advertise: true,

@@ -212,7 +212,7 @@ describe('OpenTelemetry traces', () => {
     exporter.getFinishedSpans().filter((span) => span.name === name);
   const parentOf = (span: ReadableSpan | undefined): string | undefined => span?.parentSpanContext?.spanId;
 
-  it('nest the propose span under the caller, apply under propose, and state machine spans under apply', async () => {
+  it("nest the propose span under the caller's span, the apply span under the propose span, and the state machine's spans under the apply span", async () => {
     const tracer = provider.getTracer('test');
     const seen: (Span | undefined)[] = [];
     const stateMachine = {
@@ -273,7 +273,7 @@ describe('OpenTelemetry traces', () => {
     expect(named('raft.apply').map(parentOf)).toEqual(proposals.map((span) => span.spanContext().spanId));
   });
 
-  it('contain an apply span only on the replica that proposed', async () => {
+  it('contain an apply span only for the replica on which propose() was called', async () => {
     const { leader, followers } = await nodes.bootstrap(['n1', 'n2', 'n3'], () => ({ raft: steady }));
     await leader.propose(1);
     const index = leader.status().lastIndex;
@@ -347,7 +347,7 @@ describe('OpenTelemetry traces', () => {
     expect(named('raft.read')[0]?.attributes).toEqual({ 'raft.replica': 'n1', 'raft.group': 'default' });
   });
 
-  it('end their open spans on stop(), and record nothing afterwards', async () => {
+  it('end their open spans when tracing is stopped, and record nothing afterwards', async () => {
     const storage = new HeldStorage();
     const node = await nodes.open({ ...alone, storage });
     await node.waitForLeader();

@@ -79,7 +79,7 @@ describe('collectMetrics', () => {
     expect(all.map(({ calls }) => calls)).toEqual([2, 2, 2]);
   });
 
-  it('exports the current nodes when given a function whose result changes', async () => {
+  it('exports the metrics of the current nodes when the nodes are given as a function whose result changes', async () => {
     const all = await threeNodeSources();
     const registry = new Registry();
     let present = all.slice(0, 1);
@@ -95,7 +95,7 @@ describe('collectMetrics', () => {
     expect(await replicas()).toEqual([]);
   });
 
-  it('works with default labels, other metrics, resetMetrics and JSON output', async () => {
+  it('works with a prom-client registry that uses default labels, other metrics, resetMetrics() and JSON output', async () => {
     const all = await threeNodeSources();
     const registry = new Registry();
     registry.setDefaultLabels({ zone: 'a' });

@@ -138,7 +138,7 @@ describe('a remote client of a Raft cluster', () => {
     expect(await client.propose(1)).toBe(1);
   });
 
-  it('whose session is gone never resends a possibly applied command in a new session, but opens one for later commands', async () => {
+  it('never resends a possibly applied command after its session was evicted, but opens a new session for later commands', async () => {
     const { leader } = await nodes.bootstrap(['a'], () => ({
       ...served(),
       sessionWindow: 1,
@@ -203,7 +203,7 @@ describe('a remote client of a Raft cluster', () => {
     await expect(client.propose(1, null as never)).rejects.toThrow(TypeError);
   });
 
-  it('works with a state machine that transfers the ArrayBuffer of each command', async () => {
+  it('has all its commands applied intact even if the state machine detaches (transfers) the ArrayBuffer of each one', async () => {
     const codec = { encode: (bytes: Uint8Array) => bytes, decode: (bytes: Uint8Array) => bytes } as never;
     const applied: string[] = [];
     const apply = (command: Uint8Array) => {
@@ -226,7 +226,7 @@ describe('a remote client of a Raft cluster', () => {
     expect(await client.propose(1)).toBe(2);
   });
 
-  it('rejects a pending command with Closed when it is closed, even if its session was evicted', async () => {
+  it('rejects a pending command with Closed when the client is closed, even if its session was evicted', async () => {
     const { leader } = await nodes.bootstrap(['a'], () => ({ ...served(), sessionsMax: 1 }));
     const client = connectTo(['a']);
     await client.propose(1);
@@ -249,7 +249,7 @@ describe('a remote client of a Raft cluster', () => {
     await expect(read).rejects.toMatchObject({ code: 'KONTIKI_READ_FAILED', outcomeKnown: true });
   });
 
-  it('reports a command whose result cannot be sent as applied, so that the caller does not propose it again', async () => {
+  it('reports a command as applied even if its result cannot be sent back, so that the caller does not propose it again', async () => {
     const stateMachine = { apply: () => new Map() as never, query: () => 0 };
     await nodes.bootstrap(['a'], () => ({ ...served(), stateMachine }));
     const outcome = {
@@ -320,14 +320,14 @@ describe('a remote client of a Raft cluster', () => {
     expect(second).toBeLessThan(8960);
   });
 
-  it('fails a call with an already aborted signal with the same errors as a node', async () => {
+  it('rejects propose() with ProposalDropped and read() with ReadFailed if their signal is already aborted, as a node does', async () => {
     const client = connectTo(['a']);
     const signal = AbortSignal.abort();
     await expect(client.propose(1, { signal })).rejects.toMatchObject({ code: 'KONTIKI_PROPOSAL_DROPPED' });
     await expect(client.read('total', { signal })).rejects.toMatchObject({ code: 'KONTIKI_READ_FAILED' });
   });
 
-  it('reports in its error, for each member, why that member cannot be used', async () => {
+  it('explains why each member cannot be used in the error of a call that timed out', async () => {
     await nodes.bootstrap(['a']);
     const client = connectTo(['a', 'b'], { requestTimeoutMs: 50 });
     await expect(client.propose(1)).rejects.toMatchObject({

@@ -40,7 +40,7 @@ function setUp() {
   return { view, sendUpdate, dialled: () => dialled };
 }
 
-it('a client drops a member that is the first to report its own removal, although other replicas still list it', () => {
+it('a client disconnects from a member that reports a newer configuration without itself, although other replicas still list that member', () => {
   const { view, sendUpdate, dialled } = setUp();
   sendUpdate('b', { members: [member('a'), member('b')], membersSince: 1 });
   sendUpdate('a', { members: [member('b')], membersSince: 2 });
@@ -50,7 +50,7 @@ it('a client drops a member that is the first to report its own removal, althoug
   view.close();
 });
 
-it('a client routes through a follower until the leader itself reports its leadership of the term', () => {
+it('a client sends requests through a follower until the leader has itself told the client that it leads the new term', () => {
   const { view, sendUpdate } = setUp();
   const update = { members: [member('a'), member('b')], membersSince: 1 };
   sendUpdate('a', update);

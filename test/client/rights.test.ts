@@ -18,7 +18,7 @@ afterEach(async () => {
 });
 
 describe('client authentication over TLS', () => {
-  it('a client can propose and read with a certificate that names no replica', async () => {
+  it('a client can propose and read with a certificate that is not issued for any replica id', async () => {
     await cluster.openAlone('n1', { tls: certificateOf('n1') });
     const client = cluster.connect({ tls: certificateOf('client') });
     expect(await client.propose(5)).toBe(5);

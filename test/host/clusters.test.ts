@@ -74,7 +74,7 @@ describe('a data directory used alternately by single-group (standalone) nodes a
     });
   }
 
-  it("does not overwrite a standalone node's log whose name a re-created group would otherwise be given", async () => {
+  it("keeps a standalone node's log intact when a host removes and re-creates another group whose new log would get the same name", async () => {
     const sharedOptions = await folder();
     const node = await RaftNode.open({ ...sharedOptions(), ...group(), group: 'o.2' });
     await node.propose(7);

@@ -80,7 +80,7 @@ it('a disk read error that occurs only once is not treated as damage to the log'
   expect(await world.settle(fresh[0]?.propose(1) ?? Promise.reject())).toBe(1);
 });
 
-it('a group that lost its hard state rejoins as a new server, while other groups keep their identity', async () => {
+it("a host's replica that lost its term and vote rejoins its group as a new server, while the host's replicas of other groups keep their identity", async () => {
   const { world, orders, users } = await twoGroups();
   const machine = world.machine('n2');
   machine.kill();
@@ -103,7 +103,7 @@ it('a group that lost its hard state rejoins as a new server, while other groups
   expect(await world.settle(fresh[0]?.propose(1) ?? Promise.reject())).toBe(1);
 });
 
-it('the group registry survives corruption of its log, even before the first restart of the process', async () => {
+it("a host's registry of groups survives corruption of the log that stores it, even if the host has never been restarted", async () => {
   const { world, users } = await twoGroups();
   const machine = world.machine('n2');
   machine.kill();

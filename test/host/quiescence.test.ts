@@ -80,7 +80,7 @@ describe('idle Raft groups that have paused their heartbeats (quiescent) on thre
       expect(await made.settle(leaderOf(survivors(group)).propose(1))).toBe(1);
   });
 
-  it('elect a new leader when the replica of the leader is removed from its running host', async () => {
+  it('elect a new leader when the leading replica is removed from a host that keeps running', async () => {
     const { world: made, hosts, nodesOf } = await world(['a', 'b']);
     await made.advance(5000);
     await made.settle((hosts[0] as RaftHost).remove('a'));
@@ -158,7 +158,7 @@ describe('idle Raft groups that have paused their heartbeats (quiescent) on thre
     ).toEqual(['n1', 'n2']);
   });
 
-  it('answer a read whose ReadIndex request was lost', async () => {
+  it('answer a read on a follower promptly even if its first ReadIndex request to the leader was lost', async () => {
     const { world: made, nodesOf } = await world(['a']);
     await made.advance(5000);
     const heal = made.network.cut([{ from: 'n3', to: 'n1' }]);
@@ -170,7 +170,7 @@ describe('idle Raft groups that have paused their heartbeats (quiescent) on thre
     expect(made.nowMs - beganAt).toBeLessThan(400);
   });
 
-  it('keep a follower ready and serving fresh local reads while a proposal wakes them', async () => {
+  it('keep their followers ready and able to serve bounded-staleness local reads while a proposal wakes the group', async () => {
     const { world: made, nodesOf } = await world(['a']);
     await made.advance(60_000);
     await made.settle(leaderOf(nodesOf('a')).propose(5));

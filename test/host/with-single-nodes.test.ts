@@ -23,7 +23,7 @@ async function first(): Promise<Release | null> {
   return Object.assign({}, ...(await Promise.all(paths.map((path) => import(path)))));
 }
 
-it('a host can take over the directory of a standalone node of the first release, which can then take it back', async (context) => {
+it("a multi-group host can open the data directory of a standalone node of Kontiki's first release, and that node can open it again afterwards", async (context) => {
   const release = await first();
   if (release === null) return context.skip(noHistory);
   const root = await mkdtemp(join(tmpdir(), 'kontiki-host-'));
@@ -76,7 +76,7 @@ it('a host can take over the directory of a standalone node of the first release
   await Promise.all([restarted, ...others].map((one) => one.close()));
 });
 
-it('a host also works with a storage that can open each log only once per instance', async () => {
+it('a multi-group host works with a custom storage that can reopen a log only by reopening the whole storage', async () => {
   const host = await present.RaftHost.open({
     id: 'n1',
     storage: new OwnStorage(),

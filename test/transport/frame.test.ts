@@ -58,7 +58,7 @@ describe('the frames that delimit messages on a TCP stream', () => {
     expect(bodies).toEqual([[...pattern(5000)], [], [...pattern(3)]]);
   });
 
-  it('that lie within one chunk are not copied', () => {
+  it('are returned without copying if they lie within one chunk of received bytes', () => {
     const stream = bytesOf(encodeFrame(pattern(10)), encodeFrame(pattern(600)));
     const reader = new FrameReader(1000);
     reader.push(stream);
@@ -66,7 +66,7 @@ describe('the frames that delimit messages on a TCP stream', () => {
     expect(reader.next()).toBeNull();
   });
 
-  it('that arrive in small separate chunks share a buffer', () => {
+  it('are copied into one shared buffer if they arrive in small separate chunks', () => {
     const reader = new FrameReader(100);
     const bodies = Array.from({ length: 100 }, (_, i) => {
       reader.push(encodeFrame(pattern(i + 1)));
@@ -76,7 +76,7 @@ describe('the frames that delimit messages on a TCP stream', () => {
     expect(new Set(bodies.map((body) => body?.buffer)).size).toBeLessThan(5);
   });
 
-  it('already returned do not change when more bytes arrive', () => {
+  it('do not change, once the reader has returned them, when more bytes arrive', () => {
     const first = encodeFrame(pattern(50));
     const reader = new FrameReader(100);
     reader.push(first.subarray(0, 20));
@@ -88,7 +88,7 @@ describe('the frames that delimit messages on a TCP stream', () => {
     expect(body).toEqual(pattern(50));
   });
 
-  it('that are incomplete survive the reuse of the chunk that they started in', () => {
+  it('are read intact even if the buffer that held their first part is overwritten before the rest arrives', () => {
     const frame = encodeFrame(pattern(50));
     const reader = new FrameReader(100);
     const reused = Buffer.from(frame.subarray(0, 20));
@@ -99,7 +99,7 @@ describe('the frames that delimit messages on a TCP stream', () => {
     expect(reader.next()).toEqual(pattern(50));
   });
 
-  it('built in place by sealFrame() equal those from encodeFrame()', () => {
+  it('have the same bytes whether they are built in place by sealFrame() or copied by encodeFrame()', () => {
     const frame = new Uint8Array(frameHeadBytes + 9);
     frame.set(pattern(9), frameHeadBytes);
     sealFrame(frame);

@@ -79,7 +79,7 @@ describe('a hello (the first handshake message)', () => {
     expect(decodeHello(encodeHello(urgent))).toEqual(urgent);
   });
 
-  it('with another version is refused as other-version, whatever follows the version', () => {
+  it('with an unknown protocol version is refused with the reason `other-version`, whatever bytes follow the version', () => {
     const body = new Packr({ useRecords: false }).pack(['kontiki', 7, { anything: [1, 2] }]);
     expect(checkHello(decodeHello(body), identity('b'))).toMatchObject({
       reason: 'other-version',
@@ -124,7 +124,7 @@ describe('the response to the first handshake message (hello)', () => {
     expect(judgeAnswer(body, 'b', identity('a'))?.message).toMatch(/^na\?ve long/);
   });
 
-  it('is reported as other-version if it has another version', () => {
+  it('is reported as an `other-version` refusal if it has an unknown protocol version', () => {
     const body = new Packr({ useRecords: false }).pack(['kontiki', 1, 'refused', 'other-version', 'x']);
     expect(judgeAnswer(body, 'b', identity('a'))?.reason).toBe('other-version');
   });
@@ -212,7 +212,7 @@ describe('bytes that are not a valid handshake', () => {
     );
   });
 
-  it('are refused when a welcome is sent as a hello, or a hello as a welcome', () => {
+  it('are refused when a handshake response (welcome) is sent in place of the opening message (hello), or the reverse', () => {
     expect(() => decodeHello(welcome)).toThrow(MalformedFrame);
     expect(() => judgeAnswer(hello, 'b', identity('a'))).toThrow(MalformedFrame);
   });

@@ -19,7 +19,7 @@ function naiveFind(peers: readonly Peer[], id: string, incarnation: string | nul
 }
 
 describe("the transport's table of peers and their addresses (PeerTable)", () => {
-  it('find() agrees with the documented lookup rule for any peer list', () => {
+  it('find() picks the peer by id and incarnation as `Transport.send` documents, for any peer list', () => {
     const table = new PeerTable();
     fc.assert(
       fc.property(fc.array(peer, { maxLength: 6 }), (peers) => {

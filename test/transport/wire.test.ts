@@ -73,7 +73,7 @@ describe('with cached routing headers, messages (envelopes) from one sender', ()
   const expectRoundTrip = (sent: Envelope) =>
     expect(decodeEnvelope(encodeEnvelope(sent))).toStrictEqual(sent);
 
-  it('keep their own group, cluster and receiver, even with more routes than the cache holds', () => {
+  it('keep their own group, cluster and receiver, even with more combinations of those than the cache holds', () => {
     const rests = ['default', 'other'].flatMap((group) =>
       [null, '00000000000000cc'].flatMap((clusterId) =>
         ['n2', 'n3', 'n4'].flatMap((id) =>
@@ -89,7 +89,7 @@ describe('with cached routing headers, messages (envelopes) from one sender', ()
     for (const rest of [...rests, ...rests.toReversed()]) expectRoundTrip(envelope(query, rest));
   });
 
-  it('encode the current sender and receiver after those objects are mutated', () => {
+  it('encode the current ids of sender and receiver, not cached ones, after the caller mutates those objects', () => {
     const sent = envelope(query, { from: { ...from } });
     const changes = [
       [sent.from, { boot: 4 }],

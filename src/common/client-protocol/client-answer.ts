@@ -38,8 +38,8 @@ export type RequestOutcome =
   | { readonly kind: 'session-opened'; readonly session: SessionId; readonly window: number }
   | { readonly kind: 'session-closed' }
   /**
-   * The command was applied, by this attempt or an earlier one. `payload` is the cached result, or the state
-   * machine's refusal.
+   * The command was applied, by this request or by an earlier attempt to send it. `payload` is the encoded
+   * result or, if `isRefusal` is true, the `CommandRefused` error that the state machine threw.
    */
   | { readonly kind: 'applied'; readonly isRefusal: boolean; readonly payload: Uint8Array }
   /** The session table refused the command, for example because the session has expired. */

@@ -19,7 +19,7 @@ import {
 export interface Failure {
   readonly code: string;
   readonly message: string;
-  /** For `Overloaded`, the limit that was reached. Otherwise empty. */
+  /** For an `Overloaded` error, the name of the limit that was reached. Empty for other errors. */
   readonly reason: string;
   /**
    * For a `TooStale` error, the most milliseconds by which the replica's state may be stale. Null for other
@@ -28,7 +28,10 @@ export interface Failure {
   readonly provenMs: number | null;
 }
 
-/** Factories for the errors that can be sent to a client, keyed by error code. */
+/**
+ * The functions that recreate a replica's error on the client, keyed by error code. Only errors with these
+ * codes can be sent to a client.
+ */
 const errorFactories: ReadonlyMap<string, (failure: Failure) => KontikiError> = new Map([
   [new NotLeader(null).code, () => new NotLeader(null)],
   [new Closed().code, () => new Closed()],
@@ -64,8 +67,8 @@ export function failureOf(error: unknown): Failure {
 /** Recreates the replica's error on the client. */
 export function errorOf(failure: Failure): KontikiError {
   const error = errorFactories.get(failure.code)?.(failure) ?? new ReadFailed(failure.message);
-  // Some constructors build their own message from data that is not transmitted, so restore the original
-  // message.
+  // Some error constructors build their message from data that is not sent to the client, so overwrite it
+  // with the message of the replica's original error.
   error.message = failure.message;
   return error;
 }

@@ -18,7 +18,10 @@ export type ClientRequest =
     }
   | {
       readonly kind: 'read';
-      /** The consistency level, or null for the node's `readConsistency`. */
+      /**
+       * The consistency level of the read, or null to use the `readConsistency` option of the node that
+       * serves it.
+       */
       readonly consistency: ReadConsistency | null;
       readonly maxStalenessMs: number | null;
       /** The query, encoded with the query codec. */

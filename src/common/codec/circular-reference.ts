@@ -29,13 +29,14 @@ export function hasCircularReference(value: unknown): boolean {
 const UNBOUNDED_DEPTH = 100_000;
 
 /**
- * Returns the child values that an encoder would visit. An object with `toJSON` has none here, because it
- * selects its own data, often to omit a back reference.
+ * Returns the child values that an encoder would visit. An object with a `toJSON` method is treated as having
+ * none, because that method chooses what is encoded, and often omits the reference that would form a cycle.
  */
 function childrenOf(value: object): unknown[] {
   if (ArrayBuffer.isView(value) || typeof (value as { toJSON?: unknown }).toJSON === 'function') return [];
   if (types.isMap(value)) return [...value.keys(), ...value.values()];
-  // `Object.entries` skips the holes of a sparse array, which can number in the billions.
+  // List an array's elements with `Object.entries`, which skips the empty slots of a sparse array. There can
+  // be billions of those.
   if (Array.isArray(value))
     return Object.entries(value).flatMap(([key, part]) => (/^\d+$/.test(key) ? [part] : []));
   if (types.isSet(value)) return [...value];

@@ -77,8 +77,8 @@ class PackedReader {
 
 const DEPTH_MAX = 1000;
 /**
- * The MessagePack extension types that are only a prefix, giving the type of the value that follows: Set,
- * RegExp and Error.
+ * The MessagePack extension types that msgpackr writes as a marker before an ordinary value, to say that the
+ * value is to be decoded as a Set, RegExp or Error.
  */
 const PREFIX_EXTENSIONS: readonly number[] = [0x73, 0x78, 0x65];
 /**

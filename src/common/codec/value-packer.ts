@@ -31,7 +31,8 @@ export class ValuePacker {
    * @throws ValueRefused if the value would not decode unchanged.
    */
   pack(value: unknown): Buffer {
-    // A getter in the value may call `pack` re-entrantly.
+    // A getter of the value being encoded may call `pack` again. Use a new packer for that inner call, so
+    // that it does not overwrite this one's state.
     if (this.#isPacking) return new ValuePacker().pack(value);
     this.#isPacking = true;
     try {
@@ -101,7 +102,8 @@ export class ValuePacker {
     if (depth === CYCLE_CHECK_DEPTH && hasCircularReference(value))
       this.#refuse(depth, 'contains a circular reference', 'Remove the cycle');
     if (depth === DEPTH_MAX) {
-      // The thread that decodes the value may have a smaller stack than this one.
+      // Refuse deep nesting even if this thread could encode it. Decoding is recursive too, and the thread
+      // that decodes the value may have a smaller stack.
       this.#refuse(depth, `is nested more than ${DEPTH_MAX} levels deep`, 'Reduce the nesting');
     }
     const prototype: object | null = Object.getPrototypeOf(value);
@@ -264,7 +266,7 @@ export function unpackedBytes(packed: Uint8Array): Uint8Array | null {
   const headerLength = EXTENSION_HEADER_LENGTHS.get(packed[0] ?? 0);
   const length = headerLength === undefined ? null : lengthOfBytes(packed, headerLength);
   if (headerLength === undefined || length === null) return null;
-  // Allocating and then copying is about 25% faster than the copying constructor.
+  // Allocating an array and then copying into it is about 25% faster than `new Uint8Array(source)`.
   const bytes = new Uint8Array(length);
   bytes.set(new Uint8Array(packed.buffer, packed.byteOffset + headerLength + 2, length));
   return bytes;
@@ -285,13 +287,14 @@ function lengthOfBytes(packed: Uint8Array, headerLength: number): number | null 
 export function isPackedBytes(packed: Uint8Array): boolean {
   const headerLength = EXTENSION_HEADER_LENGTHS.get(packed[0] ?? 0);
   const length = headerLength === undefined ? null : lengthOfBytes(packed, headerLength);
-  // Require the shortest header that fits. The encoded length includes one extra byte for the array type.
+  // Accept only the shortest MessagePack extension header that can hold the length, since that is what
+  // `ValuePacker` writes. The length in the header includes one extra byte for the kind of typed array.
   return length !== null && headerLength === (length < 0xff ? 2 : length < 0xffff ? 3 : 5);
 }
 
 /**
- * Returns whether the keys remain distinct once lone surrogates are replaced. If two keys collided, one would
- * be lost along with its value.
+ * Returns whether the keys remain distinct after the encoder has replaced their lone UTF-16 surrogates with
+ * U+FFFD. If two keys collided, one would be lost along with its value.
  */
 function staysDistinct(keys: readonly string[]): boolean {
   if (keys.every((key) => key.isWellFormed())) return true;

@@ -27,8 +27,8 @@ export class LinkedList<Value> {
   }
 
   /**
-   * Removes a node; removing it again is a no-op. The node's links are cleared, because a dead node in the
-   * old generation would otherwise keep all later nodes alive until the next major GC.
+   * Removes a node; removing it again is a no-op. The node's links are cleared, because a removed node in
+   * V8's old generation would otherwise keep all later nodes alive until the next major GC.
    */
   remove(node: ListNode<Value>): void {
     const { previous, next } = node;

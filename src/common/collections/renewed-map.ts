@@ -63,7 +63,7 @@ export class RenewedMap<Key, Value> {
 }
 
 /**
- * The map is copied after this many `set` calls, plus four per live entry, which keeps the amortized cost of
- * copying low.
+ * A `RenewedMap` copies its entries into a new `Map` after this many `set` calls, plus four per live entry.
+ * The per-entry part keeps the amortized cost of copying low.
  */
 const RENEWED_AFTER = 1000;

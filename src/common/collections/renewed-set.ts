@@ -15,7 +15,10 @@ export class RenewedSet<Value> {
     return this.#map.has(value);
   }
 
-  /** Do not call this during iteration, because it may replace the underlying map. */
+  /**
+   * Do not call this while iterating over the set: it may replace the underlying map, and the iterator would
+   * then yield values that have since been deleted.
+   */
   add(value: Value): void {
     this.#map.set(value, true);
   }

@@ -6,8 +6,8 @@ export interface SignalWatcher {
 }
 
 /**
- * The requests that watch one `AbortSignal`. They share a single listener, because Node warns about a
- * possible leak when there are more than ten.
+ * The pending requests that were given the same `AbortSignal`. They share a single abort listener, because
+ * Node warns about a possible leak when a signal has more than ten listeners.
  */
 export class SignalWatchers {
   static readonly #all = new WeakMap<AbortSignal, SignalWatchers>();
@@ -43,8 +43,8 @@ export class SignalWatchers {
 }
 
 /**
- * Returns an error if `signal` is not an `AbortSignal`. This must be checked before a request starts: failing
- * later would leave its timer behind, and the timer would crash the process when it fired.
+ * Returns an error if `signal` is not an `AbortSignal`. This must be checked before a request starts its
+ * timeout timer. Failing later would leave that timer behind, and it would crash the process when it fired.
  */
 export function validateSignal(signal: unknown): TypeError | null {
   if (signal === undefined || signal === null) return null;

@@ -1,6 +1,6 @@
 /**
- * Receives the outcome of a call, exactly once. The methods are invoked synchronously from the node's own
- * work, so they must be fast and must not throw.
+ * Receives the result or error of a call such as `propose`, exactly once. The node invokes these methods
+ * synchronously in the middle of its own processing, so they must be fast and must not throw.
  */
 export interface Caller<T> {
   resolve(value: T): void;

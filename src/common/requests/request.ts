@@ -106,7 +106,11 @@ export class Request<T> implements TimerTarget, SignalWatcher {
     this.fail(this.#owner?.giveUp(this.inLog, 'aborted by the caller', reason));
   }
 
-  /** @returns the owner to notify, or null if the request had already settled. */
+  /**
+   * Marks the request as settled.
+   *
+   * @returns the object to notify of the outcome, or null if the request had already settled.
+   */
   #settle(): RequestOwner<T> | null {
     const owner = this.#owner;
     if (owner === null) return null;

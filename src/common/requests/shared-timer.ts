@@ -6,7 +6,7 @@ export interface TimerTarget {
   onDue(): void;
 }
 
-/** The timer operations that a request needs. */
+/** The operations with which a request sets and clears the timer for its timeout. */
 export interface Timers {
   setTimer(delayMs: number, target: TimerTarget): TimerHandle;
   clearTimer(handle: TimerHandle): void;
@@ -32,8 +32,8 @@ export class SharedTimer implements Timers {
   /** The queued timers. All have the same delay, so insertion order is also expiry order. */
   readonly #queue = new LinkedList<QueuedTimer>();
   /**
-   * The shared clock timer. It keeps running when the queue empties, because the next request is likely to
-   * reuse it soon.
+   * The one clock timer that serves all queued timeouts. It keeps running when the queue empties, because the
+   * next request is likely to reuse it soon.
    */
   #timer: TimerHandle | null = null;
   #isStopped = false;
@@ -84,8 +84,9 @@ export class SharedTimer implements Timers {
       this.#queue.remove(node);
       queued.target.onDue();
     }
-    // Reset `#timer` only after the `onDue` callbacks have run. A request that one of them starts then sees a
-    // running timer, and joins the queue without setting a second one.
+    // Reset `#timer` only after the callbacks of the expired timeouts have run. If one of them starts a new
+    // request, that request sees `#timer` as still set, and joins the queue without starting a second clock
+    // timer.
     this.#timer = null;
   }
 

@@ -14,8 +14,8 @@ export function encodeRefusal({ message, details }: CommandRefused): Uint8Array 
 }
 
 /**
- * Encodes only the message of a `CommandRefused` that cannot be encoded in full. Leading byte order marks are
- * removed, because the codec refuses them.
+ * Encodes only the message of a `CommandRefused`, as a fallback when the error cannot be encoded in full.
+ * Leading byte order marks are removed, because the default codec refuses strings that begin with one.
  */
 export function encodeBareRefusal({ message }: CommandRefused): Uint8Array {
   return codec.encode([String(message).replace(/^\uFEFF+/, ''), undefined]);

@@ -20,9 +20,9 @@ export function readSalt(bytes: Uint8Array, offset: number): string {
 export function writeSalt(bytes: Uint8Array, offset: number, salt: string): void {
   if (salt !== lastSalt) {
     lastBytes.write(salt, 'hex');
-    // Derive the cached string from the bytes instead of storing `salt`. `readSalt` returns this string, and
-    // its result must not depend on how an earlier caller spelled the hex digits (in upper case, for
-    // example).
+    // Derive the cached hex string from the bytes instead of storing the `salt` argument. `readSalt` also
+    // returns the cached string, and its result must not depend on how a caller of `writeSalt` spelled the
+    // hex digits (in upper case, for example).
     lastSalt = lastBytes.toString('hex');
   }
   for (let at = 0; at < 8; at += 1) bytes[offset + at] = lastBytes[at] ?? 0;

@@ -4,12 +4,12 @@ import { SessionExpired, SessionRefused } from '../errors.ts';
 import { decodeRefusal } from './kept-refusal.ts';
 import type { SessionId } from './session-record.ts';
 
-/** The outcome of applying a session entry. It is the same on every replica. */
+/** The outcome of applying a log entry that belongs to a client session. It is the same on every replica. */
 export type SessionOutcome =
   | { readonly kind: 'opened'; readonly id: SessionId; readonly window: number }
   /**
-   * This entry executed the command. `result` holds the bytes stored for retries, or null if none could be
-   * stored.
+   * The command was new, so this log entry executed it. `result` is the encoded result, which the session
+   * stores to answer retries, or null if it could not be stored.
    */
   | {
       readonly kind: 'executed';

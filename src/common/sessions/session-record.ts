@@ -10,7 +10,7 @@ import { readSalt, writeSalt } from './salt.ts';
  */
 export interface SessionId {
   readonly index: Index;
-  /** The random salt, as 16 hex digits. */
+  /** The random part of the session id, as 16 hex digits. */
   readonly salt: string;
 }
 
@@ -30,7 +30,9 @@ export interface SessionLimits {
   readonly window: number;
   /** The maximum number of sessions. Opening one more evicts the least recently active. */
   readonly sessionsMax: number;
-  /** The maximum bytes of stored results across all sessions. */
+  /**
+   * The maximum total size, across all sessions, of the command results that are stored to answer retries.
+   */
   readonly resultBytesMax: number;
   /**
    * The most that one log entry can advance the session clock, which is kept in the log and decides when
@@ -48,8 +50,8 @@ export type SessionRecord =
   | SessionCommand
   | { readonly kind: 'close'; readonly stampMs: number; readonly id: SessionId }
   /**
-   * Carries only a timestamp. It advances the clock by which sessions expire, so that they expire in an idle
-   * cluster too.
+   * A log entry that carries only a timestamp. It advances the clock by which client sessions expire, so that
+   * they expire in an idle cluster too.
    */
   | { readonly kind: 'time'; readonly stampMs: number };
 
@@ -68,7 +70,10 @@ export interface SessionCommand {
   readonly command: Uint8Array;
 }
 
-/** A session record without its timestamp, which the proposing replica adds. */
+/**
+ * The content of a session log entry without its timestamp (`stampMs`), which is added when the entry is
+ * proposed.
+ */
 export type Unstamped<Record extends SessionRecord = SessionRecord> = Record extends SessionRecord
   ? Omit<Record, 'stampMs'>
   : never;

@@ -2,7 +2,7 @@ import { deepStrictEqual, strictEqual } from 'node:assert/strict';
 import { heartbeat } from './messages.ts';
 import { endOfTurn, type Replica, type TestCase } from './world.ts';
 
-/** Conformance cases for which peer a message reaches. */
+/** Registers the conformance tests which check that a transport delivers each message to the right peer. */
 export function addressingCases(it: TestCase): void {
   it('drops and counts a message to an unknown peer', async (world) => {
     const [a, b] = await world.openPair();

@@ -5,7 +5,10 @@ import type { Envelope, Message } from '../../raft/message.ts';
 import type { Peer, Transport, TransportEvent, TransportIdentity } from '../contract.ts';
 import { query } from './messages.ts';
 
-/** Creates endpoints that can reach each other. Each test uses a new fixture. */
+/**
+ * Creates transport endpoints that can reach each other, for the transport conformance suite. Each test uses
+ * a new fixture.
+ */
 export interface ConformanceFixture {
   /**
    * Returns a new, unopened endpoint. If `at` is given, the endpoint must use that address, which an earlier
@@ -58,9 +61,9 @@ export class World {
   }
 
   /**
-   * Sends probes until one arrives, since a transport may drop messages. Then waits for the probes still in
-   * flight, and clears `to.received`. `recipient` overrides the id and incarnation that the probes are
-   * addressed to.
+   * Sends test messages (probes) from `from` to `to` until one arrives, since a transport may drop messages.
+   * Then waits for the probes still in flight, and clears `to.received`. `recipient` overrides the id and
+   * incarnation that the probes are addressed to.
    */
   async reach(from: Replica, to: Replica, recipient: Envelope['to'] = to): Promise<void> {
     const arrived = (kind: Message['kind']): boolean =>

@@ -48,7 +48,10 @@ export class TcpContext {
     this.emit({ kind: 'refused', peer, address, reason, message });
   }
 
-  /** Records a successful handshake with `peer`, in either direction. */
+  /**
+   * Records a successful handshake with `peer`, whichever side dialled, so that the next failure for that
+   * peer is reported and not suppressed as a repeat.
+   */
   noteHandshake(peer: NodeId): void {
     this.#throttle.reset(peer);
   }

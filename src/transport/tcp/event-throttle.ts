@@ -2,9 +2,15 @@ import type { Clock } from '../../platform/clock.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { TransportEvent } from '../contract.ts';
 
-/** An event that keeps occurring is emitted again after this interval. */
+/**
+ * Repeats of a transport event are suppressed for this long. If the event keeps occurring, it is then emitted
+ * again.
+ */
 const REPEAT_AFTER_MS = 60 * 60_000;
-/** The number of distinct events to track. Beyond it, the oldest is evicted and can be emitted again. */
+/**
+ * The number of distinct transport events that are remembered in order to suppress their repeats. Beyond this
+ * number the oldest is evicted, so its next repeat is emitted.
+ */
 const TRACKED_EVENTS_MAX = 256;
 
 /**
@@ -36,7 +42,10 @@ export class EventThrottle {
     return true;
   }
 
-  /** Called when a connection with `peer` succeeds, so that its next failure is emitted. */
+  /**
+   * Called when a connection with `peer` succeeds. Clears the record of that peer's earlier events, so that
+   * its next failure is emitted and not suppressed as a repeat.
+   */
   reset(peer: NodeId): void {
     for (const key of this.#emittedAt.keys()) if (key.startsWith(`${peer} `)) this.#emittedAt.delete(key);
   }

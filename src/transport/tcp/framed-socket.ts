@@ -7,7 +7,7 @@ import { paceMinorGc } from './gc-pacing.ts';
 
 /** The callbacks for events on a `FramedSocket`. None is called after `onClosed`. */
 export interface SocketOwner {
-  /** May throw MalformedFrame. */
+  /** Called with the body of each received frame. May throw MalformedFrame if the body is invalid. */
   onFrame(body: Uint8Array): void;
   /** Called when the incoming stream is invalid. The owner must destroy the connection. */
   onMalformed(reason: string): void;
@@ -89,7 +89,7 @@ export class FramedSocket {
 
   /**
    * Writes a final frame and half-closes the socket. Incoming data is still read and ignored, because unread
-   * data could cause a TCP reset that discards the frame.
+   * data could cause a TCP reset, which would make the other side lose the final frame.
    */
   end(frame: Uint8Array): void {
     if (this.#closed) return;
@@ -141,8 +141,9 @@ export class FramedSocket {
   }
 
   /**
-   * Whether flushing should pause because the socket still buffers at least `BATCH_BYTES`. It pauses only if
-   * `writableNeedDrain` is set too, since otherwise no `drain` event would resume the flush.
+   * Whether writing the send queue should pause because Node's socket still buffers at least `BATCH_BYTES`.
+   * This also requires `writableNeedDrain`, since otherwise the socket would emit no `drain` event to resume
+   * the writing.
    */
   #batchInFlight(): boolean {
     return this.#socket.writableNeedDrain && this.#socket.writableLength >= BATCH_BYTES;
@@ -177,13 +178,13 @@ export class FramedSocket {
 const settled = Promise.resolve();
 const EMPTY = new Uint8Array(0);
 /**
- * Frames of this size or more are flushed immediately, because producing that much data takes longer than a
- * separate write.
+ * Frames of this size or more are written to the socket at once, instead of being batched with later frames.
+ * Producing that much data takes longer than a separate write, so batching would save little.
  */
 const IMMEDIATE_FLUSH_BYTES = 8 * 1024;
 /**
- * Received data is allocated three times: when it is read, when a split frame is reassembled, and when it is
- * passed to the state machine.
+ * How many times each received byte is allocated, as an estimate for pacing garbage collection: when it is
+ * read, when a split frame is reassembled, and when it is passed to the state machine.
  */
 const COPIES_OF_RECEIVED = 3;
 const BATCH_BYTES = 256 * 1024;

@@ -28,7 +28,10 @@ import { eachMessage, MessageBatch, messageHeadBytes } from './message-batch.ts'
 
 /** The callbacks through which an accepted connection notifies its endpoint. */
 export interface InboundOwner {
-  /** Called when the handshake succeeds. Either `inbound.sender` or `inbound.client` is then set. */
+  /**
+   * Called when the handshake succeeds. `inbound.sender` is then set if a replica has connected, or
+   * `inbound.client` if a client has.
+   */
   onWelcomed(inbound: TcpInbound): void;
   /** Returns a refusal message if the client limit has been reached, and otherwise null. */
   clientsFull(): string | null;
@@ -36,9 +39,9 @@ export interface InboundOwner {
 }
 
 /**
- * An accepted connection. A peer uses it only to send, and this side writes nothing after the handshake
- * except keep-alive frames. If the hello comes from a client, the connection is served by a
- * `TcpServedClient`.
+ * A TCP connection that this endpoint accepted. A peer replica uses it only to send, and this side writes
+ * nothing after the handshake except keep-alive frames. If the handshake shows that a client has connected, a
+ * `TcpServedClient` serves the connection instead.
  */
 export class TcpInbound {
   /** The peer that opened the connection. Null until the handshake succeeds. */
@@ -48,9 +51,15 @@ export class TcpInbound {
    * one for urgent messages such as heartbeats.
    */
   lane: Lane = 'data';
-  /** Set if the connection belongs to an accepted client. */
+  /**
+   * The object that serves this connection if a client opened it and was accepted. Null for a connection from
+   * a replica.
+   */
   client: TcpServedClient | null = null;
-  /** The sender's identity in its latest message. The sender may have joined a cluster since it connected. */
+  /**
+   * The identity that the peer gave in its latest message. It can be more recent than the one in the
+   * handshake, because the peer may have joined a cluster since it connected.
+   */
   #from: ReplicaId | null = null;
   #clusterId: ClusterId | null = null;
   readonly #context: TcpContext;
@@ -126,8 +135,8 @@ export class TcpInbound {
     // handshake response with extra fields but treat these frames as ordinary keep-alive replies. The first
     // frame advertises support for a second connection for urgent messages.
     this.#socket.write(keepAliveFrame);
-    // The second unsolicited keep-alive frame advertises support for forwarded proposals, and the third for
-    // host-to-host heartbeats.
+    // Keep-alive frames sent right after the handshake advertise optional features by their number. The
+    // second advertises support for forwarded proposals, and the third for host-to-host heartbeats.
     this.#socket.write(keepAliveFrame);
     this.#socket.write(keepAliveFrame);
     this.#owner.onWelcomed(this);
@@ -162,8 +171,8 @@ export class TcpInbound {
   }
 
   /**
-   * Sends a refusal to the other side. The handshake timer keeps running, and closes the connection if the
-   * other side does not.
+   * Sends a handshake refusal to the other side and leaves it to close the connection. If it does not, the
+   * handshake timer, which keeps running, closes the connection.
    */
   #sendRefusal(peer: NodeId | null, { reason, message }: Refusal, encoded: Uint8Array): void {
     this.#reportRefusal(peer, reason, message);
@@ -179,7 +188,8 @@ export class TcpInbound {
   }
 
   #answerPing(): void {
-    // Keep replies from piling up for a peer that pings but never reads.
+    // Disconnect a peer that sends keep-alive pings but never reads, because the replies would pile up in
+    // memory.
     if (this.#socket.queuedBytes > UNREAD_BYTES_MAX) this.destroy('the other side is not reading');
     else this.#socket.write(keepAliveFrame);
   }
@@ -249,7 +259,7 @@ class TcpServedClient {
     this.#owner = accept(this.channel);
   }
 
-  /** May throw MalformedFrame. */
+  /** Handles a frame from the client: a batch of messages, or a keep-alive ping. May throw MalformedFrame. */
   onFrame(body: Uint8Array): void {
     if (body.length > 0) eachMessage(body, this.#receive);
     // Reply to a ping only when nothing is queued, so that replies cannot pile up for a client that never

@@ -6,8 +6,8 @@ import type { FramedSocket } from './framed-socket.ts';
 export type WatchedSocket = Pick<FramedSocket, 'queuedBytes' | 'flushedBytes' | 'write' | 'destroy'>;
 
 /**
- * A count of the messages sent over a set of connections. While it grows, all of them count as in use and are
- * pinged.
+ * A count of the messages sent over a set of connections. As long as the count keeps growing, every
+ * connection in the set is treated as in use and gets keep-alive pings.
  */
 export interface Activity {
   sends: number;
@@ -39,8 +39,9 @@ export class KeepAlive {
   #flushedBytes = 0;
 
   /**
-   * @param activity - Shared by connections that can replace each other, so that all of them are pinged while
-   *   any of them is in use.
+   * @param activity - The count of sent messages that decides whether the connection is in use. Connections
+   *   that serve as fallbacks for each other share one count, so that all of them are pinged while any of
+   *   them is in use.
    */
   constructor(
     socket: WatchedSocket,

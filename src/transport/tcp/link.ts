@@ -16,7 +16,10 @@ export interface LinkTarget {
   readonly address: string;
 }
 
-/** The callbacks through which a link notifies its endpoint. A callback may close the link. */
+/**
+ * The callbacks through which the outbound link to one peer (`TcpLink`) notifies its TCP endpoint. A callback
+ * is allowed to close the link that called it.
+ */
 export interface LinkOwner {
   onWelcomed(): void;
   /** Called when a connection attempt fails. */
@@ -49,7 +52,7 @@ export class TcpLink {
   /** The time at which the last connection attempt started. */
   #dialledAt = 0;
 
-  /** Creates an idle link, which does not connect until `wake` is called. */
+  /** Creates the outbound link to one peer. The link does not dial until `wake` is called. */
   constructor(context: TcpContext, peer: LinkTarget, owner: LinkOwner) {
     this.#context = context;
     this.peer = peer;
@@ -97,8 +100,9 @@ export class TcpLink {
   }
 
   /**
-   * Connects immediately, skipping any backoff, unless a connection is open or being opened. Called to start
-   * the link, and when the peer has connected to this side.
+   * Dials the peer immediately, skipping any reconnect backoff, unless a connection is open or being opened.
+   * Called for the first attempt, and again when the peer has connected to this side, which shows that it is
+   * up.
    */
   wake(): void {
     if (this.#closed || this.#data) return;
@@ -170,7 +174,8 @@ export class TcpLink {
     this.#data = null;
     this.#urgent?.close('the data connection closed');
     if (this.#closed) return;
-    // Schedule the retry before any callback runs, because a callback may close this link.
+    // Schedule the next connection attempt before notifying the link's owner. Its callbacks may close this
+    // link, and closing must be able to cancel that attempt.
     const pauseMs = backoffMs(this.#context.settings, this.#failures);
     this.#failures += 1;
     this.#schedule(Math.max(0, pauseMs - this.#waitedMs(wasReady)), () => this.#dial());

@@ -11,7 +11,10 @@ import { type LinkTarget, TcpLink } from './link.ts';
 export class TcpLinks {
   readonly #context: TcpContext;
   #peers: readonly Peer[] = [];
-  /** Links keyed by id and address. Two peers may share a link. */
+  /**
+   * The outbound links, keyed by peer id and address. Two peer entries that differ only in incarnation
+   * (storage identity) share one link.
+   */
   readonly #links = new Map<string, TcpLink>();
   /** The keys of the links whose latest connection attempt failed. */
   #failed = new Set<string>();
@@ -40,7 +43,10 @@ export class TcpLinks {
     return this.#linkOf.get(peer);
   }
 
-  /** Makes every link to `id` skip its backoff. Called when that peer has connected to this side. */
+  /**
+   * Makes every outbound link to peer `id` redial at once instead of waiting out its backoff. Called when
+   * that peer has connected to this side, which shows that it is up.
+   */
   wake(id: NodeId): void {
     for (const link of [...this.#links.values()]) if (link.peer.id === id) link.wake();
   }
@@ -80,7 +86,8 @@ export class TcpLinks {
       const link = this.#links.get(linkKey(this.#connectedTarget(peer) ?? peer));
       if (link !== undefined) this.#linkOf.set(peer, link);
     }
-    // Connect last, because a failure callback may call `setPeers` again.
+    // Dial the new links only after all bookkeeping is done, because a failed attempt runs callbacks that may
+    // call `setPeers` re-entrantly.
     for (const link of added) link.wake();
   }
 

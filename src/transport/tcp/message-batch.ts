@@ -57,8 +57,8 @@ export class MessageBatch implements ClientChannel {
 }
 
 /**
- * The size limit for combining several messages into one frame. It is below the frame size limit of every
- * node.
+ * The maximum size of a frame that combines several client-protocol messages. It is below the frame size
+ * limit of every node, so the receiver always accepts such a batch.
  */
 const BATCH_BYTES_MAX = 64 * 1024;
 

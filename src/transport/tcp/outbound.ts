@@ -17,7 +17,7 @@ export interface OutboundRequest {
   readonly receiver: NodeId;
   readonly address: Address;
   readonly lane: Lane;
-  /** The identity to send in the hello. Defaults to that of the local endpoint. */
+  /** The identity to present in the handshake. Defaults to that of the local endpoint. */
   readonly sender?: TransportIdentity;
 }
 
@@ -25,9 +25,15 @@ export interface OutboundRequest {
 export interface CloseInfo {
   readonly reason: string;
   readonly wasReady: boolean;
-  /** Set if the handshake was refused. `reason` then holds the message. */
+  /**
+   * The kind of refusal if the connection ended because its handshake was refused, otherwise null. The
+   * `reason` field then holds the refusal's message.
+   */
   readonly refusal: HandshakeRefusal | null;
-  /** Set if an invalid frame arrived after the handshake. */
+  /**
+   * What was wrong with the frame, if the connection ended because an invalid frame arrived after the
+   * handshake. Otherwise null.
+   */
   readonly malformed: string | null;
 }
 
@@ -35,7 +41,7 @@ export interface OutboundOwner {
   onReady?(): void;
   /** Called after `onReady` if the peer supports a separate connection for urgent messages. */
   onUrgentLaneSupported?(): void;
-  /** The final callback. It also runs when this side closes the connection. */
+  /** Called when the connection has ended, even if this side closed it. No other callback follows. */
   onEnded(ending: CloseInfo): void;
 }
 

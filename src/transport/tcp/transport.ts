@@ -128,7 +128,8 @@ class TcpEndpoint implements TcpTransport {
   setIdentity(identity: TransportIdentity): void {
     if (!this.#context) return;
     this.#context.identity = identity;
-    // The new identity may change which entries in the peer list refer to this endpoint.
+    // Recompute which peers to dial. The endpoint does not dial itself, and its new identity may change which
+    // entries in the peer list refer to it.
     if (this.#state === 'open') this.#connect(this.#context);
   }
 
@@ -290,8 +291,8 @@ class TcpEndpoint implements TcpTransport {
     if (inbound.client !== null) this.#clients.add(inbound);
     const key = inboundKey(inbound);
     if (inbound.sender === null || key === null) return;
-    // A peer reconnects only after abandoning its previous connection, even if this side has not seen that
-    // one close.
+    // Close any older connection from the same peer process for the same kind of traffic. A peer reconnects
+    // only after abandoning its previous connection, even if this side has not seen that one close.
     this.#inbound.get(key)?.destroy('replaced by a newer connection');
     this.#inbound.set(key, inbound);
     this.#links?.wake(inbound.sender.id);
@@ -309,9 +310,12 @@ const inboundKey = ({ sender, lane }: TcpInbound): string | null =>
  * is enough for two round trips around the world, or for delays on a heavily loaded machine.
  */
 const CONNECT_ALLOWANCE_MS = 500;
-/** The limit on all accepted connections. */
+/** The maximum number of inbound connections, from peers and clients together. */
 const CONNECTIONS_MAX = 1024;
-/** The limit on client connections. It is below the total, so that members can always connect. */
+/**
+ * The maximum number of client connections. It is below the limit on all inbound connections, so that cluster
+ * members can always connect.
+ */
 const CLIENTS_MAX = CONNECTIONS_MAX - 128;
 /**
  * The idle time before TCP keep-alive probes start. The probes clean up the inbound connection of a peer that

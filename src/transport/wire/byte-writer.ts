@@ -119,7 +119,10 @@ export class ByteWriter {
     this.#buffer.writeDoubleBE(value, at + 1);
   }
 
-  /** Writes a tag and `count`, using the smallest of the three widths that fits. */
+  /**
+   * Writes a MessagePack type tag followed by the length `count`, using the smallest width (8, 16 or 32 bits)
+   * that can hold `count`.
+   */
   sized({ in8, in16, in32 }: SizeTags, count: number): void {
     if (count <= 0xff) this.tagged8(in8, count);
     else if (count <= 0xffff) this.tagged16(in16, count);

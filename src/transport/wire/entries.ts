@@ -27,7 +27,8 @@ export interface EntriesBounds {
 }
 
 /**
- * Writes the payload sizes and the runs to the header.
+ * Writes the metadata of log entries to a message header: the size of each payload, and the terms and kinds,
+ * run-length encoded.
  *
  * @returns the payloads, in order.
  * @throws MalformedFrame if the entries are not consecutive, or their terms decrease or exceed `term`.
@@ -64,8 +65,8 @@ export function writeEntries(
 }
 
 /**
- * Reads the payload sizes and the runs, which end the header, and then the payloads, which fill the rest of
- * `bytes`.
+ * Reads the log entries of a message. The header ends with their payload sizes and their run-length encoded
+ * terms and kinds, and the payloads fill the rest of `bytes`.
  *
  * @throws MalformedFrame
  */

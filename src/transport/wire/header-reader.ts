@@ -62,7 +62,7 @@ export class HeaderReader {
     return value;
   }
 
-  /** Reads an Incarnation or a ClusterId. */
+  /** Reads an id of 16 lower-case hex digits: an Incarnation or a ClusterId. */
   hexId(label: string): string {
     const { text: value, isHexId } = this.#text(label);
     if (!isHexId) {
@@ -124,7 +124,8 @@ export class HeaderReader {
     if (first === 0xce) return this.#requireShortest(this.#uint(4, label), 0x1_0000, label);
     if (first !== 0xcb) return this.#unexpected(label, expected, first);
     const value = bufferOf(this.#bytes).readDoubleBE(this.#advance(8, label));
-    // msgpackr writes a float64 only for numbers that do not fit a 32-bit integer.
+    // Reject a float64 that holds a 32-bit integer. The encoder writes such a number in a shorter integer
+    // form, and each value must have exactly one encoding.
     if (Number.isInteger(value) && value < 2 ** 32 && value >= -(2 ** 31)) {
       throw new MalformedFrame(`${label} is not in its shortest form`);
     }
@@ -163,6 +164,7 @@ export class HeaderReader {
 }
 
 /**
- * Keeps a leading byte-order mark as an ordinary character. Stripping it would give one string two encodings.
+ * A strict UTF-8 decoder that keeps a leading byte order mark as an ordinary character. Stripping the mark
+ * would let two different byte sequences decode to the same string.
  */
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });

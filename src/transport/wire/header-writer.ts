@@ -143,7 +143,8 @@ function writeAll(values: readonly HeaderValue[]): void {
 
 const TEXT_BYTES_MAX = 255;
 
-// The writer and the reader share these checks. Each returns its value, or throws MalformedFrame.
+// `HeaderWriter` and `HeaderReader` share the check functions below. Each returns the value that it was given
+// if it is valid, and otherwise throws MalformedFrame.
 
 export function checkInteger(label: string, value: number, min: number): number {
   if (!Number.isSafeInteger(value)) throw new MalformedFrame(`${label} is ${value}, not a safe integer`);

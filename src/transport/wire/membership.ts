@@ -17,14 +17,14 @@ import { type HeaderWriter, namePattern } from './header-writer.ts';
  * bytes.
  */
 
-/** The maximum number of members in a list. No cluster is larger. */
+/** The maximum number of members that a bootstrap or join message can list. No cluster is larger. */
 export const bootstrapMembersMax = 64;
 export const metadataKeysMax = 32;
 /** The maximum length, in characters, of an address or of a metadata key or value. */
 export const memberTextMax = 255;
 
 /**
- * Writes the fields that follow the message kind.
+ * Writes the fields of a bootstrap or join message. The caller has already written the message kind.
  *
  * @throws MalformedFrame if a field violates the format.
  */

@@ -217,7 +217,8 @@ const WITH_PAYLOADS: readonly number[] = [
   Code.HostWord,
 ];
 
-// Object properties are evaluated in source order, so their order below must match the wire format.
+// The object literals below read their fields from the header in source order, so the order of their
+// properties must match the wire format.
 function readFields(code: number, reader: HeaderReader, bytes: Uint8Array): Message {
   switch (code) {
     case Code.RequestPreVote:

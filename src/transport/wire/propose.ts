@@ -16,7 +16,8 @@ import type { HeaderWriter } from './header-writer.ts';
  */
 
 /**
- * Writes the proposals in the format of log entries, numbered from 1.
+ * Writes the proposals that a follower forwards to the leader. They reuse the wire format of log entries,
+ * with placeholder indexes starting at 1.
  *
  * @returns the payloads, in order.
  */
@@ -35,7 +36,8 @@ export function writeProposeRequest(
 }
 
 /**
- * Reads the remaining header fields and the payloads.
+ * Reads a message that forwards proposals to the leader: the header fields after the message kind, then the
+ * payloads.
  *
  * @throws MalformedFrame
  */
@@ -76,7 +78,10 @@ export function readProposalsRefused(reader: HeaderReader): ProposalsRefused {
   return { kind: 'ProposeAnswer', requestId, accepted: false, reason };
 }
 
-/** A refusal reason is encoded as its index in this array. An index must never be reassigned. */
+/**
+ * The reasons for refusing a forwarded proposal. On the wire a reason is encoded as its index in this array,
+ * so an index must never be reassigned.
+ */
 const refusals: readonly ProposeRefusal[] = [
   'not-leader',
   'transferring-leadership',

@@ -57,7 +57,8 @@ export function writeRepairEntries(
 }
 
 /**
- * Reads the remaining header fields and the payloads.
+ * Reads a response that carries entries for repairing a damaged log: the remaining header fields, then the
+ * payloads.
  *
  * @throws MalformedFrame
  */
@@ -81,7 +82,10 @@ export function readRepairRefused(reader: HeaderReader): RepairRefused {
   return { kind: 'RepairAnswer', requestId, held: false, reason };
 }
 
-/** A refusal reason is encoded as its index in this array. An index must never be reassigned. */
+/**
+ * The reasons for refusing a log repair request. On the wire a reason is encoded as its index in this array,
+ * so an index must never be reassigned.
+ */
 const refusals: readonly RepairRefusal[] = ['compacted', 'not-held'];
 
 /**

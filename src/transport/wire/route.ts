@@ -33,8 +33,8 @@ export function encodedRoute(route: Route): EncodedValues {
   if (cached !== undefined) for (const one of cached) if (isSame(one.route, route)) return one.encoded;
   const encoded = write(route);
   const { clusterId, group, from, to } = route;
-  // Copy the fields, so that later changes by the caller cannot make the cache key disagree with the cached
-  // bytes.
+  // Copy the route's fields into the cache entry. Otherwise the caller could later mutate them, and the entry
+  // would no longer describe its encoded bytes.
   const entry = { route: { clusterId, group, from: { ...from }, to: { ...to } }, encoded };
   routesOf.set(from, [...(cached ?? []).slice(1 - ROUTES_MAX), entry]);
   return encoded;

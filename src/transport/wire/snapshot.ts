@@ -12,9 +12,11 @@ import type { HeaderWriter } from './header-writer.ts';
  */
 
 /**
- * Writes the fields that follow the term.
+ * Writes the header fields of an InstallSnapshot message. The caller has already written the message kind and
+ * the term.
  *
- * @returns the encoded configuration and the chunk's data.
+ * @returns the payloads that follow the header: the snapshot's encoded cluster configuration, and the chunk's
+ *   data.
  * @throws MalformedFrame if the configuration is invalid.
  */
 export function writeSnapshotChunk(message: InstallSnapshot, writer: HeaderWriter): Uint8Array[] {
@@ -80,7 +82,8 @@ function parseConfiguration(bytes: Uint8Array): Configuration {
   try {
     return parseConfigurationValue(JSON.parse(decoder.decode(bytes)), 'configuration');
   } catch (cause) {
-    // Any error from decoding or parsing these untrusted bytes means a malformed frame, not a local bug.
+    // The snapshot's configuration came from the network, so any error from decoding or parsing it means a
+    // malformed frame, not a local bug.
     const reason = cause instanceof MalformedEntry ? cause.reason : 'not valid UTF-8 JSON';
     throw new MalformedFrame(`invalid snapshot configuration: ${reason}`, { cause });
   }

@@ -39,7 +39,10 @@ function matchesAt(text: string, bytes: Uint8Array, from: number): boolean {
 }
 
 const SLOTS = 4096;
-/** The number of trailing bytes to hash. Related names tend to share a prefix and differ at the end. */
+/**
+ * The number of bytes at the end of a string that are hashed to choose its cache slot. The end is used
+ * because related names tend to share a prefix and differ at the end.
+ */
 const HASHED_BYTES = 4;
 const slots = new Array<CachedString | undefined>(SLOTS).fill(undefined);
 const printable = /^[ -~]*$/;

@@ -25,7 +25,7 @@ it('the search for circular references visits an object only once, even if it is
   expect(hasCircularReference(shared)).toBe(false);
 });
 
-it('both encoders refuse a circular value early, without following the cycle repeatedly', () => {
+it('the default and the lossy encoder both refuse a circular value early, without following the cycle repeatedly', () => {
   let getterCalls = 0;
   const result = {
     get self() {
@@ -38,7 +38,7 @@ it('both encoders refuse a circular value early, without following the cycle rep
   expect(getterCalls).toBeLessThan(20);
 });
 
-it('lossy encoding accepts a result whose toJSON omits the back reference', () => {
+it('the lossy encoder accepts a circular value whose toJSON() omits the reference that forms the cycle', () => {
   class Job {
     readonly self = this;
     toJSON() {

@@ -50,7 +50,7 @@ function nested(levels: number, wrap: (value: unknown) => unknown): unknown {
 }
 
 describe('the default codec for commands', () => {
-  it('round-trips every value that it accepts, and the first release decodes the same value', () => {
+  it("round-trips every value that it accepts, and the codec of Kontiki's first release decodes the same value", () => {
     let taken = 0;
     fc.assert(
       fc.property(anything, (value) => {
@@ -66,7 +66,7 @@ describe('the default codec for commands', () => {
     expect(taken).toBeGreaterThan(500);
   });
 
-  it('produces the same bytes as the first release, so that cached results are identical', () => {
+  it("produces the same bytes as Kontiki's first release, so that replicas of both releases cache identical results", () => {
     let compared = 0;
     fc.assert(
       fc.property(anything, (value) => {
@@ -91,12 +91,15 @@ describe('the default codec for commands', () => {
     [new Uint8Array([1, 2, 3]).buffer],
     ['é'.repeat(70_000)],
     [`\uFEFF${'a'.repeat(61)}`],
-  ])('round-trips special value %#, and the first release decodes the same value', (value) => {
-    const bytes = codec.encode(value);
-    expect(codec.decode(bytes)).toStrictEqual(value);
-    expect(firstRelease.unpack(bytes)).toStrictEqual(value);
-    expect(firstReleaseWithoutNative.unpack(bytes)).toStrictEqual(value);
-  });
+  ])(
+    "round-trips edge-case value number %#, and the codec of Kontiki's first release decodes the same value",
+    (value) => {
+      const bytes = codec.encode(value);
+      expect(codec.decode(bytes)).toStrictEqual(value);
+      expect(firstRelease.unpack(bytes)).toStrictEqual(value);
+      expect(firstReleaseWithoutNative.unpack(bytes)).toStrictEqual(value);
+    },
+  );
 
   it('replaces lone surrogates, as produced by slicing user input, with U+FFFD', () => {
     const cut = { name: 'Ada 🚀'.slice(0, 5), ['🚀'.slice(1)]: 1 };
@@ -112,7 +115,7 @@ describe('the default codec for commands', () => {
     expect(isDeepStrictEqual(firstRelease.unpack(bytes), value)).toBe(true);
   });
 
-  it('decodes a Buffer as a Buffer, even from a plain Uint8Array', () => {
+  it('decodes an encoded Buffer as a Buffer, even if the encoded bytes are passed in a plain Uint8Array', () => {
     const { value } = codec.decode(new Uint8Array(codec.encode({ value: Buffer.from('text') }))) as {
       value: Buffer;
     };
@@ -280,7 +283,7 @@ describe('a user-supplied codec', () => {
     },
   );
 
-  it('can reuse the bytes that it returned from encode', () => {
+  it('may overwrite the bytes that it returned from encode(), because they are copied', () => {
     const own = new Uint8Array([1]);
     const identityCodec = userCodec<Uint8Array>('codec', {
       encode: (bytes) => bytes,
@@ -307,7 +310,7 @@ describe('a user-supplied codec', () => {
 });
 
 describe('the codec for commands that are written to the log', () => {
-  it('encodes like the default codec, and never overwrites earlier output', () => {
+  it('produces the same bytes as the default codec, and never overwrites earlier output in its shared buffers', () => {
     const log = logCodec<unknown>();
     const lengths = [0, 1, 200, 1000, 1020, 1030, 5000];
     const values = lengths.flatMap((length) => Array.from({ length: 20 }, (_, i) => [i, 'x'.repeat(length)]));
@@ -342,7 +345,7 @@ describe('a Uint8Array that the default codec encoded as the top-level value', (
     },
   );
 
-  it('is not recognized by isPackedBytes in a non-minimal encoding, nor are other types', () => {
+  it('is not recognized by isPackedBytes() if its header is longer than necessary, and neither is a value of another type', () => {
     const others = [
       new Uint16Array(3),
       Buffer.alloc(3),
@@ -376,12 +379,12 @@ describe('the scratch buffer that the default codec reuses between calls', () =>
     `${fill}`.repeat(70),
   ];
 
-  it('does not change an earlier result when it is reused', () => {
+  it('does not change a previously decoded value when the next value is decoded', () => {
     const { encode, decode } = msgpackCodec();
     expect([1, 2].map((fill) => decode(encode(value(fill))))).toEqual([value(1), value(2)]);
   });
 
-  it('never completes a truncated value with leftover bytes', () => {
+  it('does not let a truncated value decode by supplying bytes left over from the previous call', () => {
     const { encode, decode } = msgpackCodec();
     for (const bytes of [value(1), ...value(1), 1.5, null, new Date(5)].map(encode)) {
       decode(bytes);

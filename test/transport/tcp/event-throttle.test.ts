@@ -30,7 +30,7 @@ describe('the filter that suppresses repeated transport events', () => {
     expect([throttle.shouldEmit(refused(5)), throttle.shouldEmit(refused(6))]).toEqual([true, false]);
   });
 
-  it('emits a failure again after a successful connection, but only for that peer', () => {
+  it('emits a repeated failure again once a connection to that peer has succeeded, but still suppresses those of other peers', () => {
     const throttle = new EventThrottle(new ManualClock());
     const other: TransportEvent = { ...lost, peer: 'n33' };
     for (const event of [lost, other]) throttle.shouldEmit(event);

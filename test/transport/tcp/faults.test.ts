@@ -120,7 +120,7 @@ describe('the `observe` callback that receives transport events', () => {
 });
 
 describe('a peer with an invalid address', () => {
-  it('is reported, and does not affect other peers', async () => {
+  it('is reported in a `disconnected` event, and does not affect other peers', async () => {
     const a = await world.open('a');
     const b = await world.open('b');
     a.setPeers({ id: 'lost', incarnation: null, address: 'somewhere' }, b);
@@ -133,7 +133,7 @@ describe('a peer with an invalid address', () => {
 });
 
 describe('a peer that never reads', () => {
-  it('fills only its own queue, after which the newest messages are dropped and counted', async () => {
+  it('fills only the send queue for that peer, after which the newest messages to it are dropped and counted', async () => {
     const queueBytesMax = 1 << 20;
     const a = await world.open('a', { queueBytesMax, keepAliveMs: 60_000 });
     const b = await world.open('b');
@@ -165,7 +165,7 @@ describe('a peer that never reads', () => {
     });
   });
 
-  it('is disconnected if it keeps pinging, so that replies do not pile up', async () => {
+  it('is disconnected if it keeps sending keep-alive pings, so that the unread replies do not pile up', async () => {
     const a = await world.open('a');
     const b = await world.open('b');
     b.setPeers(a);
@@ -321,7 +321,7 @@ describe('an invalid frame after the handshake', () => {
     });
   }
 
-  it('also closes the connection when it is sent by the side that accepted the connection', async () => {
+  it('closes the connection even if the accepting side sent it, and not the dialling side', async () => {
     const a = await world.open('a');
     const odd = await world.welcome('odd', (raw) => raw.frame(Uint8Array.of(1)));
     a.setPeers(odd);

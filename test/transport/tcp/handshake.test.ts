@@ -81,7 +81,7 @@ describe('a handshake is refused, and the reason is reported,', () => {
 });
 
 describe('a member of another cluster that keeps reconnecting', () => {
-  it('is reported once on each side', async () => {
+  it('is reported only once by each side, although every attempt is refused', async () => {
     const a = await world.open('a', {}, one);
     const b = await world.open('b', {}, two);
     a.setPeers(b);

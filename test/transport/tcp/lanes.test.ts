@@ -68,7 +68,7 @@ describe('urgent messages such as heartbeats', () => {
     expect(a.events).toEqual([{ kind: 'connected', peer: 'b' }]);
   });
 
-  it('cause no events at the receiver when their connections open and close', async () => {
+  it('cause no transport events at the receiver when the connections that carry them open and close', async () => {
     const a = await world.open('a');
     const b = await world.open('b');
     a.setPeers(b);

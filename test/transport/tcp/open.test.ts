@@ -101,12 +101,12 @@ describe('tcpTransport() options', () => {
 });
 
 describe('the address of a TCP endpoint', () => {
-  it('has the port that the operating system chose', async () => {
+  it('has the port that the operating system chose when listening on port 0', async () => {
     const a = await world.open('a');
     expect(a.address).toMatch(/^127\.0\.0\.1:[1-9][0-9]*$/);
   });
 
-  it('is the advertised one, with port 0 filled in', async () => {
+  it('is the value of the `advertise` option, with port 0 replaced by the port that it listens on', async () => {
     const a = await world.open('a', { advertise: 'node-a.example:0' });
     expect(a.address).toMatch(/^node-a\.example:[1-9][0-9]*$/);
     const b = await world.open('b', { advertise: 'node-b.example:443' });
