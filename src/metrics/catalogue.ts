@@ -1,8 +1,8 @@
 import type { HistogramValue } from './histogram.ts';
 
 /**
- * The definition of one metric. `node.metrics()`, both adapters and docs/metrics.md are derived from these
- * definitions.
+ * The definition of one metric. `node.metrics()`, the Prometheus and OpenTelemetry adapters, and
+ * docs/metrics.md are derived from these definitions.
  */
 export interface MetricDefinition {
   /**
@@ -14,7 +14,10 @@ export interface MetricDefinition {
   readonly help: string;
   /** The label names. A metric with labels is a list of samples, one for each combination of label values. */
   readonly labels?: readonly string[];
-  /** Set if the value is null whenever the metric does not apply. */
+  /**
+   * Set for a metric that does not always apply, such as one that only a leader has. The metric's value is
+   * null while it does not apply.
+   */
   readonly sometimes?: true;
 }
 

@@ -1,6 +1,6 @@
 import type { AbstractLevel } from 'abstract-level';
 
-/** A key-value store with binary keys and values, as used by the `level` backend. */
+/** A key-value store with binary keys and values, as used by the LevelDB (`level`) storage backend. */
 export type Database = AbstractLevel<string | Buffer | Uint8Array, Uint8Array, Uint8Array> & {
   /**
    * Reclaims the space of deleted keys in this range. If the method is absent, the database reclaims the

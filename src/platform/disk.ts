@@ -58,7 +58,7 @@ export interface Disk {
 }
 
 export interface DiskSpace {
-  /** The bytes that are available to this process. */
+  /** The free bytes of the file system that are available to this process. */
   readonly freeBytes: number;
   /** The capacity of the file system in bytes, used and free. */
   readonly totalBytes: number;
@@ -89,8 +89,8 @@ export interface DiskFile {
 
 export interface DirectoryLock {
   /**
-   * Releases the lock. The directory can be locked again afterwards, also by this process, even if a disk
-   * error occurs.
+   * Releases the directory lock. Afterwards any process, including this one, can lock the directory again,
+   * even if a disk error occurred during the release.
    */
   release(): Promise<void>;
 }

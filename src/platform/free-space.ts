@@ -16,7 +16,10 @@ export interface FileSystemCounts {
   readonly bavail: number;
 }
 
-/** The magic number of FUSE, which virtiofs also uses. */
+/**
+ * The number by which Linux's `statfs` identifies a FUSE file system. It reports the same number for
+ * virtiofs.
+ */
 const FUSE = 0x65735546;
 /** The block size of nearly every file system that is exposed through FUSE. */
 const FUSE_BLOCK_BYTES = 4096;

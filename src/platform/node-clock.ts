@@ -36,8 +36,8 @@ const TIMEOUT_MAX_MS = 2 ** 31 - 1;
 
 /**
  * Sets a timeout that does not fire before `due`. The event loop counts whole milliseconds, so setTimeout can
- * fire up to 1 ms early by `performance.now()`. An early callback would make the core's `tick` a no-op, so
- * the timeout is set again for the remaining time.
+ * fire up to 1 ms early by `performance.now()`. The Raft core does nothing if it is called before its
+ * deadline, so a timeout that fires early is set again for the remaining time.
  */
 function arm(pending: PendingTimer, due: number, callback: () => void): void {
   // The due time may have passed already, and Node 24 prints a warning for a negative delay.

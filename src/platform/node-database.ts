@@ -54,9 +54,9 @@ class PrereadingLevel extends (Level as unknown as ExtensibleLevel) {
 }
 
 /**
- * Returns a function that creates LevelDB databases. LevelDB's compression is disabled because blocks arrive
- * already compressed, or are not worth compressing. The write buffer is LevelDB's default of 4 MiB; above 16
- * MiB, write stalls and reopening take longer.
+ * Returns a function that creates LevelDB databases. LevelDB's compression is disabled because the stored
+ * values, blocks of log entries, are either already compressed or not worth compressing. The write buffer is
+ * LevelDB's default of 4 MiB; above 16 MiB, write stalls and reopening take longer.
  */
 export function nodeOpenDatabase(): OpenDatabase {
   return (directory) =>

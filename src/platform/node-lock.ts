@@ -84,7 +84,8 @@ async function lockUnchanged(directory: string): Promise<DirectoryLock> {
       fs.promises.rm(tempDirectory, { recursive: true, force: true });
     try {
       await fs.promises.symlink(file, join(tempDirectory, 'LOCK'));
-      // A Level database starts opening as soon as it is constructed, so the link must exist first.
+      // A Level database starts opening as soon as it is constructed, so the symlink from its `LOCK` file to
+      // the real lock file must already exist.
       const database = new Level(tempDirectory);
       await database.open();
       return { release: () => database.close().finally(removeTempDirectory) };
@@ -158,7 +159,10 @@ export function lockError(directory: string, error: unknown): Error {
   return Object.assign(new Error(message, { cause }), { code: code ?? cause.code ?? 'EIO' });
 }
 
-/** The messages which mean that locking itself failed, and not that another process holds the lock. */
+/**
+ * The error messages which mean that the file system could not take a lock at all, and not that another
+ * process holds the lock.
+ */
 const lockingUnsupportedErrors = [
   [/no locks available/i, 'ENOLCK'],
   [/not supported/i, 'ENOTSUP'],
@@ -205,8 +209,8 @@ async function acquireSocketLock(file: string): Promise<SocketLock | 'held' | nu
   const server = createServer((socket) => socket.destroy());
   server.unref();
   const listening = new Promise<SocketLock | 'held' | null>((resolve) => {
-    // Keep this listener attached. Later errors come from failed incoming connections and do not affect the
-    // lock.
+    // Keep this error listener attached after the server has started listening. Later errors come from failed
+    // incoming connections, and do not affect the socket's name, which serves as the lock.
     server.on('error', ({ code }: NodeJS.ErrnoException) => resolve(code === 'EADDRINUSE' ? 'held' : null));
     // Without `exclusive`, a worker of Node's cluster module would have the primary process listen on its
     // behalf.
@@ -219,15 +223,16 @@ async function acquireSocketLock(file: string): Promise<SocketLock | 'held' | nu
 }
 
 /**
- * Returns the socket name for a file, which is the same for every path that leads to it. The name includes
- * the modification time, which is constant because the file is never written. That distinguishes files with
- * equal device and inode numbers, which can occur in the shared folders of virtual machines.
+ * Returns the name of the abstract Unix socket that serves as the lock for a lock file. The name is the same
+ * for every path that leads to the file. It includes the modification time, which is constant because the
+ * file is never written. That distinguishes files with equal device and inode numbers, which can occur in the
+ * shared folders of virtual machines.
  */
 async function socketNameOf(file: string): Promise<string | null> {
   try {
     const { dev, ino, mtimeNs } = await stat(file, { bigint: true });
-    // Pad the name to the full length. Node 20 pads a shorter one with zeros, which would make it a different
-    // name.
+    // Pad the abstract socket name to the full address length. Node 20 pads a shorter name with zeros, so it
+    // would not listen on the same name as other Node versions.
     return `\0kontiki-lock-${dev}-${ino}-${mtimeNs}`.padEnd(ADDRESS_BYTES, '.');
   } catch {
     return null;

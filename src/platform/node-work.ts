@@ -8,20 +8,21 @@ import type { Compressor, Work } from './work.ts';
  */
 const SYNC_BYTES_MAX = 32 * 1024;
 /**
- * The output buffer size for compression. Each full buffer costs a round trip to the calling thread. With
- * zlib's default of 16 KiB, a 256 KiB block takes twice as long to decompress and 10% longer to compress.
+ * The output buffer size for compression. Each full buffer costs a round trip from the thread pool to the
+ * calling thread. With zlib's default of 16 KiB, a 256 KiB block takes twice as long to decompress and 10%
+ * longer to compress.
  */
 const PACKED_CHUNK_BYTES = 64 * 1024;
 /**
- * The largest output buffer allocated at once for decompression, because the declared length cannot be
- * trusted.
+ * The largest output buffer allocated at once for decompression. The caller states the decompressed length,
+ * but that value cannot be trusted, so it must not cause a huge allocation.
  */
 const UNPACKED_CHUNK_BYTES_MAX = 1024 * 1024;
 const CHUNK_BYTES_MIN = 64;
 
 /**
- * Returns a `Work` that uses Node's zlib. Both formats use level 1, because higher levels cost much more time
- * for little gain.
+ * Returns the Node implementation of `Work`, the platform interface for compression. Both gzip and zstd use
+ * level 1, because higher levels cost much more time for little gain.
  */
 export function nodeWork(): Work {
   return { gzip: gzipCompressor(), zstd: zstdCompressor() };

@@ -12,5 +12,7 @@ export function readIntegerLE(bytes: Uint8Array, offset: number): number {
   return small === value ? small : value;
 }
 
-/** Buffer methods work on any Uint8Array. */
+/**
+ * `readDoubleLE` is taken from Buffer's prototype because it works on any Uint8Array, not only on a Buffer.
+ */
 const { readDoubleLE } = Buffer.prototype as Buffer;

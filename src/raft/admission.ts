@@ -134,8 +134,8 @@ function isWellFormedChunk({ term, snapshot, offset, data }: InstallSnapshot): b
     isCount(snapshot.size) &&
     isCount(offset) &&
     offset + data.length <= snapshot.size &&
-    // The only valid empty chunk is the one with which the leader asks how much of the snapshot the follower
-    // has. Its offset is the snapshot size.
+    // The only valid empty snapshot chunk is the one with which the leader asks how much of the snapshot the
+    // follower has. The offset of that chunk is the snapshot size.
     (data.length > 0 || offset === snapshot.size)
   );
 }

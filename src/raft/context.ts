@@ -11,7 +11,10 @@ import type { RaftState } from './state.ts';
 export interface Context {
   readonly state: RaftState;
   readonly random: RandomSource;
-  /** The effects produced since the last `takeEffects()` call. */
+  /**
+   * The effects (writes, messages and other actions for the core's caller to perform) produced since the last
+   * `takeEffects()` call.
+   */
   effects: Effect[];
 }
 

@@ -246,7 +246,10 @@ function describeReceiving(receiving: ReceivingSnapshot | null): string[] {
   return [`receiving ${snapshot.index}/${snapshot.term} ${progress}`];
 }
 
-/** Formats the last index and the run-length encoded terms of the log: `4(1x3 2x1)` means terms 1 1 1 2. */
+/**
+ * Formats the last index of the log, followed by its run-length encoded terms: `4(1x3 2x1)` means that the
+ * log ends at index 4 and has the terms 1 1 1 2.
+ */
 function describeRuns({ log }: RaftState): string {
   const runs = log.runs.map(({ term, firstIndex }, position) => {
     const next = log.runs[position + 1]?.firstIndex ?? log.lastIndex + 1;

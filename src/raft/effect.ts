@@ -6,8 +6,9 @@ import type { Configuration } from './membership/configuration.ts';
 import type { Envelope } from './message.ts';
 
 /**
- * An action that the core asks its embedder to perform. Effects are plain data, collected with
- * `takeEffects()`. Different kinds of effect may be performed in any order.
+ * An action, such as a disk write or sending a message, that the Raft core asks its caller to perform.
+ * Effects are plain data, collected with `takeEffects()`. Different kinds of effect may be performed in any
+ * order.
  */
 export type Effect =
   | WriteEffect
@@ -26,7 +27,8 @@ export interface HardState {
   readonly term: Term;
   readonly votedFor: MemberId | null;
   /**
-   * Present only while the log lacks entries that this replica may have acknowledged and the disk then lost.
+   * The last log position that this replica may have acknowledged before its disk lost entries. Present only
+   * until the log has been recovered up to that position.
    */
   readonly missing?: MissingEntries;
 }
@@ -38,8 +40,9 @@ export interface HardState {
 export interface MissingEntries {
   readonly term: Term;
   /**
-   * The index of the last entry that the replica may have acknowledged before its log was damaged. Null if it
-   * is unknown; even then, nothing was acknowledged in a term after `term`.
+   * The index of the last entry that the replica may have acknowledged before its log was damaged. Null if
+   * the index is unknown; the sibling field `term` is then still an upper bound on the terms in which the
+   * replica acknowledged entries.
    */
   readonly index: Index | null;
 }
@@ -71,7 +74,7 @@ export interface WriteEffect {
 export interface LogFloor {
   readonly index: Index;
   readonly term: Term;
-  /** The configuration in effect at `index`, or null at index 0. */
+  /** The cluster configuration in effect at the compaction point, or null if the log was never compacted. */
   readonly configuration: Configuration | null;
 }
 
@@ -93,8 +96,8 @@ export interface ApplyEffect {
 }
 
 /**
- * A request to read entries from the storage, for a peer that needs entries older than the cache. Respond
- * with `loaded`.
+ * A request to read log entries from the storage, for a peer that needs entries that the leader no longer
+ * caches in memory. Pass the entries to `Raft.loaded`.
  */
 export interface LoadEffect {
   readonly kind: 'load';
@@ -164,7 +167,7 @@ export interface ReadGrantedEffect {
   readonly index: Index;
 }
 
-/** An event for observers. The core expects no response. */
+/** An effect that reports an event, for example to logs and metrics. The Raft core expects no response. */
 export interface EventEffect {
   readonly kind: 'event';
   readonly event: RaftEvent;

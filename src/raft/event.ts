@@ -41,8 +41,8 @@ export type RaftEvent =
       readonly reason: string;
     }
   /**
-   * A node asked to join the cluster and was given `answer`. Emitted again for the same node only if the
-   * answer changes.
+   * A node asked to join the cluster, and the event's `answer` field holds the reply. Emitted again for the
+   * same node only if the reply changes.
    */
   | {
       readonly kind: 'newcomer';
@@ -80,15 +80,15 @@ export type RaftEvent =
       readonly outcome: 'stepped-down' | 'timed-out' | 'not-a-voter-any-more';
     }
   /**
-   * The leader tried to transfer leadership for the reason in `stalled`, but found no healthy target. It
-   * remains leader.
+   * The leader tried to transfer leadership because its storage or state machine is stalled or its disk is
+   * nearly full (`stalled` says which), but found no healthy peer to take over. It remains leader.
    */
   | { readonly kind: 'no-transfer-target'; readonly stalled: Impairment }
   /** Peers supplied the entries that the disk had lost, and the log is complete up to `to` again. */
   | { readonly kind: 'log-repaired'; readonly from: Index; readonly to: Index }
   /**
-   * No peer can supply the missing entries after `lastIndex`, so the rest of the log is replaced by
-   * replication from the leader.
+   * No peer can supply the entries after `lastIndex` that this replica's disk lost, so the rest of its log is
+   * replaced by replication from the leader.
    */
   | { readonly kind: 'repair-abandoned'; readonly lastIndex: Index }
   /**

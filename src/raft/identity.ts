@@ -8,8 +8,8 @@ export type Incarnation = string;
 /** A random id of 16 lower-case hex digits, generated when the cluster is bootstrapped. */
 export type ClusterId = string;
 /**
- * The name of a Raft group, one of several independent logs that can share a storage and an endpoint. It uses
- * the same characters as a NodeId.
+ * The name of a Raft group. Each group has its own log, and several groups can share a storage and a network
+ * endpoint. The name uses the same characters as a NodeId.
  */
 export type GroupId = string;
 
@@ -32,11 +32,11 @@ export function sameMember(a: MemberId, b: MemberId): boolean {
 }
 
 /**
- * The id of a write, load, read or other request. It includes the boot number, so ids are not reused after a
- * restart.
+ * The id of a write, load, read or other request. It includes the replica's boot number (restart count), so
+ * ids are not reused after a restart.
  */
 export interface RequestId {
   readonly boot: number;
-  /** A counter that starts at 1 in each boot. */
+  /** The number of the request, which starts again at 1 each time the replica restarts. */
   readonly sequence: number;
 }

@@ -16,8 +16,8 @@ import type { RaftState } from './state.ts';
  */
 export function checkInvariants(state: RaftState): string[] {
   const findings: string[] = [];
-  // The values to report are three fixed parameters. A rest parameter would allocate an array for each of
-  // about a hundred checks, nearly all of which pass.
+  // The values to report for a failed check are passed as three fixed parameters. A rest parameter would
+  // allocate an array for each of about a hundred checks, nearly all of which pass.
   const check: Check = (condition, name, one, two, three) => {
     if (condition) return;
     const values = [one, two, three].filter((value) => value !== undefined);
@@ -35,8 +35,8 @@ export function checkInvariants(state: RaftState): string[] {
 }
 
 /**
- * Like `checkInvariants`, but checks every cached entry and term run. The cost is linear, so it is meant for
- * tests.
+ * Like `checkInvariants`, but checks every cached log entry and every run of entries with the same term. The
+ * cost is linear in the size of the log, so it is meant for tests.
  */
 export function checkEntireLog(state: RaftState): string[] {
   const findings: string[] = [];
@@ -45,13 +45,18 @@ export function checkEntireLog(state: RaftState): string[] {
   for (const [position, entry] of log.cache.entries()) {
     bytes += entryBytes(entry);
     const through = log.bytesThrough[position];
-    if (through !== bytes) findings.push(`bytesThrough is ${through}, but the cached entries total ${bytes}`);
+    if (through !== bytes)
+      findings.push(
+        `the log cache records a running total of ${through} bytes at entry ${entry.index}, but the entry sizes add up to ${bytes}`,
+      );
     const index = firstCachedIndex(log) + position;
     if (entry.index !== index)
-      findings.push(`cached entry ${entry.index} is at the position of index ${index}`);
+      findings.push(`the log cache holds entry ${entry.index} where entry ${index} should be`);
     const term = termAt(log, index);
     if (entry.term !== term)
-      findings.push(`cached entry ${index} has term ${entry.term}, but the term runs give ${term}`);
+      findings.push(
+        `cached entry ${index} has term ${entry.term}, but the log records term ${term} for that index`,
+      );
   }
 
   let previousTerm = log.floorTerm - 1;
@@ -63,7 +68,9 @@ export function checkEntireLog(state: RaftState): string[] {
       );
     }
     if (run.term <= previousTerm || run.firstIndex <= previousIndex || run.firstIndex > log.lastIndex) {
-      findings.push(`run ${run.term}@${run.firstIndex} follows ${previousTerm}@${previousIndex}`);
+      findings.push(
+        `the log's run of term ${run.term} from index ${run.firstIndex} is out of order or beyond the last index; it follows term ${previousTerm} from index ${previousIndex}`,
+      );
     }
     ({ term: previousTerm, firstIndex: previousIndex } = run);
   }
@@ -122,12 +129,21 @@ function checkSnapshots(state: RaftState, check: Check): void {
     check(handedOffset <= incoming.size, 'handedOffset <= size', handedOffset, incoming.size);
     check(
       !complete || handedOffset === incoming.size,
-      'a complete snapshot has had all its bytes submitted',
+      'a fully received snapshot has had all its bytes submitted to the storage',
       handedOffset,
       incoming.size,
     );
-    check(!stored || complete, 'a stored snapshot is complete', stored, complete);
-    check(!complete || waiting.length === 0, 'a complete snapshot has no queued chunks', waiting.length);
+    check(
+      !stored || complete,
+      'an incoming snapshot is marked as stored only after it is fully received',
+      stored,
+      complete,
+    );
+    check(
+      !complete || waiting.length === 0,
+      'a fully received snapshot has no queued chunks',
+      waiting.length,
+    );
   }
 }
 
@@ -152,16 +168,26 @@ function checkDurable(state: RaftState, check: Check): void {
   let sequence = 0;
   let end = durable.index;
   for (const write of writes) {
-    check(write.writeId.sequence > sequence, 'writes are in order', sequence, write.writeId.sequence);
-    check(write.endIndex >= end, 'a later write does not end earlier', end, write.endIndex);
+    check(
+      write.writeId.sequence > sequence,
+      'pending storage writes are in order',
+      sequence,
+      write.writeId.sequence,
+    );
+    check(
+      write.endIndex >= end,
+      'a later pending write does not end at an earlier log index',
+      end,
+      write.endIndex,
+    );
     ({ endIndex: end } = write);
     ({ sequence } = write.writeId);
   }
-  check(end <= log.lastIndex, 'writes end within the log', end, log.lastIndex);
+  check(end <= log.lastIndex, 'pending storage writes end within the log', end, log.lastIndex);
   check(
     state.persistedBytes <= state.issuedBytes &&
       state.issuedBytes === (writes.at(-1)?.issuedBytes ?? state.persistedBytes),
-    'all issued bytes are in a pending write or durable',
+    'all bytes submitted to the storage are in a pending write or durable',
     state.persistedBytes,
     state.issuedBytes,
   );
@@ -233,7 +259,7 @@ function checkRole(state: RaftState, check: Check): void {
   );
   check(
     !state.repairing || hardState.missing !== undefined,
-    'a log under repair has missing entries recorded',
+    'a log whose lost entries are being fetched from peers has the loss recorded in the hard state',
     state.repairing,
   );
   check(
@@ -272,7 +298,11 @@ function checkRole(state: RaftState, check: Check): void {
     'sending TimeoutNow forfeits the lease',
     state.leaseForfeited,
   );
-  check(leads || timers.stall === null, 'only a leader has a stall timer', timers.stall);
+  check(
+    leads || timers.stall === null,
+    'only a leader has the timer that transfers leadership after a stall',
+    timers.stall,
+  );
   const owed = firstPendingWriteIndex(state);
   check(
     !leads || owed === null || owed >= state.termStartIndex,
@@ -280,7 +310,11 @@ function checkRole(state: RaftState, check: Check): void {
     owed,
   );
   check(!leads || state.asked === null, 'a leader has no ReadIndex request in flight', state.asked?.askedAt);
-  check(leads || !state.leaseForfeited, 'only a leader has a forfeited lease', role);
+  check(
+    leads || !state.leaseForfeited,
+    'only a leader can have given up its lease by sending TimeoutNow',
+    role,
+  );
   check(
     role === 'candidate' || !state.campaignsByTransfer,
     'only a candidate campaigns by leadership transfer',
@@ -317,8 +351,13 @@ function checkReads(state: RaftState, check: Check): void {
     );
     check((round ?? 0) <= lastRound + 1, "a pending read's round <= lastRound + 1", round, lastRound);
     if (asker === null) {
-      check(readId.boot === self.boot, 'local reads belong to the current boot', readId.boot, self.boot);
-      check(readId.sequence > sequence, 'local reads are in order', sequence, readId.sequence);
+      check(
+        readId.boot === self.boot,
+        'pending local reads were requested since the last restart',
+        readId.boot,
+        self.boot,
+      );
+      check(readId.sequence > sequence, 'pending local reads are ordered by id', sequence, readId.sequence);
       ({ sequence } = readId);
     } else {
       const name = `${asker.id} ${asker.incarnation}`;
@@ -338,17 +377,20 @@ function checkReads(state: RaftState, check: Check): void {
   );
 }
 
-/** Checks the state that depends on clock readings, such as leases, heartbeat rounds and freshness proofs. */
+/**
+ * Checks the invariants of the state that depends on clock readings, such as leases, the send times of
+ * heartbeat rounds, and the timestamps that bound the staleness of reads.
+ */
 function checkTimeState(state: RaftState, check: Check): void {
   const { now, freshness, rounds, lastRound, options, stall } = state;
   const { proven, applying, anomalyAt } = freshness;
   check((anomalyAt ?? now) <= now, 'the last clock anomaly is not in the future', anomalyAt, now);
   for (const fresh of [proven, applying]) {
     if (fresh === null) continue;
-    check(fresh.at <= now, 'a freshness proof is not dated in the future', fresh.at, now);
+    check(fresh.at <= now, 'the timestamp that bounds read staleness is not in the future', fresh.at, now);
     check(
       anomalyAt === null || fresh.at > anomalyAt,
-      'a freshness proof is newer than the last clock anomaly',
+      'the timestamp that bounds read staleness is later than the last clock anomaly',
       fresh.at,
       anomalyAt,
     );
@@ -356,13 +398,13 @@ function checkTimeState(state: RaftState, check: Check): void {
   const { appliedIndex } = state;
   check(
     (proven?.index ?? 0) <= appliedIndex,
-    'the index of the usable freshness proof is applied',
+    'the log index that the current staleness bound depends on is applied',
     proven?.index,
     appliedIndex,
   );
   check(
     applying === null || applying.index > appliedIndex,
-    'the index of the pending freshness proof is not applied yet',
+    'the log index that the pending staleness bound waits for is not applied yet',
     applying?.index,
   );
 
@@ -384,34 +426,34 @@ function checkTimeState(state: RaftState, check: Check): void {
     const name = member.id;
     check(
       answeredRound <= lastRound,
-      'a peer has acknowledged only rounds that were sent',
+      'a peer has acknowledged only heartbeat rounds that were sent',
       name,
       answeredRound,
       lastRound,
     );
     check(
       (stamped?.round ?? 0) <= lastRound + 1,
-      "a peer's stamp waits for a round <= lastRound + 1",
+      "a peer's heartbeat timestamp waits to be confirmed by a round <= lastRound + 1",
       name,
       lastRound,
     );
     check(
       stamped === null || stamped.boot === boot,
-      "a peer's stamp belongs to its current boot",
+      "a peer's unconfirmed heartbeat timestamp was sent since its last restart",
       name,
       stamped?.boot,
       boot,
     );
     check(
       provenFreshness === null || provenFreshness.boot === boot,
-      "a peer's freshness proof belongs to its current boot",
+      "a peer's confirmed heartbeat timestamp was sent since its last restart",
       name,
       provenFreshness?.boot,
       boot,
     );
     check(
       promisedUntil === null || options.clockDriftMaxRatio !== null,
-      'vote hold-offs are tracked only if clockDriftMaxRatio is set',
+      "peers' promises not to vote are tracked only if leases are enabled (clockDriftMaxRatio)",
       name,
       promisedUntil,
     );
@@ -423,7 +465,7 @@ function checkTimeState(state: RaftState, check: Check): void {
   );
   check(
     isStalled(state) || (!stall.told && state.timers.stall === null),
-    'a replica that is not stalled has no stall timer or stall report',
+    'a replica that is not stalled has no stall timer, and no record of having reported a stall',
     stall.told,
   );
 }

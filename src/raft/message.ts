@@ -124,17 +124,21 @@ export interface AppendRejected {
   readonly kind: 'AppendEntriesResponse';
   readonly accepted: false;
   readonly term: Term;
-  /** The `prevLogIndex` of the rejected request. The leader uses it to match the response to a probe. */
+  /**
+   * The `prevLogIndex` of the rejected AppendEntries. The leader uses it to tell which of its requests this
+   * response answers.
+   */
   readonly rejectedIndex: Index;
   /**
-   * The last index at which the logs may still match; `hintTerm` is the follower's term there (as in etcd's
-   * reject hint).
+   * The last index at which the follower's log may still match the leader's; `hintTerm` is the follower's
+   * term there (as in etcd's reject hint).
    */
   readonly hintIndex: Index;
   readonly hintTerm: Term;
   /**
-   * Set if the follower's disk lost entries that it may have acknowledged, and the follower is handling the
-   * loss safely (replication/damage.ts).
+   * Set if the follower knows that its disk lost entries that it may have acknowledged, and is recovering
+   * them (replication/damage.ts). The leader then does not mistake the shorter log for a data directory
+   * restored from an old backup.
    */
   readonly incomplete?: true;
 }
@@ -150,8 +154,9 @@ export interface Heartbeat {
    */
   readonly leaderCommit: Index;
   /**
-   * The leader's latest proof of how up to date the receiver is, which lets the receiver bound the staleness
-   * of its local reads. Null if there is none.
+   * A timestamp from one of the receiver's heartbeat responses, with a commit index that covers every entry
+   * reported as committed by that time. The pair lets the receiver bound the staleness of its local reads.
+   * Null if the leader has no such pair.
    */
   readonly freshness: ProvenFreshness | null;
 }
@@ -175,7 +180,7 @@ export interface ProvenFreshness {
 export interface HeartbeatResponse {
   readonly kind: 'HeartbeatResponse';
   readonly term: Term;
-  /** The round of the heartbeat being acknowledged, or 0 if that heartbeat had a stale term. */
+  /** The round number of the heartbeat being acknowledged, or 0 if that heartbeat had a stale term. */
   readonly round: number;
   /** The index up to which the follower's log matches the leader's and is durable, as in AppendAccepted. */
   readonly matchIndex: Index;
@@ -190,8 +195,9 @@ export interface HeartbeatResponse {
    */
   readonly promiseMs: number;
   /**
-   * The time of sending on the follower's clock. Only the follower interprets it, when the leader returns it
-   * in `Heartbeat.freshness`.
+   * The time at which the follower sent this heartbeat response, on its own clock. The leader does not
+   * interpret it, but echoes it in `Heartbeat.freshness` so that the follower can bound the staleness of its
+   * reads.
    */
   readonly stamp: number;
   /**
@@ -226,14 +232,14 @@ export interface InstallSnapshotResponse {
   readonly kind: 'InstallSnapshotResponse';
   readonly term: Term;
   /**
-   * Identifies the snapshot, together with `snapshotTerm`. The leader ignores responses about any other
-   * snapshot.
+   * The index of the snapshot that this response is about, which identifies it together with `snapshotTerm`.
+   * The leader ignores responses about any snapshot other than the one it is sending.
    */
   readonly snapshotIndex: Index;
   readonly snapshotTerm: Term;
   /**
-   * The next offset that the follower needs; all earlier bytes are written. It equals the snapshot size
-   * during verification and installation.
+   * The next byte offset of the snapshot that the follower needs; all earlier bytes are written. It equals
+   * the snapshot size while the follower verifies and installs the snapshot.
    */
   readonly offset: number;
 }
@@ -259,7 +265,10 @@ export interface ReadIndexRequest {
    * never reused.
    */
   readonly readId: RequestId;
-  /** Whether the leader may respond based on its lease, without a heartbeat round. */
+  /**
+   * Whether the leader may confirm the read from its lease, without first exchanging heartbeats with a
+   * quorum.
+   */
   readonly lease: boolean;
 }
 
@@ -300,9 +309,12 @@ export interface JoinAnswer {
 }
 
 export type JoinOutcome =
-  /** The responder is not the leader. Send the request to the leader instead. */
+  /**
+   * The responder to a join request is not the leader. The requester should send the request to the leader
+   * instead.
+   */
   | 'ask-leader'
-  /** The requester is already a member, and the leader will contact it. */
+  /** The node that asked to join is already a member, and the leader will contact it. */
   | 'listed'
   /**
    * The requester is a member that lost its storage. Its old identity (incarnation) has gone silent, and a
@@ -315,7 +327,7 @@ export type JoinOutcome =
    */
   | 'waiting-for-operator'
   /**
-   * The request was recorded but cannot be decided yet, typically because another membership change must
+   * The join request was recorded but cannot be decided yet, typically because another membership change must
    * finish first.
    */
   | 'waiting-for-change'
@@ -334,16 +346,16 @@ export type JoinOutcome =
    * leader has previously seen a higher boot number (restart count) or a longer log from it.
    */
   | 'boot-went-back'
-  /** Refused: the requester belongs to another cluster. */
+  /** The join request is refused: the requester belongs to another cluster. */
   | 'other-cluster';
 
 /**
- * Sent by the first member in the bootstrap list to the others, to check that they are empty before the
- * cluster is created.
+ * Sent before a cluster is created, by the first of the configured initial members to the others, to check
+ * that they have no Raft state yet.
  */
 export interface BootstrapQuery {
   readonly kind: 'BootstrapQuery';
-  /** The sender's complete bootstrap list, in its configured order. */
+  /** The sender's complete list of the cluster's initial members, in its configured order. */
   readonly members: readonly BootstrapMember[];
 }
 
@@ -362,8 +374,8 @@ export interface BootstrapAnswer {
    */
   readonly empty: boolean;
   /**
-   * The responder's bootstrap list if it differs from the requester's. Null if the lists are equal or the
-   * responder has none.
+   * The responder's list of the cluster's initial members, if it differs from the requester's. Null if the
+   * lists are equal or the responder has none.
    */
   readonly otherMembers: readonly BootstrapMember[] | null;
 }
@@ -378,10 +390,16 @@ export interface BootstrapAnswer {
 export interface RepairRequest {
   readonly kind: 'RepairRequest';
   readonly requestId: RequestId;
-  /** The first missing index. The range extends to `to`, inclusive. */
+  /**
+   * The first index of the lost log entries that the requester asks for. The range extends to `to`,
+   * inclusive.
+   */
   readonly from: Index;
   readonly to: Index;
-  /** The index and term of an entry at or after `to` in the requester's log. */
+  /**
+   * The index and term of an entry in the requester's log, at or after the last requested index. A peer whose
+   * log has this entry also has the same earlier entries (Log Matching), so it can supply the lost ones.
+   */
   readonly anchor: { readonly index: Index; readonly term: Term };
   /** The maximum bytes of entries in one response. A response can always hold at least one entry. */
   readonly bytesMax: number;
@@ -422,11 +440,14 @@ export type RepairRefusal =
  */
 export interface ProposeRequest {
   readonly kind: 'ProposeRequest';
-  /** The id of the request. A sender issues a new request only after its earlier ones have finished. */
+  /**
+   * The id of this request to forward proposals. A sender issues a new request only after its earlier ones
+   * have finished.
+   */
   readonly requestId: RequestId;
   /**
-   * The term in which the receiver is believed to be leader. The proposals are never appended in any other
-   * term.
+   * The term in which the sender believes the receiver to be the leader. The forwarded proposals are never
+   * appended in any other term.
    */
   readonly leaderTerm: Term;
   /**
@@ -458,7 +479,7 @@ export interface ProposalsRefused {
 }
 
 export type ProposeRefusal =
-  /** The responder is no longer the leader in the requested term. */
+  /** The responder is no longer the leader in the term for which the proposals were forwarded. */
   | 'not-leader'
   /** A leadership transfer is in progress. If it fails, the same leader soon accepts proposals again. */
   | 'transferring-leadership'
@@ -477,8 +498,8 @@ export type ProposeRefusal =
 export interface HostWord {
   readonly kind: 'HostWord';
   /**
-   * The sequence number of this host heartbeat. It supersedes all those with lower numbers that the sender
-   * has sent since it last started.
+   * The sequence number of this heartbeat between two processes that host Raft groups. The heartbeat
+   * supersedes all those with lower numbers that the sender has sent since it last started.
    */
   readonly sequence: number;
   readonly body: Uint8Array;

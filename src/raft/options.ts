@@ -34,8 +34,8 @@ export interface RaftOptions {
    */
   readonly electionPriority: number;
   /**
-   * The threshold for clock anomalies, in milliseconds. If the core runs more than this long after a timer
-   * was due, it assumes that the process was paused or the clock jumped.
+   * The threshold for detecting a paused process or a clock jump, in milliseconds. The Raft core assumes one
+   * of the two if it runs more than this long after one of its timers was due.
    */
   readonly clockGapMs: number;
   /**
@@ -145,7 +145,8 @@ export function validateRaftOptions(options: RaftOptions): string[] {
     problems.push(`${name} must be an integer of at least ${min}; it is ${formatValue(value)}`);
   };
   /**
-   * Checks a constraint between options. The check is skipped if one of them is already invalid by itself.
+   * Checks a constraint that involves several options. The check is skipped if one of those options has
+   * already been reported as invalid.
    */
   const checkCombination = (
     names: readonly (keyof RaftOptions)[],

@@ -30,7 +30,7 @@ import type { RaftState } from './state.ts';
  */
 export interface IdleState {
   readonly term: Term;
-  /** The index of the last log entry, which is committed, durable and applied. */
+  /** The index of the idle replica's last log entry, which is committed, durable and applied. */
   readonly index: Index;
 }
 
@@ -61,10 +61,10 @@ export function isSameIdleState(one: IdleState | null | undefined, other: IdleSt
 }
 
 /**
- * Returns whether the replica lacks a current bound on the staleness of its reads only because of quiescence
- * (an idle group suspends its heartbeats). The bound comes from heartbeats, so it is not renewed while the
- * group is quiescent, or for a few heartbeats after it wakes, although the host process confirmed until
- * recently that the group was idle.
+ * Returns whether the replica's bound on the staleness of its reads is out of date only because its group is,
+ * or just was, quiescent (idle, with heartbeats suspended). Heartbeats renew the bound, so it ages during
+ * quiescence and for a few heartbeats afterwards, even though the hosting process kept confirming that the
+ * group was idle.
  */
 export function isFreshnessSuspended({ rests, wokeAt, now, freshness, options }: RaftState): boolean {
   if (rests || wokeAt === null) return rests;
@@ -108,8 +108,8 @@ export function peersInContact(state: RaftState): Progress[] {
 }
 
 /**
- * Makes an idle replica quiescent by stopping its heartbeat, quorum and election timers. A leader calls this
- * once all reachable peers are quiescent.
+ * Makes an idle replica quiescent by stopping its heartbeat, CheckQuorum and election timers. A leader calls
+ * this once all reachable peers have stopped theirs.
  */
 export function quiesce(state: RaftState): void {
   if (state.rests || idleStateOf(state) === null) return;
@@ -160,11 +160,12 @@ export function wake(context: Context, noContactMs: number): void {
   }
   armElectionTimer(context);
   if (state.leader === null) return;
-  // Never move `leaderHeardAt` backwards. The follower may have answered a more recent heartbeat, and so
-  // promised not to vote for a period that is measured from this time.
+  // Never move `leaderHeardAt` backwards. The follower may have answered a heartbeat less than `noContactMs`
+  // ago, and so promised not to vote for a period that is measured from `leaderHeardAt`.
   state.leaderHeardAt = Math.max(state.leaderHeardAt ?? Number.NEGATIVE_INFINITY, now - noContactMs);
-  // Wait at least one heartbeat interval before campaigning. The other followers of this idle group resume
-  // their timers within that time, and refuse to vote until they have.
+  // The group was idle with its timers stopped. Wait at least one heartbeat interval before campaigning,
+  // because the other followers may take that long to restart their timers, and they refuse to vote until
+  // they have.
   const soonest = now + options.heartbeatIntervalMs;
   if (timers.election !== null)
     timers.election = Math.max(soonest, timers.election - (now - state.leaderHeardAt));

@@ -83,8 +83,8 @@ export class Raft {
    */
   constructor(start: RaftStart, random: RandomSource) {
     this.#context = { state: initialState(start, random), random, effects: [] };
-    // The replica crashed after storing a snapshot but before recording the new compaction point, so record
-    // it now.
+    // If the stored compaction point is behind the one in memory, the replica crashed after storing a
+    // snapshot but before storing the new compaction point. Store it now.
     if (this.state.log.floorIndex > start.recovered.floor.index) issueFloor(this.#context);
     this.#campaignIfAlone();
   }
@@ -125,8 +125,9 @@ export class Raft {
   }
 
   /**
-   * Returns the entries `from` to `to` inclusive, or null unless all of them are cached. Until it has been
-   * applied, the range of an apply effect is entirely cached or entirely durable.
+   * Returns the entries `from` to `to` inclusive, or null unless all of them are cached in memory. A range
+   * that the core has asked its caller to apply stays entirely cached or entirely durable until it is
+   * applied, so on null the caller can read it from the storage.
    */
   cachedEntries(from: Index, to: Index): Entry[] | null {
     return cachedRange(this.state.log, from, to);
@@ -281,8 +282,8 @@ export class Raft {
   }
 
   /**
-   * Delivers the entries that a load effect requested, or a prefix of them. Pass null if they could not be
-   * read.
+   * Delivers the log entries that the core asked to have read from the storage (a `load` effect), or a prefix
+   * of them. Pass null if they could not be read.
    */
   loaded(now: number, loadId: RequestId, entries: readonly Entry[] | null): void {
     if (this.#begin(now)) onLoaded(this.#context, loadId, entries);
@@ -294,8 +295,8 @@ export class Raft {
   }
 
   /**
-   * Reports that the embedder has durably stored a complete snapshot of the local state machine. Entries
-   * below `keepFrom` may be compacted.
+   * Reports that the caller has durably stored a complete snapshot of the local state machine. Entries below
+   * `keepFrom` may be compacted.
    *
    * @throws InvariantViolation if the snapshot covers uncommitted entries or does not match the log.
    */
@@ -303,7 +304,10 @@ export class Raft {
     if (this.#begin(now)) snapshotTaken(this.#context, meta, keepFrom);
   }
 
-  /** Delivers the bytes that a load-snapshot effect requested. Pass null if they could not be read. */
+  /**
+   * Delivers the part of a snapshot that the core asked to have read from the storage (a `load-snapshot`
+   * effect). Pass null if it could not be read.
+   */
   snapshotLoaded(now: number, loadId: RequestId, data: Uint8Array | null): void {
     if (this.#begin(now)) onSnapshotLoaded(this.#context, loadId, data);
   }
@@ -340,8 +344,8 @@ export class Raft {
   }
 
   /**
-   * Reports that no peer can supply the missing entries. They and all later entries will be replicated from
-   * the leader instead.
+   * Reports that no peer can supply the entries that the disk lost from the middle of the log. Those entries
+   * and all later ones will be replicated from the leader instead.
    */
   repairAbandoned(now: number): void {
     if (this.#begin(now)) abandonRepair(this.#context);
@@ -388,10 +392,11 @@ export class Raft {
   tick(now: number): void {
     if (!this.#begin(now)) return;
     const { timers, clockOffsetMs } = this.state;
-    // Use the same arithmetic as `deadline`, so that rounding cannot produce a deadline at which no timer
-    // fires.
+    // Compare the times with the same arithmetic as the `deadline` getter. Otherwise floating-point rounding
+    // could make a `tick` at exactly the deadline find no timer due.
     const due = (timer: number | null): boolean => timer !== null && timer - clockOffsetMs <= now;
-    // The next `takeEffects()` call sends the snapshot chunks that the rate limit now allows.
+    // This timer only marks the end of a pause imposed by the snapshot rate limit, so it needs no handler:
+    // the next `takeEffects()` call sends the chunks that are now allowed.
     if (due(timers.snapshotTransfer)) timers.snapshotTransfer = null;
     if (due(timers.quorum)) onQuorumTimeout(this.#context);
     if (due(timers.leadershipTransfer)) endLeadershipTransfer(this.#context, 'timed-out');
@@ -418,7 +423,8 @@ export class Raft {
   }
 
   /**
-   * Sets the cluster id that this empty replica has durably adopted. Until then, the core drops all messages.
+   * Sets the id of the cluster that this empty replica is joining, once the caller has stored that id
+   * durably. The core drops all messages until it has a cluster id.
    *
    * @throws InvariantViolation if the replica belongs to another cluster.
    */
@@ -427,8 +433,9 @@ export class Raft {
   }
 
   /**
-   * Advances the time for a new input like `#begin`, and also resumes heartbeats if the group had suspended
-   * them while idle. Used for inputs that need current knowledge of which peers are reachable.
+   * Advances the core's time at the start of an input method, like `#begin`, and also resumes heartbeats if
+   * the group had suspended them while idle. Used by methods that need current knowledge of which peers are
+   * reachable.
    */
   #beginAwake(now: number): boolean {
     if (!this.#begin(now)) return false;
@@ -436,7 +443,10 @@ export class Raft {
     return true;
   }
 
-  /** Advances the time for a new input. Returns false if the core has stopped after a failed write. */
+  /**
+   * Advances the core's time to `now` at the start of an input method. Returns false if the core has stopped
+   * after a failed write, in which case the input must be ignored.
+   */
   #begin(now: number): boolean {
     if (this.state.failed) return false;
     advanceTime(this.#context, now);

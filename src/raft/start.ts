@@ -34,8 +34,8 @@ export interface RaftStart {
     readonly runs: readonly TermRun[];
     readonly configurations: readonly ConfigurationEntry[];
     /**
-     * The damage found in the log, or null or absent if it is intact. If it is damaged, the other fields
-     * describe only the prefix before the first missing entry.
+     * The damage that the storage found in the log, or null or absent if the log is intact. For a damaged
+     * log, the other recovered fields describe only the prefix before the first missing entry.
      */
     readonly damage?: FoundDamage | null;
   };
@@ -111,8 +111,8 @@ export function initialState(start: RaftStart, random: RandomSource): RaftState 
     silentUntil: now,
     headStartMs: fullHeadStartMs(options),
     lostEntries: hardState.missing !== undefined,
-    // Repair holes (entries lost from the middle of the log) only if the log was kept. If a snapshot has
-    // replaced it, they no longer matter.
+    // Fetch holes (entries lost from the middle of the log) from peers only if the recovered log is still in
+    // use. If a snapshot replaced that log at startup, its holes no longer matter.
     repairing: recovered === start.recovered && (recovered.damage?.holes.length ?? 0) > 0,
     endAsked: null,
     leaderHeardAt: null,
@@ -142,8 +142,9 @@ export function initialState(start: RaftStart, random: RandomSource): RaftState 
     drops: {},
     failed: false,
   };
-  // Every configuration except the latest is committed, because a leader appends the next one only after
-  // that. The bootstrap configuration also counts as committed.
+  // The replica was a member if a committed configuration lists it. Every configuration except the latest is
+  // committed, because a leader appends a configuration only after the previous one is committed. The
+  // bootstrap configuration also counts as committed.
   state.wasMember = state.configurations.some(({ index, configuration }, position, { length }) => {
     const isCommitted = index <= appliedIndex || index <= 1 || position < length - 1;
     return isCommitted && isEstablishedMember(configuration, self);

@@ -62,13 +62,14 @@ export interface RaftState {
   /** The index of the last entry that the state machine has applied. */
   appliedIndex: Index;
   /**
-   * The index of the last entry issued to the state machine; `appliedIndex <= applyingIndex <= commitIndex`.
+   * The index of the last entry that the state machine has been asked to apply; `appliedIndex <=
+   * applyingIndex <= commitIndex`.
    */
   applyingIndex: Index;
 
   /**
-   * The latest durable snapshot, taken locally or received, or null if there is none. It always reaches the
-   * compaction point.
+   * The latest durable snapshot, taken locally or received, or null if there is none. Its index is never
+   * below the log's compaction point.
    */
   snapshot: SnapshotMeta | null;
   /**
@@ -89,22 +90,26 @@ export interface RaftState {
    */
   verifiedIndex: Index;
   durable: Durable;
-  /** The writes that were issued and are not yet durable, oldest first. */
+  /** The writes that were submitted to the storage and are not yet durable, oldest first. */
   writes: OutstandingWrite[];
   /**
-   * The total bytes of entries issued in writes since the core started. `persistedBytes` is the durable part;
-   * see log/backlog.ts.
+   * The total bytes of entries submitted to the storage since the core started. `persistedBytes` is the part
+   * that is durable; see log/backlog.ts.
    */
   issuedBytes: number;
   persistedBytes: number;
-  /** The changes to include in the next write effect, or null if there is nothing to write. */
+  /**
+   * The changes to the log and hard state that have not been submitted to the storage yet, or null if there
+   * are none.
+   */
   unissued: UnissuedWrite | null;
   /** The sequence number of the last request id issued since this replica started. */
   lastSequence: number;
 
   /**
    * The time before which the replica does not vote, grant pre-votes or campaign. It is set at startup and
-   * after a clock anomaly.
+   * after a clock anomaly, because the replica may have promised a leader not to vote and can no longer tell
+   * when that promise expires.
    */
   silentUntil: number;
   /**
@@ -116,8 +121,8 @@ export interface RaftState {
   leaderHeardAt: number | null;
 
   /**
-   * Whether the core started with a log that lacked possibly acknowledged entries. It stays true after they
-   * have been recovered.
+   * Whether the disk had lost entries that this replica may have acknowledged, at the time the core started.
+   * It stays true after those entries have been recovered.
    */
   readonly lostEntries: boolean;
   /**
@@ -131,7 +136,7 @@ export interface RaftState {
    */
   endAsked: RequestId | null;
 
-  /** The responses received in the current campaign, at most one per member. */
+  /** The vote or pre-vote responses received in the current campaign, at most one per member. */
   votes: { readonly member: MemberId; readonly granted: boolean }[];
   /**
    * The responses that this replica has yet to send to a candidate or leader. They are sent once the state
@@ -140,7 +145,10 @@ export interface RaftState {
   owed: PendingResponses;
   /** The leader's replication progress for each peer. Empty on other replicas. */
   progress: Progress[];
-  /** The recent heartbeat rounds since the last clock anomaly, with consecutive numbers. */
+  /**
+   * The leader's recent heartbeat rounds and their send times, with consecutive round numbers. The list is
+   * cleared after a clock anomaly that makes those times unreliable.
+   */
   rounds: { readonly round: number; readonly sentAt: number }[];
   lastRound: number;
   /**
@@ -157,7 +165,9 @@ export interface RaftState {
   reads: PendingRead[];
   /** The ReadIndexRequest that a follower or learner has in flight for its local reads, or null. */
   asked: InflightReadIndex | null;
-  /** The proofs that bound the staleness of the state machine. */
+  /**
+   * The evidence of how recently the state machine was up to date, which bounds the staleness of local reads.
+   */
   freshness: Freshness;
   /** The leader's leadership transfer in progress, or null. */
   leadershipTransfer: OngoingLeadershipTransfer | null;
@@ -172,7 +182,10 @@ export interface RaftState {
   stall: StallState;
   /** Whether the group is idle and has stopped its heartbeats and election timers (quiescence.ts). */
   rests: boolean;
-  /** The time at which the replica last woke from quiescence, or null if it has never been quiescent. */
+  /**
+   * The time at which the replica last restarted its timers after stopping them while idle (quiescence), or
+   * null if it never has.
+   */
   wokeAt: number | null;
   /** The time at which this replica became leader, or null if it is not the leader. */
   leadingSince: number | null;
@@ -210,12 +223,15 @@ export interface OutstandingWrite {
   readonly writeId: RequestId;
   /** The index of the first entry that the write appends, or null if it appends none. */
   readonly appendFrom: Index | null;
-  /** The durable index once this write completes. A later truncation lowers it. */
+  /**
+   * The log index up to which entries are durable once this write completes. It is lowered if the log is
+   * truncated while the write is pending.
+   */
   endIndex: Index;
   readonly hardState: HardState | null;
   /**
-   * The value of `RaftState.issuedBytes` after this write was issued. It becomes `persistedBytes` when the
-   * write completes.
+   * The total bytes of entries submitted to the storage, up to and including this write. It becomes
+   * `RaftState.persistedBytes` when the write completes.
    */
   readonly issuedBytes: number;
 }
@@ -224,8 +240,8 @@ export interface UnissuedWrite {
   hardState: boolean;
   cutFrom: Index | null;
   /**
-   * The first index to append; the write covers it and all later entries. Null if there are no entries to
-   * append.
+   * The first log index that the next storage write appends; that write also includes all later entries. Null
+   * if there are no entries to append.
    */
   appendFrom: Index | null;
 }
@@ -237,16 +253,22 @@ export interface PendingResponses {
    */
   vote: { readonly candidate: ReplicaId } | null;
   /**
-   * The state of the responses to the current term's leader, or null until a message from that leader has
-   * arrived.
+   * The acknowledgements that this follower has sent, and still has to send, to the current term's leader.
+   * Null until a message from that leader has arrived.
    */
   acknowledgement: {
     readonly leader: ReplicaId;
     /** The highest matchIndex sent to the leader so far. */
     saidMatchIndex: Index;
-    /** The latest heartbeat round that has not been acknowledged yet, or 0 if there is none. */
+    /**
+     * The latest heartbeat round that this follower has received and not yet acknowledged, or 0 if there is
+     * none.
+     */
     round: number;
-    /** Whether an accepted append has not been fully acknowledged yet. */
+    /**
+     * Whether this follower has accepted an AppendEntries and has not yet acknowledged all of its entries as
+     * durable.
+     */
     appendOwed: boolean;
   } | null;
 }

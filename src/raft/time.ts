@@ -12,8 +12,8 @@ import type { RaftState } from './state.ts';
 import { earliest } from './timers.ts';
 
 /**
- * Advances the core's time to the `now` of an input, and detects clock anomalies: backward steps and long
- * gaps.
+ * Advances the Raft core's time to `now`, the clock reading passed in by its caller. Detects two clock
+ * anomalies: a backward step, and a reading long after a timer was due.
  */
 export function advanceTime(context: Context, now: number): void {
   const { state } = context;

@@ -17,7 +17,7 @@ export interface Timers {
   snapshotTransfer: number | null;
   /** When the leader abandons a leadership transfer. */
   leadershipTransfer: number | null;
-  /** When a stalled leader next tries to transfer leadership. */
+  /** When a leader whose disk or state machine is stalled next tries to transfer leadership. */
   stall: number | null;
   /**
    * When the next node that asked to join is considered to have stopped asking, unless it sends another

@@ -6,7 +6,7 @@ import { canonical } from './canonical.ts';
 import { clusterId, command, logOf, replica, votersOf } from './sample-log.ts';
 import { Single } from './single.ts';
 
-describe('one-line descriptions', () => {
+describe("one-line descriptions of the Raft core's messages, effects and state", () => {
   test.each<[Message, string]>([
     [{ kind: 'RequestPreVote', term: 2, lastLogIndex: 1, lastLogTerm: 1 }, 'RequestPreVote term=2 last=1/1'],
     [{ kind: 'PreVoteResponse', term: 2, granted: true }, 'PreVoteResponse term=2 granted'],
@@ -196,10 +196,10 @@ describe('one-line descriptions', () => {
   });
 });
 
-describe('describeState during a snapshot transfer', () => {
+describe("the one-line summary of a replica's state (describeState) during a snapshot transfer", () => {
   const snapshot = { index: 8, term: 1, configuration: votersOf('n1', 'n2', 'n3'), size: 30, digest: 'f00d' };
 
-  test('shows an outgoing snapshot in the progress of the peer', () => {
+  test('shows a snapshot that the leader is sending in its summary of the receiving peer', () => {
     const { configuration } = snapshot;
     const hardState = { term: 1, votedFor: null };
     const n1 = new Single({

@@ -706,7 +706,7 @@ function withLast(log: Observed['log'], entry: Entry): Observed['log'] {
   return { ...log, entries: [...log.entries.slice(0, -1), { ...entry, index: log.entries.length }] };
 }
 
-describe('the reference model reports which rule an injected bug breaks', () => {
+describe('the reference model of Raft, which checks each step of the core, reports which rule an injected bug breaks', () => {
   test.each(bugs)('$rule: $name', ({ rule, options, plant }) => {
     const sabotage = new Sabotage(options);
     let caught: unknown = null;

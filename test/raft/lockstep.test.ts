@@ -57,7 +57,7 @@ const profiles = {
   },
 } satisfies Record<string, Profile>;
 
-describe('the core, checked step by step against the reference model of the dissertation', () => {
+describe("the Raft core, checked step by step against a reference model of the dissertation's rules", () => {
   const sum = {
     changes: 0,
     joint: 0,
@@ -87,7 +87,7 @@ describe('the core, checked step by step against the reference model of the diss
     );
   });
 
-  test('exercised every kind of event often enough in the random runs', () => {
+  test('has seen enough elections, membership changes, snapshots and other events in the random runs for them to be meaningful', () => {
     const least = {
       changes: 10,
       joint: 20,

@@ -26,7 +26,7 @@ function quiescentCluster(options: Partial<RaftOptions> = {}): Cluster {
 }
 
 describe('after an hour of quiescence (an idle group with heartbeats suspended)', () => {
-  test("the leader detects a crashed follower within the usual time, even if it was woken by that follower's last read", () => {
+  test("the leader detects a crashed follower as quickly as in an active group, even if that follower's last read ended the quiescence", () => {
     const cluster = quiescentCluster();
     cluster.read('n3');
     cluster.crash('n3');
@@ -39,7 +39,7 @@ describe('after an hour of quiescence (an idle group with heartbeats suspended)'
     expect(isInContact(state, memberOf('n2'))).toBe(true);
   });
 
-  test('a leader whose disk fills up transfers leadership within the usual time', () => {
+  test('a leader whose disk fills up transfers leadership as quickly as in an active group', () => {
     const cluster = quiescentCluster();
     cluster.diskSpace('n1', 0);
     cluster.run(3000);
@@ -48,7 +48,7 @@ describe('after an hour of quiescence (an idle group with heartbeats suspended)'
   });
 });
 
-test('a follower that wakes still refuses to vote for the full period after its last heartbeat', () => {
+test('an idle follower that resumes its suspended timers still refuses to vote for the minimum election timeout after its last heartbeat', () => {
   const n1 = new Single({ appliedIndex: 1, options: { clockGapMs: 1_000_000 } });
   const heartbeat = (round: number) =>
     ({ kind: 'Heartbeat', term: 1, round, leaderCommit: 1, freshness: null }) as const;

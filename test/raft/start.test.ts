@@ -70,7 +70,7 @@ describe("the core's options", () => {
   });
 });
 
-describe('validation of the recovered state', () => {
+describe('validation of the state that the Raft core recovers from the storage at startup', () => {
   test.each<[string, Partial<RaftStart['recovered']>, string]>([
     [
       'a log that ends below its floor',
@@ -199,7 +199,7 @@ describe('starting with a snapshot and a log left by a crash', () => {
     ]);
   });
 
-  test('a snapshot that the log covers leaves the log intact, and commits the entries up to it', () => {
+  test('a snapshot whose last entry is in the log leaves the log intact, and commits the entries up to it', () => {
     const { state, writes } = open(heldLog, snapshotAt7);
     expect(state).toMatchObject({
       log: { floorIndex: 0, lastIndex: 9 },
@@ -330,8 +330,8 @@ describe('wasMember (whether the replica was ever a committed member) after a st
   });
 });
 
-describe('bootstrap', () => {
-  test('writes entry 1 in term 1 with a vote for the replica itself, which campaigns at once', () => {
+describe('bootstrapping a cluster', () => {
+  test('writes entry 1 in term 1 with a vote for the bootstrapping replica itself, which campaigns at once', () => {
     const n1 = new Single({ entries: [], cluster: null });
     expect(n1.core.deadline).toBe(null);
     n1.core.bootstrap(0, clusterId, voters);
@@ -349,7 +349,7 @@ describe('bootstrap', () => {
     expect(n1.state.role).toBe('pre-candidate');
   });
 
-  test('of a sole voter makes it the leader', () => {
+  test('with a sole voter makes that voter the leader', () => {
     const n1 = new Single({ entries: [], cluster: null });
     n1.core.bootstrap(0, clusterId, votersOf('n1'));
     n1.drain().persistAll();
@@ -357,7 +357,7 @@ describe('bootstrap', () => {
     expect(n1.applies).toMatchObject([{ from: 1, to: 2 }]);
   });
 
-  test('on one of three replicas makes it the leader, and the others receive the configuration', () => {
+  test('on one of three replicas makes that replica the leader, and the others receive the configuration', () => {
     const cluster = new Cluster(['n1', 'n2', 'n3'], {
       start: () => ({ entries: [], hardState: { term: 0, votedFor: null } }),
     });

@@ -14,7 +14,7 @@ const heartbeatResponse = (round: number, matchIndex = 0): HeartbeatResponse => 
   stamp: 0,
 });
 
-describe('deadlines', () => {
+describe("the deadline at which the Raft core's next timer is due", () => {
   test('a tick before the deadline is a no-op', () => {
     const n1 = new Single();
     const due = n1.core.deadline ?? 0;
@@ -105,7 +105,7 @@ describe('a clock that steps back', () => {
   });
 });
 
-describe('an input that arrives long after the deadline', () => {
+describe('a call into the Raft core long after its next timer was due, as after a process pause', () => {
   test('is a clock anomaly only if it is more than clockGapMs late', () => {
     const atMost = new Single();
     atMost.at((atMost.core.deadline ?? 0) + 250);
@@ -133,7 +133,7 @@ describe('an input that arrives long after the deadline', () => {
     expect(n1.state.hardState.term).toBe(1);
   });
 
-  test('does not count against the time that a leader has to reach a quorum', () => {
+  test('does not count the delay against the time in which a leader must hear from a quorum', () => {
     const n1 = new Single().lead();
     n1.receive('n2', heartbeatResponse(1));
     n1.at(n1.now + 100 + 10_000);
@@ -189,7 +189,7 @@ describe('a divergence between the wall clock and the monotonic clock', () => {
     expect(n1.state.quorumConfirmedAt).toBe(n1.now);
   });
 
-  test("below clockGapMs makes the leader's contact times, lease and staleness bound older by that amount", () => {
+  test("below clockGapMs adds the difference to the age of the leader's peer contacts, lease and staleness bound", () => {
     const n1 = new Single({ options: { clockDriftMaxRatio: 0.1 } }).lead();
     n1.receive('n2', heartbeatResponse(1, 2));
     for (const index of [1, 2]) {
@@ -209,7 +209,7 @@ describe('a divergence between the wall clock and the monotonic clock', () => {
     expect(n1.state.progress[1]).toMatchObject({ contactAt: now - 250 });
   });
 
-  test("increases a follower's staleness bound by that amount, also for timestamps that the leader echoes afterwards", () => {
+  test("is added to a follower's staleness bound, even if the bound comes from an earlier timestamp that the leader echoes afterwards", () => {
     const n1 = new Single();
     n1.now = 1000;
     n1.receive('n2', heartbeat);

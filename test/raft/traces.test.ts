@@ -16,7 +16,7 @@ function play(file: string, text: string): string {
 describe('the scripted Raft scenarios (traces)', () => {
   const files = readdirSync(folder).filter((name) => name.endsWith('.txt'));
 
-  test('the folder contains at least 25 traces', () => {
+  test('the traces folder contains at least 25 scenarios', () => {
     expect(files.length).toBeGreaterThanOrEqual(25);
   });
 
@@ -28,7 +28,7 @@ describe('the scripted Raft scenarios (traces)', () => {
   });
 });
 
-describe('the trace runner', () => {
+describe('the runner of scripted Raft scenario files (traces)', () => {
   const playLines = (...lines: string[]): string => play('example.txt', lines.join('\n'));
 
   test('replaces the old output below each `----` divider with the state changes and messages that the command caused', () => {

@@ -37,12 +37,10 @@ function currentHeadStartMs({ headStartMs, options, stall, restoring }: RaftStat
 }
 
 /**
- * Returns the initial head start that a low-priority replica gives the others: an extra delay before it
- * campaigns.
- *
- * The delay only changes when the replica starts an election, so it cannot affect safety. It halves after
- * every election timeout, so preferred replicas that are down cannot delay an election for long: the delays
- * add up to less than twice `electionTimeoutMaxMs`.
+ * Returns the initial extra delay before a replica with a low `electionPriority` campaigns, which gives
+ * preferred replicas a head start. The delay affects only the timing of an election, so it cannot affect
+ * safety. It halves after every election timeout, so preferred replicas that are down cannot delay an
+ * election for long: the delays add up to less than twice `electionTimeoutMaxMs`.
  */
 export function fullHeadStartMs({ electionPriority, electionTimeoutMaxMs }: RaftOptions): number {
   return Math.floor((electionTimeoutMaxMs * (100 - electionPriority)) / 100);

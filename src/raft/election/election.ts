@@ -46,8 +46,8 @@ function clearLeader(context: Context): void {
 }
 
 /**
- * Sends the vote requests and counts the candidate's own vote. Call it only after that term and vote are
- * durable.
+ * Sends a candidate's vote requests and counts its own vote. Call it only after the candidate's new term and
+ * its vote for itself are durable.
  */
 export function requestVotes(context: Context): void {
   const { log, hardState } = context.state;
@@ -62,8 +62,8 @@ export function requestVotes(context: Context): void {
 }
 
 /**
- * Returns whether this is a candidate that has not counted its own vote yet. Its own vote is always counted
- * first.
+ * Returns whether this replica is a candidate that has not counted its own vote yet, because that vote is not
+ * durable. A candidate always counts its own vote before any other.
  */
 export function ownVoteIsMissing(state: RaftState): boolean {
   return state.role === 'candidate' && !state.votes.some(({ member }) => sameMember(member, state.self));
@@ -79,8 +79,8 @@ export function handleRequestPreVote(context: Context, from: ReplicaId, message:
     !isHoldingOffVotes(state) &&
     !hasRecentLeader(state) &&
     isCandidateUpToDate(state, message);
-  // A refusal carries this replica's term so that a requester in an older term catches up. Otherwise the
-  // replica with the most up-to-date log and the replica with the highest term could refuse each other
+  // A pre-vote refusal carries this replica's term so that a requester in an older term adopts it. Otherwise
+  // the replica with the most up-to-date log and the replica with the highest term could refuse each other
   // forever.
   const term = granted ? message.term : state.hardState.term;
   send(context, from, { kind: 'PreVoteResponse', term, granted });
@@ -108,8 +108,8 @@ export function handlePreVoteResponse(context: Context, from: ReplicaId, message
     becomeFollower(context, message.term, `${from.id} is in a later term`);
     return;
   }
-  // The response arrived after a quorum had already granted the pre-vote. That is normal, so it is not
-  // counted as dropped.
+  // This pre-vote response arrived after a quorum had already granted its pre-votes. That is normal, so the
+  // response is ignored without being counted as a dropped message.
   if (state.role === 'candidate' || state.role === 'leader') return;
   if (message.term !== (message.granted ? term + 1 : term)) drop(context, from.id, 'stale-term');
   else if (state.role !== 'pre-candidate') drop(context, from.id, 'unexpected-in-role');
@@ -223,8 +223,9 @@ function sendToVoters(context: Context, message: Message): void {
 }
 
 /**
- * Checks the election restriction (paper 5.4.1) against both the local log and any acknowledged entries that
- * the disk has lost.
+ * Returns whether a candidate's log is up to date enough to get this replica's vote (paper 5.4.1). It is
+ * compared both with the local log and with any entries that this replica may have acknowledged before its
+ * disk lost them.
  */
 function isCandidateUpToDate(
   { log, hardState }: RaftState,

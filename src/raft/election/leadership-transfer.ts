@@ -31,7 +31,7 @@ export type TransferResult =
 export type TransferRefusal =
   | 'not-leader'
   | 'already-leader'
-  /** The target is not a voter in the current configuration. */
+  /** The requested target of the leadership transfer is not a voter in the current configuration. */
   | 'not-a-voter'
   /**
    * There is no suitable target for the leadership transfer: no other voter with free disk space is in recent
@@ -42,10 +42,18 @@ export type TransferRefusal =
 
 export type StepDownResult =
   | { readonly accepted: true }
-  /** `sole-voter` means that no other replica could become leader. */
+  /**
+   * The replica refused to step down: it is not the leader, or it is the only voter (`sole-voter`), so that
+   * no other replica could become leader.
+   */
   | { readonly accepted: false; readonly reason: 'not-leader' | 'sole-voter' };
 
-/** @param to - The target, or null to choose the voter with the longest log among those in recent contact. */
+/**
+ * Starts a leadership transfer, or returns the reason why none can start.
+ *
+ * @param to - The voter that is to become leader, or null to choose the voter with the longest log among
+ *   those in recent contact.
+ */
 export function transferLeadership(context: Context, to: NodeId | null): TransferResult {
   const { state } = context;
   if (state.role !== 'leader') return refused('not-leader', 'this replica is not the leader');
@@ -57,8 +65,8 @@ export function transferLeadership(context: Context, to: NodeId | null): Transfe
     );
   }
   if (to === null) {
-    // A newly elected leader has no heartbeat responses yet, so fall back to peers that sent any recent
-    // message, such as a vote.
+    // Prefer a transfer target that has answered a recent heartbeat. A newly elected leader has no heartbeat
+    // responses yet, so fall back to peers that sent any recent message, such as a vote.
     const best =
       bestTransferTarget(state, () => true) ?? bestTransferTarget(state, () => true, hasRecentMessageOnly);
     if (best === null)
@@ -67,8 +75,8 @@ export function transferLeadership(context: Context, to: NodeId | null): Transfe
   }
   const target = state.progress.find((progress) => progress.member.id === to && mayTakeOver(state, progress));
   if (target === undefined) return refused('not-a-voter', `${to} is not a voter in this cluster`);
-  // A target with a nearly full disk would ignore TimeoutNow (see handleTimeoutNow). Sending TimeoutNow
-  // forfeits the leader's lease, so the leader would lose it for nothing.
+  // A transfer target with a nearly full disk would ignore TimeoutNow (see handleTimeoutNow). A leader that
+  // has sent TimeoutNow can no longer use its read lease, so it would lose the lease for nothing.
   if (target.nearlyFull) return refused('nobody-fit', `the disk of ${to} is nearly full`);
   return beginLeadershipTransfer(context, target, { thenStepDown: false, reason: 'requested' });
 }
@@ -141,8 +149,8 @@ export function handleTimeoutNow(context: Context, from: ReplicaId): void {
 }
 
 /**
- * Returns the eligible voter with the longest log among those that are in recent contact and have free disk
- * space, or null if there is none.
+ * Returns the best target for a leadership transfer: the eligible voter with the longest log among those that
+ * are in recent contact and have free disk space. Returns null if there is none.
  */
 export function bestTransferTarget(
   state: RaftState,

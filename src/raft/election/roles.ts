@@ -57,8 +57,8 @@ export function enterTerm(context: Context, term: Term, votedFor: MemberId | nul
 
 export function setRole(context: Context, role: Role, reason: string): void {
   context.state.role = role;
-  // Every role change clears this flag. For a campaign started by a leadership transfer, `campaignByTransfer`
-  // sets it after the replica has become a candidate.
+  // Every role change clears the flag that marks a campaign as part of a leadership transfer. For such a
+  // campaign, `campaignByTransfer` sets the flag after the replica has become a candidate.
   context.state.campaignsByTransfer = false;
   emit(context, { kind: 'role-changed', term: context.state.hardState.term, role, reason });
 }

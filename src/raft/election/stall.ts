@@ -10,8 +10,9 @@ import type { RaftState } from '../state.ts';
  */
 
 /**
- * A stalled leader waits longer (backs off) before each successive leadership transfer. The backoff is reset
- * once this many times its current length has passed since the last transfer.
+ * A leader whose disk or state machine is stalled waits longer (backs off) before each successive leadership
+ * transfer. The backoff is reset to zero once the time since the last transfer exceeds the current backoff
+ * multiplied by this factor.
  */
 const BACKOFF_RESET_FACTOR = 16;
 
@@ -58,8 +59,9 @@ function clearStallIfRecovered(state: RaftState): void {
 }
 
 /**
- * Starts the timer after which a stalled leader tries to transfer leadership. Called when a stall begins, and
- * when a stalled replica becomes leader.
+ * Starts the timer after which a stalled leader (one with a hung or nearly full disk, or a hung state
+ * machine) tries to transfer leadership. Called when a stall begins, and when a stalled replica becomes
+ * leader.
  */
 export function watchStall(state: RaftState): void {
   const { stall, timers, now } = state;

@@ -34,12 +34,15 @@ import type { StallState } from './state.ts';
  */
 
 /**
- * The longest time that a stalled leader backs off between leadership transfers, as a multiple of
- * `electionTimeoutMaxMs`.
+ * The longest time that a leader whose disk or state machine is stalled waits between attempts to transfer
+ * leadership, as a multiple of `electionTimeoutMaxMs`.
  */
 const BACKOFF_MAX = 64;
 
-/** Handles the stall timer: a leader that is still stalled tries to transfer leadership. */
+/**
+ * Tries to transfer leadership if this leader's storage or state machine is still stalled, or its disk is
+ * still nearly full, when the stall timer fires.
+ */
 export function onStallTimeout(context: Context): void {
   const { state } = context;
   const { stall, timers, options } = state;
@@ -65,8 +68,9 @@ export function onStallTimeout(context: Context): void {
     return;
   }
   increaseBackoff(state);
-  // The timer already covers the leadership transfer's timeout. Add the backoff to it, so that if the
-  // transfer fails, this leader waits the full backoff before it tries again.
+  // The stall timer, which triggers the next attempt to transfer leadership, is already set to the time at
+  // which this attempt times out. Add the backoff, so that if this attempt fails, the leader waits the full
+  // backoff before it tries again.
   timers.stall += stall.patienceMs;
   beginLeadershipTransfer(context, to, { thenStepDown: true, reason: describeImpairment(cause) });
 }
@@ -88,8 +92,9 @@ function impairmentOf({ storageStalled, stateMachineStalled }: StallState): Impa
 }
 
 /**
- * Returns whether the other replicas could elect a leader and commit entries after this one steps down. They
- * always can if only its state machine is stalled, because this replica can still vote and write.
+ * Returns whether the other replicas could elect a leader and commit entries after this stalled leader steps
+ * down. They always can if only the leader's state machine is stalled, because it can then still vote and
+ * write to its disk.
  */
 function othersCanContinue(state: RaftState, cause: Impairment): boolean {
   if (cause === 'state-machine') return true;

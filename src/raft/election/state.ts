@@ -1,6 +1,9 @@
 import type { MemberId, RequestId } from '../identity.ts';
 
-/** The core's state for leadership transfers and for the stalls that trigger them. */
+/**
+ * The Raft core's state for leadership transfers, and for the stalls of a leader's storage or state machine
+ * that trigger a transfer.
+ */
 
 /**
  * A leadership transfer in progress, during which the leader accepts no proposals; see
@@ -10,10 +13,11 @@ export interface OngoingLeadershipTransfer {
   readonly leadershipTransferId: RequestId;
   readonly to: MemberId;
   /**
-   * Whether the leader steps down as soon as it has sent TimeoutNow. Set when the leader itself is stalled.
+   * Whether the leader steps down as soon as it has sent TimeoutNow to the transfer target. Set when the
+   * reason for the transfer is the leader's own stalled storage or state machine, or its nearly full disk.
    */
   readonly thenStepDown: boolean;
-  /** Whether TimeoutNow has been sent. */
+  /** Whether the leader has sent TimeoutNow to the target of this leadership transfer. */
   sent: boolean;
 }
 
@@ -30,7 +34,10 @@ export interface StallState {
    * replication/disk-space.ts.
    */
   spareBytes: number;
-  /** How long a stalled leader waits before it tries to transfer leadership. */
+  /**
+   * The current backoff: how long a leader whose disk or state machine is stalled waits before it tries to
+   * transfer leadership.
+   */
   patienceMs: number;
   transferredAt: number | null;
   /**

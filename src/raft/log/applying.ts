@@ -38,8 +38,8 @@ export function issueApply(context: Context): void {
   let to = from + options.applyEntriesMax - 1;
   if (to > commitIndex) to = commitIndex;
   const firstCached = firstCachedIndex(log);
-  // Limit a cached range to `applyBytesMax`. The core does not know the size of uncached entries, so the code
-  // that reads those from the storage applies the limit instead.
+  // Limit a range of cached entries that is to be applied to `applyBytesMax`. The core does not know the size
+  // of uncached entries, so the code that reads those from the storage applies the limit instead.
   if (from >= firstCached) to = lastWithin(log, { from, to, bytesMax: options.applyBytesMax });
   else if (to >= firstCached) to = firstCached - 1;
   state.applyingIndex = to;
@@ -47,8 +47,8 @@ export function issueApply(context: Context): void {
 }
 
 /**
- * Records that the state machine has applied all entries up to `index`. An index outside the issued range is
- * ignored.
+ * Records that the state machine has applied all entries up to `index`. An index outside the range that the
+ * core has asked it to apply is ignored.
  */
 export function onApplied(context: Context, index: Index): void {
   const { state } = context;

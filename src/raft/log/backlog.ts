@@ -21,8 +21,8 @@ export function backlogBytes(state: RaftState): number {
 }
 
 /**
- * Returns how many more bytes the write backlog can take. An empty backlog accepts any size, because
- * otherwise an entry larger than the limit could never be written.
+ * Returns how many more bytes of entries may be queued for writing to disk. If nothing is queued, any size is
+ * accepted, because otherwise an entry larger than `diskBacklogBytesMax` could never be written.
  */
 export function backlogCapacity(state: RaftState): number {
   const backlog = backlogBytes(state);

@@ -17,16 +17,17 @@ import { type SnapshotMeta, sameSnapshot } from './snapshot.ts';
 export function snapshotTaken(context: Context, meta: SnapshotMeta, keepFrom: Index): void {
   const { state } = context;
   const known = state.snapshot?.index ?? 0;
-  // A newer snapshot arrived from the leader in the meantime, so ignore this one.
+  // Ignore this local snapshot if a newer one arrived from the leader while it was being taken.
   if (meta.index < known) return;
-  // The snapshot may have the same index as the known one, if it was taken to replace a damaged snapshot. It
-  // then holds the same state, though its bytes may differ.
+  // A new snapshot may have the same index as the current one (`state.snapshot`), if it was taken because the
+  // current one is damaged. It then holds the same state, though its bytes may differ.
   if (state.snapshot === null || !sameSnapshot(meta, state.snapshot)) {
     checkTakenSnapshot(state, meta);
     state.snapshot = meta;
   }
-  // Update `keepFrom` even if the snapshot is already known. The snapshot found at startup is reported here
-  // too, because a crash may have occurred between storing that snapshot and compacting the log.
+  // Update `keepFrom`, the first log index to keep, even if the core already knows this snapshot. The
+  // snapshot found at startup is passed to this function too, because a crash may have occurred between
+  // storing that snapshot and compacting the log.
   if (keepFrom > state.keepFrom) state.keepFrom = keepFrom;
 }
 

@@ -25,8 +25,8 @@ export function moveFloor(
   const { log } = state;
   const { index, term, configuration } = floor;
   const before = currentConfiguration(state);
-  // Issue the write for any unwritten entries first. Once the compaction point has moved past them in the
-  // storage, they could no longer be appended.
+  // Submit any unwritten log entries to the storage first. Once the compaction point has moved past them in
+  // the storage, they could no longer be appended.
   issueWrite(context);
   const logMatches = termAt(log, index) === term;
   if (logMatches) {
@@ -46,8 +46,8 @@ export function moveFloor(
 }
 
 /**
- * Issues a write that records the in-memory floor (compaction point) in the storage, after any earlier
- * pending changes.
+ * Issues a storage write that persists the log's current floor (compaction point). Any earlier pending
+ * changes are written first.
  */
 export function issueFloor(context: Context): void {
   const { state } = context;

@@ -134,8 +134,8 @@ function lastOfWrite(log: LogState, from: Index): Index {
 }
 
 /**
- * The maximum size of one write, which always holds at least one entry. It fits a few messages, and is large
- * enough to amortize the cost of a sync.
+ * The maximum bytes of log entries in one storage write, except that a write can always hold one entry. The
+ * limit fits a few AppendEntries messages, and is large enough to amortize the cost of a sync.
  */
 const WRITE_BYTES_MAX = 1024 * 1024;
 
@@ -158,7 +158,9 @@ function issue(
   if (appendFrom !== null) state.issuedBytes += memoryBytesBetween(state.log, appendFrom - 1, endIndex);
   const { issuedBytes } = state;
   state.writes.push({ writeId, appendFrom, endIndex, hardState, issuedBytes });
-  // Fast path for nearly all writes: even an empty object spread takes longer than the rest of this function.
+  // Fast path for a write with no hard state change and no truncation, which is nearly every write. The
+  // general case below uses object spreads, and even an empty spread takes longer than the rest of this
+  // function.
   if (hardState === null && cutFrom === null) {
     effects.push({ kind: 'write', writeId, entries });
     return;
@@ -216,8 +218,9 @@ export function trimCache(state: RaftState): void {
 }
 
 /**
- * The cache limit for entries that are applied locally and stored on every peer. It is small because
- * short-lived objects are nearly free to garbage-collect, while long-lived ones must be moved and marked.
+ * The byte limit for cached log entries that are probably no longer needed, because they are applied locally
+ * and stored on every peer. It is small because short-lived objects are nearly free to garbage-collect, while
+ * long-lived ones must be moved and marked.
  */
 const UNNEEDED_CACHE_BYTES_MAX = 1024 * 1024;
 
@@ -232,8 +235,9 @@ function minPeerMatchIndex({ role, progress }: RaftState): Index {
 }
 
 /**
- * Returns the index after which entries count towards `uncommittedBytes`: the last entry that is committed or
- * was inherited from an earlier leader. Returns null if this replica is not the leader.
+ * Returns the index after which a leader's entries count towards its limit on uncommitted bytes. That is the
+ * index of the last entry that is committed or was inherited from an earlier leader. Returns null if this
+ * replica is not the leader.
  */
 export function uncommittedBaseIndex({ role, commitIndex, termStartIndex }: RaftState): Index | null {
   if (role !== 'leader' || termStartIndex === 0) return null;

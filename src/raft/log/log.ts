@@ -15,7 +15,7 @@ export interface LogState {
   floorIndex: Index;
   floorTerm: Term;
   lastIndex: Index;
-  /** The terms of the entries from floorIndex + 1 to lastIndex. */
+  /** The terms of the entries from floorIndex + 1 to lastIndex, run-length encoded. */
   runs: TermRun[];
   /** The most recent entries, consecutive and ending at lastIndex. `cacheBytesMax` bounds their size. */
   cache: Entry[];
@@ -94,7 +94,8 @@ export function lastIndexNotAfterTerm(
     if (candidate.term <= term) return { index: at, term: candidate.term };
     at = candidate.firstIndex - 1;
   }
-  // Entries up to the compaction point are committed, so the logs match there regardless of its term.
+  // Return the compaction point itself. Entries up to it are committed, so any two logs match there, whatever
+  // term was searched for.
   return { index: log.floorIndex, term: log.floorTerm };
 }
 
@@ -178,8 +179,8 @@ export function memoryBytesBetween(log: LogState, index: Index, to: Index): numb
 }
 
 /**
- * Returns the prefix sum at `index` (see `LogState.bytesThrough`). The index must be cached or directly
- * precede the cache.
+ * Returns the running total of entry sizes up to and including the entry at `index` (see
+ * `LogState.bytesThrough`). That entry must be cached or directly precede the first cached entry.
  */
 function bytesThrough(log: LogState, index: Index): number {
   const position = index - firstCachedIndex(log);
@@ -200,8 +201,8 @@ export function append(log: LogState, entry: Entry): void {
 }
 
 /**
- * Extends the log to `lastIndex` with entries that exist only in the storage, taking their terms from `runs`.
- * This empties the cache.
+ * Extends the in-memory log to `lastIndex` with entries that exist only in the storage, taking their terms
+ * from `runs`. This empties the entry cache, because the cache must be consecutive and end at the last index.
  */
 export function extendUncached(log: LogState, runs: readonly TermRun[], lastIndex: Index): void {
   for (const [position, { term, firstIndex }] of runs.entries()) {
@@ -277,8 +278,8 @@ function evictOldest(log: LogState, count: number): void {
 }
 
 /**
- * Returns the position in `log.runs` of the run that contains `index`. The last run is tried first, as it
- * nearly always matches.
+ * Returns the position in `log.runs` of the run (consecutive entries of one term) that contains `index`. The
+ * last run is tried first, as it nearly always matches.
  */
 function runOf(log: LogState, index: Index): number {
   let high = log.runs.length - 1;

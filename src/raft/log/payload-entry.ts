@@ -27,7 +27,8 @@ function fill(
   this.term = term;
   this.payload = payload;
 }
-// A constructor function is used because the prototype of a class cannot be replaced with Object.prototype.
+// Make the log entries that `new fill()` creates plain objects. `fill` is a constructor function and not a
+// class, because the prototype of a class cannot be replaced with Object.prototype.
 fill.prototype = Object.prototype;
 
 const Plain = fill as unknown as new (...fields: Parameters<typeof fill>) => PayloadEntry;

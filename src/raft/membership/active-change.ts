@@ -88,9 +88,9 @@ export function proposeMembership(
  */
 function isRejoiningAfterWipe(state: RaftState, member: Member): boolean {
   if (!isSilent(state, member)) return false;
-  // Find when this member was last heard from, counting its own join requests too. Only a join request that
-  // came later can be from a storage that replaced it; an earlier one may be from an older storage of the
-  // same node.
+  // Find when this member was last heard from, counting its own join requests too. A join request with the
+  // same node id and another incarnation (storage id) shows that the member's disk was wiped only if it
+  // arrived after that time. An earlier request may be from before the node had its current storage.
   const ownRequest = state.newcomers.find((one) => sameMember(one.member, member));
   const heardAt = Math.max(
     knownBoot(state, member)?.heardAt ?? Number.NEGATIVE_INFINITY,
@@ -158,8 +158,9 @@ export function revertJointToOldVoters(context: Context): boolean {
   const due = (confirmedAt ?? Number.NEGATIVE_INFINITY) + state.options.electionTimeoutMinMs;
   if (due <= state.now) return false;
   abort(context, change, 'a majority of the new voters is not responding');
-  // Restart the CheckQuorum timer from the old voters' last response. The timer is null if this leader is the
-  // only old voter, because it then needs no responses.
+  // The leader has returned to the old configuration, so move the time at which it steps down for lack of a
+  // quorum: count from the last heartbeat round that a majority of the old voters acknowledged. The timer is
+  // null if this leader is the only old voter, because it then needs no responses.
   if (state.timers.quorum !== null) state.timers.quorum = due;
   return true;
 }
@@ -304,8 +305,8 @@ function advanceCatchUp(context: Context, change: ActiveChange): void {
 }
 
 /**
- * For an automatic replacement, which the leader started because a member was silent, returns that member if
- * it is in contact again. The replacement is then unnecessary. Returns null otherwise.
+ * Returns the member that the leader is automatically replacing because it stopped responding, if that member
+ * is in contact again. The replacement is then unnecessary. Returns null otherwise.
  */
 function reachablePredecessor(state: RaftState, { automatic, before, plan }: ActiveChange): Member | null {
   if (!automatic) return null;

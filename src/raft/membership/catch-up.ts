@@ -25,7 +25,7 @@ export function newCatchUp({ log, now, options }: RaftState, member: Member): Ca
 
 /**
  * Updates the catch-up state of each learner that is to become a voter (dissertation 4.2.1). Returns whether
- * any of them changed in a way that is worth a progress event.
+ * any learner's state changed enough to be reported in a `membership-progress` event.
  */
 export function updateCatchUpRounds(state: RaftState, catchUp: readonly CatchUp[]): boolean {
   let hasChanged = false;
@@ -36,7 +36,10 @@ export function updateCatchUpRounds(state: RaftState, catchUp: readonly CatchUp[
   return hasChanged;
 }
 
-/** Returns the members that have not caught up and have made no progress for `catchUpTimeoutMs`. */
+/**
+ * Returns the future voters that have not caught up with the leader's log and have made no progress for
+ * `catchUpTimeoutMs`.
+ */
 export function overdueMembers({ now }: RaftState, catchUp: readonly CatchUp[]): Member[] {
   return catchUp.filter((one) => !one.caughtUp && now >= one.giveUpAt).map(({ member }) => member);
 }
@@ -50,8 +53,8 @@ export function allAreReady(state: RaftState, catchUp: readonly CatchUp[]): bool
 }
 
 /**
- * Extends the catch-up deadlines by the time that the leader itself was paused, which must not count against
- * the new members.
+ * Extends the deadlines by which new members must make progress in catching up with the log. `byMs` is the
+ * time that the leader's own process was paused, which must not count against those members.
  */
 export function extendCatchUpDeadlines(catchUp: readonly CatchUp[], byMs: number): void {
   for (const one of catchUp) {

@@ -25,8 +25,9 @@ export interface MembershipChange {
   readonly update?: readonly {
     readonly id: NodeId;
     /**
-     * Selects the member to update when two share the id, as they do while a server with a wiped disk is
-     * replacing its old incarnation. The default is the voter, or the only member with that id.
+     * Selects the member to update by its incarnation (storage id) when two members share a node id, as they
+     * do while a server with a wiped disk is replacing its old identity. The default is the voter, or the
+     * only member with that node id.
      */
     readonly incarnation?: Incarnation;
     readonly address?: string;
@@ -48,13 +49,16 @@ export type MembershipRefusal =
   | 'term-not-committed'
   /** Another membership change or a leadership transfer is in progress. */
   | 'change-in-progress'
-  /** The current configuration is not the expected one (compare-and-set failed). */
+  /**
+   * The current configuration does not have the id that the caller of the membership change expected
+   * (compare-and-set failed).
+   */
   | 'configuration-changed'
-  /** The configuration already matches the request. */
+  /** The membership change would have no effect, because the configuration already matches it. */
   | 'nothing-to-change'
   | 'unknown-member'
   | 'already-member'
-  /** The change names the same id more than once. */
+  /** The membership change names the same node id more than once. */
   | 'contradiction'
   | 'no-voters-left'
   /**
@@ -72,6 +76,8 @@ export type MembershipRefusal =
 export interface RefusedMembership {
   readonly accepted: false;
   readonly reason: MembershipRefusal;
-  /** A human-readable explanation that names the members involved. */
+  /**
+   * A human-readable explanation of why the membership change was refused, which names the members involved.
+   */
   readonly why: string;
 }

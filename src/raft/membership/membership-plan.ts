@@ -30,8 +30,8 @@ export interface MembershipPlan {
 /** The maximum size of one member's address and metadata, as measured by `memberBytes`. */
 export const MEMBER_BYTES_MAX = 4096;
 /**
- * The maximum size of a configuration, including retired incarnations. Every configuration entry and snapshot
- * carries a full copy.
+ * The maximum size of a cluster configuration, including its list of replaced member identities (`retired`).
+ * Every configuration entry and snapshot carries a full copy.
  */
 const CONFIGURATION_BYTES_MAX = 512 * 1024;
 const MEMBERS_MAX = 64;
@@ -147,9 +147,9 @@ class Draft {
   replace(id: NodeId, by: Member): void {
     const leaves = (one: Member): boolean => one.id === id && !sameMember(one, by);
     const leaving = [...this.#sets.voters, ...this.#sets.learners].filter(leaves);
-    // The replacement `by` inherits the role of the first leaving member. Voters are listed first, so if both
-    // a voter and a learner leave, `by` becomes a voter. `by` may already be listed as a learner that is
-    // waiting to take over.
+    // `leaving` lists the members that `by` replaces, and `by` inherits the role of the first one. Voters are
+    // listed first, so if both a voter and a learner leave, `by` becomes a voter. `by` may already be listed
+    // as a learner that is waiting to take over.
     const [predecessor] = leaving;
     const withReplacement = (set: readonly Member[]): Member[] =>
       set

@@ -85,7 +85,10 @@ export function configurationAt(state: RaftState, index: Index): Configuration {
   return found;
 }
 
-/** Processes the configurations that became committed when the commit index advanced from `from`. */
+/**
+ * Processes each configuration that became committed when the commit index advanced from `from`: records
+ * whether it makes this replica a member, and marks the joining nodes that it lists as admitted.
+ */
 export function onConfigurationsCommitted(state: RaftState, from: Index): void {
   for (const { index, configuration } of state.configurations) {
     if (index <= from || index > state.commitIndex) continue;

@@ -29,8 +29,8 @@ export function onNewcomersTimeout(state: RaftState): void {
 }
 
 /**
- * Marks the nodes that asked to join as no longer asking (`isSilent`) if this committed configuration lists
- * them at the address they requested, since they have been admitted.
+ * Records that nodes that asked to join have been admitted. Each one that this committed configuration lists
+ * at its requested address is marked as no longer asking (`isSilent`).
  */
 export function markAdmitted(state: RaftState, configuration: Configuration): void {
   if (state.timers.newcomers === null) return;

@@ -44,14 +44,15 @@ export function resumeReplacement(context: Context): void {
   if (state.change !== null) return;
   const { voters, learners } = currentConfiguration(state);
   for (const learner of learners) {
-    // Find the member that this learner is to replace: the one with the same node id and a different storage.
-    // That member can also be a learner, if it was demoted in the meantime.
+    // A learner may be a server that rejoined with a wiped disk. Find its old identity, which it is to
+    // replace: the member with the same node id and a different incarnation (storage id). That member can
+    // also be a learner, if it was demoted in the meantime.
     const predecessor = [...voters, ...learners].find(
       (one) => one.id === learner.id && !sameMember(one, learner),
     );
     if (predecessor === undefined || !isSilent(state, predecessor)) continue;
-    // Do not make a learner the replacement unless it is in contact: its own disk may have been wiped since
-    // it joined.
+    // Do not let a learner replace its old identity unless the learner is in contact: its disk may have been
+    // wiped again since it rejoined.
     if (!isInContact(state, learner)) continue;
     replace(context, learner);
     return;
@@ -63,8 +64,9 @@ function decideJoin(context: Context, from: ReplicaId, request: JoinRequest): Jo
   if (state.role !== 'leader') return 'ask-leader';
   const configuration = currentConfiguration(state);
   if (isMember(configuration, from)) return decideMemberJoin(context, from, request);
-  // An uncommitted configuration can still be rolled back, and a deposed leader may have an outdated one.
-  // Neither is a safe basis for refusing a node permanently.
+  // Decide the join request only if the latest configuration is committed and a quorum has recently confirmed
+  // this leader. An uncommitted configuration can still be rolled back, and a deposed leader may have an
+  // outdated one. Neither is a safe basis for refusing a node permanently.
   const latest = state.configurations[state.configurations.length - 1];
   const isSettled = latest !== undefined && latest.index <= state.commitIndex && !isJoint(configuration);
   if (!isSettled || !isLeadershipConfirmed(state)) return 'waiting-for-change';

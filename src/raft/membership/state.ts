@@ -17,36 +17,46 @@ export interface ConfigurationAt {
 export interface ActiveChange {
   readonly changeId: RequestId;
   phase: MembershipProgress['phase'];
-  /** The configuration before the change, which an abort restores. */
+  /** The configuration before the membership change, which is restored if the change is aborted. */
   before: Configuration;
   plan: Omit<MembershipPlan, 'accepted'>;
   /**
-   * Whether the leader started the change itself, to replace a silent member or to record a member's
-   * metadata.
+   * Whether the leader started the membership change itself, to replace a member that stopped responding or
+   * to record a member's metadata.
    */
   readonly automatic: boolean;
   readonly catchUp: readonly CatchUp[];
-  /** The index of the current phase's configuration entry. The next phase can begin once it is committed. */
+  /**
+   * The log index of the configuration entry for the current phase of the membership change. The next phase
+   * can begin once that entry is committed.
+   */
   index: Index;
   /**
-   * The time at which the change is aborted unless a majority of the new voters is in contact. Null until all
-   * new members have caught up.
+   * The time at which the membership change is aborted unless a majority of the new voters is in contact.
+   * Null until all new members have caught up.
    */
   quorumBy: number | null;
-  /** The reason for aborting the change, or an empty string if it is not being aborted. */
+  /** The reason for aborting the membership change, or an empty string if it is not being aborted. */
   reason: string;
 }
 
-/** The catch-up progress of a future voter; see catch-up.ts. */
+/**
+ * The progress of a learner that must catch up with the leader's log before it becomes a voter; see
+ * catch-up.ts.
+ */
 export interface CatchUp {
   readonly member: Member;
   roundTarget: Index;
   roundStartedAt: number;
   caughtUp: boolean;
-  /** The furthest position that the member has ever reached, in the log and in a snapshot transfer. */
+  /**
+   * The furthest position that the catching-up member has ever reached, in the log and in a snapshot
+   * transfer. Only getting beyond it counts as progress.
+   */
   reached: CatchUpPosition;
   /**
-   * The time at which the change is aborted if the member has not caught up and makes no further progress.
+   * The time at which the membership change is aborted if this new member has not caught up with the log and
+   * makes no further progress.
    */
   giveUpAt: number;
 }
@@ -65,6 +75,9 @@ export interface Newcomer {
   metadata: Metadata;
   heardAt: number;
   answer: JoinOutcome;
-  /** Whether the node has stopped sending join requests, or has been admitted. */
+  /**
+   * Whether the node is no longer asking to join, because its join requests have stopped or it has been
+   * admitted.
+   */
   isSilent: boolean;
 }

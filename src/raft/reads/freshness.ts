@@ -47,8 +47,9 @@ export function recordFreshness(state: RaftState, fresh: FreshAsOf): void {
 }
 
 /**
- * A freshness proof says that the log up to some index was current at some time. This function starts using
- * the pending proof to bound the staleness of reads, once the state machine has applied its index.
+ * Tightens the bound on the staleness of local reads when possible. A pending freshness proof says that the
+ * log up to some index was current at some time, and it takes effect here once the state machine has applied
+ * that index.
  */
 export function promoteFreshness(state: RaftState): void {
   const { freshness, appliedIndex } = state;
@@ -68,8 +69,8 @@ export function invalidateFreshness(state: RaftState): void {
 
 /**
  * Accounts for the monotonic clock having stopped for `byMs` while the machine was suspended. Every timestamp
- * that bounds the staleness of local reads becomes that much older, including those that the leader has yet
- * to return.
+ * that bounds the staleness of local reads becomes that much older, including those that were sent in
+ * heartbeat responses and that the leader has not echoed yet.
  */
 export function ageFreshness({ freshness }: RaftState, byMs: number): void {
   const aged = (fresh: FreshAsOf | null): FreshAsOf | null =>

@@ -29,7 +29,8 @@ export function holdsLease(state: RaftState): boolean {
   const { options, role, leaseForfeited, now } = state;
   if (role !== 'leader' || options.clockDriftMaxRatio === null || leaseForfeited) return false;
   const until = quorumValue(currentConfiguration(state), (member) => {
-    // The leader votes for no other candidate as long as it is leader.
+    // The leader's own promise not to vote never expires, because it votes for no other candidate as long as
+    // it is leader.
     if (sameMember(member, state.self)) return Number.MAX_VALUE;
     return progressOf(state, member)?.promisedUntil ?? 0;
   });

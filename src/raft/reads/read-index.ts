@@ -36,8 +36,8 @@ import { nextRound } from './waiting-reads.ts';
  */
 
 /**
- * Grants the pending reads that are confirmed, and sends the messages needed to confirm the rest. Runs in
- * every `takeEffects()` call.
+ * Grants the pending linearizable reads for which the leader has confirmed its leadership, and sends the
+ * heartbeats or ReadIndex request needed to confirm the rest. Runs in every `takeEffects()` call.
  */
 export function advanceReads(context: Context): void {
   const { state } = context;
@@ -59,10 +59,11 @@ export function handleReadIndexRequest(context: Context, from: ReplicaId, messag
     return;
   }
   const known = state.reads.find(({ asker }) => asker !== null && sameMember(asker, from));
-  // Ignore a retransmission, so that the read keeps waiting for its original heartbeat round and is not
-  // postponed.
+  // Ignore a retransmitted ReadIndex request, so that the read keeps waiting for its original heartbeat round
+  // and is not postponed.
   if (known?.asker?.boot === from.boot && known.readId.sequence >= readId.sequence) return;
-  // A newer request replaces the member's earlier one, so each member has at most one pending read here.
+  // A member's newer ReadIndex request replaces its earlier one, so the leader holds at most one pending read
+  // per member.
   state.reads = state.reads.filter((read) => read !== known);
   state.reads.push({ readId, asker: from, lease, round: nextRound(state) });
 }
@@ -83,8 +84,8 @@ export function handleReadIndexResponse(context: Context, from: ReplicaId, messa
     if (resolveMissingEnd(context, granted, index)) continue;
     context.effects.push({ kind: 'read-granted', readId: granted, index });
   }
-  // The index is the current leader's commit index, so advance to it now instead of waiting for the next
-  // heartbeat.
+  // The index in a ReadIndex response is the current leader's commit index, so advance the local commit index
+  // now instead of waiting for the next heartbeat.
   followCommit(context, index);
 }
 
@@ -92,12 +93,13 @@ function confirmReads(context: Context): void {
   const { state } = context;
   if (state.commitIndex < state.termStartIndex) return;
   grantConfirmedReads(context);
-  // Keep one round in flight at a time; reads that arrive meanwhile share the next one. A periodic heartbeat
-  // round counts too.
+  // Keep one heartbeat round in flight at a time to confirm reads; reads that arrive meanwhile share the next
+  // one. A periodic heartbeat round also counts as being in flight.
   const isRoundInFlight = state.reads.some(({ round }) => round !== null && round <= state.lastRound);
   if (isRoundInFlight || state.reads.length === 0) return;
   sendHeartbeats(context);
-  // A sole voter is a quorum by itself, so its round is already confirmed.
+  // A sole voter is a quorum by itself, so the heartbeat round that it has just started is already confirmed,
+  // and its reads can be granted now.
   grantConfirmedReads(context);
 }
 
@@ -129,7 +131,8 @@ function sendReadIndexRequest(context: Context): void {
   }
   const isSameLeader = asked !== null && sameMember(asked.leader, leader);
   if (isSameLeader && !asked.overdue) return;
-  // A retransmission keeps the original read id, because the leader may already be confirming it.
+  // A ReadIndex request that is resent to the same leader keeps its original read id, because that leader may
+  // already be confirming the read.
   const readId = isSameLeader ? asked.readId : last.readId;
   const covered = reads.filter((read) => read.readId.sequence <= readId.sequence);
   state.asked = {

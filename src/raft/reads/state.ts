@@ -23,13 +23,18 @@ export interface PendingRead {
 export interface InflightReadIndex {
   readonly readId: RequestId;
   readonly leader: MemberId;
-  /** The time at which the request was last sent. */
+  /** The time at which the ReadIndex request was last sent to the leader. */
   askedAt: number;
-  /** Whether the response is overdue, so that the request should be resent. */
+  /**
+   * Whether the leader's response to the ReadIndex request is overdue, so that the request should be resent.
+   */
   overdue: boolean;
 }
 
-/** The proofs that bound the staleness of local reads; see freshness.ts. */
+/**
+ * The evidence of how recently the local state machine was up to date, which bounds the staleness of local
+ * reads; see freshness.ts.
+ */
 export interface Freshness {
   /**
    * The latest freshness proof (a log index that was current at a known time) whose index the state machine

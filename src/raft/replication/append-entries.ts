@@ -115,10 +115,10 @@ export function onLeaderContact(context: Context, from: ReplicaId): Acknowledgem
 }
 
 /**
- * Handles an AppendEntries or InstallSnapshot as a sign of who leads. Large messages can be queued on a slow
- * link for seconds, and arrive long after the leader has died. So only the first message of a term counts as
- * contact and resets the election timer. After that only heartbeats do, because they are not queued behind
- * data.
+ * Records that `from` is the leader of the current term, after an AppendEntries or InstallSnapshot from it.
+ * Large messages can be queued on a slow link for seconds, and arrive long after the leader has died. So only
+ * the first message of a term counts as contact and resets the election timer. After that only heartbeats do,
+ * because they are not queued behind data.
  */
 export function onLeaderData(context: Context, from: ReplicaId): Acknowledgement {
   const { acknowledgement } = context.state.owed;
@@ -212,8 +212,9 @@ function truncateConflict(context: Context, index: Index): void {
     );
   }
   truncateFrom(context, index);
-  // End any repair of entries that the disk lost. Those entries came after the conflict, so they are not in
-  // the leader's log and are no longer needed.
+  // The log is being truncated at a conflict with the leader's log, so stop fetching any entries that the
+  // disk lost. Those entries came after the conflict, so they are not in the leader's log and are no longer
+  // needed.
   state.repairing = false;
 }
 
@@ -236,7 +237,7 @@ function throwCommittedConflict(state: RaftState, index: Index): never {
 export function followCommit(context: Context, leaderCommit: Index): void {
   const { verifiedIndex } = context.state;
   advanceCommitIndex(context, leaderCommit < verifiedIndex ? leaderCommit : verifiedIndex);
-  // If the commit made this replica the only voter, the leader has removed itself and stepped down, so
-  // campaign now.
+  // If the newly committed configuration makes this replica the only voter, the old leader has removed itself
+  // and stepped down, so campaign now.
   if (canLeadAlone(context.state)) armElectionTimer(context);
 }

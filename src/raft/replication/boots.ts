@@ -8,8 +8,8 @@ import { restartProgress } from './progress.ts';
 import type { KnownBoot } from './state.ts';
 
 /**
- * A replica remembers the boot number (restart count) of every sender. Once it remembers this many, it evicts
- * a non-member's record before it adds another.
+ * The number of senders whose boot number (restart count) a replica remembers. At this limit, it evicts the
+ * record of a sender that is not a cluster member before it adds another.
  */
 const KNOWN_MAX = 128;
 

@@ -30,7 +30,10 @@ import { cancelRead, requestRead } from '../reads/waiting-reads.ts';
  *   leader as the entry at `missing`, so the log up to there is the same as before.
  */
 
-/** The part of the storage's damage report that the core needs. */
+/**
+ * The description of the log damage that the storage found when it was opened, limited to the fields that the
+ * Raft core needs.
+ */
 export interface FoundDamage {
   /** The missing ranges in the middle of the log. Empty if the tail of the log is missing. */
   readonly holes: readonly unknown[];
@@ -39,8 +42,9 @@ export interface FoundDamage {
 }
 
 /**
- * Returns the last position that may have been acknowledged and lost: the later of the one recorded in the
- * hard state and the one found during this startup.
+ * Returns the last log position that this replica may have acknowledged before its disk lost entries. It is
+ * the later of two: the position that an earlier run recorded in the hard state, and the one implied by
+ * damage found at this startup.
  */
 export function missingAtStart(hardState: HardState, damage: FoundDamage | null): MissingEntries | null {
   const known = hardState.missing ?? null;
@@ -53,8 +57,9 @@ export function missingAtStart(hardState: HardState, damage: FoundDamage | null)
 }
 
 /**
- * Returns whether a log that ends at `last` is at least as up-to-date as the lost entries (paper 5.4.1). An
- * unknown missing index counts as later than every entry of its term.
+ * Returns whether a log that ends at `last` is at least as up-to-date (paper 5.4.1) as `missing`, the last
+ * position that this replica may have acknowledged before its disk lost entries. If the index of `missing` is
+ * unknown, it counts as later than every entry of its term.
  */
 export function isPastMissing(
   missing: MissingEntries | undefined,
@@ -126,8 +131,8 @@ export function onRepaired(
   }
   extendUncached(state.log, recovered.runs, recovered.lastIndex);
   state.durable.index = recovered.lastIndex;
-  // Writes that were issued while the missing entries were being fetched neither append nor truncate. So when
-  // they complete, the log is still durable up to its repaired end.
+  // Any pending writes were issued while the lost entries were being fetched from peers, so they neither
+  // append nor truncate. When they complete, the log is therefore still durable up to its repaired end.
   for (const write of state.writes) write.endIndex = recovered.lastIndex;
   const later = recovered.configurations.filter(({ index }) => index > lastIndex);
   for (const { index, configuration } of later) state.configurations.push({ index, configuration });

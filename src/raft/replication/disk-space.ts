@@ -61,7 +61,8 @@ export function spareBytes({ stall }: RaftState): number {
 
 /**
  * Returns the last index that the leader sends to a peer whose disk is nearly full, or null if it sends no
- * entries. Only an uncommitted no-op or configuration justifies sending any.
+ * entries. It sends entries only to commit its no-op, which reads depend on, or a configuration, which may
+ * add members with free space.
  */
 export function lastIndexForNearlyFull(state: RaftState): Index | null {
   const { commitIndex, termStartIndex } = state;

@@ -120,7 +120,8 @@ function roundSentAt({ rounds }: RaftState, round: number): number | null {
 
 /**
  * Discards the send times of heartbeat rounds older than `electionTimeoutMaxMs`, because a response to such a
- * round no longer proves recent contact. They are removed in batches because reads can create many rounds.
+ * round no longer proves recent contact. The times are removed in batches, because linearizable reads start
+ * additional rounds, so the list can be long.
  */
 function pruneOldRounds({ rounds, now, options }: RaftState): void {
   const before = now - options.electionTimeoutMaxMs;
@@ -146,7 +147,8 @@ function confirmQuorum(context: Context): void {
 }
 
 /**
- * Stops tracking removed members once they have acknowledged their removal or their grace period has expired.
+ * Makes the leader stop sending to members that were removed from the configuration, once they have
+ * acknowledged their removal or the time allowed for that has passed.
  */
 function removeDepartedPeers(state: RaftState): void {
   if (state.progress.every(({ departing }) => departing === null)) return;

@@ -49,14 +49,15 @@ export interface Progress {
   inflight: { readonly lastIndex: Index; readonly bytes: number; readonly round: number }[];
   inflightBytes: number;
   /**
-   * The latest heartbeat round at the time the probe in flight was sent, or null if no probe is in flight.
-   * The next probe is sent after the peer responds to this one or acknowledges a later round.
+   * The number of the latest heartbeat round when the leader sent its unanswered probe (an append that tests
+   * where the logs match), or null if there is no such probe. The next probe is sent after the peer responds
+   * to this one or acknowledges a later round.
    */
   probeRound: number | null;
   /**
-   * Whether entries may have been lost: the peer acknowledged a heartbeat round but lacks entries sent before
-   * it. They could also still be on a slow link. The next probe carries no entries and queues behind them, so
-   * any entries still missing when it arrives are lost.
+   * Whether entries sent to the peer may have been lost: it acknowledged a heartbeat round but lacks entries
+   * sent before that round. They could also still be on a slow link. To find out, the leader sends an empty
+   * append, which queues behind them, so any entries still missing when it arrives are lost.
    */
   inDoubt: boolean;
   /** The latest heartbeat round that the peer has acknowledged, or 0 if there is none. */
@@ -70,8 +71,8 @@ export interface Progress {
   promisedUntil: number | null;
   /**
    * A timestamp from one of the peer's heartbeat responses. Once a quorum has acknowledged a later heartbeat
-   * round, the leader returns it to the peer, which uses it to bound the staleness of its reads. If null, the
-   * next timestamp is recorded.
+   * round, the leader echoes the timestamp to the peer, which uses it to bound the staleness of its reads.
+   * Null if no timestamp is waiting, in which case the one in the peer's next response is stored.
    */
   stamped: PendingStamp | null;
   /**
@@ -89,11 +90,14 @@ export interface Progress {
   /** The snapshot transfer to the peer in `snapshot` mode, or null in other modes. */
   transfer: SnapshotTransfer | null;
   /**
-   * The time of the peer's last progress while it catches up on the entries after a snapshot. Null if it is
-   * not doing so.
+   * The time at which a peer that has installed a snapshot last made progress on the log entries that follow
+   * it. Null unless the peer is catching up on those entries.
    */
   recoveringAt: number | null;
-  /** Set once the current configuration no longer lists the peer. */
+  /**
+   * The state of notifying the peer of its removal from the cluster. Null as long as the current
+   * configuration lists the peer.
+   */
   departing: Departing | null;
   /**
    * The uncommitted entries that the peer forwarded to this leader, or null if there are none. Callers on the
@@ -105,8 +109,8 @@ export interface Progress {
 
 /**
  * A timestamp from a follower's heartbeat response, and the first heartbeat round that the leader starts
- * after receiving it. Once a quorum acknowledges that round, the leader has proved that it still led at that
- * time.
+ * after receiving it. Once a quorum acknowledges that round, the leader knows that it was still the leader
+ * when the follower took the timestamp.
  */
 export interface PendingStamp {
   readonly boot: number;
@@ -117,7 +121,10 @@ export interface PendingStamp {
 /** The state of a snapshot transfer to one peer; see snapshot-transfer.ts. */
 export interface SnapshotTransfer {
   readonly snapshot: SnapshotMeta;
-  /** The phase to report in the `snapshot-transfer` event when the peer first responds. */
+  /**
+   * Whether this snapshot transfer is a first attempt or a restart. The `snapshot-transfer` event reports
+   * this when the peer first responds, unless the peer already has part of the snapshot.
+   */
   readonly begins: 'begun' | 'restarted';
   /**
    * The offset up to which the peer has written the snapshot. Null until the peer first reports it; no data
@@ -127,23 +134,27 @@ export interface SnapshotTransfer {
   /** The offset of the next chunk to send; `acknowledgedOffset <= nextOffset <= snapshot.size`. */
   nextOffset: number;
   /**
-   * The unacknowledged chunks, oldest first, each with the latest heartbeat round at the time it was sent.
+   * The snapshot chunks that the peer has not acknowledged, oldest first, each with the number of the latest
+   * heartbeat round at the time it was sent.
    */
   inflight: { readonly endOffset: number; readonly round: number }[];
   /**
-   * Whether chunks may have been lost, as in `Progress.inDoubt`. The leader then queries the peer's offset.
+   * Whether snapshot chunks may have been lost, because the peer acknowledged a heartbeat sent after them but
+   * not the chunks. The leader then asks the peer how much of the snapshot it has.
    */
   inDoubt: boolean;
-  /** Set after a chunk was lost. The leader then sends one chunk at a time until one is acknowledged. */
+  /**
+   * Set after a snapshot chunk was lost. The leader then sends one chunk at a time until one is acknowledged.
+   */
   cautious: boolean;
   /**
    * The latest heartbeat round at the time the leader last asked the peer how much of the snapshot it has.
    * The leader asks again only after the peer has acknowledged a later round. Null if it may ask now.
    */
   askedRound: number | null;
-  /** The chunk that is being read from the leader's storage, or null. */
+  /** The snapshot chunk that is being read from the leader's storage, or null. */
   loading: { readonly loadId: RequestId; readonly offset: number; readonly length: number } | null;
-  /** The time at which the peer last made progress. */
+  /** The time at which the peer last made progress in receiving the snapshot. */
   progressAt: number;
 }
 
@@ -152,10 +163,14 @@ export interface Departing {
   /** The index of the configuration entry that removes the peer. */
   readonly index: Index;
   /**
-   * The time at which the leader stops tracking the peer, even if the peer has not learned of its removal.
+   * The time at which the leader stops sending to a removed peer, even if the peer has not learned of its
+   * removal.
    */
   readonly until: number;
-  /** The first heartbeat round that reported the removal to the peer as committed, or null before then. */
+  /**
+   * The first heartbeat round that told a removed peer that its removal is committed, or null if none has
+   * yet.
+   */
   toldRound: number | null;
 }
 
@@ -194,12 +209,18 @@ export function newProgress(member: Member, boot: number | null, nextIndex: Inde
   };
 }
 
-/** Records that the peer forwarded proposals whose last entry is at index `last`. */
+/**
+ * Records that the peer forwarded proposals to this leader, the last of which is at index `last`, so that the
+ * leader notifies the peer as soon as they are committed.
+ */
 export function recordForwarded(progress: Progress, last: Index): void {
   progress.awaited = { from: progress.awaited?.from ?? last, to: last };
 }
 
-/** Resets the progress of a peer that has restarted. Only its record of heartbeat contact remains valid. */
+/**
+ * Resets the leader's replication state for a peer that has restarted, because the peer may have lost entries
+ * that were not durable. The record of which heartbeats it has acknowledged remains valid, and is kept.
+ */
 export function restartProgress(progress: Progress, boot: number, nextIndex: Index): void {
   progress.boot = boot;
   progress.earlierMatchIndex = Math.max(progress.earlierMatchIndex, progress.matchIndex);
@@ -213,8 +234,9 @@ export function restartProgress(progress: Progress, boot: number, nextIndex: Ind
 }
 
 /**
- * Switches to `probe` mode. Every mode change goes through here and clears the flow-control window, so that
- * stale in-flight state cannot block the new mode.
+ * Switches a peer to `probe` mode, in which the leader sends one append at a time to find where the logs
+ * match. Every mode change goes through this function, which clears the record of in-flight appends so that
+ * stale ones cannot block the new mode.
  */
 export function becomeProbe(progress: Progress, nextIndex: Index): void {
   progress.mode = 'probe';
@@ -250,8 +272,8 @@ export function recordVerified(leader: WindowOwner, progress: Progress, verified
     lastSent + 1 < firstCachedIndex(log)
       ? Math.max(0, options.inflightBytesMax - progress.inflightBytes)
       : bytesBetween(log, lastSent, verifiedIndex);
-  // The peer has received every in-flight append, so merge the newly confirmed entries into the last one. A
-  // separate record would count against `inflightMessagesMax`.
+  // The peer has received every in-flight append, and further entries too. Add those entries to the record of
+  // the last append, because a separate record would count against `inflightMessagesMax`.
   const last = progress.inflight.pop();
   progress.inflightBytes -= last?.bytes ?? 0;
   recordSent(progress, { lastIndex: verifiedIndex, bytes: bytes + (last?.bytes ?? 0), round: lastRound });
@@ -270,7 +292,8 @@ export function becomeSnapshot(progress: Progress, transfer: SnapshotTransfer): 
 }
 
 /**
- * Returns whether the flow-control window allows another append. The last append may exceed the byte limit.
+ * Returns whether the limits on in-flight messages and bytes allow another append to the peer. An append is
+ * allowed while any bytes remain, so the last one may exceed the byte limit.
  */
 export function windowHasCapacity(progress: Progress, options: RaftOptions): boolean {
   return (

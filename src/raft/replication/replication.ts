@@ -90,7 +90,8 @@ export function onAcknowledged(
 ): void {
   if (recordMatch(progress, matchIndex)) {
     const { state } = context;
-    // A peer that received a snapshot has caught up once it has all committed entries.
+    // A peer that is catching up on the entries after a snapshot has finished doing so once it has all
+    // committed entries.
     if (progress.recoveringAt !== null)
       progress.recoveringAt = matchIndex < state.commitIndex ? state.now : null;
     advanceCommit(context);
@@ -99,7 +100,8 @@ export function onAcknowledged(
     endTransferAt(context, progress, { matchIndex, verifiedIndex });
     return;
   }
-  // A probe compares the logs at nextIndex - 1, so this response shows that the probe succeeded.
+  // In probe mode the leader is testing whether the peer's log matches its own at nextIndex - 1. A
+  // `verifiedIndex` at or above that index shows that it does.
   if (progress.mode === 'probe' && verifiedIndex >= progress.nextIndex - 1) {
     becomeReplicate(context.state, progress, verifiedIndex);
   } else if (progress.mode === 'replicate') {
@@ -195,7 +197,8 @@ function sendEntries(context: Context, progress: Progress): void {
     recordSent(progress, { lastIndex, bytes: batch.bytes, round: state.lastRound });
   }
   if (!progress.inDoubt || progress.probeRound !== null) return;
-  // Send an empty append as a probe. The peer rejects it if any earlier entries were lost.
+  // Entries sent to this peer may have been lost, so send an empty append to find out. The peer rejects it if
+  // it lacks any of the earlier entries.
   sendAppend(context, progress, []);
   progress.probeRound = state.lastRound;
 }

@@ -6,8 +6,8 @@ import { stampNow } from '../reads/freshness.ts';
 import type { RaftState } from '../state.ts';
 
 /**
- * Sends the vote requests, votes and acknowledgements whose state has become durable; see log/durability-rules.ts for
- * the rules. Runs in every `takeEffects()` call.
+ * Sends the vote requests, votes and acknowledgements that were waiting for a disk write, once the term, vote
+ * or entries that they report are durable; see log/durability-rules.ts. Runs in every `takeEffects()` call.
  */
 export function sendDurableResponses(context: Context): void {
   const { state } = context;
@@ -29,8 +29,8 @@ function acknowledge(context: Context): void {
   const { leader, round, saidMatchIndex, appendOwed } = acknowledgement;
   const { verifiedIndex } = state;
   const { term } = state.hardState;
-  // Acknowledge an append with no new entries immediately, and any other append as its entries become
-  // durable.
+  // Respond to AppendEntries whenever more entries have become durable. If all received entries are durable
+  // already, as after a duplicate or empty append, respond immediately.
   const shouldAcknowledgeAppend = matchIndex > saidMatchIndex || (appendOwed && matchIndex === verifiedIndex);
   if (round > 0) {
     send(context, leader, {

@@ -42,7 +42,8 @@ export function handleInstallSnapshot(context: Context, from: ReplicaId, message
   const receiving = findOrStartTransfer(context, message);
   if (receiving === null) return;
   if (hasNewData(receiving, message)) enqueueChunk(context, receiving, message);
-  // Respond now only if no chunk is being written. Otherwise the response is sent when that write completes.
+  // The message has no new snapshot data. Report the written offset to the leader now, unless a chunk is
+  // being written, in which case the offset is reported when that write completes.
   else if (receiving.handedOffset === receiving.writtenOffset) sendOffset(context, receiving);
 }
 
@@ -77,8 +78,8 @@ export function onSnapshotStored({ state }: Context, transferId: RequestId): voi
 }
 
 /**
- * Discards a snapshot that failed verification. The leader learns that it must restart the transfer when it
- * next queries the offset.
+ * Discards a received snapshot that failed verification. The leader learns that it must restart the transfer
+ * when it next asks how much of the snapshot this follower has.
  */
 export function onSnapshotFailed({ state }: Context, transferId: RequestId): void {
   if (state.receiving !== null && hasTransferId(state.receiving, transferId)) state.receiving = null;
@@ -105,7 +106,10 @@ export function finishReceiving(context: Context): void {
   }
 }
 
-/** Installs a stored snapshot. This never decreases the term, the commit index or the applied index. */
+/**
+ * Installs a snapshot that was received from a leader and is now durable. This never decreases the term, the
+ * commit index or the applied index.
+ */
 function install(context: Context, snapshot: SnapshotMeta): void {
   const { state } = context;
   const { index, term, configuration } = snapshot;
@@ -119,7 +123,8 @@ function install(context: Context, snapshot: SnapshotMeta): void {
     // The snapshot covers only committed entries, so it cannot conflict with the current leader's log, or
     // with a prefix verified against that log.
     if (state.role === 'leader' || index <= state.verifiedIndex) throwLeaderConflict(state, snapshot);
-    // End any campaign in progress, because its vote requests described the log that is being replaced.
+    // End any campaign in progress, because its vote requests described the log that the snapshot is
+    // replacing.
     becomeFollower(context, state.hardState.term, 'a snapshot replaced its log');
   }
   if (state.role === 'leader') return;
@@ -192,17 +197,18 @@ function enqueueChunk(
   const { waiting } = receiving;
   const isQueued = waiting.some((chunk) => chunk.offset === offset && chunk.data.length >= data.length);
   const queueLimit = context.state.options.snapshotChunksInflightMax;
-  // If the queue is full, drop the chunk. The leader will resend it.
+  // Queue the snapshot chunk for writing unless it is already queued. If the queue is full, drop the chunk
+  // unless it is the next one needed; the leader will resend it.
   if (!isQueued && (waiting.length < queueLimit || offset <= receiving.handedOffset))
     waiting.push({ offset, data });
-  // If the chunk starts beyond the expected offset and nothing is being written, an earlier chunk is missing.
-  // Report the expected offset.
+  // If the snapshot chunk starts beyond the expected offset and nothing is being written, an earlier chunk is
+  // missing. Report the expected offset to the leader.
   const isGap = offset > receiving.handedOffset && receiving.handedOffset === receiving.writtenOffset;
   if (isGap) sendOffset(context, receiving);
   submitNextChunk(context, receiving);
 }
 
-/** Submits the next queued chunk to the storage, if the previous chunk has been written. */
+/** Submits the next queued snapshot chunk to the storage, if the previous chunk has been written. */
 function submitNextChunk(context: Context, receiving: ReceivingSnapshot): void {
   const { snapshot, handedOffset, writtenOffset, transferId } = receiving;
   if (handedOffset > writtenOffset || receiving.complete) return;

@@ -61,8 +61,9 @@ export function onSnapshotLoaded(context: Context, loadId: RequestId, data: Uint
   const loading = transfer?.loading;
   if (progress === undefined || transfer == null || loading == null) return;
   if (data === null || data.length !== loading.length) {
-    // The chunk could not be read: a newer snapshot may have replaced the file, or the disk may be failing
-    // temporarily. Restart with the latest snapshot after the peer's next heartbeat response.
+    // The snapshot chunk could not be read: a newer snapshot may have replaced the file, or the disk may be
+    // failing temporarily. Restart the transfer with the latest snapshot after the peer's next heartbeat
+    // response.
     emitTransferEvent(context, progress, transfer, 'failed');
     restart(state, progress);
     return;
@@ -98,7 +99,7 @@ export function handleInstallSnapshotResponse(
     return;
   }
   const { transfer } = progress;
-  // Ignore a late response for a transfer that has ended or been replaced.
+  // Ignore a late response for a snapshot transfer that has ended or been replaced.
   if (transfer === null || !isSameSnapshotAs(transfer, message)) return;
   if (message.offset > transfer.snapshot.size) drop(context, from.id, 'malformed');
   else onOffset(context, progress, transfer, message.offset);
@@ -106,7 +107,8 @@ export function handleInstallSnapshotResponse(
 
 /**
  * Updates a snapshot transfer when the peer acknowledges heartbeat round `round`. Unacknowledged chunks sent
- * before that round may be lost, so they are marked as in doubt.
+ * before that round may be lost, so the transfer is marked (`inDoubt`) for the leader to ask how much the
+ * peer has.
  */
 export function onTransferRound(progress: Progress, round: number): void {
   const { transfer } = progress;
@@ -157,8 +159,8 @@ function onOffset(context: Context, progress: Progress, transfer: SnapshotTransf
     transfer.inflight = transfer.inflight.filter(({ endOffset }) => endOffset > offset);
     if (offset > transfer.nextOffset) resumeAt(transfer, offset);
   } else if (offset === acknowledgedOffset && transfer.inDoubt) {
-    // The leader asked for the peer's offset after sending the unacknowledged chunks, and the offset has not
-    // moved, so those chunks were lost.
+    // After sending the unacknowledged snapshot chunks, the leader asked how much of the snapshot the peer
+    // has. The reported offset has not moved, so those chunks were lost and must be resent.
     resumeAt(transfer, offset);
     transfer.cautious = true;
   } else if (offset < acknowledgedOffset && (mayHaveLostChunks || acknowledgedOffset === snapshot.size)) {
@@ -168,8 +170,8 @@ function onOffset(context: Context, progress: Progress, transfer: SnapshotTransf
   } else {
     return;
   }
-  // The peer has the entire snapshot. Give it until the next heartbeat round to make it durable before
-  // querying again.
+  // The peer has written the entire snapshot. Give the peer until the next heartbeat round to make the
+  // snapshot durable before asking for its progress again.
   if (offset === snapshot.size) transfer.askedRound = lastRound;
 }
 
@@ -182,8 +184,9 @@ function resumeAt(transfer: SnapshotTransfer, offset: number): void {
 }
 
 /**
- * Switches the transfer to the latest snapshot if no data has been sent yet, or if the log has been compacted
- * past the one being sent. In the second case the peer would need another snapshot afterwards anyway.
+ * Switches a snapshot transfer to the leader's latest snapshot if no data has been sent yet, or if the log
+ * has been compacted past the snapshot being sent. In the second case the peer would need another snapshot
+ * afterwards anyway.
  */
 function switchToLatestSnapshot(state: RaftState, progress: Progress, transfer: SnapshotTransfer): void {
   const { snapshot, acknowledgedOffset } = transfer;

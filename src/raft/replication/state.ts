@@ -4,7 +4,7 @@ import type { SnapshotMeta } from '../log/snapshot.ts';
 
 /** The core's replication state, apart from the leader's per-peer progress (progress.ts). */
 
-/** The latest known boot (process run) of one member. */
+/** The latest process run (boot) of one member that this replica has received a message from. */
 export interface KnownBoot {
   readonly member: MemberId;
   /** The highest boot number (restart count) seen from the member. */
@@ -27,9 +27,12 @@ export interface KnownBoot {
  * them in round-robin order.
  */
 export interface SnapshotPacing {
-  /** The earliest time at which the next chunk may be sent, or null if there is no restriction. */
+  /**
+   * The earliest time at which the rate limit allows the next snapshot chunk to be sent, or null if there is
+   * no restriction.
+   */
   until: number | null;
-  /** The peer that was sent the last chunk. */
+  /** The peer that was sent the last snapshot chunk, so that peers can be served in round-robin order. */
   served: MemberId | null;
 }
 
@@ -39,26 +42,29 @@ export const noPacing: SnapshotPacing = { until: null, served: null };
 export interface ReceivingSnapshot {
   readonly transferId: RequestId;
   readonly snapshot: SnapshotMeta;
-  /** The latest term in which a leader sent this snapshot. */
+  /** The latest term in which a leader sent a message about this incoming snapshot. */
   term: Term;
-  /** The offset up to which data has been submitted to the storage, one chunk at a time. */
+  /** The offset up to which the incoming snapshot has been submitted to the storage, one chunk at a time. */
   handedOffset: number;
   /**
-   * The offset up to which data has been written, which is reported to the leader. It never exceeds the
-   * submitted offset.
+   * The offset up to which the storage has written the incoming snapshot, which is reported to the leader. It
+   * never exceeds `handedOffset`, up to which data has been submitted to the storage.
    */
   writtenOffset: number;
   /**
-   * A small, unordered queue of chunks that arrived out of order or while another chunk was being written.
+   * A small, unordered queue of snapshot chunks that arrived out of order or while another chunk was being
+   * written.
    */
   waiting: { readonly offset: number; readonly data: Uint8Array }[];
   /**
-   * Whether the last byte has been submitted to the storage. The transfer then ends as stored or failed
-   * without further messages.
+   * Whether the last byte of the incoming snapshot has been submitted to the storage. No more messages from
+   * the leader are needed then: the storage either stores the snapshot or reports that it failed
+   * verification.
    */
   complete: boolean;
   /**
-   * Whether the snapshot is verified and durable. It is installed as soon as no entries are being applied.
+   * Whether the incoming snapshot is verified and durable. It is installed as soon as the state machine is
+   * not applying any entries.
    */
   stored: boolean;
 }

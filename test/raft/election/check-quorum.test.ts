@@ -88,7 +88,7 @@ describe('the hold-off in which a replica does not vote after startup', () => {
     expect(n1.takeSent()).toEqual([{ kind: 'VoteResponse', term: 5, granted: true }]);
   });
 
-  test('a follower that restarts still refuses to vote against its leader', () => {
+  test('a follower that restarts still refuses to vote for another candidate while its leader may rely on that', () => {
     const cluster = new Cluster(['n1', 'n2', 'n3']);
     cluster.elect('n1');
     cluster.crash('n2');

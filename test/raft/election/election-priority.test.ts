@@ -19,7 +19,7 @@ describe('election priority', () => {
     }
   });
 
-  test('when the preferred replica crashes, low priority delays the next election by only a bounded time', () => {
+  test('when the highest-priority replica crashes, the low priority of the others delays the next election by only a bounded time', () => {
     for (const seed of seeds) {
       const cluster = withPriorities({ n2: 0, n3: 0 }, seed);
       cluster.run(2000);
@@ -31,7 +31,7 @@ describe('election priority', () => {
     }
   });
 
-  test('the delay for low priority halves with each election timeout, and resets on contact with a leader', () => {
+  test("a low-priority replica's extra delay before campaigning halves with each election timeout, and resets on contact with a leader", () => {
     const cluster = withPriorities({ n3: 0 });
     cluster.elect('n1');
     cluster.run(300);

@@ -50,7 +50,7 @@ describe('pre-vote (dissertation 9.6)', () => {
     expect(n1.state.role).toBe('pre-candidate');
   });
 
-  test('a pre-candidate does not yield to a non-voter', () => {
+  test('a replica keeps requesting pre-votes when a non-voter requests them at the same time', () => {
     const n1 = new Single();
     n1.at(n1.core.deadline ?? 0);
     n1.receive('n9', requestPreVote(2));
@@ -108,7 +108,7 @@ describe('pre-vote (dissertation 9.6)', () => {
     expect(leader?.core?.state.hardState.term).toBe(term);
   });
 
-  test('the leader stays in place when one follower can reach only the other follower', () => {
+  test('the leader is not deposed when one of two followers loses contact with it but can still reach the other follower', () => {
     const cluster = new Cluster(['n1', 'n2', 'n3'], { options: { clockGapMs: 250 } });
     cluster.elect('n1');
     const term = cluster.core('n1').state.hardState.term;

@@ -27,7 +27,7 @@ function clusterAfterLeaderRemoval(): Cluster {
   return cluster;
 }
 
-test('a sole voter does not campaign while the leader that removed itself may still be leading', () => {
+test('a replica left as the only voter does not campaign while the old leader, which removed itself, may still be leading', () => {
   const cluster = clusterAfterLeaderRemoval();
   const until = cluster.now + cluster.options.electionTimeoutMinMs;
   for (const act of [() => {}, () => cluster.start('b')]) {
@@ -41,7 +41,7 @@ test('a sole voter does not campaign while the leader that removed itself may st
   expect(cluster.now).toBeGreaterThanOrEqual(until);
 });
 
-test('a sole voter becomes leader as soon as it learns that its configuration is committed', () => {
+test('a replica left as the only voter becomes leader as soon as it learns that the configuration that made it so is committed', () => {
   const cluster = clusterAfterLeaderRemoval();
   const before = cluster.now;
   cluster.run(cluster.options.heartbeatIntervalMs + 10);

@@ -76,7 +76,7 @@ describe('a leader whose disk or state machine stalls (ZOO S12)', () => {
     expect(cluster.leaders).toHaveLength(1);
   });
 
-  test('transfers leadership after a clock jump, even though no follower acknowledges a new entry', () => {
+  test('transfers leadership after a clock jump to a follower that persisted its pending entry before the jump', () => {
     const cluster = clusterWithLeader();
     cluster.replica('n1').disk.persistsAtOnce = false;
     cluster.propose('n1', 'x');
@@ -88,7 +88,7 @@ describe('a leader whose disk or state machine stalls (ZOO S12)', () => {
     expect(cluster.leaders).toHaveLength(1);
   });
 
-  test('transfers leadership when its write backlog is full and a snapshot covers its whole log', () => {
+  test('transfers leadership even when it cannot append because its write backlog is full, and a snapshot covers its whole log', () => {
     const cluster = clusterWithLeader({
       messageBytesMax: 100,
       inflightBytesMax: 200,

@@ -33,7 +33,7 @@ describe('applying committed entries', () => {
     expect(n1.applies.at(-1)).toEqual({ kind: 'apply', from: 7, to: 7 });
   });
 
-  test('applied() ignores an index that was never emitted or is already applied', () => {
+  test('applied() ignores an index that the core has not asked to have applied, or that is already applied', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 1]) });
     n1.core.applied(0, 3);
     expect(n1.drain().state.appliedIndex).toBe(0);
@@ -104,7 +104,7 @@ describe('applying committed entries', () => {
   });
 });
 
-describe('the entry cache', () => {
+describe('the in-memory cache of log entries', () => {
   test('exceeds its limit to keep entries that are not durable, and evicts them once they are', () => {
     const n1 = new Single({ configuration: alone, options: { cacheBytesMax: 5480 } }).persistAll();
     const one = entryMemoryBytes({ kind: 'command', index: 1, term: 1, payload: new Uint8Array(84) });
@@ -123,7 +123,7 @@ describe('the entry cache', () => {
   });
 });
 
-describe('the entry cache of a leader', () => {
+describe("a leader's in-memory cache of log entries", () => {
   const MIB = 1024 * 1024;
 
   /** Proposes `count` commands of 10 kB. Each is acknowledged by `peers` and then applied. */

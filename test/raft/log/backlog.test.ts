@@ -77,7 +77,7 @@ describe('a follower whose disk hangs', () => {
     expect(n1.state.log.lastIndex).toBe(2);
   });
 
-  test("keeps its backlog bounded when successive leaders overwrite each other's entries", () => {
+  test("keeps the entries waiting for its disk bounded when successive leaders overwrite each other's entries", () => {
     const n1 = followerWithHungDisk();
     let sentBytes = 0;
     for (let term = 2; term < 40; term += 1) {
@@ -124,7 +124,7 @@ describe('a leader whose disk is slower than those of a quorum', () => {
   });
 });
 
-describe("the leader's in-flight window for a follower", () => {
+describe("the leader's flow-control window of in-flight appends for a follower", () => {
   const one = entryBytes(command(1, 1, 'x'));
   const heartbeatResponse = (round: number, matchIndex: number, verifiedIndex: number) =>
     ({
@@ -164,7 +164,7 @@ describe("the leader's in-flight window for a follower", () => {
     expect(progressOf(n1)).toMatchObject({ matchIndex: 6, nextIndex: 11, inflightBytes: 4 * one });
   });
 
-  test('counts unpersisted entries from an earlier leader, even if their size is unknown', () => {
+  test('counts entries that the follower received from an earlier leader and has not persisted, even if their size is unknown', () => {
     const entries = logOf(voters, [1, 1, 1, 1, 1, 1, 1, 1, 1]);
     const n1 = new Single({ entries, options: { messageBytesMax: one, inflightBytesMax: 2 * one } }).lead();
     // The follower has all entries, but only the first is durable. The leader has not cached them, so it does
@@ -285,7 +285,7 @@ describe("the leader's in-flight window for a follower", () => {
   });
 });
 
-describe('a range of entries to apply', () => {
+describe('a batch of committed entries that the core passes to the state machine', () => {
   test('is limited by applyBytesMax, but has at least one entry', () => {
     const n1 = new Single({ configuration: votersOf('n1'), options: { applyBytesMax: 200 } }).persistAll();
     n1.core.propose(
@@ -302,7 +302,7 @@ describe('a range of entries to apply', () => {
     expect(ranges).toEqual(['2..3', '4..5', '6..6', '7..7']);
   });
 
-  test('ends at the same index as a naive sum of the entry sizes', () => {
+  test('ends at the same index under applyBytesMax as a reference that adds up the entry sizes one by one', () => {
     fc.assert(
       fc.property(
         fc.array(fc.nat(300), { minLength: 1, maxLength: 30 }),

@@ -92,7 +92,7 @@ describe('the floor (compaction point) of the log', () => {
     expect(n1.writes.length).toBe(1);
   });
 
-  test('advances when a known snapshot is reported again with fewer entries to retain', () => {
+  test('advances when snapshotTaken is called again for the same snapshot with fewer entries to retain', () => {
     const n1 = follower(9);
     n1.core.snapshotTaken(0, snapshot(8), 5);
     n1.drain();
@@ -102,7 +102,7 @@ describe('the floor (compaction point) of the log', () => {
     expect(n1.state.log.floorIndex).toBe(6);
   });
 
-  test('is persisted in a separate write, after the earlier entries', () => {
+  test('is persisted in a write of its own, after any entries that were still unwritten', () => {
     const n1 = follower(9);
     const entries = logOf(voters, Array(12).fill(1)).slice(10);
     n1.core.receive(0, {
@@ -130,7 +130,7 @@ describe('the floor (compaction point) of the log', () => {
   });
 });
 
-describe('the configuration at the floor (compaction point)', () => {
+describe("the cluster configuration recorded at the log's floor (compaction point)", () => {
   const second = { ...votersOf('n1', 'n2', 'n3', 'n4'), id: '3.1' };
   const third = { ...votersOf('n1', 'n2'), id: '6.1' };
   const changing = (): Single => {
@@ -175,7 +175,7 @@ describe('the configuration at the floor (compaction point)', () => {
     expect(n1.core.configurationAt(8)).toEqual(third);
   });
 
-  test('must match a snapshot taken at that index, or snapshotTaken throws', () => {
+  test('must equal the configuration in a snapshot taken at the same index, or snapshotTaken throws', () => {
     const n1 = changing();
     expect(() => n1.core.snapshotTaken(0, snapshot(5, 1, { configuration: third }), 1)).toThrow(
       'the snapshot is at 5/1 with configuration 6.1, but the log holds 5/1 with configuration 3.1',
@@ -350,7 +350,7 @@ describe('a leader that is sending a snapshot to a peer', () => {
   }
   const floor = (cluster: Cluster): Index => cluster.core('n1').state.log.floorIndex;
 
-  test('does not compact the entries after that snapshot', () => {
+  test('does not compact the log entries that follow that snapshot, because the peer needs them next', () => {
     const cluster = pinning(5, 5);
     expect(floor(cluster)).toBe(7);
     cluster.compact('n1');
@@ -363,7 +363,7 @@ describe('a leader that is sending a snapshot to a peer', () => {
     expect(floor(cluster)).toBe(12);
   });
 
-  test('compacts those entries if there are more than snapshotPinnedEntriesMax', () => {
+  test('compacts the entries that follow that snapshot if there are more than snapshotPinnedEntriesMax', () => {
     const cluster = pinning(6, 5);
     cluster.compact('n1');
     expect(floor(cluster)).toBe(13);
@@ -372,7 +372,7 @@ describe('a leader that is sending a snapshot to a peer', () => {
     expect(cluster.replica('n3').applied).toEqual(cluster.replica('n1').applied);
   });
 
-  test('compacts those entries once the transfer stops making progress', () => {
+  test('compacts the entries that follow that snapshot once the transfer stops making progress', () => {
     const cluster = pinning(5, 1000);
     cluster.compact('n1');
     const noChunks = {

@@ -47,7 +47,7 @@ const terms = fc.array(fc.constantFrom(0, 0, 0, 1, 2), { maxLength: 25 }).map((s
 });
 
 describe('term lookup in a log', () => {
-  test('agrees with a plain array', () => {
+  test('agrees with a plain array of terms', () => {
     fc.assert(
       fc.property(terms, (list) => {
         const log = logOfTerms(list);
@@ -59,7 +59,7 @@ describe('term lookup in a log', () => {
     );
   });
 
-  test('agrees with a plain array after a prefix is compacted', () => {
+  test('agrees with a plain array of terms after a prefix is compacted', () => {
     fc.assert(
       fc.property(terms, fc.array(fc.nat(25), { minLength: 1, maxLength: 3 }), (list, floors) => {
         const log = logOfTerms(list);
@@ -116,7 +116,7 @@ describe('term lookup in a log', () => {
     expect([4, 5, 6, 7, 8].map((index) => termAt(log, index))).toEqual([null, 2, 3, 3, null]);
   });
 
-  test('agrees with a plain array after a suffix is truncated', () => {
+  test('agrees with a plain array of terms after a suffix is truncated', () => {
     fc.assert(
       fc.property(terms, fc.nat(25), (list, keep) => {
         const log = logOfTerms(list);
@@ -170,7 +170,7 @@ describe('countMatching counts the leading entries of a message that the log alr
   });
 });
 
-describe('lastIndexNotAfterTerm', () => {
+describe('lastIndexNotAfterTerm finds the last entry up to an index whose term is at most a given term', () => {
   // Columns: terms of the log, highest index, highest term, expected index, expected term.
   test.each([
     [[1, 1, 1, 1, 4, 4, 4, 4, 4], 9, 2, 4, 1],
@@ -208,7 +208,7 @@ describe('lastIndexNotAfterTerm', () => {
   });
 });
 
-describe('the entry cache', () => {
+describe('the in-memory cache of log entries', () => {
   const size = entryBytes(command(1, 1, 'x'));
   const held = entryMemoryBytes(command(1, 1, 'x'));
   const filled = (count: number): LogState => {
@@ -227,14 +227,14 @@ describe('the entry cache', () => {
     expect(cachedRange(log, 8, 11)).toBe(null);
   });
 
-  test('never evicts entries beyond the given index, even when over its byte limit', () => {
+  test('never evicts entries beyond the index that the caller allows, even when over its byte limit', () => {
     const log = filled(10);
     evict(log, 5, held);
     expect(firstCachedIndex(log)).toBe(6);
     expect(cacheBytes(log)).toBe(held * 5);
   });
 
-  test('evicts only when a quarter of its entries can go, because eviction moves the remaining ones', () => {
+  test('evicts only when at least a quarter of its entries can be evicted, because each eviction shifts all remaining ones in the array', () => {
     const log = filled(16);
     evict(log, 3, held);
     expect(firstCachedIndex(log)).toBe(1);

@@ -202,7 +202,7 @@ describe("a replica's responses depend on what is durable", () => {
     expect(n1.takeSent()).toEqual([accepted(1, 3)]);
   });
 
-  test('the term, truncation and entries of one message go into one write', () => {
+  test('the new term, the log truncation and the entries from one AppendEntries go into one storage write', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1, 1]) });
     append(n1, 'n2', 4, [1, 1], [command(2, 3), command(3, 4)]);
     expect(n1.writes).toMatchObject([{ hardState: { term: 4, votedFor: null }, cutFrom: 2 }]);
@@ -236,7 +236,7 @@ describe("a replica's responses depend on what is durable", () => {
     expect(n1.takeSent()).toEqual([accepted(4, 5, 6)]);
   });
 
-  test('a leader replicates an entry before persisting it, and counts itself only afterwards', () => {
+  test('a leader replicates an entry before persisting it, and counts itself towards the quorum only afterwards', () => {
     const n1 = new Single().lead();
     n1.core.propose(n1.now, [{ kind: 'noop' }]);
     n1.drain();

@@ -5,7 +5,7 @@ import { Single } from '../single.ts';
 
 const payload = (bytes: number): Uint8Array => new Uint8Array(bytes).fill(1);
 
-describe('a session entry', () => {
+describe('a log entry for client sessions', () => {
   it('has the same size as a command with an equally long payload', () => {
     const position = { index: 1, term: 1 };
     for (const bytes of [0, 1, 1_000]) {

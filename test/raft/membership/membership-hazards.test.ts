@@ -76,7 +76,7 @@ describe('a sole voter that is being replaced', () => {
     return cluster;
   };
 
-  test('cannot win an election alone in the joint configuration, and a leader is elected once messages flow again', () => {
+  test('cannot win an election alone in the joint configuration, and a leader is elected once it can reach its successor again', () => {
     const cluster = replacing();
     cluster.network = [];
     cluster.crash('a');
@@ -197,7 +197,7 @@ describe('adding voters when one of them cannot catch up', () => {
     expect(cluster.history('a')).not.toContain('abde|ab|');
   });
 
-  test('is aborted when the snapshot never passes its digest check', () => {
+  test('is aborted when the snapshot sent to that voter keeps failing its digest check', () => {
     const cluster = new ChangingCluster('abc', 'd', { snapshotChunkBytes: 400 });
     cluster.elect('a');
     cluster.run(500);
@@ -256,7 +256,7 @@ describe('automatic replacement of an unresponsive member by the same node with 
     }
   });
 
-  test('continues with the newest incarnation when the member is wiped a second time', () => {
+  test("continues with the newest incarnation when the member's disk is wiped a second time", () => {
     const cluster = new ChangingCluster('abcde');
     cluster.elect('a');
     cluster.run(2000);
@@ -282,7 +282,7 @@ describe('automatic replacement of an unresponsive member by the same node with 
   });
 });
 
-test('a wiped member that is demoted while it rejoins is replaced as a learner', () => {
+test('a member that is demoted while it rejoins with a wiped disk replaces its old identity as a learner', () => {
   const cluster = new ChangingCluster('abcd');
   cluster.elect('a');
   cluster.run(2000);
@@ -302,7 +302,7 @@ test('a wiped member that is demoted while it rejoins is replaced as a learner',
   ]);
 });
 
-test('a membership change that is waiting for a wiped member to catch up is aborted so that the member can rejoin', () => {
+test('a membership change that is waiting for a member whose disk was wiped to catch up is aborted, so that the member can rejoin', () => {
   const cluster = new ChangingCluster('abc', 'd');
   cluster.elect('a');
   cluster.run(2000);
@@ -337,7 +337,7 @@ test('a membership change is refused if it would have to wait for a wiped member
   });
 });
 
-test('an old JoinRequest from an earlier incarnation does not abort the addition of the current one', () => {
+test("a JoinRequest from a node's earlier incarnation does not abort a change that adds its current incarnation", () => {
   const cluster = new ChangingCluster('abc', 'd');
   cluster.elect('a');
   cluster.run(2000);
@@ -361,7 +361,7 @@ describe('a leader that was paused briefly', () => {
     expect(cluster.core('a').state.clockAnomalies).toBe(1);
   };
 
-  test('completes the replacement of a wiped member', () => {
+  test('still replaces the old identity of a member that rejoins with a wiped disk', () => {
     const cluster = new ChangingCluster('abc', '', { clockGapMs: 250 });
     cluster.elect('a');
     cluster.run(2000);
@@ -431,7 +431,7 @@ describe('a leader that was paused briefly', () => {
 });
 
 describe('answers to a JoinRequest', () => {
-  test('a leader without recent contact with a quorum only tells the requester to wait', () => {
+  test('a leader without recent contact with a quorum does not decide the request, and tells the requester to wait', () => {
     const cluster = new ChangingCluster('abc', '', { clockGapMs: 250 });
     cluster.elect('a');
     cluster.run(3000);
@@ -442,7 +442,7 @@ describe('answers to a JoinRequest', () => {
 });
 
 describe('a data directory restored from an older copy', () => {
-  test('is detected, and answered with boot-went-back, by a leader to which it had acknowledged more entries', () => {
+  test('is detected by a leader to which the replica had acknowledged more entries, which refuses it with boot-went-back', () => {
     const cluster = new ChangingCluster('abc');
     cluster.elect('a');
     cluster.run(500);

@@ -12,7 +12,7 @@ const configurationOf = (voters: string, outgoing = '', learners = ''): Configur
   retired: [],
 });
 
-describe('the highest value that a quorum has reached', () => {
+describe('the highest value, such as a match index, that a quorum has reached', () => {
   // Columns: voters, outgoing voters, learners, value reached by each member, expected value.
   test.each([
     ['', '', '', {}, 0],

@@ -226,7 +226,7 @@ describe('log replication (paper 5.3)', () => {
     expect(conflict).toThrow('has a conflicting entry at 3, but the local log is committed up to 3');
   });
 
-  test('a follower throws if a leader replaces an entry that it sent in the same term', () => {
+  test('a follower throws if a leader sends a different entry for an index that it already sent in the same term', () => {
     const n1 = new Single({ entries: logOf(voters, [1]) });
     const send = (term: Term) => () =>
       n1.receive('n2', {

@@ -30,7 +30,7 @@ describe('follower and candidate crashes (paper 5.5)', () => {
     expect(cluster.core('n1').state.hardState.term).toBe(2);
   });
 
-  test('a leader sends an unresponsive follower fewer appends than its in-flight limit', () => {
+  test('a leader sends an unresponsive follower fewer appends in total than the limit on in-flight appends', () => {
     const cluster = new Cluster(['n1', 'n2', 'n3']);
     cluster.elect('n1');
     cluster.run(200);

@@ -130,7 +130,7 @@ describe('the two phases of joint consensus (paper 6, figure 11)', () => {
     },
   );
 
-  test('a change that only the old leader has is rolled back when another leader is elected', () => {
+  test("a configuration entry that only the old leader's log has is rolled back when another leader is elected", () => {
     const cluster = enteringJoint();
     cluster.crash('a');
     cluster.network = [];
@@ -158,7 +158,7 @@ describe('the two phases of joint consensus (paper 6, figure 11)', () => {
   });
 });
 
-describe('the three further issues of reconfiguration (paper 6)', () => {
+describe('new servers, a removed leader and removed servers in a membership change (paper 6)', () => {
   test('new servers with empty logs do not block commits, because they do not vote until they have caught up', () => {
     const cluster = new ChangingCluster('a', 'bcde');
     cluster.runUntil(() => cluster.core('a').state.role === 'leader');

@@ -126,7 +126,7 @@ describe('leadership transfer (dissertation 3.10)', () => {
     expect(cluster.leaders.map(({ id }) => id)).toEqual(['n2']);
   });
 
-  test('a duplicate TimeoutNow is dropped because its term is stale', () => {
+  test('a duplicate TimeoutNow is dropped as stale, because the first one made the target enter a new term', () => {
     const cluster = clusterWithLeader();
     cluster.transfer('n1', 'n2');
     const [timeoutNow] = cluster.network;
@@ -183,7 +183,7 @@ describe('leadership transfer (dissertation 3.10)', () => {
     expect(cluster.leaders.map(({ id }) => id)).toEqual(['d']);
   });
 
-  test('a concurrent membership change is paused, so the target still wins', () => {
+  test('a concurrent membership change appends no entry during the transfer, so the target still wins its election', () => {
     for (let delivered = 0; delivered < 25; delivered += 1) {
       const cluster = new ChangingCluster('abc', 'd');
       cluster.elect('a');

@@ -60,7 +60,7 @@ describe('catching up new servers (dissertation 4.2.1)', () => {
     expect([...rounds]).toEqual([22]);
   });
 
-  test('the change is aborted if the new server makes no progress', () => {
+  test('the membership change is aborted if the new server makes no progress', () => {
     const cluster = adding({ catchUpTimeoutMs: 5000 });
     cluster.run(4990, withoutEntries);
     expect(cluster.outcome('a')).toBeUndefined();
@@ -70,7 +70,7 @@ describe('catching up new servers (dissertation 4.2.1)', () => {
     expect(cluster.eventsOf('a', 'membership-ended').at(-1)?.reason).toBe('d made no progress for 5000 ms');
   });
 
-  test('the change is not aborted if the new server makes slow progress', () => {
+  test('the membership change is not aborted if the new server makes slow progress', () => {
     const cluster = adding({ catchUpTimeoutMs: 5000, messageBytesMax: 1 });
     // One entry arrives every three seconds.
     let appends = 0;
@@ -87,7 +87,7 @@ describe('catching up new servers (dissertation 4.2.1)', () => {
     expect(cluster.outcome('a')).toBe('completed');
   });
 
-  test('the leader finds the start of an empty log after a single rejection', () => {
+  test("the leader learns from a single AppendEntries rejection that a new server's log is empty", () => {
     const cluster = adding();
     let probes = 0;
     cluster.onSend = (_replica, { message }) => {

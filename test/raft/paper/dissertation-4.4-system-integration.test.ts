@@ -3,7 +3,7 @@ import { ChangingCluster } from '../changing-cluster.ts';
 import { memberOf } from '../sample-log.ts';
 import { Single } from '../single.ts';
 
-describe('system integration (dissertation 4.4)', () => {
+describe("membership changes from an operator's point of view (dissertation 4.4, system integration)", () => {
   test('a cluster can be bootstrapped with one server and grown one server at a time', () => {
     const cluster = new ChangingCluster('a', 'bcde');
     cluster.run(100);

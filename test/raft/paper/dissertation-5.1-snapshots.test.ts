@@ -49,7 +49,7 @@ describe('snapshotting memory-based state machines (dissertation 5.1)', () => {
     expect(cluster.core('a').state.configurations).toEqual([{ index: 10, configuration }]);
   });
 
-  test("a truncated configuration entry after the snapshot rolls back to the snapshot's configuration", () => {
+  test("truncating the only configuration entry after a snapshot restores the snapshot's configuration", () => {
     const cluster = clusterWithCommands(2, 'd');
     cluster.compact('a');
     cluster.change('a', { add: [{ ...memberOf('d'), role: 'learner' }] });

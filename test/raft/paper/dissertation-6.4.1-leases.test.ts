@@ -34,7 +34,7 @@ function leaderWithHoldOff(promiseMs: number, options = {}): Single {
 
 const dropAll = (): boolean => false;
 
-describe('using clocks to reduce messaging for read-only queries (dissertation 6.4.1)', () => {
+describe('leader leases, which use clocks to serve reads with fewer messages (dissertation 6.4.1)', () => {
   test('the lease starts when the heartbeat round is sent, and lasts as long as followers promise not to vote, minus clock drift', () => {
     const n1 = leaderWithHoldOff(500);
     const sentAt = n1.state.rounds[0]?.sentAt ?? 0;
@@ -65,7 +65,7 @@ describe('using clocks to reduce messaging for read-only queries (dissertation 6
     expect(holdsLease(n1.state)).toBe(false);
   });
 
-  test('a heartbeat response that promises no time without voting (promiseMs 0) grants no lease', () => {
+  test('a heartbeat response in which the follower promises to withhold its vote for 0 ms (promiseMs) grants no lease', () => {
     expect(holdsLease(leaderWithHoldOff(0).state)).toBe(false);
     expect(holdsLease(leaderWithHoldOff(1).state)).toBe(true);
   });
@@ -109,7 +109,7 @@ describe('using clocks to reduce messaging for read-only queries (dissertation 6
     expect(cluster.grantedAt('n2', readId)).toBe(2);
   });
 
-  test('a batch of follower reads uses the lease only if all of them allow it', () => {
+  test("a follower's ReadIndex request for several reads uses the lease only if every one of them is a lease read", () => {
     const cluster = leased();
     const n2 = cluster.core('n2');
     for (const lease of [true, false, true]) n2.requestRead(cluster.now, lease);

@@ -8,7 +8,7 @@ function heartbeat(round: number, freshness: Heartbeat['freshness'] = null): Hea
   return { kind: 'Heartbeat', term: 1, round, leaderCommit: 0, freshness };
 }
 
-describe('the staleness bound of a follower', () => {
+describe("a follower's upper bound on the staleness of its local reads", () => {
   /** Returns a follower that has just sent a heartbeat response stamped with its local time, 1000. */
   function stamped(): Single {
     const n1 = new Single({ options: { clockGapMs: 1_000_000 } });
@@ -18,14 +18,14 @@ describe('the staleness bound of a follower', () => {
     return n1;
   }
 
-  test("is the age, by the follower's clock, of its own timestamp that the leader echoed in a heartbeat", () => {
+  test('is the age of a timestamp that the follower sent in a heartbeat response and the leader later echoed', () => {
     const n1 = stamped();
     n1.now = 1200;
     n1.receive('n2', heartbeat(2, { boot: 1, stamp: 1000, index: 0 }));
     expect(n1.core.staleness(1250)).toBe(250);
   });
 
-  test('is unknown after its clock steps back, until the leader echoes a later timestamp', () => {
+  test('is unknown after its clock steps back, until the leader echoes a timestamp from a later heartbeat response', () => {
     const n1 = stamped();
     // After the step back, the follower cannot know how long ago its clock read 1000.
     n1.at(400);
@@ -38,7 +38,7 @@ describe('the staleness bound of a follower', () => {
     expect(n1.core.staleness(520)).toBe(20);
   });
 
-  test('is not established by an echoed timestamp from before a restart or from the future', () => {
+  test('is not established when the leader echoes a follower timestamp from before a restart or from the future', () => {
     const n1 = stamped();
     n1.receive('n2', heartbeat(2, { boot: 2, stamp: 900, index: 0 }));
     n1.receive('n2', heartbeat(3, { boot: 1, stamp: 1001, index: 0 }));
@@ -64,7 +64,7 @@ describe('the staleness bound of a follower', () => {
   });
 });
 
-describe('the staleness bound of a leader', () => {
+describe("a leader's upper bound on the staleness of its local reads", () => {
   test("is unknown until an entry from the leader's term is committed", () => {
     const n1 = new Single().lead();
     n1.receive('n2', {
@@ -88,7 +88,7 @@ describe('the staleness bound of a leader', () => {
     expect(cluster.staleness('n1')).toBe(0);
   });
 
-  test('is unknown for a sole voter that has just started, although its first heartbeat round needs no response', () => {
+  test('is unknown for a sole voter that has just started and applied nothing, even though it is a quorum by itself', () => {
     const configuration = { ...votersOf('n1'), learners: [memberOf('n2')] };
     const n1 = new Single({ entries: logOf(configuration, [1, 1, 1]) }).persistAll();
     expect(n1.state).toMatchObject({ role: 'leader', appliedIndex: 0 });

@@ -13,7 +13,7 @@ const notTo =
     !ids.includes(to.id);
 
 describe('a linearizable read', () => {
-  test("that may not use the leader's lease is not granted along with a later read that may", () => {
+  test("that requires a heartbeat round is not granted early when a later read is granted from the leader's lease", () => {
     const cluster = clusterWithLeader(leases);
     const linearizable = cluster.read('n1');
     const byLease = cluster.read('n1', { lease: true });
@@ -55,7 +55,7 @@ describe('a linearizable read', () => {
     expect(cluster.grantedAt('n2', second)).toBe(null);
   });
 
-  test("on a learner is granted like any other, but a learner's response confirms no read", () => {
+  test("on a learner is granted like any other, but a learner's heartbeat response does not help confirm a read", () => {
     const cluster = clusterWithLeader();
     cluster.core('n1').proposeMembership(cluster.now, { demote: ['n3'] }, null);
     cluster.drain(cluster.replica('n1'));
@@ -76,7 +76,7 @@ describe('a linearizable read', () => {
     expect(n1.state.reads).toEqual([]);
   });
 
-  test("replaces the same peer's earlier request on the leader, so each peer takes one slot", () => {
+  test("from a peer replaces that peer's earlier ReadIndex request on the leader, so the leader holds at most one per peer", () => {
     const n1 = new Single().lead();
     for (let sequence = 1; sequence <= 50; sequence += 1) {
       n1.receive('n2', { kind: 'ReadIndexRequest', term: 2, readId: { boot: 1, sequence }, lease: false });
@@ -113,7 +113,7 @@ describe('a linearizable read', () => {
   });
 });
 
-describe('continuous reads', () => {
+describe('continuous linearizable reads', () => {
   /** Requests a read every 20 ms for 800 ms, so that heartbeat rounds follow each other without a break. */
   function readOn(cluster: Cluster, passes: (envelope: Envelope) => boolean): void {
     for (let time = 0; time < 40; time += 1) {
@@ -122,7 +122,7 @@ describe('continuous reads', () => {
     }
   }
 
-  test('do not delay the resending of a lost TimeoutNow', () => {
+  test('do not delay the resending of a lost TimeoutNow during a leadership transfer', () => {
     const cluster = clusterWithLeader();
     cluster.transfer('n1', 'n2');
     expect(cluster.inFlight('TimeoutNow')).toHaveLength(1);

@@ -263,10 +263,10 @@ const scenarios: Readonly<Record<PlantedBug, (bug: PlantedBug | null) => Checked
   },
 };
 
-describe("ReadOracle and the core's invariant checks", () => {
+describe("the checker of read indexes and staleness bounds (ReadOracle) and the core's invariant checks", () => {
   test.each(Object.keys(scenarios) as PlantedBug[])('detect the bug where %s', (bug) => {
     expect(() => scenarios[bug](bug)).toThrow(
-      /was committed before|has a conflicting entry|the index of the usable freshness proof is applied/,
+      /was committed before|has a conflicting entry|the log index that the current staleness bound depends on is applied/,
     );
   });
 

@@ -35,7 +35,7 @@ function requestVote(cluster: Cluster, id: string, lastLogIndex: number, lastLog
   return sent.flatMap((message) => (message.kind === 'VoteResponse' ? [message.granted] : []));
 }
 
-describe('the recorded position of the last entry that a damaged log may have acknowledged', () => {
+describe('the last log position that a replica may have acknowledged before its disk lost entries', () => {
   test.each([
     // `known` is from the hard state, `end` is the log end found by recovery, and `missing` is the expected
     // result.
@@ -103,7 +103,7 @@ function repairedWithoutAppends(): { cluster: Cluster; joinAnswers: string[] } {
   return { cluster, joinAnswers };
 }
 
-describe('a replica that lost acknowledged but uncommitted entries, and already counts as recovered', () => {
+describe('a replica whose disk lost acknowledged but uncommitted entries, and that has recovered all committed ones', () => {
   test('keeps reporting the loss to its leader, so it is not mistaken for a restored backup', () => {
     const { cluster, joinAnswers } = repairedWithoutAppends();
     cluster.run(300);
@@ -314,7 +314,7 @@ describe('a replica whose disk lost entries', () => {
     expect(cluster.core('n2').deadline).toBeNull();
   });
 
-  test('at both the end and the middle of its log keeps its record of the loss until the gap in the middle is resolved', () => {
+  test('from both the end and the middle of its log keeps the loss recorded in its hard state until the repair of the middle has ended', () => {
     const cluster = threeWithEntries();
     cluster.crash('n2');
     cluster.damage('n2', 8, 8, true);

@@ -73,7 +73,7 @@ const heartbeatResponse = (round: number, matchIndex: Index, verifiedIndex = mat
     stamp: 0,
   }) as const;
 
-describe('the window of in-flight appends', () => {
+describe("the leader's flow-control window of in-flight appends to a follower", () => {
   test('fills without waiting for responses, and advances with each response', () => {
     const n1 = leading({ inflightMessagesMax: 2 });
     propose(n1, 4);
@@ -186,7 +186,7 @@ describe('lost appends are resent without a retransmission timer', () => {
     expect(progressOf(n1)).toMatchObject({ mode: 'replicate', inflightBytes: 2 * ENTRY_BYTES });
   });
 
-  test('a lost probe is resent, without entries, only after the response to a later heartbeat', () => {
+  test('a lost probe (an append that tests where the logs match) is resent, without entries, only after the response to a later heartbeat', () => {
     const n1 = new Single().lead();
     expect(progressOf(n1).probeRound).toBe(1);
     n1.receive('n2', heartbeatResponse(1, 0));
@@ -233,7 +233,7 @@ describe('lost appends are resent without a retransmission timer', () => {
 });
 
 describe('a peer that restarted', () => {
-  test('is probed again, and its matchIndex is reset', () => {
+  test('has its matchIndex reset by the leader, which probes again for where the logs match', () => {
     const n1 = leading();
     propose(n1, 2);
     n1.receive('n2', accept(4));
@@ -302,7 +302,7 @@ describe("a peer that needs entries that are not in the leader's cache", () => {
     return n1;
   }
 
-  test('is probed without a disk read, and then sent entries loaded from disk', () => {
+  test('is first probed for where the logs match, without a disk read, and then sent entries loaded from disk', () => {
     const n1 = behind();
     expect(n1.loads).toEqual([]);
     expect(appends(n1)).toMatchObject([{ prevLogIndex: 4, prevLogTerm: 1, entries: [] }]);

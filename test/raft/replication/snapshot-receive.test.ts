@@ -119,7 +119,7 @@ describe('snapshot chunks on a follower', () => {
     expect(submittedOffsets(n1)).toEqual([0]);
   });
 
-  test("that carry no data ask for the follower's offset, and start a transfer if there is none", () => {
+  test('that carry no data ask how much of the snapshot the follower has, and start a transfer if there is none', () => {
     const n1 = follower(1, 1);
     n1.receive('n2', offsetQuery(2, meta(20, 2)));
     expect(offsets(n1.takeSent())).toEqual([0]);
@@ -279,7 +279,7 @@ describe('an interrupted snapshot transfer', () => {
     expect(n1.chunks[0]?.transferId).not.toEqual(transferId);
   });
 
-  test('is not acknowledged to a new leader that has sent no chunk', () => {
+  test('does not have its progress reported to a new leader that has sent no chunk', () => {
     const n1 = follower(1, 1);
     n1.receive('n2', chunk(2, meta(20, 2), 0));
     n1.receive('n3', { kind: 'Heartbeat', term: 3, round: 1, leaderCommit: 0, freshness: null });
@@ -354,7 +354,7 @@ describe('an installed snapshot', () => {
     ]);
   });
 
-  test('keeps a pending write of the replaced entries from advancing the durable index', () => {
+  test('does not let a pending write of the entries that it replaced advance the durable index', () => {
     const n1 = follower(1, 1);
     n1.receive('n2', {
       kind: 'AppendEntries',
@@ -391,7 +391,7 @@ describe('an installed snapshot', () => {
     expect(n1.core.deadline).not.toBe(null);
   });
 
-  test('that does not list the replica is not a removal, because leaders send snapshots only to members', () => {
+  test('whose configuration does not list the replica does not mark it as removed, because leaders send snapshots only to members', () => {
     const n1 = follower(1, 1);
     n1.receive('n2', {
       kind: 'AppendEntries',
@@ -406,7 +406,7 @@ describe('an installed snapshot', () => {
     expect(n1.state).toMatchObject({ removed: false, commitIndex: 20 });
   });
 
-  test('ends a campaign that was started with the old log', () => {
+  test('ends a campaign that the replica started before the snapshot replaced its log', () => {
     const n1 = follower(1, 1);
     for (const offset of [0, 10, 20]) writeNextChunk(n1.receive('n2', chunk(2, meta(20, 2), offset)));
     n1.at((n1.core.deadline ?? 0) + 1);
@@ -488,7 +488,7 @@ describe("a snapshot that the follower's log already covers", () => {
     expect(n1.restores).toEqual([]);
   });
 
-  test('restores nothing if the state machine applied beyond it before the storage was reopened', () => {
+  test('is not restored into the state machine if that applied later entries before the storage was reopened', () => {
     const n1 = new Single({ entries: logOf(voters, [1, 1]), appliedIndex: 8 });
     receiveSnapshot(n1, 2, meta(6, 2));
     expect(n1.state).toMatchObject({
@@ -501,7 +501,7 @@ describe("a snapshot that the follower's log already covers", () => {
   });
 });
 
-describe('snapshot installation and applying never overlap', () => {
+describe('installing a snapshot and applying log entries never overlap', () => {
   /** Returns a follower that is still applying entries 1 and 2 when a snapshot at index 20 is stored. */
   const applying = (): Single => {
     const n1 = follower(1, 1);
@@ -517,7 +517,7 @@ describe('snapshot installation and applying never overlap', () => {
     return receiveSnapshot(n1, 2, meta(20, 2));
   };
 
-  test('a snapshot waits for the range that is being applied', () => {
+  test('a snapshot is not installed until the entries that are being applied have finished', () => {
     const n1 = applying();
     expect(n1.restores).toEqual([]);
     expect(n1.state).toMatchObject({ commitIndex: 2, log: { floorIndex: 0, lastIndex: 2 } });
@@ -527,7 +527,7 @@ describe('snapshot installation and applying never overlap', () => {
     expect(n1.state).toMatchObject({ appliedIndex: 2, commitIndex: 20, log: { floorIndex: 20 } });
   });
 
-  test('the next range waits until the state machine is restored', () => {
+  test('no further entries are applied until the state machine is restored from the snapshot', () => {
     const n1 = applying();
     n1.core.applied(0, 2);
     n1.drain();
@@ -557,7 +557,7 @@ describe('snapshot installation and applying never overlap', () => {
     expect(n1.drain().state.appliedIndex).toBe(21);
   });
 
-  test('the next snapshot waits until the state machine is restored', () => {
+  test('a second snapshot is not installed until the state machine is restored from the first', () => {
     const n1 = applying();
     n1.core.applied(0, 2);
     n1.drain();

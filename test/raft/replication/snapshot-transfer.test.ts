@@ -100,7 +100,7 @@ describe("a peer whose log ends below the leader's floor (compaction point)", ()
     expect(phases(n1)).toEqual([]);
   });
 
-  test('receives the chunks in order, a few at a time', () => {
+  test("receives the snapshot's chunks in order, a few at a time", () => {
     const n1 = leader();
     n1.takeSent();
     load(acknowledgeOffset(n1, 0));
@@ -114,7 +114,7 @@ describe("a peer whose log ends below the leader's floor (compaction point)", ()
     expect(phases(n1)).toEqual(['n3 8 begun']);
   });
 
-  test('resumes at the offset where an earlier transfer stopped', () => {
+  test('receives the snapshot from the offset where an earlier transfer stopped', () => {
     const n1 = leader();
     n1.takeSent();
     load(acknowledgeOffset(n1, 30));
@@ -153,7 +153,7 @@ describe("a peer whose log ends below the leader's floor (compaction point)", ()
     expect(progressOf(n1)).toMatchObject({ mode: 'replicate', nextIndex: 10 });
   });
 
-  test('is probed again after it restarts', () => {
+  test('is probed again for where the logs match if it restarts during the snapshot transfer', () => {
     const n1 = leader();
     acknowledgeOffset(n1, 20);
     n1.receive('n3', { kind: 'VoteResponse', term: 2, granted: false }, 2);
@@ -198,7 +198,7 @@ describe("a peer whose log ends below the leader's floor (compaction point)", ()
 });
 
 describe('lost snapshot messages', () => {
-  test("an unanswered query for the peer's offset is repeated after it responds to a later heartbeat round", () => {
+  test('an unanswered query for how much of the snapshot the peer has is repeated after the peer responds to a later heartbeat round', () => {
     const n1 = leader();
     n1.takeSent();
     round(n1);
@@ -244,7 +244,7 @@ describe('lost snapshot messages', () => {
     expect(progressOf(n1)?.transfer).toMatchObject({ nextOffset: 30, cautious: false });
   });
 
-  test('the leader repeats the offset query every round while the peer has all chunks but has not installed them', () => {
+  test("the leader asks for the peer's progress in every heartbeat round while the peer has all chunks but has not installed the snapshot", () => {
     const n1 = leader();
     load(acknowledgeOffset(n1, 40));
     acknowledgeOffset(n1, 45).takeSent();
@@ -366,7 +366,7 @@ describe('snapshot rate limiting', () => {
     expect(offsets(n1.takeSent())).toEqual([20, 30]);
   });
 
-  test('alternates between peers', () => {
+  test('alternates between peers when several are being sent a snapshot', () => {
     const n1 = leader(paced);
     refuse(n1, 'n2');
     acknowledgeOffset(n1, 0, 'n2');
@@ -434,7 +434,7 @@ describe('a snapshot that the leader cannot read', () => {
     expect(phases(n1)).toEqual(['n3 8 begun', 'n3 8 failed', 'n3 9 restarted']);
   });
 
-  test('has no chunk sent when an outdated disk read completes late', () => {
+  test('has no chunk sent when a disk read that the leader is no longer waiting for completes late', () => {
     const n1 = leader();
     acknowledgeOffset(n1, 0);
     const [stale] = n1.snapshotLoads;
