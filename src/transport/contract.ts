@@ -117,7 +117,9 @@ export interface RestingReplica {
   onStirred(callback: () => void): void;
   /**
    * Returns what a leader needs in order to propose suspending the heartbeats of its idle group: the log
-   * position at which the group is idle, and the other members, who must first stop expecting heartbeats.
+   * position at which the group is idle, and the members in contact with the leader, which must first stop
+   * expecting heartbeats.
+   *
    * Returns null if this replica is not the leader, the group is not idle, or the heartbeats are already
    * suspended.
    */

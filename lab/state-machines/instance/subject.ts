@@ -58,7 +58,7 @@ export class Subject {
    */
   get externalState(): ExternalState {
     if (this.#externalState === null)
-      throw new Error('the external state is unknown until two new instances have been compared');
+      throw new Error('call compareNewInstances() before reading externalState');
     return this.#externalState;
   }
 

@@ -55,7 +55,7 @@ export function wipeCases(it: InPlace): void {
     }
     await instance.adoptCluster('00000000000000bb');
 
-    // Passing the old incarnation to `forget` again must not wipe the new storage.
+    // `forget` wipes a storage only if it has the given id (incarnation), so the old id must now do nothing.
     const reopened = await context.reopen({ forget: old.incarnation });
     deepStrictEqual(reopened.identity, { ...identity, boot: 2, clusterId: '00000000000000bb' });
     for (const group of groups) {
