@@ -11,6 +11,7 @@ const at = (path: string): string => fileURLToPath(new URL(path, import.meta.url
  * kind of fault, and mutants that the lab must detect.
  */
 const long = [
+  'test/**/*.long.test.ts',
   'test/examples/kv.e2e.test.ts',
   'test/examples/members.e2e.test.ts',
   'test/examples/paused-leader.e2e.test.ts',
