@@ -5,6 +5,7 @@ import type {
   ClientWelcome,
   DialOwner,
 } from './client-channel.ts';
+import { clientProtocolVersion } from './client-handshake.ts';
 import { MalformedFrame } from './errors.ts';
 
 /**
@@ -50,6 +51,7 @@ export function connectPair(
 }
 
 class ChannelEnd implements ClientChannel {
+  readonly version = clientProtocolVersion;
   other: ChannelEnd | null = null;
   owner: ChannelOwner | null;
   isClosed = false;

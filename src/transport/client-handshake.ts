@@ -11,17 +11,21 @@ import {
 } from './handshake.ts';
 
 /**
- * The protocol version in the handshake between a client and a replica. This handshake starts with the magic
+ * The newest protocol version in the handshake between a client and a replica. This handshake starts with the magic
  * string and a version, like the one between replicas, but client versions start at 1001. A release without
  * client support therefore treats a client's hello as an unknown version, and sends a refusal in its own
  * version.
  */
-export const clientProtocolVersion = 1001;
+export const clientProtocolVersion = 1002;
 
-const FIRST_CLIENT_VERSION = 1001;
+/** The version of release `0c3e1e1`, and of a channel that does not state its version. */
+export const firstClientProtocolVersion = 1001;
 
-export function encodeClientHello({ group }: ClientHello): Uint8Array {
-  return writePreamble(clientProtocolVersion).name('group', group).pack();
+export function encodeClientHello(
+  { group }: ClientHello,
+  version: number = firstClientProtocolVersion,
+): Uint8Array {
+  return writePreamble(version).name('group', group).pack();
 }
 
 /**
@@ -30,18 +34,22 @@ export function encodeClientHello({ group }: ClientHello): Uint8Array {
  *
  * @throws MalformedFrame
  */
-export function decodeClientHello(body: Uint8Array): ClientHello | OtherVersion | null {
+export function decodeClientHello(body: Uint8Array): VersionedHello | OtherVersion | null {
   const { reader, count, version } = readPreamble(body);
-  if (version < FIRST_CLIENT_VERSION) return null;
-  if (version !== clientProtocolVersion) return { otherVersion: version };
+  if (version < firstClientProtocolVersion) return null;
+  if (version > clientProtocolVersion) return { otherVersion: version };
   const group = reader.name('group');
   checkCount('handshake', count, 3);
   checkEnd(reader, body);
-  return { group };
+  return { group, version };
 }
 
-export function encodeClientWelcome({ id, clusterId, messageBytesMax }: ClientWelcome): Uint8Array {
-  return writePreamble(clientProtocolVersion)
+export interface VersionedHello extends ClientHello {
+  readonly version: number;
+}
+
+export function encodeClientWelcome({ id, clusterId, messageBytesMax, version }: ClientWelcome): Uint8Array {
+  return writePreamble(version ?? firstClientProtocolVersion)
     .text('welcome')
     .name('id', id)
     .hexIdOrNull('clusterId', clusterId)
@@ -54,7 +62,9 @@ export function encodeClientWelcome({ id, clusterId, messageBytesMax }: ClientWe
  *
  * @throws MalformedFrame if `body` is neither.
  */
-export function decodeClientAnswer(body: Uint8Array): ClientWelcome | { readonly refused: string } {
+export function decodeClientAnswer(
+  body: Uint8Array,
+): ClientWelcome | { readonly refused: string; readonly needsFirstVersion: boolean } {
   const { reader, count, version } = readPreamble(body);
   const answer = reader.text('answer');
   if (answer === 'refused') {
@@ -62,9 +72,10 @@ export function decodeClientAnswer(body: Uint8Array): ClientWelcome | { readonly
     const message = reader.text('refusal message');
     checkCount('handshake', count, 5);
     checkEnd(reader, body);
-    return { refused: explainRefusal(version, reason, message) };
+    const needsFirstVersion = version === firstClientProtocolVersion && reason === OTHER_VERSION;
+    return { refused: explainRefusal(version, reason, message), needsFirstVersion };
   }
-  if (answer !== 'welcome' || version !== clientProtocolVersion) {
+  if (answer !== 'welcome' || version < firstClientProtocolVersion || version > clientProtocolVersion) {
     throw new MalformedFrame(
       `unexpected response ${JSON.stringify(answer)} (version ${version}) to a client hello`,
     );
@@ -73,6 +84,7 @@ export function decodeClientAnswer(body: Uint8Array): ClientWelcome | { readonly
     id: reader.name('id'),
     clusterId: reader.hexIdOrNull('clusterId'),
     messageBytesMax: reader.integer('messageBytesMax', 1),
+    version,
   };
   checkCount('handshake', count, 6);
   checkEnd(reader, body);
@@ -93,7 +105,7 @@ const OTHER_VERSION: HandshakeRefusal = 'other-version';
  * client's version and replied in the replica-to-replica protocol, its release has no client support.
  */
 function explainRefusal(version: number, reason: string, message: string): string {
-  return version < FIRST_CLIENT_VERSION && reason === OTHER_VERSION
+  return version < firstClientProtocolVersion && reason === OTHER_VERSION
     ? 'the replica runs a release of kontiki without client support: upgrade it'
     : message;
 }

@@ -1,6 +1,7 @@
 import type { GroupId } from '../raft/identity.ts';
 import type { ConnectResult } from './channel-pair.ts';
 import type { AcceptClient, ChannelOwner, ClientChannel } from './client-channel.ts';
+import { clientProtocolVersion } from './client-handshake.ts';
 import type { TransportIdentity } from './contract.ts';
 import { defaultFrameBytesMax } from './frame.ts';
 
@@ -26,7 +27,7 @@ export class ServedClients {
       return `${endpoint.address} does not accept clients for group ${group}`;
     }
     const { id, clusterId } = endpoint.identity;
-    const welcome = { id, clusterId, messageBytesMax: defaultFrameBytesMax };
+    const welcome = { id, clusterId, messageBytesMax: defaultFrameBytesMax, version: clientProtocolVersion };
     return { welcome, accept: (channel) => this.#track(channel, accept(channel)) };
   }
 

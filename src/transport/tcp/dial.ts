@@ -4,7 +4,12 @@ import type { Clock, TimerHandle } from '../../platform/clock.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import { type Address, parseAddress } from '../address.ts';
 import type { ClientHello, Dial, DialledChannel, DialOwner } from '../client-channel.ts';
-import { decodeClientAnswer, encodeClientHello } from '../client-handshake.ts';
+import {
+  clientProtocolVersion,
+  decodeClientAnswer,
+  encodeClientHello,
+  firstClientProtocolVersion,
+} from '../client-handshake.ts';
 import { newCounters } from '../counters.ts';
 import { defaultFrameBytesMax, encodeFrame } from '../frame.ts';
 import { FramedSocket } from './framed-socket.ts';
@@ -29,8 +34,22 @@ export function tcpDial(settings: TcpDialSettings): Dial {
   const activity = { sends: 0 };
   return (to, hello, owner) => {
     const address = parseAddress(to.address);
-    if (typeof address !== 'string')
-      return new TcpClientChannel(settings, activity, { address, id: to.id, hello, owner });
+    if (typeof address !== 'string') {
+      const open = (version: number): TcpClientChannel =>
+        new TcpClientChannel(settings, activity, { address, id: to.id, hello, owner, version, fallBack });
+      const fallBack = (): void => {
+        channel = open(firstClientProtocolVersion);
+      };
+      let channel = open(clientProtocolVersion);
+      return {
+        send: (message) => channel.send(message),
+        get queuedBytes() {
+          return channel.queuedBytes;
+        },
+        close: (reason) => channel.close(reason),
+        expectNews: () => channel.expectNews(),
+      };
+    }
     queueMicrotask(() => owner.closed(address));
     return { send: () => {}, queuedBytes: 0, close: () => {} };
   };
@@ -41,6 +60,9 @@ interface DialRequest {
   readonly address: Address;
   readonly hello: ClientHello;
   readonly owner: DialOwner;
+  readonly version: number;
+  /** Called instead of `owner.closed` if the replica speaks only the first protocol version. */
+  readonly fallBack: () => void;
 }
 
 class TcpClientChannel implements DialledChannel {
@@ -52,6 +74,7 @@ class TcpClientChannel implements DialledChannel {
   readonly #timer: TimerHandle;
   #isOpen = false;
   #isClosed = false;
+  #needsFirstVersion = false;
 
   constructor(settings: TcpDialSettings, activity: Activity, request: DialRequest) {
     const { clock, tls, handshakeTimeoutMs } = settings;
@@ -65,10 +88,10 @@ class TcpClientChannel implements DialledChannel {
       onMalformed: (reason) => this.#socket.destroy(`the server is not a kontiki replica: ${reason}`),
       onClosed: (reason) => this.#onClosed(reason),
     });
-    this.#batch = new MessageBatch(this.#socket);
+    this.#batch = new MessageBatch(this.#socket, request.version);
     this.#keepAlive = new KeepAlive(this.#socket, settings, activity);
     socket.once(socket instanceof TLSSocket ? 'secureConnect' : 'connect', () => {
-      this.#socket.write(encodeFrame(encodeClientHello(request.hello)));
+      this.#socket.write(encodeFrame(encodeClientHello(request.hello, request.version)));
     });
     this.#timer = clock.setTimer(handshakeTimeoutMs, () => {
       this.#socket.destroy(`no response within ${handshakeTimeoutMs} ms`);
@@ -108,8 +131,11 @@ class TcpClientChannel implements DialledChannel {
   #onAnswer(body: Uint8Array): void {
     const answer = decodeClientAnswer(body);
     const { id } = this.#request;
-    if ('refused' in answer) this.#socket.destroy(answer.refused);
-    else if (answer.id !== id)
+    if ('refused' in answer) {
+      this.#needsFirstVersion =
+        answer.needsFirstVersion && this.#request.version !== firstClientProtocolVersion;
+      this.#socket.destroy(answer.refused);
+    } else if (answer.id !== id)
       this.#socket.destroy(`expected ${id} at this address, but ${answer.id} answered`);
     else {
       this.#isOpen = true;
@@ -124,7 +150,8 @@ class TcpClientChannel implements DialledChannel {
     this.#isClosed = true;
     this.#clock.clearTimer(this.#timer);
     this.#keepAlive.stop();
-    this.#request.owner.closed(reason);
+    if (this.#needsFirstVersion) this.#request.fallBack();
+    else this.#request.owner.closed(reason);
   }
 }
 

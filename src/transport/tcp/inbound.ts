@@ -2,12 +2,13 @@ import type { Socket } from 'node:net';
 import type { TimerHandle } from '../../platform/clock.ts';
 import type { ClusterId, NodeId, ReplicaId } from '../../raft/identity.ts';
 import { formatAddress } from '../address.ts';
-import type { AcceptClient, ChannelOwner, ClientChannel, ClientHello } from '../client-channel.ts';
+import type { AcceptClient, ChannelOwner, ClientChannel } from '../client-channel.ts';
 import {
   clientProtocolVersion,
   decodeClientHello,
   encodeClientWelcome,
   otherClientVersion,
+  type VersionedHello,
 } from '../client-handshake.ts';
 import type { HandshakeRefusal, TransportIdentity } from '../contract.ts';
 import { MalformedFrame } from '../errors.ts';
@@ -142,10 +143,14 @@ export class TcpInbound {
     this.#owner.onWelcomed(this);
   }
 
-  #onClient(hello: ClientHello | OtherVersion): void {
+  #onClient(hello: VersionedHello | OtherVersion): void {
     const served = 'group' in hello ? this.#serve(hello) : otherClientVersion(hello.otherVersion);
     if ('reason' in served) {
-      this.#sendRefusal(null, served, encodeRefusal(served, clientProtocolVersion));
+      this.#sendRefusal(
+        null,
+        served,
+        encodeRefusal(served, 'version' in hello ? hello.version : clientProtocolVersion),
+      );
       return;
     }
     this.#clearTimer();
@@ -154,7 +159,7 @@ export class TcpInbound {
     this.#owner.onWelcomed(this);
   }
 
-  #serve({ group }: ClientHello): TcpServedClient | Refusal {
+  #serve({ group, version }: VersionedHello): TcpServedClient | Refusal {
     const { identity, settings, servedGroups } = this.#context;
     const problem = settings.tls?.verifyClient(this.#connection) ?? null;
     if (problem !== null) return { reason: 'not-trusted', message: problem };
@@ -166,8 +171,8 @@ export class TcpInbound {
     const full = this.#owner.clientsFull();
     if (full !== null) return { reason: 'overloaded', message: full };
     const messageBytesMax = settings.frameBytesMax - messageHeadBytes;
-    this.#socket.write(encodeFrame(encodeClientWelcome({ ...identity, messageBytesMax })));
-    return new TcpServedClient(this.#socket, accept);
+    this.#socket.write(encodeFrame(encodeClientWelcome({ ...identity, messageBytesMax, version })));
+    return new TcpServedClient(this.#socket, accept, version);
   }
 
   /**
@@ -253,9 +258,9 @@ class TcpServedClient {
   readonly #owner: ChannelOwner;
   #isClosed = false;
 
-  constructor(socket: FramedSocket, accept: AcceptClient) {
+  constructor(socket: FramedSocket, accept: AcceptClient, version: number) {
     this.#socket = socket;
-    this.channel = new MessageBatch(socket);
+    this.channel = new MessageBatch(socket, version);
     this.#owner = accept(this.channel);
   }
 

@@ -12,11 +12,13 @@ export const messageHeadBytes = 4;
  * themselves.
  */
 export class MessageBatch implements ClientChannel {
+  readonly version: number;
   readonly #socket: FramedSocket;
   #messages: Uint8Array[] = [];
   #bytes = 0;
 
-  constructor(socket: FramedSocket) {
+  constructor(socket: FramedSocket, version: number) {
+    this.version = version;
     this.#socket = socket;
   }
 
