@@ -49,6 +49,11 @@ export interface Transport {
    */
   serveClients?(group: GroupId, accept: AcceptClient): void;
   /**
+   * Reverses `serveClients`: releases the group's `accept` callback and refuses its new clients. Channels that
+   * are already open stay open. A `RaftHost` calls this when a group closes.
+   */
+  stopServingClients?(group: GroupId): void;
+  /**
    * Starts listening and connecting to peers.
    *
    * @throws TransportFailed if the endpoint cannot be opened, for example because the port is in use.

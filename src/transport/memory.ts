@@ -124,6 +124,10 @@ class MemoryTransport implements Transport {
     this.#clients.serve(group, accept);
   }
 
+  stopServingClients(group: GroupId): void {
+    this.#clients.stopServing(group);
+  }
+
   /** Handles a connection attempt by a client of `group`. */
   connectClient(group: GroupId): ConnectResult {
     return this.#clients.connect(group, { address: this.address, identity: this.#identity });

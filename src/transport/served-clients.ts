@@ -17,6 +17,10 @@ export class ServedClients {
     this.#groups.set(group, accept);
   }
 
+  stopServing(group: GroupId): void {
+    this.#groups.delete(group);
+  }
+
   /** Handles a connection attempt by a client of `group`. */
   connect(
     group: GroupId,

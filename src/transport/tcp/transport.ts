@@ -91,6 +91,10 @@ class TcpEndpoint implements TcpTransport {
     this.#servedGroups.set(group, accept);
   }
 
+  stopServingClients(group: GroupId): void {
+    this.#servedGroups.delete(group);
+  }
+
   async open(local: LocalEndpoint): Promise<void> {
     if (this.#state !== 'new') {
       throw new TransportFailed('this transport has already been opened; create a new one for each open');

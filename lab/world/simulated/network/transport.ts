@@ -87,6 +87,10 @@ class SimulatedTransport implements Transport {
     this.#clients.serve(group, accept);
   }
 
+  stopServingClients(group: GroupId): void {
+    this.#clients.stopServing(group);
+  }
+
   /**
    * Sets the replica identity that peers see when they connect to this endpoint. It is not added to outgoing
    * messages, which already contain their sender's identity.
