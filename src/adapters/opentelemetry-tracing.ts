@@ -9,6 +9,7 @@ import {
   trace,
 } from '@opentelemetry/api';
 import { RenewedMap } from '../common/collections/renewed-map.ts';
+import { messageOf } from '../common/errors.ts';
 import {
   type ApplyMessage,
   channels,
@@ -177,8 +178,13 @@ function end(span: Span | undefined, outcome: { readonly error?: unknown }): voi
   if (span === undefined) return;
   if ('error' in outcome) {
     const { error } = outcome;
-    const message = error instanceof Error ? error.message : String(error);
-    span.recordException(error instanceof Error ? error : message);
+    const message = messageOf(error);
+    try {
+      span.recordException(error instanceof Error ? error : message);
+    } catch {
+      // User code can throw a value whose prototype or properties cannot be read.
+      span.recordException(message);
+    }
     span.setStatus({ code: SpanStatusCode.ERROR, message });
   }
   span.end();

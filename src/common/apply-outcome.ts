@@ -1,3 +1,4 @@
+import { isInstance } from '../platform/thrown-value.ts';
 import { CommandRefused } from './errors.ts';
 
 /**
@@ -13,6 +14,6 @@ export function resultOf(value: unknown): ApplyOutcome {
 
 /** Wraps a `CommandRefused` as an outcome. Any other error is rethrown. */
 export function refusalOf(error: unknown): ApplyOutcome {
-  if (error instanceof CommandRefused) return { kind: 'refusal', error };
+  if (isInstance(error, CommandRefused)) return { kind: 'refusal', error };
   throw error;
 }

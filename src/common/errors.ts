@@ -1,3 +1,4 @@
+import { messageOf } from '../platform/thrown-value.ts';
 import type { TransferRefusal } from '../raft/election/leadership-transfer.ts';
 import type { MemberId, NodeId } from '../raft/identity.ts';
 import type { ProposalBound } from '../raft/log/proposal.ts';
@@ -354,7 +355,4 @@ export class StateMachineFailed extends KontikiError {
   readonly outcomeKnown = false;
 }
 
-/** Returns the message of a thrown value, which need not be an `Error`. */
-export function messageOf(error: unknown): string {
-  return error instanceof Error ? error.message : String(error);
-}
+export { messageOf };

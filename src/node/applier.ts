@@ -4,6 +4,7 @@ import { messageOf, StateMachineFailed } from '../common/errors.ts';
 import type { SessionOutcome } from '../common/sessions/session-outcome.ts';
 import type { Clock } from '../platform/clock.ts';
 import { isPromiseLike } from '../platform/promise-like.ts';
+import { isInstance } from '../platform/thrown-value.ts';
 import type { Entry, Index } from '../raft/log/entry.ts';
 import type { SnapshotMeta } from '../raft/log/snapshot.ts';
 import { StorageRefused } from '../storage/errors.ts';
@@ -174,7 +175,7 @@ export class Applier<Command, Result> {
       adoptSessions = await Promise.race([this.#restoreFrom(content), stopped]);
     } catch (cause) {
       if (content.failure !== null) throw content.failure.error;
-      if (cause instanceof StorageRefused) throw cause;
+      if (isInstance(cause, StorageRefused)) throw cause;
       throw new StateMachineFailed(
         `the state machine failed to restore the snapshot of entry ${index} (term ${term}): ${messageOf(cause)}. ` +
           'This replica has stopped; restart it with a state machine that can restore this snapshot.',

@@ -1,4 +1,5 @@
 import { Closed, InvalidOptions } from '../common/errors.ts';
+import { asError } from '../platform/thrown-value.ts';
 import type { Incarnation } from '../raft/identity.ts';
 import { StorageRefused } from '../storage/errors.ts';
 import { REGISTRY } from '../storage/log-records.ts';
@@ -67,7 +68,7 @@ export class Lifecycle {
 
   /** Stops the replica because of an error. Does nothing if it has already stopped. */
   stop(error: unknown): void {
-    this.#stop(error instanceof Error ? error : new Error(String(error)));
+    this.#stop(asError(error));
   }
 
   /** Throws if this replica is to join a cluster but has no address to put in its join request. */

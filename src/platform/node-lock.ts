@@ -6,6 +6,7 @@ import { join, resolve } from 'node:path';
 import { Level } from 'level';
 import { isDamagedDatabase } from './database.ts';
 import { type DirectoryLock, nullWhenMissing } from './disk.ts';
+import { asError } from './thrown-value.ts';
 
 /** The real paths of the directories that this thread has locked. */
 const lockedHere = new Set<string>();
@@ -183,7 +184,7 @@ const systemErrors = [
 function causeOf(error: unknown): Error & { readonly code?: string } {
   const { cause } = error as { cause?: unknown };
   if (cause instanceof Error) return cause;
-  return error instanceof Error ? error : new Error(String(error));
+  return asError(error);
 }
 
 export interface SocketLock {

@@ -1,5 +1,6 @@
 import { crc32 } from '../platform/checksum.ts';
 import type { Digest } from '../platform/digest.ts';
+import { messageOf } from '../platform/thrown-value.ts';
 import type { ClusterId, GroupId } from '../raft/identity.ts';
 import { parseConfigurationValue, plainConfiguration } from '../raft/log/entry-codec.ts';
 import type { SnapshotMeta } from '../raft/log/snapshot.ts';
@@ -99,7 +100,7 @@ export function decodeBackupHead(prefix: Buffer, text: Buffer): DecodedHead {
   try {
     return { kind: 'header', header: parseHeader(JSON.parse(text.toString('utf8'))) };
   } catch (error) {
-    return { kind: 'damaged', why: `its header is invalid: ${(error as Error).message}` };
+    return { kind: 'damaged', why: `its header is invalid: ${messageOf(error)}` };
   }
 }
 

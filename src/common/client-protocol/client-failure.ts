@@ -1,3 +1,4 @@
+import { isInstance, messageOf } from '../../platform/thrown-value.ts';
 import { MalformedFrame } from '../../transport/errors.ts';
 import type { HeaderReader } from '../../transport/wire/header-reader.ts';
 import type { HeaderWriter } from '../../transport/wire/header-writer.ts';
@@ -5,7 +6,6 @@ import {
   Closed,
   InvalidOptions,
   KontikiError,
-  messageOf,
   NotLeader,
   OutcomeUnknown,
   Overloaded,
@@ -48,7 +48,7 @@ const errorFactories: ReadonlyMap<string, (failure: Failure) => KontikiError> = 
 
 /** Returns whether the error can be sent to a client with its class preserved. */
 export function isSerializableError(error: unknown): error is KontikiError {
-  return error instanceof KontikiError && errorFactories.has(error.code);
+  return isInstance(error, KontikiError) && errorFactories.has(error.code);
 }
 
 /**
@@ -59,8 +59,8 @@ export function failureOf(error: unknown): Failure {
   return {
     code: isKnown ? error.code : new OutcomeUnknown('').code,
     message: messageOf(error),
-    reason: error instanceof Overloaded ? error.reason : '',
-    provenMs: error instanceof TooStale ? error.provenMs : null,
+    reason: isInstance(error, Overloaded) ? error.reason : '',
+    provenMs: isInstance(error, TooStale) ? error.provenMs : null,
   };
 }
 
@@ -77,10 +77,7 @@ export function writeFailure(
   { code, message, reason, provenMs }: Failure,
   writer: HeaderWriter,
 ): HeaderWriter {
-  writer
-    .checkedText(code)
-    .checkedText(message.slice(0, MESSAGE_CHARACTERS_MAX).toWellFormed())
-    .checkedText(reason);
+  writer.checkedText(code).checkedText(message).checkedText(reason);
   return provenMs === null ? writer.nullValue() : writer.duration('provenMs', provenMs);
 }
 
@@ -92,5 +89,3 @@ export function readFailure(reader: HeaderReader): Failure {
   const reason = reader.text('reason');
   return { code, message, reason, provenMs: reader.skipNull() ? null : reader.duration('provenMs') };
 }
-
-const MESSAGE_CHARACTERS_MAX = 4096;

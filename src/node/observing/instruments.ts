@@ -1,6 +1,7 @@
 import { KontikiError, Overloaded } from '../../common/errors.ts';
 import { Histogram } from '../../metrics/histogram.ts';
 import type { Clock } from '../../platform/clock.ts';
+import { isInstance } from '../../platform/thrown-value.ts';
 import type { DropReason } from '../../raft/event.ts';
 import type { Index, Term } from '../../raft/log/entry.ts';
 import { termAt } from '../../raft/log/log.ts';
@@ -216,8 +217,8 @@ function addDrops(to: Drops, more: Readonly<Drops>): void {
  * names the limit that was reached. `other` stands for an error thrown by the state machine.
  */
 function failureReason(error: unknown): string {
-  if (error instanceof Overloaded) return `overloaded-${error.reason}`;
-  if (!(error instanceof KontikiError)) return 'other';
+  if (isInstance(error, Overloaded)) return `overloaded-${error.reason}`;
+  if (!isInstance(error, KontikiError)) return 'other';
   return error.code
     .replace(/^KONTIKI_/, '')
     .toLowerCase()

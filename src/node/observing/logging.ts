@@ -1,6 +1,7 @@
 import type { EventEmitter } from 'node:events';
 import type { Logger } from 'pino';
 import { Removed, Retired } from '../../common/errors.ts';
+import { messageOf } from '../../platform/thrown-value.ts';
 import { describeImpairment } from '../../raft/election/stall.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { JoinOutcome } from '../../raft/message.ts';
@@ -58,10 +59,17 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger): v
     logger.info({ index, term, size, digest }, 'snapshot taken'),
   );
   node.on('snapshot-failed', ({ error, ...event }) =>
-    logger.error({ err: error, ...event }, 'the snapshot failed; the next one is tried when it is due'),
+    logError(
+      logger,
+      'error',
+      { err: error, ...event },
+      'the snapshot failed; the next one is tried when it is due',
+    ),
   );
   node.on('snapshot-damaged', ({ error, ...event }) =>
-    logger.error(
+    logError(
+      logger,
+      'error',
       { err: error, ...event },
       event.isReplaced
         ? 'the latest snapshot is damaged; taking a new one'
@@ -89,9 +97,11 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger): v
       `${describeImpairment(event.stalled)}, and no other voter is fit to take over as leader`,
     ),
   );
-  node.on('storage-failed', ({ error }) => logger.error({ err: error }, 'the storage failed; reopening it'));
+  node.on('storage-failed', ({ error }) =>
+    logError(logger, 'error', { err: error }, 'the storage failed; reopening it'),
+  );
   node.on('storage-reopen-failed', ({ error, retryInMs }) =>
-    logger.error({ err: error, retryInMs }, 'failed to reopen the storage; retrying'),
+    logError(logger, 'error', { err: error, retryInMs }, 'failed to reopen the storage; retrying'),
   );
   node.on('storage-reopened', (event) => logger.info(event, 'the storage is open again'));
   node.on('disk-nearly-full', (event) => logger.error(event, event.report));
@@ -119,7 +129,9 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger): v
     logger.warn(event, `the log is repaired; the missing entries came from ${from}`);
   });
   node.on('result-not-kept', ({ error, index }) =>
-    logger.warn(
+    logError(
+      logger,
+      'warn',
       { err: error, index },
       "a command's result cannot be stored in its session, so a retry will not return it",
     ),
@@ -137,8 +149,22 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger): v
     // replaced this one.
     else if (error instanceof Removed) logger.info(`stopped: ${error.message}`);
     else if (error instanceof Retired) logger.warn(`stopped: ${error.message}`);
-    else logger.fatal({ err: error }, 'stopped');
+    else logError(logger, 'fatal', { err: error }, 'stopped');
   });
+}
+
+/** Logs a thrown value. Pino throws on some values, such as a frozen error, and these are logged as text. */
+function logError(
+  logger: Logger,
+  level: 'warn' | 'error' | 'fatal',
+  fields: { readonly err: unknown; readonly [name: string]: unknown },
+  message: string,
+): void {
+  try {
+    logger[level](fields, message);
+  } catch {
+    logger[level]({ ...fields, err: messageOf(fields.err) }, message);
+  }
 }
 
 function logTransport(event: TransportEvent, logger: Logger): void {

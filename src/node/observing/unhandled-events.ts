@@ -1,4 +1,5 @@
 import { Removed } from '../../common/errors.ts';
+import { codeOf, messageOf } from '../../platform/thrown-value.ts';
 import type { EventMessage } from './channels.ts';
 
 /**
@@ -9,9 +10,8 @@ import type { EventMessage } from './channels.ts';
 export function onUnhandledEvent({ id, name, event }: EventMessage, hasLogger: boolean): void {
   const warn = (summary: string, error: unknown): void => {
     if (hasLogger) return;
-    // User code can throw any value, not only an Error.
-    const { code, message = String(error) } = Object(error) as { code?: string; message?: string };
-    process.emitWarning(`replica ${id} ${summary}: ${message}`, { type: 'KontikiWarning', code });
+    const code = codeOf(error) ?? undefined;
+    process.emitWarning(`replica ${id} ${summary}: ${messageOf(error)}`, { type: 'KontikiWarning', code });
   };
   if (name === 'result-not-kept') {
     const { index, error } = event;

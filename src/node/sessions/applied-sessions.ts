@@ -4,6 +4,7 @@ import { encodeBareRefusal, encodeRefusal } from '../../common/sessions/kept-ref
 import type { SessionOutcome } from '../../common/sessions/session-outcome.ts';
 import { parseSessionRecord } from '../../common/sessions/session-record.ts';
 import { isPromiseLike } from '../../platform/promise-like.ts';
+import { asError } from '../../platform/thrown-value.ts';
 import type { Index, SessionEntry } from '../../raft/log/entry.ts';
 import type { SnapshotContent } from '../snapshots/snapshot-content.ts';
 import type { ChunkReader } from './chunk-reader.ts';
@@ -84,8 +85,7 @@ export class AppliedSessions {
       const bytes = isRefusal ? encodeRefusal(answer.error) : this.#results.encode(answer.value);
       return { bytes, isRefusal, isLoose: false };
     } catch (error) {
-      if (!this.#notKeptReported)
-        this.#notKept(index, error instanceof Error ? error : new Error(String(error)));
+      if (!this.#notKeptReported) this.#notKept(index, asError(error));
       this.#notKeptReported = true;
       if (isRefusal) return { bytes: encodeBareRefusal(answer.error), isRefusal, isLoose: false };
       return { bytes: this.#lossyBytes(answer.value), isRefusal, isLoose: true };

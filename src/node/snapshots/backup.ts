@@ -1,5 +1,6 @@
-import { BackupFailed, messageOf } from '../../common/errors.ts';
+import { BackupFailed } from '../../common/errors.ts';
 import { sha256 } from '../../platform/digest.ts';
+import { isInstance, messageOf } from '../../platform/thrown-value.ts';
 import type { ClusterId } from '../../raft/identity.ts';
 import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
 import { encodeBackupHead, encodeBackupTrailer } from '../../storage/backup-format.ts';
@@ -92,8 +93,8 @@ async function holdSnapshot(
  * a successful end.
  */
 function rethrowAsError(cause: unknown): never {
-  if (cause instanceof Error) throw cause;
-  throw new BackupFailed(`the state machine could not take a snapshot: it failed with ${String(cause)}`, {
+  if (isInstance(cause, Error)) throw cause;
+  throw new BackupFailed(`the state machine could not take a snapshot: it failed with ${messageOf(cause)}`, {
     cause,
   });
 }

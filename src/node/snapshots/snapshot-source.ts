@@ -1,3 +1,5 @@
+import { messageOf } from '../../platform/thrown-value.ts';
+
 /**
  * Wraps the chunks of a user's snapshot while they are written to the storage. It distinguishes a failure of
  * the user's iterator from a disk failure, and can be cancelled however long the next chunk takes.
@@ -68,7 +70,7 @@ export class SnapshotSource implements AsyncIterable<Uint8Array> {
       throw this.#cancelError ?? this.#fail(error);
     }
     if (step.done !== true && !(step.value instanceof Uint8Array)) {
-      throw this.#fail(new TypeError(`snapshot chunks must be Uint8Arrays; found ${String(step.value)}`));
+      throw this.#fail(new TypeError(`snapshot chunks must be Uint8Arrays; found ${messageOf(step.value)}`));
     }
     return step;
   }

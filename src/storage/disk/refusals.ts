@@ -1,3 +1,4 @@
+import { messageOf } from '../../platform/thrown-value.ts';
 import { nodeVersionsWithZstd, type Work } from '../../platform/work.ts';
 import type { GroupId } from '../../raft/identity.ts';
 import { type LostPromises, StorageFailed, StorageRefused } from '../errors.ts';
@@ -32,7 +33,7 @@ const NOT_WRITABLE: ReadonlySet<string> = new Set([
 export function asRefusal(directory: string, error: unknown): unknown {
   if (error instanceof StorageRefused || error instanceof StorageFailed) return error;
   const code = systemCode(error);
-  const why = error instanceof Error ? error.message : String(error);
+  const why = messageOf(error);
   if (code === 'ELOCKED') {
     return new StorageRefused(
       'in-use',

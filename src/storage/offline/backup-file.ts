@@ -1,6 +1,7 @@
 import { bufferOf } from '../../platform/buffer-of.ts';
 import { sha256 } from '../../platform/digest.ts';
 import type { Disk, DiskFile } from '../../platform/disk.ts';
+import { codeOf, messageOf } from '../../platform/thrown-value.ts';
 import {
   BACKUP_PREFIX_BYTES,
   BACKUP_TRAILER_BYTES,
@@ -10,7 +11,6 @@ import {
   encodeBackupTrailer,
 } from '../backup-format.ts';
 import { RecoveryRefused } from '../errors.ts';
-import { codeOf } from './folder-tree.ts';
 
 const READ_BYTES = 1024 * 1024;
 
@@ -47,7 +47,7 @@ async function openBackup(disk: Disk, path: string): Promise<DiskFile> {
   try {
     return await disk.open(path, { readOnly: true });
   } catch (cause) {
-    const why = codeOf(cause) === 'ENOENT' ? 'there is no such file' : (cause as Error).message;
+    const why = codeOf(cause) === 'ENOENT' ? 'there is no such file' : messageOf(cause);
     throw new RecoveryRefused('unreadable', `${path}: ${why}`, { cause });
   }
 }
@@ -110,7 +110,7 @@ async function readBuffer(file: DiskFile, path: string, offset: number, length: 
   try {
     return bufferOf(await file.read(offset, length));
   } catch (cause) {
-    throw new RecoveryRefused('unreadable', `${path}: ${(cause as Error).message}`, { cause });
+    throw new RecoveryRefused('unreadable', `${path}: ${messageOf(cause)}`, { cause });
   }
 }
 

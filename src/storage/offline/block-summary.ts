@@ -1,3 +1,4 @@
+import { messageOf } from '../../platform/thrown-value.ts';
 import { type BlockHeader, type CodecName, headerLength } from '../disk/format/block-header.ts';
 import type { Finding } from './finding.ts';
 import type { ClassifiedGroup, StoppedDirectory } from './stopped-directory.ts';
@@ -70,7 +71,7 @@ export async function undecodableBlocks(
     } catch (error) {
       const { number, firstIndex, entryCount } = block.header;
       const entries = { from: firstIndex, to: firstIndex + entryCount - 1 };
-      const why = error instanceof Error ? error.message : String(error);
+      const why = messageOf(error);
       findings.push({
         kind: 'damage',
         shard: shard.number,

@@ -1,4 +1,5 @@
 import type { Disk } from '../../platform/disk.ts';
+import { codeOf } from '../../platform/thrown-value.ts';
 import { retryOnIoError } from '../disk/backends/unreadable.ts';
 
 const COPY_BYTES = 1024 * 1024;
@@ -124,9 +125,4 @@ async function isFolder(disk: Disk, path: string): Promise<boolean> {
     if (codeOf(error) === 'ENOTDIR') return false;
     throw error;
   }
-}
-
-export function codeOf(error: unknown): string | null {
-  const code = (error as { code?: unknown } | null)?.code;
-  return typeof code === 'string' ? code : null;
 }

@@ -1,3 +1,4 @@
+import { messageOf } from '../../platform/thrown-value.ts';
 import type { GroupId } from '../../raft/identity.ts';
 import type { Entry, Index } from '../../raft/log/entry.ts';
 import { LiveBlocks } from '../disk/log/live-blocks.ts';
@@ -53,7 +54,7 @@ export async function* entriesIn(
         if (entry.index >= first && entry.index <= last) yield { kind: 'entry', entry, block: number };
       }
     } catch (error) {
-      const why = `block ${number} cannot be decoded: ${(error as Error).message}`;
+      const why = `block ${number} cannot be decoded: ${messageOf(error)}`;
       yield { kind: 'missing', range: { from: first, to: last }, why };
     }
     next = last + 1;

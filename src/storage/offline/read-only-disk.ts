@@ -1,5 +1,5 @@
 import type { Disk, DiskFile } from '../../platform/disk.ts';
-import { codeOf } from './folder-tree.ts';
+import { codeOf } from '../../platform/thrown-value.ts';
 
 /**
  * Wraps a disk so that nothing can be modified through it. A file that would be created reads as empty, which

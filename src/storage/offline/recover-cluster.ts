@@ -1,11 +1,11 @@
 import { resolve } from 'node:path';
 import type { DirectoryLock } from '../../platform/disk.ts';
+import { codeOf, messageOf } from '../../platform/thrown-value.ts';
 import type { ClusterId } from '../../raft/identity.ts';
 import { platformKey } from '../../raft/option-validation.ts';
 import type { FoundIdentity, IdentityRecord } from '../disk/metadata/identity-file.ts';
 import { nodeStoragePlatform, type StoragePlatform } from '../disk/storage-platform.ts';
 import { RecoveryRefused } from '../errors.ts';
-import { codeOf } from './folder-tree.ts';
 import { initialStateOf, type NewCluster, writeNewCluster } from './new-cluster.ts';
 import { type NewMember, refuseBadMembers } from './new-members.ts';
 import { buildRecoveryReport, type RecoveryAccount } from './recovery-report.ts';
@@ -146,7 +146,7 @@ async function lock(platform: StoragePlatform, directory: string): Promise<Direc
     }
     throw new RecoveryRefused(
       'unreadable',
-      `${directory} cannot be locked to make sure that no replica is running on it: ${(cause as Error).message}. ` +
+      `${directory} cannot be locked to make sure that no replica is running on it: ${messageOf(cause)}. ` +
         'Its `lock` folder must be writable.',
       { cause },
     );

@@ -1,7 +1,8 @@
 import type { Disk } from '../../platform/disk.ts';
+import { codeOf } from '../../platform/thrown-value.ts';
 import { parentOf } from '../disk/parent-of.ts';
 import { RecoveryRefused } from '../errors.ts';
-import { codeOf, namesIn, removeFolder } from './folder-tree.ts';
+import { namesIn, removeFolder } from './folder-tree.ts';
 
 const STAGING_SUFFIX = '.partial';
 

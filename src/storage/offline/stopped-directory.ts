@@ -1,5 +1,6 @@
 import type { DirectoryLock, Disk } from '../../platform/disk.ts';
 import { isOutOfSpaceError } from '../../platform/free-space.ts';
+import { codeOf, messageOf } from '../../platform/thrown-value.ts';
 import type { GroupId } from '../../raft/identity.ts';
 import type { Entry } from '../../raft/log/entry.ts';
 import type { Backend, Scan } from '../disk/backends/backend.ts';
@@ -22,7 +23,7 @@ import {
 } from '../disk/recovery/scan-shard.ts';
 import type { StoragePlatform } from '../disk/storage-platform.ts';
 import { InspectionRefused } from '../errors.ts';
-import { codeOf, copyFolder, namesIn, removeFolder } from './folder-tree.ts';
+import { copyFolder, namesIn, removeFolder } from './folder-tree.ts';
 import { readOnlyDisk } from './read-only-disk.ts';
 
 /** The progress of a long read of a storage directory. */
@@ -344,7 +345,7 @@ function asRefusal(directory: string, error: unknown): unknown {
   if (code !== 'EACCES' && code !== 'EPERM' && code !== 'EROFS') return error;
   return new InspectionRefused(
     'unreadable',
-    `${directory} cannot be read: ${(error as Error).message}. Every file must be readable, and ${directory}/lock/LOCK ` +
+    `${directory} cannot be read: ${messageOf(error)}. Every file must be readable, and ${directory}/lock/LOCK ` +
       'writable, to make sure that no replica is running. Run this as the user that runs the replica.',
     { cause: error },
   );

@@ -1,3 +1,4 @@
+import { codeOf, messageOf } from '../../platform/thrown-value.ts';
 import type { HardState, MissingEntries } from '../../raft/effect.ts';
 import type { GroupId } from '../../raft/identity.ts';
 import type { SnapshotMeta } from '../../raft/log/snapshot.ts';
@@ -12,7 +13,7 @@ import type { StoragePlatform } from '../disk/storage-platform.ts';
 import { RecoveryRefused, StorageFailed, StorageRefused } from '../errors.ts';
 import { type LogRecord, LogRecords, openRegistry, REGISTRY } from '../log-records.ts';
 import type { HeldLog } from './choose-survivor.ts';
-import { codeOf, copyFolder, namesIn, removeFolder, UnreadableFile } from './folder-tree.ts';
+import { copyFolder, namesIn, removeFolder, UnreadableFile } from './folder-tree.ts';
 import { liveGroups } from './hosted-groups.ts';
 
 /**
@@ -88,7 +89,7 @@ export async function identityIn(platform: StoragePlatform, directory: string): 
     const names = await namesIn(platform.disk, directory);
     found = names?.includes('identity') ? await readIdentity(platform.disk, directory) : { kind: 'none' };
   } catch (cause) {
-    throw new RecoveryRefused('unreadable', `${directory}: ${(cause as Error).message}`, { cause });
+    throw new RecoveryRefused('unreadable', `${directory}: ${messageOf(cause)}`, { cause });
   }
   if (found.kind !== 'none') return found;
   throw new RecoveryRefused(
@@ -176,12 +177,12 @@ export async function inspect(
   } catch (error) {
     // An error's message names the temporary copy of the replica's directory, so substitute the original
     // path, which the operator knows.
-    const messageOf = (what: Error): string => what.message.replaceAll(options.scratch, directory);
+    const describe = (what: Error): string => what.message.replaceAll(options.scratch, directory);
     if (error instanceof StorageRefused && error.reason === 'missing-codec') {
-      throw new RecoveryRefused('unreadable', messageOf(error), { cause: error });
+      throw new RecoveryRefused('unreadable', describe(error), { cause: error });
     }
     if (!isDamage(error)) throw error;
-    return { directory, identity, held: null, damage: messageOf(error) };
+    return { directory, identity, held: null, damage: describe(error) };
   }
 }
 

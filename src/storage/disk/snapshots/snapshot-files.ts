@@ -1,5 +1,6 @@
 import { sha256 } from '../../../platform/digest.ts';
 import { type Disk, type DiskFile, nullWhenMissing } from '../../../platform/disk.ts';
+import { messageOf } from '../../../platform/thrown-value.ts';
 import type { Index } from '../../../raft/log/entry.ts';
 import { type SnapshotMeta, sameSnapshot } from '../../../raft/log/snapshot.ts';
 import type { LogPosition, SnapshotStorage } from '../../contract.ts';
@@ -404,7 +405,7 @@ export class SnapshotFiles implements SnapshotStorage {
     try {
       return await step;
     } catch (cause) {
-      const why = cause instanceof Error ? cause.message : String(cause);
+      const why = messageOf(cause);
       throw new StorageFailed(`${this.#directory}: ${what} failed: ${why}`, { cause });
     } finally {
       this.#inFlight.delete(step);
