@@ -1,5 +1,3 @@
-import { connect } from 'node:net';
-import { TLSSocket } from 'node:tls';
 import type { Clock, TimerHandle } from '../../platform/clock.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import { type Address, parseAddress } from '../address.ts';
@@ -15,6 +13,7 @@ import { defaultFrameBytesMax, encodeFrame } from '../frame.ts';
 import { FramedSocket } from './framed-socket.ts';
 import { type Activity, KeepAlive } from './keep-alive.ts';
 import { eachMessage, MessageBatch } from './message-batch.ts';
+import { openSocket } from './open-socket.ts';
 import type { TlsLinks } from './tls.ts';
 
 export interface TcpDialSettings {
@@ -81,18 +80,17 @@ class TcpClientChannel implements DialledChannel {
     this.#request = request;
     this.#clock = clock;
     const { address, id } = request;
-    const socket = tls?.dial(address, id) ?? connect({ ...address, noDelay: true });
+    const { socket, explain } = openSocket(address, id, tls, () => {
+      this.#socket.write(encodeFrame(encodeClientHello(request.hello, request.version)));
+    });
     socket.setKeepAlive(true, KEEP_ALIVE_AFTER_MS);
     this.#socket = new FramedSocket(socket, newCounters(), {
       onFrame: (body) => this.#onFrame(body),
       onMalformed: (reason) => this.#socket.destroy(`the server is not a kontiki replica: ${reason}`),
-      onClosed: (reason) => this.#onClosed(reason),
+      onClosed: (reason) => this.#onClosed(explain(reason)),
     });
     this.#batch = new MessageBatch(this.#socket, request.version);
     this.#keepAlive = new KeepAlive(this.#socket, settings, activity);
-    socket.once(socket instanceof TLSSocket ? 'secureConnect' : 'connect', () => {
-      this.#socket.write(encodeFrame(encodeClientHello(request.hello, request.version)));
-    });
     this.#timer = clock.setTimer(handshakeTimeoutMs, () => {
       this.#socket.destroy(`no response within ${handshakeTimeoutMs} ms`);
     });

@@ -1,5 +1,3 @@
-import { connect } from 'node:net';
-import { TLSSocket } from 'node:tls';
 import type { TimerHandle } from '../../platform/clock.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { Address } from '../address.ts';
@@ -12,6 +10,7 @@ import type { Lane } from '../lane.ts';
 import type { TcpContext } from './context.ts';
 import { FramedSocket } from './framed-socket.ts';
 import { KeepAlive } from './keep-alive.ts';
+import { openSocket } from './open-socket.ts';
 
 export interface OutboundRequest {
   readonly receiver: NodeId;
@@ -68,15 +67,12 @@ export class TcpOutbound {
     this.#request = request;
     this.#owner = owner;
     const { tls } = context.settings;
-    const socket =
-      tls?.dial(request.address, request.receiver) ??
-      connect({ ...request.address, noDelay: true, keepAlive: true });
+    const { socket, explain } = openSocket(request.address, request.receiver, tls, () => this.#sendHello());
     this.#socket = new FramedSocket(socket, context.counters, {
       onFrame: (body) => this.#onFrame(body),
       onMalformed: (reason) => this.#onMalformed(reason),
-      onClosed: (reason) => this.#onClosed(reason),
+      onClosed: (reason) => this.#onClosed(explain(reason)),
     });
-    socket.once(socket instanceof TLSSocket ? 'secureConnect' : 'connect', () => this.#sendHello());
     this.#keepAlive = new KeepAlive(this.#socket, context.settings);
     const { clock, handshakeTimeoutMs } = context.settings;
     this.#timer = clock.setTimer(handshakeTimeoutMs, () => this.#onTimeout());

@@ -1,0 +1,38 @@
+import { connect, type Socket } from 'node:net';
+import { TLSSocket } from 'node:tls';
+import { nodeResolver } from '../../platform/node-resolver.ts';
+import type { NodeId } from '../../raft/identity.ts';
+import type { Address } from '../address.ts';
+import type { TlsLinks } from './tls.ts';
+
+export interface OpeningSocket {
+  readonly socket: Socket;
+  /** Completes the reason for which the socket closed, if it never connected and DNS may be the cause. */
+  explain(reason: string): string;
+}
+
+/**
+ * Opens a connection to the replica `id`. Every outbound connection is opened here, so that all of them share
+ * their DNS lookups.
+ *
+ * @param onConnected - Called once the socket is connected and, with TLS, the peer is verified.
+ */
+export function openSocket(
+  address: Address,
+  id: NodeId,
+  tls: TlsLinks | null,
+  onConnected: () => void,
+): OpeningSocket {
+  const { lookup, problem, release } = nodeResolver.resolution();
+  const target = { ...address, lookup };
+  const socket = tls?.dial(target, id) ?? connect({ ...target, noDelay: true, keepAlive: true });
+  let isConnected = false;
+  socket.once('close', release).once(socket instanceof TLSSocket ? 'secureConnect' : 'connect', () => {
+    isConnected = true;
+    onConnected();
+  });
+  return {
+    socket,
+    explain: (reason) => (isConnected || problem() === null ? reason : `${reason}: ${problem()}`),
+  };
+}
