@@ -6,6 +6,7 @@
  */
 
 import { type InPlace, Place, type StorageFixture } from './conformance/case-context.ts';
+import { committedCases } from './conformance/committed-cases.ts';
 import { compactionCases } from './conformance/compaction-cases.ts';
 import { logCases } from './conformance/log-cases.ts';
 import { modelCases } from './conformance/model-cases.ts';
@@ -48,6 +49,7 @@ export function storageConformance(
     wipeCases(defineCase);
     logCases(defineCase);
     compactionCases(defineCase);
+    committedCases(defineCase);
     modelCases(defineCase);
     snapshotCases(defineCase);
     transferCases(defineCase);

@@ -172,6 +172,12 @@ export interface RecoveredLog {
    * now starts after that snapshot. Absent if there are none.
    */
   readonly covered?: CoveredDamage;
+  /**
+   * A position that was passed to this log's `saveCommitted`: the latest one after a clean close, and
+   * possibly an earlier one after a crash. Absent if none is known. It is returned as it was saved, even if
+   * the entry has since been compacted or lost to damage.
+   */
+  readonly committed?: LogPosition;
 }
 
 /** Log entries that the disk lost, but that are no longer needed because a snapshot includes them. */
@@ -243,6 +249,17 @@ export interface LogStorage {
    */
   readonly failed?: Promise<StorageFailed>;
   write(request: WriteRequest): Promise<void>;
+  /**
+   * Saves the position of an entry that is both committed and durable, for `recovered.committed`. A restarted
+   * replica replays its log to that position before it answers local reads. Without this method, it replays
+   * nothing until it hears from a leader.
+   *
+   * The method is called as often as `write`, with increasing indexes, so it should only note the position in
+   * memory. Store the position with the next write, or soon if none follows, and on close. It needs no sync:
+   * losing it is safe, and must never make the storage count as damaged. It must be erased with the log.
+   * A call after the instance has failed or closed must not throw, and may be ignored.
+   */
+  saveCommitted?(position: LogPosition): void;
   /**
    * Reads the durable entries `from` .. `to` inclusive. Returns at least one entry, and stops at `bytesMax`
    * (measured with `entryBytes`). Rejects with EntriesGone if `from` was compacted or truncated away, which

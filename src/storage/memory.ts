@@ -8,6 +8,7 @@ import { runsOf } from '../raft/log/entry.ts';
 import { entryBytes } from '../raft/log/entry-size.ts';
 import type {
   LogFloor,
+  LogPosition,
   LogStorage,
   RecoveredLog,
   SnapshotStorage,
@@ -35,6 +36,7 @@ interface Group {
   floor: LogFloor;
   /** The entries after the compaction point. */
   entries: Entry[];
+  committed?: LogPosition;
   readonly snapshots: MemorySnapshots;
 }
 
@@ -223,7 +225,12 @@ class MemoryLog implements LogStorage {
       runs: runsOf(entries),
       configurations: entries.filter((entry): entry is ConfigurationEntry => entry.kind === 'configuration'),
       damage: null,
+      ...(group.committed === undefined ? {} : { committed: group.committed }),
     };
+  }
+
+  saveCommitted(position: LogPosition): void {
+    if (this.#instance.failure === null) this.#group.committed = position;
   }
 
   write(request: WriteRequest): Promise<void> {

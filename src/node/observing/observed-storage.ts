@@ -3,6 +3,7 @@ import type { ClusterId, GroupId } from '../../raft/identity.ts';
 import type { Entry, Index, Term } from '../../raft/log/entry.ts';
 import { entryBytes } from '../../raft/log/entry-size.ts';
 import type {
+  LogPosition,
   LogStorage,
   OpenLogOptions,
   RecoveredLog,
@@ -126,6 +127,10 @@ class ObservedLog implements LogStorage {
 
   termAt(index: Index): Term | null {
     return this.#log.termAt(index);
+  }
+
+  saveCommitted(position: LogPosition): void {
+    this.#log.saveCommitted?.(position);
   }
 
   repair(entries: readonly Entry[]): Promise<RecoveredLog | null> {

@@ -219,6 +219,10 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     return this.#settings.isShared === true;
   }
 
+  get committedPositions(): WatermarkFile {
+    return this.#files().marks;
+  }
+
   failureOf(what: string, cause: unknown): StorageFailed {
     const why = cause instanceof Error ? `: ${cause.message}` : '';
     return new StorageFailed(`${this.#settings.directory}: ${what}${why}`, { cause });

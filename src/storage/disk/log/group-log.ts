@@ -2,10 +2,18 @@ import type { HardState } from '../../../raft/effect.ts';
 import type { GroupId } from '../../../raft/identity.ts';
 import type { Entry, Index, Term } from '../../../raft/log/entry.ts';
 import { entryBytes } from '../../../raft/log/entry-size.ts';
-import type { LogFloor, LogHole, LogStorage, RecoveredLog, WriteRequest } from '../../contract.ts';
+import type {
+  LogFloor,
+  LogHole,
+  LogPosition,
+  LogStorage,
+  RecoveredLog,
+  WriteRequest,
+} from '../../contract.ts';
 import { EntriesGone, type StorageFailed } from '../../errors.ts';
 import { mistakeIn } from '../../validate-write.ts';
 import type { LogEnd } from '../format/block-header.ts';
+import type { WatermarkFile } from '../metadata/watermark-file.ts';
 import { isHole, type LiveBlock, type LiveBlocks } from './live-blocks.ts';
 import { type BlockReader, checkBlock, entriesOf, readAhead, type StoredBlock } from './stored-block.ts';
 import { TermRuns } from './term-runs.ts';
@@ -38,6 +46,7 @@ export interface LogHost {
   readonly isShared: boolean;
   /** Creates a `StorageFailed` error without marking the storage itself as failed. */
   failureOf(what: string, cause: unknown): StorageFailed;
+  readonly committedPositions: Pick<WatermarkFile, 'committedOf' | 'saveCommitted'>;
 }
 
 /**
@@ -109,7 +118,8 @@ export class GroupLog implements LogStorage {
   ) {
     this.#shard = shard;
     this.group = group;
-    this.recovered = opened.recovered;
+    const committed = shard.host.committedPositions.committedOf(group);
+    this.recovered = committed === null ? opened.recovered : { ...opened.recovered, committed };
     this.label = opened.label;
     this.blocks = opened.blocks;
     this.openRecord = opened.openRecord;
@@ -161,6 +171,10 @@ export class GroupLog implements LogStorage {
     for (const entry of entries) queued.append(entry);
     if (floor !== undefined) this.#queued = queued.withFloor(floor);
     return this.track(this.#shard.submit(this, request));
+  }
+
+  saveCommitted(position: LogPosition): void {
+    this.#shard.host.committedPositions.saveCommitted(this.group, position);
   }
 
   repair(entries: readonly Entry[]): Promise<RecoveredLog | null> {

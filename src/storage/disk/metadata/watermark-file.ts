@@ -1,6 +1,7 @@
 import type { Clock, TimerHandle } from '../../../platform/clock.ts';
 import type { Disk } from '../../../platform/disk.ts';
 import type { GroupId } from '../../../raft/identity.ts';
+import type { LogPosition } from '../../contract.ts';
 import { SlotFile } from './slot-file.ts';
 
 const IDLE_MS = 10;
@@ -11,6 +12,12 @@ export interface Watermark {
   readonly durableNumber: number;
   /** The lowest block number that survived the last compaction, or 0 if the log was never compacted. */
   readonly lowestNumber: number;
+}
+
+/** The content of one slot. Releases that do not know `committed` ignore it, and omit it when they write. */
+interface SlotRecord extends Watermark {
+  readonly group: GroupId;
+  readonly committed?: LogPosition;
 }
 
 const noWatermark: Watermark = { durableNumber: 0, lowestNumber: 0 };
@@ -27,17 +34,18 @@ interface Slots {
    */
   firstSlot: number;
   mark: Watermark;
-  /**
-   * Which of the group's two slots in the watermark file was written last, 0 or 1. The next write uses the
-   * other.
-   */
+  /** The latest position that is known to be committed, or null if there is none. */
+  committed: LogPosition | null;
+  isCommittedWritten: boolean;
+  /** Which of the group's two slots received the latest watermark, 0 or 1. The next write uses the other. */
   lastWritten: number;
-  isDirty: boolean;
+  /** What the group's queued write is for, or null if no write is queued. */
+  queued: 'watermark' | 'committed' | null;
   /**
    * The durability watermark (highest durable block) that is expected to be set next, encoded in advance
    * while that block syncs.
    */
-  prepared: { readonly mark: Watermark; readonly bytes: Buffer } | null;
+  prepared: (Pick<Slots, 'mark' | 'committed'> & { readonly bytes: Buffer }) | null;
 }
 
 /**
@@ -47,20 +55,25 @@ interface Slots {
  * The file is written after each acknowledgement, and no write waits for it. It is synced after a short idle
  * period and on close. It is therefore exact after a process kill, and at most slightly stale after power
  * loss. Each group alternates between two slots, because a write may be torn.
+ *
+ * Each record also carries the group's committed position (`LogStorage.saveCommitted`). A new position is
+ * written with the group's next watermark, or by the idle timer if that comes first. It never causes a sync.
  */
 export class WatermarkFile {
   readonly #file: SlotFile;
   readonly #clock: Clock;
   readonly #onFailed: (error: unknown) => void;
   readonly #slots = new Map<GroupId, Slots>();
-  /**
-   * The groups whose durability watermark (highest durable block) has changed but is not written yet, oldest
-   * change first.
-   */
+  /** The groups whose record is waiting to be written, oldest change first. */
   readonly #dirty: Slots[] = [];
+  /** The groups whose committed position has changed since the idle timer was set. */
+  readonly #newlyCommitted = new Set<Slots>();
   #nextSlot = 0;
   #writing: Promise<void> | null = null;
+  /** Whether a watermark was written since the idle timer was set. */
   #written = false;
+  /** Whether a watermark was set since the idle timer last synced the file. */
+  #needsSync = false;
   #timer: TimerHandle | null = null;
   #closed = false;
 
@@ -81,9 +94,11 @@ export class WatermarkFile {
     marks.#nextSlot = records.length + (records.length % 2);
     for (const [slot, record] of records.entries()) {
       if (record.kind !== 'value') continue;
-      const { group, durableNumber, lowestNumber } = record.value as Watermark & { readonly group: GroupId };
+      const { group, durableNumber, lowestNumber, committed } = record.value as SlotRecord;
       const slots = marks.#slots.get(group) ?? marks.#add(group, 0);
       slots.firstSlot = slot - (slot % 2);
+      if (committed !== undefined && committed.index > (slots.committed?.index ?? 0))
+        slots.committed = committed;
       const other = slots.mark;
       if (durableNumber < other.durableNumber || lowestNumber < other.lowestNumber) continue;
       slots.mark = { durableNumber, lowestNumber };
@@ -116,10 +131,29 @@ export class WatermarkFile {
       durableNumber: moved.durableNumber ?? slots.mark.durableNumber,
       lowestNumber: moved.lowestNumber ?? slots.mark.lowestNumber,
     };
-    if (!slots.isDirty) this.#dirty.push(slots);
-    slots.isDirty = true;
+    if (slots.queued === null) this.#dirty.push(slots);
+    slots.queued = 'watermark';
+    this.#needsSync = true;
     if (this.#writing === null) this.#writeNext();
-    this.#timer ??= this.#clock.setTimer(IDLE_MS, () => this.#onIdle());
+    this.#setTimer();
+  }
+
+  /** Returns a group's latest saved committed position, or null if it has none. */
+  committedOf(group: GroupId): LogPosition | null {
+    return this.#slots.get(group)?.committed ?? null;
+  }
+
+  /**
+   * Advances a group's committed position, and writes it within `IDLE_MS`. A group without a watermark is
+   * ignored, so that a late call cannot bring back a log that was deleted.
+   */
+  saveCommitted(group: GroupId, position: LogPosition): void {
+    const slots = this.#slots.get(group);
+    if (slots === undefined || this.#closed) return;
+    slots.committed = position;
+    slots.isCommittedWritten = false;
+    this.#newlyCommitted.add(slots);
+    this.#setTimer();
   }
 
   /**
@@ -130,7 +164,8 @@ export class WatermarkFile {
     const slots = this.#slots.get(group);
     if (slots === undefined) return;
     const mark = { durableNumber, lowestNumber: slots.mark.lowestNumber };
-    slots.prepared = { mark, bytes: this.#encode(group, mark) };
+    const { committed } = slots;
+    slots.prepared = { mark, committed, bytes: this.#encode(group, mark, committed) };
   }
 
   /** Resolves when every durability watermark passed to `set` so far has been written and synced. */
@@ -142,6 +177,7 @@ export class WatermarkFile {
   async close(): Promise<void> {
     this.#closed = true;
     if (this.#timer !== null) this.#clock.clearTimer(this.#timer);
+    this.#writeCommitted();
     while (this.#writing !== null) await this.#writing;
     try {
       await this.#file.sync();
@@ -150,27 +186,44 @@ export class WatermarkFile {
     }
   }
 
+  /** Queues a write for each group whose committed position no other write has carried to the file. */
+  #writeCommitted(): void {
+    for (const slots of this.#newlyCommitted) {
+      if (slots.queued !== null || slots.isCommittedWritten) continue;
+      slots.queued = 'committed';
+      this.#dirty.push(slots);
+    }
+    this.#newlyCommitted.clear();
+    if (this.#writing === null) this.#writeNext();
+  }
+
   /**
-   * Writes the durability watermark (highest durable block) of the next group whose value has changed. Only
-   * one write is in flight at a time, and only each group's latest value is written.
+   * Writes the record of the next group in the queue. Only one write is in flight at a time, and only each
+   * group's latest values are written.
    */
   #writeNext(): void {
     const slots = this.#dirty.shift();
     if (slots === undefined) return;
-    const { group, mark, prepared } = slots;
-    const bytes =
-      prepared !== null && isSame(prepared.mark, mark) ? prepared.bytes : this.#encode(group, mark);
-    slots.isDirty = false;
-    slots.prepared = null;
-    slots.lastWritten = 1 - slots.lastWritten;
+    const { group, mark, committed, prepared } = slots;
+    const isPrepared = prepared !== null && isSame(prepared.mark, mark) && prepared.committed === committed;
+    const bytes = isPrepared ? prepared.bytes : this.#encode(group, mark, committed);
+    const slot = 1 - slots.lastWritten;
+    // A write that only advances the committed position may stay unsynced for long. Such writes all go to the
+    // spare slot, so that they cannot tear the slot that holds the synced watermark.
+    if (slots.queued === 'watermark') {
+      slots.lastWritten = slot;
+      slots.prepared = null;
+      this.#written = true;
+    }
+    slots.queued = null;
+    slots.isCommittedWritten = true;
     this.#writing = this.#file
-      .writeEncoded(slots.firstSlot + slots.lastWritten, bytes)
+      .writeEncoded(slots.firstSlot + slot, bytes)
       .then(this.#onWritten, this.#onWriteFailed);
   }
 
   readonly #onWritten = (): void => {
     this.#writing = null;
-    this.#written = true;
     this.#writeNext();
   };
 
@@ -179,12 +232,21 @@ export class WatermarkFile {
     this.#onFailed(error);
   };
 
-  #encode(group: GroupId, { durableNumber, lowestNumber }: Watermark): Buffer {
-    return this.#file.encode({ group, durableNumber, lowestNumber });
+  #encode(group: GroupId, { durableNumber, lowestNumber }: Watermark, committed: LogPosition | null): Buffer {
+    return this.#file.encode({ group, durableNumber, lowestNumber, committed: committed ?? undefined });
   }
 
   #add(group: GroupId, firstSlot: number): Slots {
-    const slots = { group, firstSlot, mark: noWatermark, lastWritten: 1, isDirty: false, prepared: null };
+    const slots: Slots = {
+      group,
+      firstSlot,
+      mark: noWatermark,
+      committed: null,
+      isCommittedWritten: true,
+      lastWritten: 1,
+      queued: null,
+      prepared: null,
+    };
     this.#slots.set(group, slots);
     return slots;
   }
@@ -194,19 +256,25 @@ export class WatermarkFile {
     return this.#nextSlot - 2;
   }
 
+  #setTimer(): void {
+    this.#timer ??= this.#clock.setTimer(IDLE_MS, () => this.#onIdle());
+  }
+
   /**
-   * Handles the idle timer. Syncs the watermark file if nothing was written to it since the timer was set,
-   * and otherwise restarts the timer.
+   * Handles the idle timer, and writes the committed positions that are still waiting. If a watermark was
+   * written since the timer was set, restarts the timer. Otherwise syncs any watermarks that are not synced.
    */
   #onIdle(): void {
     this.#timer = null;
     if (this.#closed) return;
+    this.#writeCommitted();
     if (this.#written) {
       this.#written = false;
-      this.#timer = this.#clock.setTimer(IDLE_MS, () => this.#onIdle());
-      return;
+      this.#setTimer();
+    } else if (this.#needsSync) {
+      this.#needsSync = false;
+      this.settle().catch((error: unknown) => this.#onFailed(error));
     }
-    this.#file.sync().catch((error: unknown) => this.#onFailed(error));
   }
 }
 
