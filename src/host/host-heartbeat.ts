@@ -1,4 +1,4 @@
-import type { GroupId } from '../raft/identity.ts';
+import type { GroupId, NodeId } from '../raft/identity.ts';
 import type { IdleState } from '../raft/quiescence.ts';
 
 export type QuiescentGroups = ReadonlyMap<GroupId, IdleState>;
@@ -16,6 +16,48 @@ export interface HostHeartbeatBody {
    */
   readonly followed: QuiescentGroups;
 }
+
+interface OutgoingHeartbeat extends Record<keyof HostHeartbeatBody, Map<GroupId, IdleState>> {
+  /** The encoded lists, or null if they have changed since they were last encoded. */
+  body: Uint8Array | null;
+}
+
+/** The idle groups that this host lists to each other host. A list is encoded again only after it changed. */
+export class OutgoingHeartbeats {
+  readonly #heartbeats = new Map<NodeId, OutgoingHeartbeat>();
+
+  /** Returns the hosts to which at least one group is listed. */
+  hosts(): Iterable<NodeId> {
+    return this.#heartbeats.keys();
+  }
+
+  has(host: NodeId): boolean {
+    return this.#heartbeats.has(host);
+  }
+
+  list(host: NodeId, field: keyof HostHeartbeatBody, group: GroupId, still: IdleState): void {
+    const heartbeat = this.#heartbeats.get(host) ?? { led: new Map(), followed: new Map(), body: null };
+    heartbeat[field].set(group, still);
+    heartbeat.body = null;
+    this.#heartbeats.set(host, heartbeat);
+  }
+
+  unlist(host: NodeId, field: keyof HostHeartbeatBody, group: GroupId): void {
+    const heartbeat = this.#heartbeats.get(host);
+    if (!heartbeat?.[field].delete(group)) return;
+    heartbeat.body = null;
+    if (heartbeat.led.size + heartbeat.followed.size === 0) this.#heartbeats.delete(host);
+  }
+
+  bodyFor(host: NodeId): Uint8Array {
+    const heartbeat = this.#heartbeats.get(host);
+    if (heartbeat === undefined) return EMPTY_BODY;
+    heartbeat.body ??= encodeHostHeartbeat(heartbeat);
+    return heartbeat.body;
+  }
+}
+
+const EMPTY_BODY = encodeHostHeartbeat({ led: new Map(), followed: new Map() });
 
 export function encodeHostHeartbeat({ led, followed }: HostHeartbeatBody): Uint8Array {
   const listed = (groups: QuiescentGroups): unknown =>

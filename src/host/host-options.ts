@@ -58,6 +58,8 @@ export function assertValidHostOptions(options: RaftHostOptions): void {
       problems.push(`${name}: expected an object with open(), found ${formatValue(options[name])}`);
     }
   }
+  if (options.logger !== undefined && typeof options.logger?.child !== 'function')
+    problems.push('logger: expected an object with child()');
   if (problems.length > 0) throw new InvalidOptions(problems);
 }
 

@@ -4,8 +4,8 @@ import type { HostWord } from '../raft/message.ts';
 import { type IdleState, isSameIdleState } from '../raft/quiescence.ts';
 import type { RestingReplica } from '../transport/contract.ts';
 import {
-  encodeHostHeartbeat,
   type HostHeartbeatBody,
+  OutgoingHeartbeats,
   parseHostHeartbeat,
   type QuiescentGroups,
 } from './host-heartbeat.ts';
@@ -32,12 +32,6 @@ interface ReceivedHeartbeat extends HostHeartbeatBody {
   readonly atTick: number;
 }
 
-export interface QuiescenceActions {
-  /** Returns the replicas that are open on this host. */
-  replicas(): ReadonlyMap<GroupId, RestingReplica>;
-  send(to: NodeId, heartbeat: HostWord): void;
-}
-
 /**
  * Keeps idle groups quiescent, so that they send no heartbeats of their own. One host-to-host heartbeat, sent
  * at the normal heartbeat interval, replaces those of all groups that the two hosts share (raft/quiescence.ts).
@@ -50,32 +44,28 @@ export interface QuiescenceActions {
  */
 export class QuiescenceCoordinator {
   readonly #clock: Clock;
-  readonly #actions: QuiescenceActions;
+  readonly #send: (to: NodeId, heartbeat: HostWord) => void;
+  readonly #replicas = new Map<GroupId, RestingReplica>();
+  /** The number of open groups that have each `heartbeatIntervalMs`, and each `electionTimeoutMinMs`. */
+  readonly #intervals = new Map<number, number>();
+  readonly #timeouts = new Map<number, number>();
   readonly #led = new Map<GroupId, LedGroup>();
   readonly #followed = new Map<GroupId, FollowedGroup>();
   readonly #received = new Map<NodeId, ReceivedHeartbeat>();
   /**
    * The groups to examine at the next heartbeat tick: those that are active, and idle (quiescent) ones that
-   * may have to wake. Other quiescent groups are skipped for as long as every other host keeps sending an
-   * unchanged heartbeat.
+   * may have to wake. Other quiescent groups are skipped for as long as the other hosts keep listing them.
    */
   readonly #groupsToCheck = new Set<GroupId>();
-  /**
-   * True if the next tick must check every group for whether it should suspend or resume its Raft heartbeats,
-   * because another host's heartbeat or the tick interval has changed.
-   */
-  #needsFullCheck = false;
-  /**
-   * The encoded heartbeat to send to each host, cached between ticks. Null if the lists of idle groups have
-   * changed and must be encoded again.
-   */
-  #bodies: Map<NodeId, Uint8Array> | null = null;
+  readonly #outgoing = new OutgoingHeartbeats();
   #timer: TimerHandle | null = null;
   /**
    * The time between ticks, at which this host sends its heartbeats to other hosts. It is the shortest
    * heartbeat interval of any open group.
    */
   #intervalMs = Number.POSITIVE_INFINITY;
+  /** The interval that the previous tick used. */
+  #lastIntervalMs = 0;
   /**
    * The longest time for which any quiescent group tolerates missing heartbeats from another host before it
    * wakes. This is the largest `electionTimeoutMinMs` of the open groups.
@@ -88,33 +78,42 @@ export class QuiescenceCoordinator {
    */
   #ticks = 0;
 
-  constructor(clock: Clock, actions: QuiescenceActions) {
+  constructor(clock: Clock, send: (to: NodeId, heartbeat: HostWord) => void) {
     this.#clock = clock;
-    this.#actions = actions;
+    this.#send = send;
   }
 
-  /**
-   * Called when a group is opened or closed. Starts or stops tracking whether the group is idle, and
-   * recomputes the tick interval from the open groups.
-   */
-  watch(group: GroupId): void {
+  /** Starts tracking whether a newly opened group is idle. */
+  watch(group: GroupId, replica: RestingReplica): void {
+    this.#replicas.set(group, replica);
     this.#groupsToCheck.add(group);
-    this.#actions
-      .replicas()
-      .get(group)
-      ?.onStirred(() => this.#groupsToCheck.add(group));
-    const replicas = [...this.#actions.replicas().values()];
-    this.#intervalMs = Math.min(...replicas.map(({ heartbeatIntervalMs }) => heartbeatIntervalMs));
-    this.#timeoutMs = Math.max(0, ...replicas.map(({ electionTimeoutMinMs }) => electionTimeoutMinMs));
-    // Opening or closing a group may change the tick interval. Every group's timeout for missing heartbeats
-    // is counted in ticks, so all groups must be checked again.
-    this.#needsFullCheck = true;
+    replica.onStirred(() => this.#groupsToCheck.add(group));
+    this.#countTimeouts(replica, 1);
     if (this.#timer === null) this.#arm();
+  }
+
+  /** Forgets a closed group. The next heartbeats no longer list it, which wakes its other replicas. */
+  unwatch(group: GroupId): void {
+    const replica = this.#replicas.get(group);
+    if (replica === undefined) return;
+    replica.onStirred(() => {});
+    this.#replicas.delete(group);
+    this.#groupsToCheck.delete(group);
+    this.#unlist(group);
+    this.#countTimeouts(replica, -1);
   }
 
   stop(): void {
     if (this.#timer !== null) this.#clock.clearTimer(this.#timer);
     this.#timer = null;
+  }
+
+  #countTimeouts({ heartbeatIntervalMs, electionTimeoutMinMs }: RestingReplica, by: 1 | -1): void {
+    this.#intervalMs = count(this.#intervals, heartbeatIntervalMs, by).reduce(
+      (a, b) => Math.min(a, b),
+      Infinity,
+    );
+    this.#timeoutMs = count(this.#timeouts, electionTimeoutMinMs, by).reduce((a, b) => Math.max(a, b), 0);
   }
 
   /**
@@ -142,31 +141,48 @@ export class QuiescenceCoordinator {
     const isSame = last !== undefined && Buffer.compare(last.body, body) === 0;
     const heartbeat = isSame ? last : parseHostHeartbeat(body);
     if (heartbeat === null) return;
-    this.#needsFullCheck ||= !isSame;
     const { led, followed } = heartbeat;
+    if (last !== undefined && !isSame) {
+      this.#checkUnlisted(last.led, led);
+      this.#checkUnlisted(last.followed, followed);
+    }
     // Copy the heartbeat's body before storing it. The received bytes are a view into a larger buffer, which
     // the view would keep alive.
     const kept = isSame ? last.body : Uint8Array.from(body);
     this.#received.set(from.id, { led, followed, from, sequence, body: kept, atTick: this.#ticks });
   }
 
+  /** Marks for checking the groups that a host no longer lists, or now lists at another log position. */
+  #checkUnlisted(before: QuiescentGroups, now: QuiescentGroups): void {
+    for (const [group, still] of before) {
+      if (!isSameIdleState(now.get(group), still) && this.#replicas.has(group))
+        this.#groupsToCheck.add(group);
+    }
+  }
+
   #tick(intervalMs: number): void {
     this.#ticks += 1;
-    const replicas = this.#actions.replicas();
-    if (this.#needsFullCheck || this.#isAnyHostLate(intervalMs)) {
-      for (const group of replicas.keys()) this.#groupsToCheck.add(group);
+    // Timeouts for missing heartbeats are counted in ticks, so a new interval changes those of all groups.
+    if (intervalMs !== this.#lastIntervalMs || this.#isAnyHostLate(intervalMs)) {
+      for (const group of this.#replicas.keys()) this.#groupsToCheck.add(group);
     }
-    // If the tick interval changed after this tick was scheduled, this tick still computes the groups'
-    // heartbeat timeouts from the old interval, so check all groups again at the next tick.
-    this.#needsFullCheck = intervalMs !== this.#intervalMs;
+    this.#lastIntervalMs = intervalMs;
     for (const group of this.#groupsToCheck) {
-      const replica = replicas.get(group);
-      if (replica === undefined) this.#removeGroup(group);
-      else this.#checkGroup(group, replica, intervalMs);
+      const replica = this.#replicas.get(group);
+      if (replica !== undefined) this.#checkGroup(group, replica, intervalMs);
       if (replica === undefined || replica.rests) this.#groupsToCheck.delete(group);
     }
-    if (this.#groupsToCheck.size > 0) this.#takeOffers(replicas);
+    this.#takeOffers();
     this.#sendHeartbeats();
+    this.#forgetSilentHosts(intervalMs);
+  }
+
+  /** Drops the last heartbeat of each host that has been silent for so long that no group relies on it. */
+  #forgetSilentHosts(intervalMs: number): void {
+    const ticksMax = timeoutTicksOf(this.#timeoutMs, intervalMs) + 2 * UNRESPONSIVE_TICKS;
+    for (const host of this.#received.keys()) {
+      if (this.#ticksSinceHeartbeat(host) > ticksMax) this.#received.delete(host);
+    }
   }
 
   /**
@@ -202,18 +218,19 @@ export class QuiescenceCoordinator {
         ...(known?.members ?? []).map((member) => this.#ticksSinceHeartbeat(member)),
       );
       replica.wake(Math.min(missedTicks, timeoutTicks) * intervalMs);
-      this.#removeGroup(group);
+      this.#unlist(group);
       return;
     }
     const offer = replica.offer();
     if (offer === null) {
-      if (known !== undefined) this.#removeGroup(group);
+      this.#unlist(group);
     } else if (known === undefined || !isSameOffer(known, offer)) {
-      if (known !== undefined) this.#removeGroup(group);
-      if (offer.members.length > 0) this.#led.set(group, { ticks: 0, ...offer });
+      this.#unlist(group);
+      this.#led.set(group, { ticks: 0, ...offer });
     } else {
       known.ticks += 1;
-      if (known.ticks === IDLE_TICKS) this.#bodies = null;
+      if (known.ticks === IDLE_TICKS)
+        for (const member of known.members) this.#outgoing.list(member, 'led', group, known.still);
       if (known.ticks > IDLE_TICKS && mayQuiesce(known)) replica.rest();
     }
   }
@@ -224,28 +241,35 @@ export class QuiescenceCoordinator {
     const { leader, still } = known;
     if (replica.rests && isSameIdleState(this.#listedBy('led', leader, timeoutTicks)?.get(group), still))
       return;
-    this.#removeGroup(group);
+    this.#unlist(group);
     replica.wake(Math.min(this.#ticksSinceHeartbeat(leader), timeoutTicks) * intervalMs);
   }
 
-  #takeOffers(replicas: ReadonlyMap<GroupId, RestingReplica>): void {
+  #takeOffers(): void {
     for (const [leader, { led, atTick }] of this.#received) {
       // A leader's host lists idle groups in its heartbeat to ask their followers to stop expecting Raft
       // heartbeats. Act on that list only if it arrived since the previous tick: the last heartbeat of a
       // failed host stays in `#received`, and must not make its groups quiescent again.
       if (atTick < this.#ticks - 1) continue;
-      for (const [group, still] of led) {
-        if (this.#followed.has(group) || !replicas.get(group)?.restUnder(leader, still)) continue;
+      // Every group that is awake is in `#groupsToCheck`, so search whichever collection is smaller.
+      for (const group of led.size < this.#groupsToCheck.size ? led.keys() : this.#groupsToCheck) {
+        const still = led.get(group);
+        if (still === undefined || this.#followed.has(group)) continue;
+        if (!this.#replicas.get(group)?.restUnder(leader, still)) continue;
+        this.#unlist(group);
         this.#followed.set(group, { leader, still });
-        this.#bodies = null;
+        this.#outgoing.list(leader, 'followed', group, still);
       }
     }
   }
 
-  #removeGroup(group: GroupId): void {
+  /** Takes a group out of this host's heartbeats, and restarts the count of its idle ticks. */
+  #unlist(group: GroupId): void {
+    for (const member of this.#led.get(group)?.members ?? []) this.#outgoing.unlist(member, 'led', group);
+    const followed = this.#followed.get(group);
+    if (followed !== undefined) this.#outgoing.unlist(followed.leader, 'followed', group);
     this.#led.delete(group);
     this.#followed.delete(group);
-    this.#bodies = null;
   }
 
   /**
@@ -261,13 +285,12 @@ export class QuiescenceCoordinator {
   }
 
   #sendHeartbeats(): void {
-    this.#bodies ??= this.#bodiesByHost();
-    for (const [host, body] of this.#bodies) {
+    for (const host of this.#outgoing.hosts()) {
       // Send host-to-host heartbeats only rarely to a peer that sends none back. That peer may be a
       // standalone node or run an earlier release, and then has no use for them.
       const isResponsive = this.#ticksSinceHeartbeat(host) <= UNRESPONSIVE_TICKS;
       if (isResponsive || this.#ticks % UNRESPONSIVE_TICKS === 0)
-        this.#actions.send(host, { kind: 'HostWord', sequence: this.#ticks, body });
+        this.#send(host, { kind: 'HostWord', sequence: this.#ticks, body: this.#outgoing.bodyFor(host) });
     }
     // Another host keeps a shared group quiescent only while this host's heartbeats list that group. If the
     // other host still lists groups but this host has none left to list for it, send an empty heartbeat. The
@@ -276,29 +299,18 @@ export class QuiescenceCoordinator {
     for (const [host, { led, followed }] of this.#received) {
       const dependsOnThisHost =
         led.size + followed.size > 0 && this.#ticksSinceHeartbeat(host) <= UNRESPONSIVE_TICKS;
-      if (dependsOnThisHost && !this.#bodies.has(host))
-        this.#actions.send(host, { kind: 'HostWord', sequence: this.#ticks, body: EMPTY_BODY });
+      if (dependsOnThisHost && !this.#outgoing.has(host))
+        this.#send(host, { kind: 'HostWord', sequence: this.#ticks, body: this.#outgoing.bodyFor(host) });
     }
   }
+}
 
-  #bodiesByHost(): Map<NodeId, Uint8Array> {
-    const heartbeats = new Map<NodeId, Record<keyof HostHeartbeatBody, Map<GroupId, IdleState>>>();
-    const addGroup = (
-      field: keyof HostHeartbeatBody,
-      host: NodeId,
-      group: GroupId,
-      still: IdleState,
-    ): void => {
-      const heartbeat = heartbeats.get(host) ?? { led: new Map(), followed: new Map() };
-      heartbeat[field].set(group, still);
-      heartbeats.set(host, heartbeat);
-    };
-    for (const [group, { members, still, ticks }] of this.#led) {
-      if (ticks >= IDLE_TICKS) for (const member of members) addGroup('led', member, group, still);
-    }
-    for (const [group, { leader, still }] of this.#followed) addGroup('followed', leader, group, still);
-    return new Map([...heartbeats].map(([host, heartbeat]) => [host, encodeHostHeartbeat(heartbeat)]));
-  }
+/** Adds or subtracts one occurrence of `value`, and returns the distinct values that remain. */
+function count(counts: Map<number, number>, value: number, by: 1 | -1): number[] {
+  const total = (counts.get(value) ?? 0) + by;
+  if (total > 0) counts.set(value, total);
+  else counts.delete(value);
+  return [...counts.keys()];
 }
 
 function isSameOffer(
@@ -317,7 +329,6 @@ function timeoutTicksOf(electionTimeoutMinMs: number, intervalMs: number): numbe
 }
 
 const TIMEOUT_TICKS_MIN = 2;
-const EMPTY_BODY = encodeHostHeartbeat({ led: new Map(), followed: new Map() });
 /**
  * The number of ticks (heartbeat intervals) for which a group must be idle before its leader offers to
  * suspend the group's heartbeats.

@@ -2,6 +2,8 @@ import { EventEmitter } from 'node:events';
 import type { Logger } from 'pino';
 import { Closed, InvalidOptions } from '../common/errors.ts';
 import type { Anything } from '../common/requests/read-options.ts';
+import { HOSTING, type Hosting } from '../node/hosting.ts';
+import { EventReporter } from '../node/observing/event-reporter.ts';
 import type { RaftNodeOptions } from '../node/options.ts';
 import { RaftNode } from '../node/raft-node.ts';
 import { unsettledAfter } from '../node/unsettled.ts';
@@ -20,13 +22,14 @@ import {
 import { SharedEndpoint } from './shared-endpoint.ts';
 import { SharedStorage } from './shared-storage.ts';
 import { sharedTurns } from './shared-turns.ts';
+import { StableIterationMap } from './stable-iteration-map.ts';
 
 /**
  * The events that a `RaftHost` emits, mapping each name to its listener's arguments. Events about a single
  * group are emitted by that group's node.
  */
 export interface RaftHostEvents {
-  /** An event from the transport that all groups share. */
+  /** An event from the transport that all groups share. The nodes that it concerns emit it too. */
   transport: [event: TransportEvent];
 }
 
@@ -50,11 +53,19 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
   readonly #options: RaftHostOptions;
   /** The clock and source of randomness that all nodes share. */
   readonly #platform: Required<NonNullable<RaftHostOptions['platform']>>;
+  readonly #hasCustomPlatform: boolean;
+  readonly #reporter: EventReporter;
   readonly #endpoint: SharedEndpoint;
   readonly #storage: SharedStorage;
+  /** The nodes that have not finished shutting down. */
   readonly #nodes = new Map<GroupId, HostedNode>();
-  /** For each group that is being opened or removed, the promise of that operation. */
-  readonly #busy = new Map<GroupId, Promise<unknown>>();
+  /** The nodes that have not begun to shut down. */
+  readonly #running = new StableIterationMap<GroupId, HostedNode>();
+  /** For each group that is being opened, the promise of that operation. */
+  readonly #opening = new Map<GroupId, Promise<unknown>>();
+  readonly #removing = new Map<GroupId, Promise<unknown>>();
+  /** False if a node gave up waiting for the storage or transport while the host was closing. */
+  #isResponsive = true;
   #closing: Promise<void> | null = null;
 
   /**
@@ -69,9 +80,9 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
     const host = new RaftHost(options);
     const { identity } = await host.#storage.open();
     try {
-      await host.#endpoint.open(identity, (event) => void host.emit('transport', event));
+      await host.#endpoint.open(identity, (event) => host.#reporter.report('transport', event));
     } catch (error) {
-      await host.#storage.close();
+      await host.#storage.close().catch(() => {});
       throw error;
     }
     return host;
@@ -81,7 +92,15 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
     super();
     this.id = options.id;
     this.#options = options;
-    const { clock, random } = options[platformKey(options)] ?? { clock: nodeClock(), random: nodeRandom() };
+    const platform = options[platformKey(options)];
+    const { clock, random } = platform ?? { clock: nodeClock(), random: nodeRandom() };
+    this.#hasCustomPlatform = platform !== undefined;
+    this.#reporter = new EventReporter(this, {
+      subject: `host ${options.id}`,
+      logger: options.logger?.child({ replica: options.id }) as Logger | undefined,
+      hasCustomPlatform: this.#hasCustomPlatform,
+      sharesTransport: false,
+    });
     this.#platform = { clock: sharedTurns(clock), random };
     this.#endpoint = new SharedEndpoint(options.transport, clock);
     this.#storage = new SharedStorage(options.storage, options.id, (identity) =>
@@ -90,11 +109,12 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
   }
 
   /**
-   * The replicas that are open on this host, by group. Use `collectMetrics({ nodes: () => host.nodes.values()
-   * })` to export their metrics.
+   * The replicas that are open on this host, by group. The map is live, and a lookup takes constant time. An
+   * iteration visits the groups that were open when it began. To export their metrics, use
+   * `collectMetrics({ nodes: () => host.nodes.values() })`.
    */
   get nodes(): ReadonlyMap<GroupId, HostedNode> {
-    return new Map([...this.#nodes].filter(([, node]) => isRunning(node)));
+    return this.#running;
   }
 
   /**
@@ -111,29 +131,16 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
     options: GroupOptions<Command, Result, Query, Answer>,
   ): Promise<RaftNode<Command, Result, Query, Answer>> {
     assertValidGroup(group, options);
-    return this.#exclusively(group, async () => {
-      const before = this.#nodes.get(group);
-      if (before !== undefined && isRunning(before)) {
+    return this.#exclusively(this.#opening, group, async () => {
+      if (this.#running.has(group)) {
         throw new InvalidOptions([`group: ${group} is already open; close its node first`]);
       }
       // The node that served this group before may still be closing, so wait for it to finish.
-      await before?.close();
-      const { id, logger } = this.#options;
-      const node = await RaftNode.open<Command, Result, Query, Answer>({
-        ...(options as RaftNodeOptions<Command, Result, Query, Answer>),
-        id,
-        group,
-        storage: new GroupStorage(this.#storage, group, this.#platform.random),
-        transport: this.#endpoint.forGroup(group),
-        logger: logger?.child({ group }) as Logger | undefined,
-        platform: this.#platform,
-      });
-      if (this.#closing !== null) {
-        await node.close();
-        throw new Closed();
-      }
-      this.#nodes.set(group, node as unknown as HostedNode);
-      return node;
+      await this.#nodes.get(group)?.close();
+      const node = await this.#openNode(group, options);
+      if (this.#closing === null) return node;
+      await node.close();
+      throw new Closed();
     });
   }
 
@@ -144,9 +151,8 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
    */
   async remove(group: GroupId): Promise<void> {
     assertValidGroup(group);
-    await this.#exclusively(group, async () => {
+    await this.#exclusively(this.#removing, group, async () => {
       await this.#nodes.get(group)?.close();
-      this.#nodes.delete(group);
       await this.#storage.remove(group);
     });
   }
@@ -165,43 +171,81 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
     return this.close();
   }
 
-  async #close(): Promise<void> {
-    let isResponsive = true;
-    const closeNode = (node: HostedNode): Promise<void> => {
-      node.once('stopped', ({ leftBehind }) => {
-        if (leftBehind.length > 0) isResponsive = false;
-      });
-      return node.close();
+  async #openNode<Command, Result, Query, Answer>(
+    group: GroupId,
+    options: GroupOptions<Command, Result, Query, Answer>,
+  ): Promise<RaftNode<Command, Result, Query, Answer>> {
+    // A node can stop by itself before `RaftNode.open` has resolved, and must not be listed afterwards.
+    let phase = 'running' as 'running' | 'stopping' | 'stopped';
+    // A node closes its transport as soon as it begins to shut down.
+    const transport = this.#endpoint.forGroup(group, () => {
+      phase = 'stopping';
+      this.#running.delete(group);
+    });
+    const hosting: Hosting = {
+      hasCustomPlatform: this.#hasCustomPlatform,
+      onStopped: ({ leftBehind }) => {
+        phase = 'stopped';
+        this.#nodes.delete(group);
+        if (this.#closing !== null && leftBehind.length > 0) this.#isResponsive = false;
+      },
     };
-    await Promise.all([...this.#nodes.values()].map(closeNode));
+    const nodeOptions = {
+      ...(options as RaftNodeOptions<Command, Result, Query, Answer>),
+      id: this.id,
+      group,
+      storage: new GroupStorage(this.#storage, group, this.#platform.random),
+      transport,
+      logger: this.#options.logger?.child({ group }) as Logger | undefined,
+      platform: this.#platform,
+      [HOSTING]: hosting,
+    };
+    try {
+      const node = await RaftNode.open<Command, Result, Query, Answer>(nodeOptions);
+      if (phase !== 'stopped') this.#nodes.set(group, node as unknown as HostedNode);
+      if (phase === 'running') this.#running.set(group, node as unknown as HostedNode);
+      return node;
+    } catch (error) {
+      await transport.close();
+      // A closing host takes the storage and the transport away from a group that is still opening. The
+      // resulting error would suggest that one of them has failed.
+      throw this.#closing === null ? error : new Closed();
+    }
+  }
+
+  async #close(): Promise<void> {
+    this.#endpoint.refuseNewGroups();
+    await Promise.all([...this.#nodes.values()].map((node) => node.close()));
     // If closing the nodes already timed out on the shared storage or transport, that component is unlikely
     // to respond now either, so wait only briefly for it to close.
-    const withinMs = isResponsive ? CLOSE_WITHIN_MS : CLOSE_UNRESPONSIVE_WITHIN_MS;
+    const withinMs = this.#isResponsive ? CLOSE_WITHIN_MS : CLOSE_UNRESPONSIVE_WITHIN_MS;
     await unsettledAfter(this.#platform.clock, withinMs, {
       transport: this.#endpoint.close(),
-      storage: this.#storage.close(),
-      opening: Promise.allSettled(this.#busy.values()),
+      // Let removals finish first, or their groups would keep their data.
+      storage: Promise.allSettled(this.#removing.values()).then(() => this.#storage.close()),
+      opening: Promise.allSettled(this.#opening.values()),
     });
   }
 
-  async #exclusively<T>(group: GroupId, task: () => Promise<T>): Promise<T> {
+  /** Runs `task` unless the group is being opened or removed, and lists it in `tasks` meanwhile. */
+  async #exclusively<T>(
+    tasks: Map<GroupId, Promise<unknown>>,
+    group: GroupId,
+    task: () => Promise<T>,
+  ): Promise<T> {
     if (this.#closing !== null) throw new Closed();
-    if (this.#busy.has(group)) {
+    if (this.#opening.has(group) || this.#removing.has(group)) {
       throw new InvalidOptions([`group: ${group} is being opened or removed; wait until that has finished`]);
     }
-    const busy = task();
-    this.#busy.set(group, busy);
+    const running = task();
+    tasks.set(group, running);
     try {
-      return await busy;
+      return await running;
     } finally {
-      this.#busy.delete(group);
+      tasks.delete(group);
     }
   }
 }
 
 const CLOSE_WITHIN_MS = 10_000;
 const CLOSE_UNRESPONSIVE_WITHIN_MS = 1_000;
-
-function isRunning(node: HostedNode): boolean {
-  return node.status().state !== 'stopped';
-}

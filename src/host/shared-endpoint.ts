@@ -1,16 +1,12 @@
+import { Closed } from '../common/errors.ts';
+import { bindClockToAsyncContext } from '../node/context-bound-clock.ts';
 import type { Clock } from '../platform/clock.ts';
 import type { GroupId, NodeId } from '../raft/identity.ts';
 import type { Envelope, HostWord } from '../raft/message.ts';
 import { REGISTRY } from '../storage/log-records.ts';
-import type { AcceptClient, ClientChannel } from '../transport/client-channel.ts';
-import type {
-  LocalEndpoint,
-  RestingReplica,
-  Transport,
-  TransportEvent,
-  TransportIdentity,
-} from '../transport/contract.ts';
+import type { LocalEndpoint, Transport, TransportEvent, TransportIdentity } from '../transport/contract.ts';
 import { TransportFailed } from '../transport/errors.ts';
+import { GroupClients } from './group-clients.ts';
 import { QuiescenceCoordinator } from './quiescence-coordinator.ts';
 import { SharedPeers } from './shared-peers.ts';
 
@@ -23,25 +19,33 @@ export class SharedEndpoint {
   readonly #transport: Transport;
   readonly #clock: Clock;
   readonly #groups = new Map<GroupId, LocalEndpoint>();
-  readonly #quiescibleReplicas = new Map<GroupId, RestingReplica>();
   readonly #peers = new SharedPeers();
   readonly #quiescence: QuiescenceCoordinator;
   #identity: TransportIdentity | null = null;
   #openedAt = 0;
+  #acceptsGroups = true;
 
   constructor(transport: Transport, clock: Clock) {
     this.#transport = transport;
     this.#clock = clock;
-    this.#quiescence = new QuiescenceCoordinator(clock, {
-      replicas: () => this.#quiescibleReplicas,
-      send: (to, heartbeat) => this.#sendHeartbeat(to, heartbeat),
-    });
+    // Each tick sets the timer for the next. Without the binding, they would all keep alive the async context
+    // of the call that opened the first group.
+    this.#quiescence = new QuiescenceCoordinator(bindClockToAsyncContext(clock), (to, heartbeat) =>
+      this.#sendHeartbeat(to, heartbeat),
+    );
   }
 
   /** @throws TransportFailed */
   async open(identity: TransportIdentity, observe: (event: TransportEvent) => void): Promise<void> {
     this.#identity = identity;
-    await this.#transport.open({ identity, observe, receive: (envelope) => this.#receive(envelope) });
+    await this.#transport.open({
+      identity,
+      observe: (event) => {
+        observe(event);
+        for (const group of this.#groupsConcernedBy(event)) this.#groups.get(group)?.observe(event);
+      },
+      receive: (envelope) => this.#receive(envelope),
+    });
     this.#openedAt = this.#clock.now();
   }
 
@@ -50,19 +54,26 @@ export class SharedEndpoint {
     this.#transport.setIdentity(identity);
   }
 
-  close(): Promise<void> {
+  /** Makes every later attempt to open a group's transport fail with `Closed`. */
+  refuseNewGroups(): void {
+    this.#acceptsGroups = false;
+  }
+
+  async close(): Promise<void> {
     this.#quiescence.stop();
-    return this.#transport.close();
+    await this.#transport.close();
   }
 
   /**
    * Returns the transport for one group's replica, as a view of the shared endpoint. Like any transport, it
-   * can be opened only once.
+   * can be opened only once. The endpoint refers to the group only while the view is open.
+   *
+   * @param onClosed - Called when the open view is closed.
    */
-  forGroup(group: GroupId): Transport {
+  forGroup(group: GroupId, onClosed: () => void): Transport {
     const shared = this.#transport;
     const clients = new GroupClients();
-    let isUsed = false;
+    let state: 'new' | 'open' | 'closed' = 'new';
     const waitMs = (): number => {
       const { callsAgainWithinMs = 0 } = shared;
       return Math.max(0, this.#openedAt + callsAgainWithinMs - this.#clock.now());
@@ -87,28 +98,34 @@ export class SharedEndpoint {
       ...(shared.foundBy === undefined ? {} : { foundBy: shared.foundBy.bind(shared) }),
       ...(shared.serveClients === undefined
         ? {}
-        : { serveClients: (of, accept) => shared.serveClients?.(of, clients.guard(accept)) }),
+        : { serveClients: (_group, accept) => clients.serve(accept) }),
       open: async (local) => {
-        if (isUsed)
+        if (state !== 'new')
           throw new TransportFailed('this transport was already opened; create a new one for every open');
-        isUsed = true;
+        if (!this.#acceptsGroups) throw new Closed();
+        state = 'open';
         this.#groups.set(group, local);
-        if (local.resting !== undefined) this.#quiescibleReplicas.set(group, local.resting);
-        this.#quiescence.watch(group);
+        if (local.resting !== undefined) this.#quiescence.watch(group, local.resting);
+        const accept = clients.acceptor();
+        if (accept !== null) shared.serveClients?.(group, accept);
       },
       // Ignore a group's identity changes. The endpoint is shared by all groups, so its handshakes use the
       // identity of the host's storage.
       setIdentity: () => {},
       setPeers: (peers) => {
-        if (this.#groups.has(group) && this.#peers.set(group, peers)) this.#updatePeers();
+        if (state === 'open' && this.#peers.set(group, peers)) this.#updatePeers();
       },
       send: (envelope) => shared.send(envelope),
       stats: () => shared.stats(),
       close: async () => {
+        const wasOpen = state === 'open';
+        state = 'closed';
+        if (!wasOpen) return;
+        onClosed();
+        this.#groups.delete(group);
+        this.#quiescence.unwatch(group);
+        shared.stopServingClients?.(group);
         clients.close();
-        if (!this.#groups.delete(group)) return;
-        this.#quiescibleReplicas.delete(group);
-        this.#quiescence.watch(group);
         if (this.#peers.set(group, [])) this.#updatePeers();
       },
     };
@@ -131,41 +148,19 @@ export class SharedEndpoint {
     this.#groups.get(envelope.group)?.receive(envelope);
   }
 
+  /**
+   * Returns the groups whose nodes emit a transport event. An event about a peer concerns the groups that list
+   * that peer. Any other problem, such as a refused stranger, may concern every group.
+   */
+  #groupsConcernedBy(event: TransportEvent): GroupId[] {
+    // The client asked for a group that is closed or serves no clients, which does not concern the others.
+    if (event.kind === 'refused' && event.reason === 'not-served') return [];
+    const groups = 'peer' in event && event.peer !== null ? this.#peers.groupsOf(event.peer) : [];
+    const isRoutine = event.kind === 'connected' || event.kind === 'disconnected';
+    return groups.length > 0 || isRoutine ? groups : [...this.#groups.keys()];
+  }
+
   #updatePeers(): void {
     this.#transport.setPeers(this.#peers.all());
-  }
-}
-
-const CLOSE_REASON = 'this replica of the group is closed';
-
-/**
- * Tracks one group's client connections, so that they can be closed with the group while the shared endpoint
- * stays open.
- */
-class GroupClients {
-  readonly #channels = new Set<ClientChannel>();
-  #isClosed = false;
-
-  guard(accept: AcceptClient): AcceptClient {
-    return (channel) => {
-      if (this.#isClosed) {
-        channel.close(CLOSE_REASON);
-        return { receive: () => {}, closed: () => {} };
-      }
-      this.#channels.add(channel);
-      const owner = accept(channel);
-      return {
-        receive: (message) => owner.receive(message),
-        closed: (reason) => {
-          this.#channels.delete(channel);
-          owner.closed(reason);
-        },
-      };
-    };
-  }
-
-  close(): void {
-    this.#isClosed = true;
-    for (const channel of [...this.#channels]) channel.close(CLOSE_REASON);
   }
 }

@@ -12,12 +12,12 @@ import type { RaftOptions } from '../raft/options.ts';
 import { NodeParts, REQUEST_TIMEOUT_MS } from './assembly.ts';
 import { ClientService } from './clients/client-service.ts';
 import { ServingNode } from './clients/serving-node.ts';
-import { channels, type EventMessage } from './observing/channels.ts';
+import { hostingOf } from './hosting.ts';
+import { channels } from './observing/channels.ts';
+import { EventReporter } from './observing/event-reporter.ts';
 import type { EventName, RaftNodeEvents } from './observing/events.ts';
-import { logEvents } from './observing/logging.ts';
 import { countEvent, metricsOf, newCounters } from './observing/metrics.ts';
 import { type NodeStatus, statusOf } from './observing/status.ts';
-import { onUnhandledEvent } from './observing/unhandled-events.ts';
 import { type RaftNodeOptions, resolveRaftOptions } from './options.ts';
 import { LeaderWait } from './requests/leader-wait.ts';
 import type { MembershipOptions } from './requests/membership-requests.ts';
@@ -52,6 +52,7 @@ export class RaftNode<Command, Result, Query, Answer>
   readonly #options: RaftNodeOptions<Command, Result, Query, Answer>;
   readonly #parts: NodeParts<Command, Result, Query, Answer>;
   readonly #counters = newCounters();
+  readonly #reporter: EventReporter;
   readonly #leaderWait: LeaderWait;
   /** Serves `kontiki/client` connections. Null unless the `serveClients` option is set. */
   readonly #clients: ClientService | null;
@@ -78,14 +79,20 @@ export class RaftNode<Command, Result, Query, Answer>
     this.id = options.id;
     this.group = options.group ?? 'default';
     this.#options = options;
-    this.#parts = new NodeParts(options, raft, (name, event) => this.#emitGuarded(name, event));
-    this.#leaderWait = new LeaderWait(this, this.#parts.replica, this.#parts.clock);
+    const hosting = hostingOf(options);
+    this.#reporter = new EventReporter(this, {
+      subject: hosting === undefined ? `replica ${this.id}` : `replica ${this.id} of group ${this.group}`,
+      logger: options.logger?.child({ replica: this.id }) as Logger | undefined,
+      hasCustomPlatform: hosting?.hasCustomPlatform ?? options[platformKey(options)] !== undefined,
+      sharesTransport: hosting !== undefined,
+    });
+    if (hosting !== undefined) this.#reporter.internal.on('stopped', hosting.onStopped);
+    this.#parts = new NodeParts(options, raft, (name, event) => this.#onEvent(name, event));
+    this.#leaderWait = new LeaderWait(this.#reporter.internal, this.#parts.replica, this.#parts.clock);
     const clients =
       options.serveClients === true ? new ClientService(new ServingNode(this, this.#parts, options)) : null;
     this.#clients = clients;
     if (clients !== null) options.transport.serveClients?.(this.group, (channel) => clients.accept(channel));
-    if (options.logger !== undefined)
-      logEvents(this, options.logger.child({ replica: options.id }) as Logger);
   }
 
   /**
@@ -320,39 +327,12 @@ export class RaftNode<Command, Result, Query, Answer>
     };
   }
 
-  /**
-   * Emits an event. An exception from a listener is rethrown as an uncaught exception, so that it affects
-   * neither the replica's event loop nor the other listeners.
-   */
-  #emitGuarded(name: EventName, event: object): void {
+  #onEvent(name: EventName, event: object): void {
     this.#clients?.updateTopology(this.#parts.replica.running?.state ?? null);
     countEvent(this.#counters, name, event);
     if (channels.event.hasSubscribers) {
       channels.event.publish({ ...this.#parts.instruments.node, name, event });
     }
-    const listeners = this.rawListeners(name) as ((event: object) => void)[];
-    if (name === 'storage-put-aside') {
-      listeners.push(...(this.rawListeners('storage-quarantined') as typeof listeners));
-    }
-    const { logger } = this.#options;
-    const platform = this.#options[platformKey(this.#options)];
-    // Report an event that has no user listener through process warnings and the exit code. Skip this if the
-    // `platform` option replaces the clock, because the replica is then probably simulated and does not own
-    // the process.
-    if (platform === undefined && listeners.length === (logger === undefined ? 0 : 1)) {
-      onUnhandledEvent(
-        { ...this.#parts.instruments.node, name, event } as EventMessage,
-        logger !== undefined,
-      );
-    }
-    for (const listener of listeners) {
-      try {
-        listener.call(this, event);
-      } catch (error) {
-        queueMicrotask(() => {
-          throw error;
-        });
-      }
-    }
+    this.#reporter.report(name, event);
   }
 }

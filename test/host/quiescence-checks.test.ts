@@ -34,8 +34,8 @@ function quiescentGroups() {
   });
   const groups = { hasty: replicaOf(500), patient: replicaOf(2000) };
   const replicas = new Map(Object.entries(groups));
-  const coordinator = new QuiescenceCoordinator(clock as never, { replicas: () => replicas, send: () => {} });
-  for (const group of replicas.keys()) coordinator.watch(group);
+  const coordinator = new QuiescenceCoordinator(clock as never, () => {});
+  for (const [group, replica] of replicas) coordinator.watch(group, replica);
   let sequence = 0;
   const ticks = (count: number, led: string[] | null = [...replicas.keys()]) => {
     const body = encodeHostHeartbeat({

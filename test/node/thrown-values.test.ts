@@ -61,7 +61,7 @@ describe.each(thrownValues)('user code throws %s', (_name, create, text) => {
   it('in snapshot, without a listener or logger: the process gets a warning', () => {
     const emitWarning = vi.spyOn(process, 'emitWarning').mockImplementation(() => {});
     const event = { index: 1, origin: 'taken', error: create() } as const;
-    onUnhandledEvent({ id: 'a', group: 'default', name: 'snapshot-failed', event }, false);
+    onUnhandledEvent('replica a', { name: 'snapshot-failed', event }, false);
     expect(emitWarning.mock.calls).toEqual([[expect.stringMatching(text), { type: 'KontikiWarning' }]]);
     emitWarning.mockRestore();
   });

@@ -1,17 +1,24 @@
 import { Removed } from '../../common/errors.ts';
 import { codeOf, messageOf } from '../../platform/thrown-value.ts';
-import type { EventMessage } from './channels.ts';
+import type { EventName, RaftNodeEvents } from './events.ts';
+
+/** An event together with its name. */
+export type NamedEvent = {
+  [Name in EventName]: { readonly name: Name; readonly event: RaftNodeEvents[Name][0] };
+}[EventName];
 
 /**
  * Handles an event for which the program has no listener. Important events are emitted as process warnings,
  * unless a logger already records them. If the replica stopped on a failure, the process's exit code is set
  * to 1 so that its supervisor notices.
+ *
+ * @param subject - The name of the node or host, which starts the warning.
  */
-export function onUnhandledEvent({ id, name, event }: EventMessage, hasLogger: boolean): void {
+export function onUnhandledEvent(subject: string, { name, event }: NamedEvent, hasLogger: boolean): void {
   const warn = (summary: string, error: unknown): void => {
     if (hasLogger) return;
     const code = codeOf(error) ?? undefined;
-    process.emitWarning(`replica ${id} ${summary}: ${messageOf(error)}`, { type: 'KontikiWarning', code });
+    process.emitWarning(`${subject} ${summary}: ${messageOf(error)}`, { type: 'KontikiWarning', code });
   };
   if (name === 'result-not-kept') {
     const { index, error } = event;

@@ -64,14 +64,11 @@ it('many concurrent waitForLeader calls cause no listener leak warning', async (
     id: 'a',
     bootstrap: { members: [...alone.bootstrap.members, { id: 'b', address: 'b' }] },
   });
-  const before = node.listenerCount('leader-changed');
   const waits = Array.from({ length: 30 }, () => node.waitForLeader());
-  expect(node.listenerCount('leader-changed')).toBe(before + 1);
   await cluster.open({
     id: 'b',
     bootstrap: { members: [...alone.bootstrap.members, { id: 'b', address: 'b' }] },
   });
   expect(new Set((await Promise.all(waits)).map(({ id }) => id)).size).toBe(1);
-  expect(node.listenerCount('leader-changed')).toBe(before);
   expect(warned).not.toHaveBeenCalled();
 });

@@ -1,0 +1,20 @@
+import type { RaftNodeEvents } from './observing/events.ts';
+
+/** The key of the internal node option that a `RaftHost` passes to its nodes. */
+export const HOSTING = Symbol('hosting');
+
+/** The link from a node to the `RaftHost` that runs it. */
+export interface Hosting {
+  /**
+   * True if the program gave the host a `platform` option. The node's own options do not show this, because
+   * the host always supplies a platform.
+   */
+  readonly hasCustomPlatform: boolean;
+  /** Called when the node has stopped, before the program's listeners. */
+  onStopped(event: RaftNodeEvents['stopped'][0]): void;
+}
+
+/** Returns the link to the node's host, or undefined for a standalone node. */
+export function hostingOf(options: object): Hosting | undefined {
+  return (options as { readonly [HOSTING]?: Hosting })[HOSTING];
+}
