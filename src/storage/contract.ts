@@ -90,6 +90,16 @@ export interface StorageInstance {
    * can be opened only once per instance.
    */
   closeLog?(group: GroupId): Promise<void>;
+  /**
+   * Closes a log and deletes it, with its hard state and snapshots, even if it is damaged or does not exist.
+   * Without this method, a `RaftHost` empties the log of a removed group but cannot get rid of it.
+   *
+   * The promise resolves once the bulk of the data is deleted. The rest may have to wait, for example for
+   * files that other logs share. `onErased` is called when nothing of the log remains and no crash can bring
+   * any of it back; for a log that was never written, that is before the promise resolves. Until then the log
+   * must not be opened, and `groups` must still list it after a restart, so that the caller can repeat the call.
+   */
+  deleteLog?(group: GroupId, onErased: () => void): Promise<void>;
   snapshots(group: GroupId): SnapshotStorage;
   stats(): StorageStats;
   /**

@@ -1,4 +1,4 @@
-import type { Disk } from '../../../platform/disk.ts';
+import { type Disk, nullWhenMissing } from '../../../platform/disk.ts';
 import type { GroupId } from '../../../raft/identity.ts';
 import type { LogFloor } from '../../contract.ts';
 import { readRecordFile, replaceRecordFile } from '../format/record.ts';
@@ -37,6 +37,12 @@ export function writeFloor(
   seed: number,
 ): Promise<void> {
   return replaceRecordFile(disk, { directory: target.directory, name: nameOf(target.group) }, floor, seed);
+}
+
+/** Removes a group's floor file, and the remains of an interrupted write. The caller must sync the directory. */
+export async function removeFloor(disk: Disk, directory: string, group: GroupId): Promise<void> {
+  for (const suffix of ['~', ''])
+    await disk.remove(`${directory}/${nameOf(group)}${suffix}`).catch(nullWhenMissing);
 }
 
 function nameOf(group: GroupId): string {

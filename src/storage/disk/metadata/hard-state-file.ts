@@ -32,6 +32,10 @@ export class HardStateFiles {
    */
   readonly #copies: readonly [SlotFile, SlotFile] | null;
   readonly #slots: SlotContent[] = [];
+  readonly #slotIndexes = new Map<GroupId, number>();
+  /** The indexes of the slots that are durably blank and can be given to new groups. */
+  readonly #free: number[] = [];
+  #hasDamagedSlot = false;
   /**
    * The sequence number of the latest update of each slot (one group's hard state). The next update uses one
    * more.
@@ -73,7 +77,10 @@ export class HardStateFiles {
     const [a, b] = [first.records, second.records];
     for (let slotIndex = 0; slotIndex < Math.max(a.length, b.length); slotIndex += 1) {
       const both = [contentOf(a[slotIndex]), contentOf(b[slotIndex])] as const;
-      files.#slots.push(newerCopy(both));
+      const slot = newerCopy(both);
+      files.#slots.push(slot);
+      if (isSlot(slot) && !files.#slotIndexes.has(slot.group)) files.#slotIndexes.set(slot.group, slotIndex);
+      if (slot === 'damaged') files.#hasDamagedSlot = true;
       files.#numbers.push(resumeNumber(both));
     }
     return files;
@@ -86,12 +93,13 @@ export class HardStateFiles {
   static lost(): HardStateFiles {
     const files = new HardStateFiles(null);
     files.#slots.push('damaged');
+    files.#hasDamagedSlot = true;
     return files;
   }
 
   /** The groups that have a readable hard state. */
   get groups(): GroupId[] {
-    return this.#slots.flatMap((slot) => (isSlot(slot) ? [slot.group] : []));
+    return [...this.#slotIndexes.keys()];
   }
 
   /**
@@ -107,17 +115,25 @@ export class HardStateFiles {
    * unknown, so every group without a readable record reports `damaged`.
    */
   find(group: GroupId): FoundHardState {
-    const slot = this.#slots[this.#slotIndexOf(group)];
+    const slot = this.#slots[this.#slotIndexes.get(group) ?? -1];
     if (isSlot(slot)) return { kind: 'found', hardState: slot.hardState };
-    return this.#slots.includes('damaged') ? { kind: 'damaged' } : { kind: 'none' };
+    return this.#hasDamagedSlot ? { kind: 'damaged' } : { kind: 'none' };
   }
 
   /**
    * Rewrites the loaded hard states durably to both redundant files, since an earlier process may have left
-   * them unsynced. Call it before relying on them.
+   * them unsynced. Call it before relying on them. For the same reason it repeats the last step of `erase`
+   * for the blank slots. It then shortens the files to the slots in use.
    */
-  settle(): Promise<void> {
-    return this.#enqueue(this.groups.map((group) => this.#slotIndexOf(group)));
+  async settle(): Promise<void> {
+    await this.#enqueue([...this.#slotIndexes.values()]);
+    const blank = this.#slots.flatMap((slot, slotIndex) => (slot === null ? [slotIndex] : []));
+    if (this.#copies === null || blank.length === 0) return;
+    await eraseIn(this.#copies[0], blank);
+    const used = this.#slots.findLastIndex((slot) => slot !== null) + 1;
+    for (const copy of this.#copies) await copy.truncate(used);
+    this.#slots.length = used;
+    for (const slotIndex of blank.reverse()) if (slotIndex < used) this.#free.push(slotIndex);
   }
 
   /**
@@ -125,10 +141,36 @@ export class HardStateFiles {
    * write share the next syncs.
    */
   write(group: GroupId, hardState: HardState): Promise<void> {
-    const slotIndex = this.#slotIndexOf(group);
+    const slotIndex = this.#slotIndexes.get(group) ?? this.#allocate(group);
     this.#slots[slotIndex] = { group, number: 0, hardState };
-    this.#numbers[slotIndex] ??= 0;
     return this.#enqueue([slotIndex]);
+  }
+
+  /**
+   * Durably erases the hard states of groups that are no longer written, and frees their slots.
+   *
+   * The steps undo a group's first write in reverse order: the first file gets sequence number 1 again, the
+   * second copy is erased, and then the first. Every state that a crash can leave is therefore one that an
+   * interrupted first write can leave too, which no release takes for damage.
+   */
+  erase(groups: readonly GroupId[]): Promise<void> {
+    this.#writing = this.#writing.then(async () => {
+      const slotIndexes = groups.flatMap((group) => this.#slotIndexes.get(group) ?? []);
+      if (this.#copies === null || slotIndexes.length === 0) return;
+      const [first, second] = this.#copies;
+      for (const slotIndex of slotIndexes) {
+        await first.write(slotIndex, { ...(this.#slots[slotIndex] as Slot), number: 1 });
+      }
+      await first.sync();
+      await eraseIn(second, slotIndexes);
+      await eraseIn(first, slotIndexes);
+      for (const group of groups) this.#slotIndexes.delete(group);
+      for (const slotIndex of slotIndexes) {
+        this.#slots[slotIndex] = null;
+        this.#free.push(slotIndex);
+      }
+    });
+    return this.#writing;
   }
 
   async close(): Promise<void> {
@@ -162,14 +204,17 @@ export class HardStateFiles {
     }
   }
 
-  /**
-   * Returns the index of the slot that holds a group's hard state in the files, or the next free index if it
-   * has none.
-   */
-  #slotIndexOf(group: GroupId): number {
-    const slotIndex = this.#slots.findIndex((slot) => isSlot(slot) && slot.group === group);
-    return slotIndex === -1 ? this.#slots.length : slotIndex;
+  #allocate(group: GroupId): number {
+    const slotIndex = this.#free.pop() ?? this.#slots.length;
+    this.#slotIndexes.set(group, slotIndex);
+    this.#numbers[slotIndex] = 0;
+    return slotIndex;
   }
+}
+
+async function eraseIn(copy: SlotFile, slotIndexes: readonly number[]): Promise<void> {
+  for (const slotIndex of slotIndexes) await copy.erase(slotIndex);
+  await copy.sync();
 }
 
 function contentOf(record: DecodedRecord | undefined): SlotContent {

@@ -70,6 +70,16 @@ export class SlotFile {
     return this.#file.write(slot * SLOT_BYTES, bytes);
   }
 
+  /** Overwrites a slot with zeros, so that it reads as never written. It is not durable until `sync`. */
+  erase(slot: number): Promise<void> {
+    return this.writeEncoded(slot, Buffer.alloc(SLOT_BYTES));
+  }
+
+  /** Shortens the file to this many slots. It is not durable until `sync`. */
+  async truncate(slots: number): Promise<void> {
+    if ((await this.#file.size()) > slots * SLOT_BYTES) await this.#file.truncate(slots * SLOT_BYTES);
+  }
+
   sync(): Promise<void> {
     return this.#file.sync();
   }

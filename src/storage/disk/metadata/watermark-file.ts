@@ -69,6 +69,8 @@ export class WatermarkFile {
   /** The groups whose committed position has changed since the idle timer was set. */
   readonly #newlyCommitted = new Set<Slots>();
   #nextSlot = 0;
+  /** The first slot of each pair that is durably blank and can be given to a new group. */
+  readonly #free: number[] = [];
   #writing: Promise<void> | null = null;
   /** Whether a watermark was written since the idle timer was set. */
   #written = false;
@@ -124,7 +126,7 @@ export class WatermarkFile {
    * it in the background. The caller must never decrease either number.
    */
   set(group: GroupId, moved: Partial<Watermark>): void {
-    const slots = this.#slots.get(group) ?? this.#add(group, this.#allocateSlots());
+    const slots = this.#slots.get(group) ?? this.#add(group, this.#free.pop() ?? this.#allocateSlots());
     // Copy the watermark field by field, because this runs for every log block written, and merging with
     // object spread takes three times as long.
     slots.mark = {
@@ -174,6 +176,38 @@ export class WatermarkFile {
     await this.#file.sync();
   }
 
+  /** Durably erases the watermarks of groups that are no longer written, and frees their slots. */
+  async erase(groups: readonly GroupId[]): Promise<void> {
+    const erased = groups.flatMap((group) => this.#slots.get(group) ?? []);
+    for (const { group } of erased) this.#slots.delete(group);
+    // Only the write in flight can still be for one of these groups, because `#writeNext` skips them.
+    await this.#writing;
+    await this.#erasePairs(erased.map(({ firstSlot }) => firstSlot));
+    for (const { firstSlot } of erased) this.#free.push(firstSlot);
+  }
+
+  /**
+   * Frees the slots that no group uses, and shortens the file. They are erased again first, because an earlier
+   * process may have erased them without a successful sync. Call it once, before the first `set`.
+   */
+  async freeUnusedSlots(): Promise<void> {
+    const used = new Set([...this.#slots.values()].map(({ firstSlot }) => firstSlot));
+    const unused: number[] = [];
+    for (let slot = this.#nextSlot - 2; slot >= 0; slot -= 2) if (!used.has(slot)) unused.push(slot);
+    if (unused.length === 0) return;
+    await this.#erasePairs(unused);
+    for (const slot of unused) {
+      if (slot === this.#nextSlot - 2) this.#nextSlot = slot;
+      else this.#free.push(slot);
+    }
+    await this.#file.truncate(this.#nextSlot);
+  }
+
+  async #erasePairs(firstSlots: readonly number[]): Promise<void> {
+    for (const first of firstSlots) for (const slot of [first, first + 1]) await this.#file.erase(slot);
+    if (firstSlots.length > 0) await this.#file.sync();
+  }
+
   async close(): Promise<void> {
     this.#closed = true;
     if (this.#timer !== null) this.#clock.clearTimer(this.#timer);
@@ -202,7 +236,8 @@ export class WatermarkFile {
    * group's latest values are written.
    */
   #writeNext(): void {
-    const slots = this.#dirty.shift();
+    let slots = this.#dirty.shift();
+    while (slots !== undefined && this.#slots.get(slots.group) !== slots) slots = this.#dirty.shift();
     if (slots === undefined) return;
     const { group, mark, committed, prepared } = slots;
     const isPrepared = prepared !== null && isSame(prepared.mark, mark) && prepared.committed === committed;
