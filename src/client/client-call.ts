@@ -1,6 +1,7 @@
 import type { RequestOutcome } from '../common/client-protocol/client-answer.ts';
 import { errorOf } from '../common/client-protocol/client-failure.ts';
 import type { ClientRequest } from '../common/client-protocol/client-request.ts';
+import type { ReasonOptions, RequestFailureReason } from '../common/error-reasons.ts';
 import { Closed, type KontikiError, NotLeader, OutcomeUnknown, Overloaded } from '../common/errors.ts';
 import { AwaitingCaller } from '../common/requests/caller.ts';
 import { Request, type RequestLimits, type RequestOwner } from '../common/requests/request.ts';
@@ -9,6 +10,9 @@ import type { Outcome } from './replica-link.ts';
 
 /** Any outcome that a replica can report for a request, except a failure. */
 export type DeliveredOutcome = Exclude<RequestOutcome, { readonly kind: 'failed' }>;
+
+/** The reason and cause of a call that ends without a final answer from a replica. */
+export type FailureOptions = ReasonOptions<RequestFailureReason>;
 
 /**
  * One client call, retried until an attempt gives a final result or the call times out. Use it only for
@@ -56,7 +60,8 @@ export abstract class ClientCall<Value> implements DispatchedCall, RequestOwner<
     if (this.request.settled) return;
     this.request.inLog = false;
     try {
-      if (outcome.kind === 'lost') this.#onAttemptFailed(new OutcomeUnknown(outcome.why));
+      if (outcome.kind === 'lost')
+        this.#onAttemptFailed(new OutcomeUnknown(outcome.why, { reason: 'connection-lost' }));
       else if (outcome.kind === 'failed') this.#onAttemptFailed(errorOf(outcome.failure));
       else this.onDelivered(outcome);
     } catch (error) {
@@ -64,8 +69,8 @@ export abstract class ClientCall<Value> implements DispatchedCall, RequestOwner<
     }
   }
 
-  giveUp(isSent: boolean, why: string, cause: unknown): KontikiError {
-    return this.timeoutOrAbortError(isSent, isSent ? why : `${why}; ${this.whyWaiting()}`, cause);
+  giveUp(isSent: boolean, why: string, options: FailureOptions): KontikiError {
+    return this.timeoutOrAbortError(isSent, isSent ? why : `${why}; ${this.whyWaiting()}`, options);
   }
 
   onSucceeded(value: Value): void {
@@ -82,7 +87,7 @@ export abstract class ClientCall<Value> implements DispatchedCall, RequestOwner<
   protected abstract onDelivered(outcome: DeliveredOutcome): void;
 
   /** Creates the error for a call that timed out or was aborted. */
-  protected abstract timeoutOrAbortError(isSent: boolean, why: string, cause: unknown): KontikiError;
+  protected abstract timeoutOrAbortError(isSent: boolean, why: string, options: FailureOptions): KontikiError;
 
   protected onSettled(): void {}
 

@@ -177,5 +177,5 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
 
 const CLOSE_WITHIN_MS = 1000;
 
-const readNotStarted: GiveUp = (_isSent, why, cause) =>
-  new ReadFailed(`the call was not started: ${why}`, { cause });
+const readNotStarted: GiveUp = (_isSent, why, interruption) =>
+  new ReadFailed(`the call was not started: ${why}`, interruption);

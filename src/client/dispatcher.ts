@@ -73,7 +73,8 @@ export class Dispatcher {
     this.remove(call);
     call.request.inLog = true;
     const tooLarge = link.send(request, Math.min(Math.ceil(timeoutMs), Number.MAX_SAFE_INTEGER), call);
-    if (tooLarge !== null) call.end(new ProposalDropped(`the request was not sent: ${tooLarge}`));
+    if (tooLarge !== null)
+      call.end(new ProposalDropped(`the request was not sent: ${tooLarge}`, { reason: 'too-large' }));
   }
 
   /**
@@ -168,8 +169,8 @@ export class Dispatcher {
     this.#deposed.set(former, timer);
   }
 
-  readonly #noLeader: GiveUp = (_isSent, why, cause) =>
-    new ReadFailed(`no leader was found: ${why}; ${this.cluster.whyNoLeader}`, { cause });
+  readonly #noLeader: GiveUp = (_isSent, why, interruption) =>
+    new ReadFailed(`no leader was found: ${why}; ${this.cluster.whyNoLeader}`, interruption);
 }
 
 const FORMER_LEADER_GRACE_MS = 250;

@@ -5,7 +5,7 @@ import { Closed, type KontikiError, messageOf, OutcomeUnknown, SessionExpired } 
 import { giveUpProposal, type RequestLimits } from '../common/requests/request.ts';
 import { decodeRefusal } from '../common/sessions/kept-refusal.ts';
 import { refusalError } from '../common/sessions/session-outcome.ts';
-import { ClientCall, type DeliveredOutcome } from './client-call.ts';
+import { ClientCall, type DeliveredOutcome, type FailureOptions } from './client-call.ts';
 import type { Dispatcher } from './dispatcher.ts';
 import { ReadCall } from './read-call.ts';
 import { SessionWindow } from './session-window.ts';
@@ -183,8 +183,8 @@ class Proposal<Result> extends ClientCall<Result> {
     else this.request.succeed(this.#decode(outcome.payload));
   }
 
-  protected timeoutOrAbortError(isSent: boolean, why: string, cause: unknown): KontikiError {
-    return giveUpProposal(isSent || this.outcomeUnknown, why, cause);
+  protected timeoutOrAbortError(isSent: boolean, why: string, options: FailureOptions): KontikiError {
+    return giveUpProposal(isSent || this.outcomeUnknown, why, options);
   }
 
   protected override onSettled(): void {
@@ -220,6 +220,6 @@ class Proposal<Result> extends ClientCall<Result> {
 function unknownAfter(error: KontikiError): OutcomeUnknown {
   return new OutcomeUnknown(
     `an earlier attempt may have been applied; the last one was not: ${error.message}`,
-    { cause: error },
+    { reason: 'retry-failed', cause: error },
   );
 }

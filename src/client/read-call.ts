@@ -1,7 +1,7 @@
 import type { ClientRequest } from '../common/client-protocol/client-request.ts';
 import { type KontikiError, OutcomeUnknown, ReadFailed } from '../common/errors.ts';
 import type { RequestLimits } from '../common/requests/request.ts';
-import { ClientCall, type DeliveredOutcome } from './client-call.ts';
+import { ClientCall, type DeliveredOutcome, type FailureOptions } from './client-call.ts';
 import type { Dispatcher } from './dispatcher.ts';
 
 export interface ReadCallContext<Answer> {
@@ -31,7 +31,12 @@ export class ReadCall<Answer> extends ClientCall<Answer> {
 
   end(error: KontikiError): void {
     this.request.fail(
-      error instanceof OutcomeUnknown ? this.timeoutOrAbortError(true, error.message, error) : error,
+      error instanceof OutcomeUnknown
+        ? new ReadFailed(`no answer was received: ${error.message}`, {
+            reason: 'connection-lost',
+            cause: error,
+          })
+        : error,
     );
   }
 
@@ -39,9 +44,9 @@ export class ReadCall<Answer> extends ClientCall<Answer> {
     this.request.succeed(this.#context.answerOf(outcome));
   }
 
-  protected timeoutOrAbortError(isSent: boolean, why: string, cause: unknown): KontikiError {
+  protected timeoutOrAbortError(isSent: boolean, why: string, options: FailureOptions): KontikiError {
     const summary =
       isSent || this.outcomeUnknown ? 'no answer was received' : 'no replica could serve the request';
-    return new ReadFailed(`${summary}: ${why}`, { cause });
+    return new ReadFailed(`${summary}: ${why}`, options);
   }
 }

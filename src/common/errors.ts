@@ -5,6 +5,13 @@ import type { ProposalBound } from '../raft/log/proposal.ts';
 import type { Metadata } from '../raft/membership/configuration.ts';
 import type { MembershipRefusal } from '../raft/membership/membership-change.ts';
 import type { Quarantine } from '../storage/contract.ts';
+import type {
+  InterruptionReason,
+  OutcomeUnknownReason,
+  ProposalDroppedReason,
+  ReadFailedReason,
+  ReasonOptions,
+} from './error-reasons.ts';
 
 /**
  * The base class of the errors that a node or client throws. `code` is a stable identifier, whereas the
@@ -17,6 +24,16 @@ export abstract class KontikiError extends Error {
   constructor(message: string, options?: { cause?: unknown }) {
     super(message, options);
     this.name = new.target.name;
+  }
+}
+
+/** The base class of the errors that take their `reason` as an option, and so can be created without one. */
+export abstract class ErrorWithReason<Reason extends string> extends KontikiError {
+  /** Identifies the cause. See docs/errors.md for how to handle each one. */
+  readonly reason: Reason | 'unspecified';
+  constructor(message: string, options?: ReasonOptions<Reason | 'unspecified'>) {
+    super(message, options);
+    this.reason = options?.reason ?? 'unspecified';
   }
 }
 
@@ -47,9 +64,9 @@ export class NotLeader extends KontikiError {
 
 /**
  * The command will never be applied: it was never appended to the log, or a conflicting entry was committed
- * instead. It is safe to retry.
+ * instead. It is safe to retry, and `reason` shows whether a retry can succeed.
  */
-export class ProposalDropped extends KontikiError {
+export class ProposalDropped extends ErrorWithReason<ProposalDroppedReason> {
   readonly code = 'KONTIKI_PROPOSAL_DROPPED';
   readonly outcomeKnown = true;
 }
@@ -98,7 +115,7 @@ export class CommandRefused extends KontikiError {
  * The operation may or may not have taken effect, and may still take effect later. Retrying a command outside
  * a session can apply it twice.
  */
-export class OutcomeUnknown extends KontikiError {
+export class OutcomeUnknown extends ErrorWithReason<OutcomeUnknownReason> {
   readonly code = 'KONTIKI_OUTCOME_UNKNOWN';
   readonly outcomeKnown = false;
 }
@@ -179,7 +196,7 @@ export class SessionRefused extends KontikiError {
  * A read, or a wait such as `waitForLeader`, timed out, was aborted, or could not be served. No state was
  * changed.
  */
-export class ReadFailed extends KontikiError {
+export class ReadFailed extends ErrorWithReason<ReadFailedReason> {
   readonly code = 'KONTIKI_READ_FAILED';
   readonly outcomeKnown = true;
 }
@@ -241,18 +258,20 @@ export class StepDownRefused extends KontikiError {
 }
 
 /** A backup could not be completed. Discard any chunks already received. No state was changed. */
-export class BackupFailed extends KontikiError {
+export class BackupFailed extends ErrorWithReason<
+  'no-snapshot-method' | 'nothing-applied' | 'storage-reopened' | 'snapshot-failed' | 'unreadable'
+> {
   readonly code = 'KONTIKI_BACKUP_FAILED';
   readonly outcomeKnown = true;
 }
 
 /** The node or client is closed, or the node was stopped by the error in `cause`. Nothing was proposed. */
-export class Closed extends KontikiError {
+export class Closed extends ErrorWithReason<'closed' | 'stopped'> {
   readonly code = 'KONTIKI_CLOSED';
   readonly outcomeKnown = true;
   constructor(cause: unknown = null, what: 'node' | 'client' = 'node') {
-    if (cause === null) super(`the ${what} is closed`);
-    else super(`the node was stopped: ${messageOf(cause)}`, { cause });
+    if (cause === null) super(`the ${what} is closed`, { reason: 'closed' });
+    else super(`the node was stopped: ${messageOf(cause)}`, { reason: 'stopped', cause });
   }
 }
 
@@ -302,7 +321,9 @@ export class MembershipRefused extends KontikiError {
 }
 
 /** A membership change was aborted. The set of voters is the same as before the change. */
-export class MembershipAborted extends KontikiError {
+export class MembershipAborted extends ErrorWithReason<
+  InterruptionReason | 'requested' | 'member-unavailable'
+> {
   readonly code = 'KONTIKI_MEMBERSHIP_ABORTED';
   readonly outcomeKnown = true;
 }
@@ -320,7 +341,7 @@ export class Removed extends KontikiError {
  * The cluster will never again admit this incarnation of the replica (the identity created with its storage).
  * The incarnation was replaced, or its storage was rolled back or quarantined.
  */
-export class Retired extends KontikiError {
+export class Retired extends ErrorWithReason<'replaced' | 'rolled-back' | 'quarantined'> {
   readonly code = 'KONTIKI_RETIRED';
   readonly outcomeKnown = true;
 
@@ -328,6 +349,7 @@ export class Retired extends KontikiError {
     return new Retired(
       `incarnation ${incarnation} of ${id} was replaced and cannot rejoin; ` +
         'empty its directory and restart it to join as a new member, or decommission it',
+      { reason: 'replaced' },
     );
   }
 
@@ -335,6 +357,7 @@ export class Retired extends KontikiError {
     return new Retired(
       `incarnation ${incarnation} of ${id} was copied or rolled back, so its storage was emptied; ` +
         'restart the process with a fresh state machine, and it will ask to join as a new member',
+      { reason: 'rolled-back' },
     );
   }
 
@@ -342,6 +365,7 @@ export class Retired extends KontikiError {
     return new Retired(
       `the storage of ${id} was quarantined in ${directory} because its record of votes and acknowledgements is lost (${why}); ` +
         'restart the process with a fresh state machine, and it will ask to join as a new member',
+      { reason: 'quarantined' },
     );
   }
 }
@@ -350,7 +374,9 @@ export class Retired extends KontikiError {
  * The state machine threw or rejected with an error other than `CommandRefused`, or lacks a required method
  * such as `restore`. The replica stops, as does every other replica that fails on the same entry.
  */
-export class StateMachineFailed extends KontikiError {
+export class StateMachineFailed extends ErrorWithReason<
+  'apply-failed' | 'restore-failed' | 'no-restore-method' | 'snapshot-lost'
+> {
   readonly code = 'KONTIKI_STATE_MACHINE_FAILED';
   readonly outcomeKnown = false;
 }

@@ -101,7 +101,9 @@ export class SharedEndpoint {
         : { serveClients: (_group, accept) => clients.serve(accept) }),
       open: async (local) => {
         if (state !== 'new')
-          throw new TransportFailed('this transport was already opened; create a new one for every open');
+          throw new TransportFailed('this transport was already opened; create a new one for every open', {
+            reason: 'already-opened',
+          });
         if (!this.#acceptsGroups) throw new Closed();
         state = 'open';
         this.#groups.set(group, local);

@@ -164,6 +164,7 @@ export class Applier<Command, Result> {
       throw new StateMachineFailed(
         `the state machine has no restore(), but entries up to ${index} are available only in a snapshot. ` +
           'This replica has stopped; restart it with a state machine that implements restore().',
+        { reason: 'no-restore-method' },
       );
     }
     this.#midCommand = true;
@@ -179,7 +180,7 @@ export class Applier<Command, Result> {
       throw new StateMachineFailed(
         `the state machine failed to restore the snapshot of entry ${index} (term ${term}): ${messageOf(cause)}. ` +
           'This replica has stopped; restart it with a state machine that can restore this snapshot.',
-        { cause },
+        { reason: 'restore-failed', cause },
       );
     } finally {
       this.#midCommand = false;
@@ -316,6 +317,6 @@ function applyFailed(entry: Entry, cause: unknown): StateMachineFailed {
     `the state machine failed on entry ${entry.index} (term ${entry.term}): ${messageOf(cause)}. ` +
       'This replica has stopped, as will every replica that reaches this entry. Fix apply() or the codec and restart ' +
       'the replicas; the entry is then applied again. To refuse a command, throw a CommandRefused from apply().',
-    { cause },
+    { reason: 'apply-failed', cause },
   );
 }

@@ -223,6 +223,7 @@ function unrecoverableRestoreError(): StateMachineFailed {
   return new StateMachineFailed(
     'the storage failed while a snapshot was partly restored, and no snapshot is left from which ' +
       'to restore the state again. This replica has stopped; restart it so that a fresh state machine replays the log.',
+    { reason: 'snapshot-lost' },
   );
 }
 

@@ -71,6 +71,7 @@ export class RaftNode<Command, Result, Query, Answer>
     const raft = resolveRaftOptions(options);
     const node = new RaftNode(options, raft);
     await node.#parts.lifecycle.open();
+    node.#clients?.updateTopology(node.#parts.replica.running?.state ?? null);
     return node;
   }
 

@@ -4,8 +4,11 @@
  */
 export class TransportFailed extends Error {
   readonly code = 'KONTIKI_TRANSPORT_FAILED';
-  constructor(message: string, options?: { cause?: unknown }) {
+  /** Identifies the cause. It is `unspecified` if a custom transport gave none. */
+  readonly reason: 'wrong-options' | 'cannot-listen' | 'already-opened' | 'closed' | 'unspecified';
+  constructor(message: string, options?: { reason?: TransportFailed['reason']; cause?: unknown }) {
     super(message, options);
+    this.reason = options?.reason ?? 'unspecified';
     this.name = 'TransportFailed';
   }
 }

@@ -60,7 +60,9 @@ export function memoryNetwork(options: MemoryNetworkOptions = {}): MemoryNetwork
     problems.push(`latencyMs: expected milliseconds from 0, got ${formatValue(latencyMs)}`);
   }
   if (problems.length > 0)
-    throw new TransportFailed(`invalid options for memoryNetwork: ${problems.join('; ')}`);
+    throw new TransportFailed(`invalid options for memoryNetwork: ${problems.join('; ')}`, {
+      reason: 'wrong-options',
+    });
   const fabric: Fabric = {
     endpoints,
     isCut: (link) => cuts.has(linkKey(link)),
@@ -108,11 +110,14 @@ class MemoryTransport implements Transport {
 
   async open(local: LocalEndpoint): Promise<void> {
     if (this.#local || this.#closed) {
-      throw new TransportFailed('this transport has already been opened; create a new one for each open');
+      throw new TransportFailed('this transport has already been opened; create a new one for each open', {
+        reason: 'already-opened',
+      });
     }
     if (this.#fabric.endpoints.has(this.address)) {
       throw new TransportFailed(
         `the address ${JSON.stringify(this.address)} is in use on this memory network: close the endpoint that has it, or choose another`,
+        { reason: 'cannot-listen' },
       );
     }
     this.#fabric.endpoints.set(this.address, this);

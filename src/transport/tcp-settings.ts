@@ -138,6 +138,7 @@ const KNOWN_OPTIONS: Readonly<Record<keyof TcpTransportOptions, true>> = {
 function invalid(problems: readonly string[]): TransportFailed {
   return new TransportFailed(
     `invalid options for tcpTransport:\n${problems.map((m) => `  - ${m}`).join('\n')}`,
+    { reason: 'wrong-options' },
   );
 }
 

@@ -1,3 +1,4 @@
+import type { ClusterId } from '../../raft/identity.ts';
 import type { Index, Term } from '../../raft/log/entry.ts';
 import type { BootstrapMember } from '../../raft/message.ts';
 import { MalformedFrame } from '../../transport/errors.ts';
@@ -6,7 +7,7 @@ import { HeaderWriter } from '../../transport/wire/header-writer.ts';
 import { readMembers, writeMembers } from '../../transport/wire/membership.ts';
 import type { SessionRefusal } from '../sessions/session-outcome.ts';
 import type { SessionId } from '../sessions/session-record.ts';
-import { type Failure, failureOf, readFailure, writeFailure } from './client-failure.ts';
+import { type Failure, failureOf, firstVersionOf, readFailure, writeFailure } from './client-failure.ts';
 
 /**
  * A message from a replica to a client. On the wire it is a MessagePack array with fixed positions, followed
@@ -15,7 +16,14 @@ import { type Failure, failureOf, readFailure, writeFailure } from './client-fai
 export type ClientAnswer =
   | (TopologyUpdate & { readonly kind: 'news' })
   /** The outcome of the request with this `id`. */
-  | ({ readonly id: number } & RequestOutcome);
+  | ({
+      readonly id: number;
+      /**
+       * The highest log index that the answer can reflect. The client sends it back with later reads, so that
+       * they do not see an earlier state. Absent in version 1001.
+       */
+      readonly appliedIndex?: Index | undefined;
+    } & RequestOutcome);
 
 /**
  * A replica's view of the leader and the members. The replica sends it when a client connects, and whenever
@@ -32,6 +40,11 @@ export interface TopologyUpdate {
    * member list from a lagging replica.
    */
   readonly membersSince: Index;
+  /**
+   * The cluster id of the replica's group, or null if it has none yet. Absent in version 1001. The id in the
+   * handshake cannot replace it: that one belongs to the endpoint, which a host's groups share.
+   */
+  readonly clusterId?: ClusterId | null;
 }
 
 export type RequestOutcome =
@@ -48,21 +61,33 @@ export type RequestOutcome =
   | { readonly kind: 'answered'; readonly payload: Uint8Array }
   | { readonly kind: 'failed'; readonly failure: Failure };
 
+/** Whether a connection of this protocol version carries applied indexes, cluster ids and all error reasons. */
+export function isExtendedVersion(version: number | undefined): boolean {
+  return version !== undefined && version >= 1002;
+}
+
 export function failed(error: unknown): RequestOutcome {
   return { kind: 'failed', failure: failureOf(error) };
 }
 
 export function encodeClientAnswer(answer: ClientAnswer): Uint8Array {
-  if (answer.kind !== 'news') return encodeOutcome(answer.id, answer);
+  if (answer.kind !== 'news') return encodeOutcome(answer.id, answer, answer.appliedIndex);
   const writer = new HeaderWriter().checkedText(answer.kind).integer('term', answer.term);
   writeMembers(answer.leader === null ? null : [answer.leader], writer);
   writeMembers(answer.members, writer);
-  return writer.integer('membersSince', answer.membersSince).pack();
+  writer.integer('membersSince', answer.membersSince);
+  if (answer.clusterId !== undefined) writer.hexIdOrNull('clusterId', answer.clusterId);
+  return writer.pack();
 }
 
-/** Encodes the answer to the request with this `id`. */
-export function encodeOutcome(id: number, answer: RequestOutcome): Uint8Array {
+/**
+ * Encodes the answer to the request with this `id`.
+ *
+ * @param appliedIndex - Omit it for a client of version 1001.
+ */
+export function encodeOutcome(id: number, answer: RequestOutcome, appliedIndex?: Index): Uint8Array {
   const writer = new HeaderWriter().checkedText(answer.kind).integer('id', id);
+  if (appliedIndex !== undefined) writer.integer('appliedIndex', appliedIndex);
   switch (answer.kind) {
     case 'session-opened':
       writer.integer('session', answer.session.index, 1).hexId('salt', answer.session.salt);
@@ -76,7 +101,10 @@ export function encodeOutcome(id: number, answer: RequestOutcome): Uint8Array {
     case 'answered':
       return writer.pack([answer.payload]);
     case 'failed':
-      return writeFailure(answer.failure, writer).pack();
+      return writeFailure(
+        appliedIndex === undefined ? firstVersionOf(answer.failure) : answer.failure,
+        writer,
+      ).pack();
   }
 }
 
@@ -89,15 +117,17 @@ export function decodeClientAnswer(message: Uint8Array): ClientAnswer {
   const reader = new HeaderReader(message);
   const count = reader.arrayLength('answer');
   const kind = reader.text('kind');
-  const answer = kind === 'news' ? readTopologyUpdate(reader) : readOutcome(reader, kind, message);
-  if (count !== FIELD_COUNTS[answer.kind])
+  const isExtended = count - 1 === FIELD_COUNTS[kind as ClientAnswer['kind']];
+  const answer =
+    kind === 'news' ? readTopologyUpdate(reader, isExtended) : readOutcome(reader, kind, message, isExtended);
+  if (!isExtended && count !== FIELD_COUNTS[answer.kind])
     throw new MalformedFrame(`an answer of kind ${kind} has the wrong number of fields: ${count}`);
   const rest = 'payload' in answer ? 0 : message.length - reader.position;
   if (rest !== 0) throw new MalformedFrame(`${rest} unexpected bytes follow the answer`);
   return answer;
 }
 
-/** The number of fields in each kind of answer, including the kind itself. */
+/** The number of fields in each kind of answer in version 1001, including the kind. Version 1002 adds one. */
 const FIELD_COUNTS: Readonly<Record<ClientAnswer['kind'], number>> = {
   news: 5,
   'session-opened': 5,
@@ -108,7 +138,7 @@ const FIELD_COUNTS: Readonly<Record<ClientAnswer['kind'], number>> = {
   failed: 6,
 };
 
-function readTopologyUpdate(reader: HeaderReader): ClientAnswer {
+function readTopologyUpdate(reader: HeaderReader, hasClusterId: boolean): ClientAnswer {
   const term = reader.integer('term');
   const leaders = reader.skipNull() ? null : readMembers(reader);
   if (leaders !== null && leaders.length !== 1)
@@ -120,31 +150,38 @@ function readTopologyUpdate(reader: HeaderReader): ClientAnswer {
     leader: leaders?.[0] ?? null,
     members,
     membersSince: reader.integer('membersSince'),
+    ...(hasClusterId ? { clusterId: reader.hexIdOrNull('clusterId') } : {}),
   };
 }
 
-function readOutcome(reader: HeaderReader, kind: string, message: Uint8Array): ClientAnswer {
+function readOutcome(
+  reader: HeaderReader,
+  kind: string,
+  message: Uint8Array,
+  hasIndex: boolean,
+): ClientAnswer {
   const id = reader.integer('id');
+  const appliedIndex = hasIndex ? reader.integer('appliedIndex') : undefined;
   switch (kind) {
     case 'session-opened': {
       const session = { index: reader.integer('session', 1), salt: reader.hexId('salt') };
-      return { kind, id, session, window: reader.integer('window', 1) };
+      return { kind, id, appliedIndex, session, window: reader.integer('window', 1) };
     }
     case 'session-closed':
-      return { kind, id };
+      return { kind, id, appliedIndex };
     case 'applied': {
       const isRefusal = reader.flag('isRefusal');
-      return { kind, id, isRefusal, payload: message.subarray(reader.position) };
+      return { kind, id, appliedIndex, isRefusal, payload: message.subarray(reader.position) };
     }
     case 'refused': {
       const reason = refusals[reader.integer('reason')];
       if (reason === undefined) throw new MalformedFrame('the answer has an unknown session refusal reason');
-      return { kind, id, reason, why: reader.text('why') };
+      return { kind, id, appliedIndex, reason, why: reader.text('why') };
     }
     case 'answered':
-      return { kind, id, payload: message.subarray(reader.position) };
+      return { kind, id, appliedIndex, payload: message.subarray(reader.position) };
     case 'failed':
-      return { kind, id, failure: readFailure(reader) };
+      return { kind, id, appliedIndex, failure: readFailure(reader) };
     default:
       throw new MalformedFrame(`unknown answer kind ${JSON.stringify(kind)}`);
   }

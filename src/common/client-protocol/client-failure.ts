@@ -9,7 +9,6 @@ import {
   NotLeader,
   OutcomeUnknown,
   Overloaded,
-  type OverloadReason,
   ProposalDropped,
   ReadFailed,
   TooStale,
@@ -19,7 +18,7 @@ import {
 export interface Failure {
   readonly code: string;
   readonly message: string;
-  /** For an `Overloaded` error, the name of the limit that was reached. Empty for other errors. */
+  /** The error's `reason`, or empty if it has none. Version 1001 sends it only for `Overloaded`. */
   readonly reason: string;
   /**
    * For a `TooStale` error, the most milliseconds by which the replica's state may be stale. Null for other
@@ -27,6 +26,8 @@ export interface Failure {
    */
   readonly provenMs: number | null;
 }
+
+const OVERLOADED = new Overloaded('queued-bytes', '').code;
 
 /**
  * The functions that recreate a replica's error on the client, keyed by error code. Only errors with these
@@ -40,10 +41,7 @@ const errorFactories: ReadonlyMap<string, (failure: Failure) => KontikiError> = 
   [new ReadFailed('').code, ({ message }) => new ReadFailed(message)],
   [new InvalidOptions([]).code, ({ message }) => new InvalidOptions([message])],
   [new TooStale(0, null).code, ({ provenMs }) => new TooStale(0, provenMs)],
-  [
-    new Overloaded('queued-bytes', '').code,
-    ({ reason, message }) => new Overloaded(reason as OverloadReason, message),
-  ],
+  [OVERLOADED, ({ message }) => new Overloaded('queued-bytes', message)],
 ] as [string, (failure: Failure) => KontikiError][]);
 
 /** Returns whether the error can be sent to a client with its class preserved. */
@@ -59,7 +57,7 @@ export function failureOf(error: unknown): Failure {
   return {
     code: isKnown ? error.code : new OutcomeUnknown('').code,
     message: messageOf(error),
-    reason: isInstance(error, Overloaded) ? error.reason : '',
+    reason: isKnown && 'reason' in error && typeof error.reason === 'string' ? error.reason : '',
     provenMs: isInstance(error, TooStale) ? error.provenMs : null,
   };
 }
@@ -70,14 +68,19 @@ export function errorOf(failure: Failure): KontikiError {
   // Some error constructors build their message from data that is not sent to the client, so overwrite it
   // with the message of the replica's original error.
   error.message = failure.message;
-  return error;
+  return 'reason' in error ? Object.assign(error, { reason: failure.reason || 'unspecified' }) : error;
+}
+
+/** Returns the failure as version 1001 of the protocol sends it. */
+export function firstVersionOf(failure: Failure): Failure {
+  return failure.code === OVERLOADED ? failure : { ...failure, reason: '' };
 }
 
 export function writeFailure(
   { code, message, reason, provenMs }: Failure,
   writer: HeaderWriter,
 ): HeaderWriter {
-  writer.checkedText(code).checkedText(message).checkedText(reason);
+  writer.checkedText(code).checkedText(message).text(reason);
   return provenMs === null ? writer.nullValue() : writer.duration('provenMs', provenMs);
 }
 

@@ -1,3 +1,4 @@
+import type { Index } from '../../raft/log/entry.ts';
 import { MalformedFrame } from '../../transport/errors.ts';
 import { HeaderReader } from '../../transport/wire/header-reader.ts';
 import { HeaderWriter } from '../../transport/wire/header-writer.ts';
@@ -33,13 +34,21 @@ export interface RequestHead {
   readonly id: number;
   /** How long the client waits for the answer, in milliseconds. */
   readonly timeoutMs: number;
+  /**
+   * For a read, the lowest applied index at which a `local` read may be answered. Absent in version 1001 and
+   * in other requests.
+   */
+  readonly appliedIndexMin?: Index | undefined;
 }
 
 /**
  * Encodes a request as a MessagePack array with fixed positions, followed by the bytes of the command or
  * query.
  */
-export function encodeClientRequest({ id, timeoutMs }: RequestHead, request: ClientRequest): Uint8Array {
+export function encodeClientRequest(
+  { id, timeoutMs, appliedIndexMin }: RequestHead,
+  request: ClientRequest,
+): Uint8Array {
   const writer = new HeaderWriter()
     .integer('id', id)
     .integer('timeoutMs', timeoutMs, 1)
@@ -56,6 +65,7 @@ export function encodeClientRequest({ id, timeoutMs }: RequestHead, request: Cli
         .pack([request.command]);
     case 'read': {
       const { consistency, maxStalenessMs, query } = request;
+      if (appliedIndexMin !== undefined) writer.integer('appliedIndexMin', appliedIndexMin);
       if (consistency === null) writer.nullValue();
       else writer.checkedText(consistency);
       if (maxStalenessMs === null) writer.nullValue();
@@ -73,11 +83,14 @@ export function encodeClientRequest({ id, timeoutMs }: RequestHead, request: Cli
 export function decodeClientRequest(message: Uint8Array): { head: RequestHead; request: ClientRequest } {
   const reader = new HeaderReader(message);
   const count = reader.arrayLength('request');
-  const head = { id: reader.integer('id'), timeoutMs: reader.integer('timeoutMs', 1) };
+  const id = reader.integer('id');
+  const timeoutMs = reader.integer('timeoutMs', 1);
   const kind = reader.text('kind');
-  if (count !== FIELD_COUNTS.get(kind)) {
+  const hasIndex = kind === 'read' && count - 1 === FIELD_COUNTS.get(kind);
+  if (!hasIndex && count !== FIELD_COUNTS.get(kind)) {
     throw new MalformedFrame(`invalid request: kind ${JSON.stringify(kind)} with ${count} fields`);
   }
+  const head = { id, timeoutMs, appliedIndexMin: hasIndex ? reader.integer('appliedIndexMin') : undefined };
   const request = readRequest(reader, kind, message);
   const isComplete =
     request.kind === 'command' || request.kind === 'read' || reader.position === message.length;
@@ -111,7 +124,10 @@ function readRequest(reader: HeaderReader, kind: string, message: Uint8Array): C
   }
 }
 
-/** The number of fields in each kind of request, including the id, the timeout and the kind. */
+/**
+ * The number of fields in each kind of request in version 1001, including the id, the timeout and the kind.
+ * Version 1002 adds one to a read.
+ */
 const FIELD_COUNTS: ReadonlyMap<string, number> = new Map([
   ['open-session', 3],
   ['close-session', 5],

@@ -1,6 +1,7 @@
 import type { TimerHandle } from '../../platform/clock.ts';
 import type { RequestId } from '../../raft/identity.ts';
 import type { ListNode } from '../collections/linked-list.ts';
+import type { InterruptionReason, ReasonOptions, RequestFailureReason } from '../error-reasons.ts';
 import { type KontikiError, OutcomeUnknown, ProposalDropped } from '../errors.ts';
 import { type SignalWatcher, SignalWatchers, validateSignal } from './abort-signal.ts';
 import type { Timers, TimerTarget } from './shared-timer.ts';
@@ -49,7 +50,7 @@ export type RequestLimits = RequestOptions & { readonly timeoutMs: number };
 /** The creator of a request. It is notified exactly once, synchronously, when the request settles. */
 export interface RequestOwner<T> {
   /** Creates the error for a request that timed out or was aborted. */
-  giveUp(inLog: boolean, why: string, cause: unknown): KontikiError;
+  giveUp(inLog: boolean, why: string, interruption: Interruption): KontikiError;
   onSucceeded(value: T): void;
   onFailed(error: unknown): void;
 }
@@ -99,11 +100,16 @@ export class Request<T> implements TimerTarget, SignalWatcher {
   }
 
   onDue(): void {
-    this.fail(this.#owner?.giveUp(this.inLog, `not finished within ${this.#timeoutMs} ms`, undefined));
+    this.fail(
+      this.#owner?.giveUp(this.inLog, `not finished within ${this.#timeoutMs} ms`, {
+        reason: 'timed-out',
+        cause: undefined,
+      }),
+    );
   }
 
   onAborted(reason: unknown): void {
-    this.fail(this.#owner?.giveUp(this.inLog, 'aborted by the caller', reason));
+    this.fail(this.#owner?.giveUp(this.inLog, 'aborted by the caller', { reason: 'aborted', cause: reason }));
   }
 
   /**
@@ -133,19 +139,31 @@ export function refusalOf({ timeoutMs, signal }: RequestOptions, giveUp: GiveUp)
   }
   const problem = validateSignal(signal);
   if (problem !== null) return problem;
-  return signal?.aborted === true ? giveUp(false, 'aborted by the caller', signal.reason) : null;
+  return signal?.aborted === true
+    ? giveUp(false, 'aborted by the caller', { reason: 'aborted', cause: signal.reason })
+    : null;
 }
 
 /**
  * Creates the error for a request that timed out or was aborted. `inLog` is true if the request may have
  * reached a log.
  */
-export type GiveUp = (inLog: boolean, why: string, cause: unknown) => KontikiError;
+export type GiveUp = (inLog: boolean, why: string, interruption: Interruption) => KontikiError;
 
-export const giveUpProposal: GiveUp = (inLog, why, cause) =>
+/** Why a request gave up, as options for its error. For an abort, `cause` is the signal's reason. */
+export interface Interruption {
+  readonly reason: InterruptionReason;
+  readonly cause: unknown;
+}
+
+export const giveUpProposal = (
+  inLog: boolean,
+  why: string,
+  options: ReasonOptions<RequestFailureReason>,
+): KontikiError =>
   inLog
-    ? new OutcomeUnknown(`the command may or may not be applied: ${why}`, { cause })
-    : new ProposalDropped(`the command was not proposed: ${why}`, { cause });
+    ? new OutcomeUnknown(`the command may or may not be applied: ${why}`, options)
+    : new ProposalDropped(`the command was not proposed: ${why}`, options);
 
 export function sameRequest(a: RequestId, b: RequestId): boolean {
   return a.boot === b.boot && a.sequence === b.sequence;

@@ -1,5 +1,9 @@
-import { encodeClientAnswer } from '../../common/client-protocol/client-answer.ts';
-import type { MemberId } from '../../raft/identity.ts';
+import {
+  encodeClientAnswer,
+  isExtendedVersion,
+  type TopologyUpdate,
+} from '../../common/client-protocol/client-answer.ts';
+import type { ClusterId, MemberId } from '../../raft/identity.ts';
 import { type Configuration, emptyConfiguration, members } from '../../raft/membership/configuration.ts';
 import type { ConfigurationAt } from '../../raft/membership/state.ts';
 import type { RaftState } from '../../raft/state.ts';
@@ -16,13 +20,7 @@ import type { ServingNode } from './serving-node.ts';
 export class ClientService {
   readonly #node: ServingNode;
   #lastSent: TopologyKey | null = null;
-  #topologyMessage = encodeClientAnswer({
-    kind: 'news',
-    term: 0,
-    leader: null,
-    members: [],
-    membersSince: 0,
-  });
+  #encodeTopology = topologyEncoder({ term: 0, leader: null, members: [], membersSince: 0 }, null);
 
   constructor(node: ServingNode) {
     this.#node = node;
@@ -30,7 +28,7 @@ export class ClientService {
 
   accept(channel: ClientChannel): ChannelOwner {
     this.#node.channels.add(channel);
-    channel.send(this.#topologyMessage);
+    channel.send(this.#encodeTopology(channel));
     return new ServedClient(this.#node, channel);
   }
 
@@ -42,15 +40,26 @@ export class ClientService {
     if (state === null || isUnchanged(this.#lastSent, state)) return;
     const { term } = state.hardState;
     const { index: membersSince, configuration } = latestConfiguration(state);
-    this.#lastSent = { term, leader: state.leader, configuration };
+    this.#lastSent = { term, leader: state.leader, configuration, clusterId: state.clusterId };
     const listed = members(configuration).map(({ id, address }) => ({ id, address }));
     const topology = { term, leader: leaderOf(state), members: listed, membersSince };
-    this.#topologyMessage = encodeClientAnswer({ kind: 'news', ...topology });
-    for (const channel of this.#node.channels) channel.send(this.#topologyMessage);
+    this.#encodeTopology = topologyEncoder(topology, state.clusterId);
+    for (const channel of this.#node.channels) channel.send(this.#encodeTopology(channel));
   }
 }
 
+/** Encodes a topology update once per protocol version, and returns a function that picks a channel's. */
+function topologyEncoder(
+  topology: TopologyUpdate,
+  clusterId: ClusterId | null,
+): (channel: ClientChannel) => Uint8Array {
+  const first = encodeClientAnswer({ kind: 'news', ...topology });
+  const extended = encodeClientAnswer({ kind: 'news', ...topology, clusterId });
+  return ({ version }) => (isExtendedVersion(version) ? extended : first);
+}
+
 interface TopologyKey {
+  readonly clusterId: ClusterId | null;
   readonly term: number;
   readonly leader: MemberId | null;
   readonly configuration: Configuration;
@@ -63,6 +72,7 @@ interface TopologyKey {
 function isUnchanged(lastSent: TopologyKey | null, state: RaftState): boolean {
   return (
     lastSent !== null &&
+    lastSent.clusterId === state.clusterId &&
     lastSent.term === state.hardState.term &&
     lastSent.leader === state.leader &&
     lastSent.configuration === latestConfiguration(state).configuration

@@ -1,21 +1,21 @@
-import { encodeOutcome, failed, type RequestOutcome } from '../../common/client-protocol/client-answer.ts';
+import {
+  encodeOutcome,
+  failed,
+  isExtendedVersion,
+  type RequestOutcome,
+} from '../../common/client-protocol/client-answer.ts';
 import { isSerializableError } from '../../common/client-protocol/client-failure.ts';
 import { type ClientRequest, decodeClientRequest } from '../../common/client-protocol/client-request.ts';
-import {
-  messageOf,
-  NotLeader,
-  OutcomeUnknown,
-  Overloaded,
-  ProposalDropped,
-  ReadFailed,
-} from '../../common/errors.ts';
+import { NotLeader, OutcomeUnknown, Overloaded, ProposalDropped, ReadFailed } from '../../common/errors.ts';
 import { SignalWatchers } from '../../common/requests/abort-signal.ts';
 import { AwaitingCaller, type Caller } from '../../common/requests/caller.ts';
-import type { ProposeOptions, RequestOptions } from '../../common/requests/request.ts';
+import type { ProposeOptions } from '../../common/requests/request.ts';
 import type { SessionOutcome } from '../../common/sessions/session-outcome.ts';
 import type { SessionId, Unstamped } from '../../common/sessions/session-record.ts';
+import { isInstance, messageOf } from '../../platform/thrown-value.ts';
 import type { ChannelOwner, ClientChannel } from '../../transport/client-channel.ts';
 import { defaultFrameBytesMax } from '../../transport/frame.ts';
+import type { ServedReadOptions } from '../requests/read-queue.ts';
 import { parseSessionToken } from '../sessions/session-token.ts';
 import type { ServingNode } from './serving-node.ts';
 
@@ -73,7 +73,12 @@ export class ServedClient implements ChannelOwner {
     this.#node.requestBytes += message.length;
     // Always let this replica forward the client's command to the leader. A client contacts the leader
     // directly if it can, so it uses a follower only when it cannot reach the leader.
-    const options = { timeoutMs: head.timeoutMs, signal: this.#signal, forward: true };
+    const options = {
+      timeoutMs: head.timeoutMs,
+      signal: this.#signal,
+      forward: true,
+      appliedIndexMin: head.appliedIndexMin,
+    };
     const accepted = { id: head.id, kind: request.kind, bytes: message.length };
     if (request.kind === 'command') this.#propose(request, options, accepted);
     else this.#handle(request, options, (outcome) => this.finish(accepted, outcome));
@@ -109,7 +114,7 @@ export class ServedClient implements ChannelOwner {
    */
   #handle(
     request: Exclude<ClientRequest, RequestOf<'command'>>,
-    options: ProposeOptions,
+    options: ProposeOptions & ServedReadOptions,
     finish: Finish,
   ): void {
     if (request.kind === 'read') this.#read(request, options, finish);
@@ -129,11 +134,16 @@ export class ServedClient implements ChannelOwner {
     return { kind: 'session-closed' };
   }
 
-  #read(request: RequestOf<'read'>, { timeoutMs, signal }: RequestOptions, finish: Finish): void {
+  #read(
+    request: RequestOf<'read'>,
+    { timeoutMs, signal, appliedIndexMin }: ServedReadOptions,
+    finish: Finish,
+  ): void {
     const { consistency, maxStalenessMs, query } = request;
     const options = {
       timeoutMs,
       signal,
+      appliedIndexMin,
       consistency: consistency ?? undefined,
       maxStalenessMs: maxStalenessMs ?? undefined,
     };
@@ -161,7 +171,11 @@ export class ServedClient implements ChannelOwner {
     try {
       command = node.admit(request.command);
     } catch (error) {
-      this.finish(accepted, failed(new ProposalDropped(`the command was not proposed: ${messageOf(error)}`)));
+      const reason = isInstance(error, ProposalDropped) ? error.reason : 'undecodable';
+      this.finish(
+        accepted,
+        failed(new ProposalDropped(`the command was not proposed: ${messageOf(error)}`, { reason })),
+      );
       return;
     }
     const record = { kind: 'command', id, sequence, lowestUnanswered, command } as const;
@@ -170,21 +184,29 @@ export class ServedClient implements ChannelOwner {
 
   #sendOutcome(id: number, kind: ClientRequest['kind'], outcome: RequestOutcome): void {
     const channel = this.#channel;
-    const message = encodeOutcome(id, outcome);
+    const index = isExtendedVersion(channel.version) ? this.#node.answeredIndex : undefined;
+    const message = encodeOutcome(id, outcome, index);
     const waiting = channel.queuedBytes;
     const bytesMax = waiting === 0 ? defaultFrameBytesMax : ANSWER_BYTES_MAX - waiting;
     if (message.length <= bytesMax) channel.send(message);
     else if (waiting > 2 * ANSWER_BYTES_MAX) channel.close('the client is not reading its answers');
     else {
       const why = `the answer is too large to send: it has ${message.length} bytes, and ${waiting} bytes are already queued for this client`;
-      const lost = kind === 'read' ? new Overloaded('queued-bytes', why) : new OutcomeUnknown(why);
-      channel.send(encodeOutcome(id, failed(lost)));
+      const lost =
+        kind === 'read'
+          ? new Overloaded('queued-bytes', why)
+          : new OutcomeUnknown(why, { reason: 'result-unavailable' });
+      channel.send(encodeOutcome(id, failed(lost), index));
     }
   }
 }
 
 const readFailure = (error: unknown): RequestOutcome =>
-  failed(isSerializableError(error) ? error : new ReadFailed(`the query failed: ${messageOf(error)}`));
+  failed(
+    isSerializableError(error)
+      ? error
+      : new ReadFailed(`the query failed: ${messageOf(error)}`, { reason: 'query-failed' }),
+  );
 
 /** A client request that the replica has accepted and not yet answered. */
 interface AcceptedRequest {

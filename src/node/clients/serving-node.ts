@@ -1,13 +1,14 @@
 import { type CommandCodec, remoteCodec } from '../../common/codec/command-codec.ts';
 import { isPackedBytes } from '../../common/codec/value-packer.ts';
-import type { ReadOptions } from '../../common/requests/read-options.ts';
+import type { Index } from '../../raft/log/entry.ts';
 import type { ClientChannel } from '../../transport/client-channel.ts';
 import type { AnyNodeParts } from '../assembly.ts';
 import type { RaftNodeOptions } from '../options.ts';
+import type { ServedReadOptions } from '../requests/read-queue.ts';
 
 /** The public methods of `RaftNode` that serve clients. Importing the class would form a cycle. */
 interface NodeApi extends Pick<AnyNodeParts['sessions'], 'session'> {
-  read(query: unknown, options: ReadOptions): Promise<unknown>;
+  read(query: unknown, options: ServedReadOptions): Promise<unknown>;
 }
 
 /** The components, codecs and counters that all client connections of one node share. */
@@ -19,7 +20,7 @@ export class ServingNode {
   readonly channels = new Set<ClientChannel>();
   /** The total size of the in-flight requests of all clients. */
   requestBytes = 0;
-  readonly #queue: AnyNodeParts['queue'];
+  readonly #parts: AnyNodeParts;
   readonly #commands: CommandCodec<unknown>;
   readonly #usesDefaultCodec: boolean;
 
@@ -32,9 +33,14 @@ export class ServingNode {
     this.sessions = parts.sessions;
     this.queries = remoteCodec('queryCodec', options.queryCodec);
     this.answers = remoteCodec('answerCodec', options.answerCodec);
-    this.#queue = parts.queue;
+    this.#parts = parts;
     this.#commands = remoteCodec('codec', options.codec);
     this.#usesDefaultCodec = options.codec === undefined;
+  }
+
+  /** The highest log index that an answer completed by now can reflect. */
+  get answeredIndex(): Index {
+    return Math.max(this.#parts.applier.appliedIndex, this.#parts.reads.highestQueried);
   }
 
   /**
@@ -45,7 +51,7 @@ export class ServingNode {
    */
   admit(command: Uint8Array): Uint8Array {
     return this.#usesDefaultCodec && isPackedBytes(command)
-      ? this.#queue.checkSize(command)
-      : this.#queue.encode(this.#commands.decode(command));
+      ? this.#parts.queue.checkSize(command)
+      : this.#parts.queue.encode(this.#commands.decode(command));
   }
 }

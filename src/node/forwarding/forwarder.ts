@@ -85,7 +85,10 @@ export class Forwarder {
     const { term } = this.#state.hardState;
     const leader = leaderOf(this.#state);
     if (this.#inFlight !== null && this.#inFlight.term !== term && leader !== null) {
-      this.#failAsUnknown(`${this.#inFlight.to.id} is no longer the leader, and never confirmed the command`);
+      this.#failAsUnknown(
+        'leader-lost',
+        `${this.#inFlight.to.id} is no longer the leader, and never confirmed the command`,
+      );
     }
     if (this.#outgoing.isEmpty) return;
     if (leader === null || this.#state.role === 'leader') {
@@ -145,6 +148,7 @@ export class Forwarder {
     this.#disarm();
     if (this.#inFlight !== null) {
       this.#failAsUnknown(
+        'stopped',
         `this replica stopped or reopened its storage before ${this.#inFlight.to.id} confirmed the forwarded command`,
       );
     }
@@ -199,13 +203,13 @@ export class Forwarder {
     }
   }
 
-  #failAsUnknown(why: string): void {
+  #failAsUnknown(reason: OutcomeUnknown['reason'], why: string): void {
     const proposals = this.#inFlight?.proposals ?? [];
     this.#inFlight = null;
     this.#disarm();
     this.#outgoing.settled();
     for (const { request } of proposals) {
-      request.fail(new OutcomeUnknown(`the command may or may not be applied: ${why}`));
+      request.fail(new OutcomeUnknown(`the command may or may not be applied: ${why}`, { reason }));
     }
   }
 

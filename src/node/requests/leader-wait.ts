@@ -59,8 +59,8 @@ export class LeaderWait {
     this.#node.off('stopped', this.#onStopped);
   }
 
-  readonly #giveUp: GiveUp = (_inLog, why, cause) =>
-    new ReadFailed(`no leader was known: ${why}; ${whyNoLeader(this.#replica.running)}`, { cause });
+  readonly #giveUp: GiveUp = (_inLog, why, interruption) =>
+    new ReadFailed(`no leader was known: ${why}; ${whyNoLeader(this.#replica.running)}`, interruption);
 
   readonly #checkLeader = (): void => {
     const { leader } = this.#replica;
@@ -73,5 +73,5 @@ export class LeaderWait {
   };
 }
 
-const notStartedError: GiveUp = (_inLog, why, cause) =>
-  new ReadFailed(`the wait for a leader was not started: ${why}`, { cause });
+const notStartedError: GiveUp = (_inLog, why, interruption) =>
+  new ReadFailed(`the wait for a leader was not started: ${why}`, interruption);

@@ -148,7 +148,7 @@ export class LeadershipRequests {
   }
 }
 
-const giveUp: GiveUp = (isBegun, why, cause) =>
+const giveUp: GiveUp = (isBegun, why, { cause }) =>
   new TransferFailed(
     'gave-up',
     `${isBegun ? 'the transfer may still happen' : 'the transfer was not started'}: ${why}`,

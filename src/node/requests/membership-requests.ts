@@ -6,7 +6,12 @@ import {
   ProposalDropped,
 } from '../../common/errors.ts';
 import { AwaitedRequest } from '../../common/requests/awaited-request.ts';
-import { type GiveUp, type RequestOptions, refusalOf } from '../../common/requests/request.ts';
+import {
+  type GiveUp,
+  type Interruption,
+  type RequestOptions,
+  refusalOf,
+} from '../../common/requests/request.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { MembershipProgress, RaftEvent } from '../../raft/event.ts';
 import type { NodeId, RequestId } from '../../raft/identity.ts';
@@ -101,10 +106,10 @@ export class MembershipRequests {
       request: new AwaitedRequest<Configuration>(
         this.#clock,
         { timeoutMs: options.timeoutMs ?? TIMEOUT_MS, signal: options.signal },
-        (inLog, why, cause) =>
+        (inLog, why, interruption) =>
           inLog
-            ? new OutcomeUnknown(`the membership change is still in progress: ${why}`, { cause })
-            : preconditionError(pending.waitsFor, why, cause),
+            ? new OutcomeUnknown(`the membership change is still in progress: ${why}`, interruption)
+            : preconditionError(pending.waitsFor, why, interruption),
         () => this.#remove(pending),
       ),
     };
@@ -121,7 +126,11 @@ export class MembershipRequests {
     if (refused !== null) return Promise.reject(refused);
     const withdrawn = this.#waiting.splice(0);
     for (const { request } of withdrawn) {
-      request.fail(new MembershipAborted('aborted by the operator before anything was proposed'));
+      request.fail(
+        new MembershipAborted('aborted by the operator before anything was proposed', {
+          reason: 'requested',
+        }),
+      );
     }
     const request = new AwaitedRequest<Configuration>(
       this.#clock,
@@ -161,12 +170,20 @@ export class MembershipRequests {
     for (const { request } of [...this.#waiting, ...this.#running.values()]) {
       request.fail(
         request.inLog
-          ? new OutcomeUnknown('the membership change may still complete: the node was stopped', { cause })
+          ? new OutcomeUnknown('the membership change may still complete: the node was stopped', {
+              reason: 'stopped',
+              cause,
+            })
           : new Closed(cause),
       );
     }
     for (const request of [...this.#aborting.values()].flat()) {
-      request.fail(new OutcomeUnknown('the abort may still complete: the node was stopped', { cause }));
+      request.fail(
+        new OutcomeUnknown('the abort may still complete: the node was stopped', {
+          reason: 'stopped',
+          cause,
+        }),
+      );
     }
     this.#aborting.clear();
   }
@@ -217,7 +234,10 @@ export class MembershipRequests {
    */
   #noCoreError(): Error {
     if (this.#stopped === null) return new MembershipRefused('not-leader', NOT_SERVING);
-    return new OutcomeUnknown('the replica stopped while proposing the membership change', this.#stopped);
+    return new OutcomeUnknown('the replica stopped while proposing the membership change', {
+      reason: 'stopped',
+      ...this.#stopped,
+    });
   }
 
   /**
@@ -253,12 +273,18 @@ export class MembershipRequests {
     if (outcome === 'superseded' || configuration === null) {
       const unknown = new OutcomeUnknown(
         `this replica no longer leads the membership change, so its outcome is unknown: ${reason}`,
+        { reason: 'leader-lost' },
       );
       for (const request of [pending, ...aborts]) request?.fail(unknown);
       return;
     }
     if (outcome === 'completed') pending?.succeed(configuration);
-    else pending?.fail(new MembershipAborted(`the membership is unchanged: ${reason}`));
+    else
+      pending?.fail(
+        new MembershipAborted(`the membership is unchanged: ${reason}`, {
+          reason: aborts.length > 0 ? 'requested' : 'member-unavailable',
+        }),
+      );
     for (const request of aborts) request.succeed(configuration);
   }
 
@@ -295,13 +321,13 @@ export class MembershipRequests {
   }
 }
 
-const giveUpChange: GiveUp = (_inLog, why, cause) =>
-  new MembershipAborted(`nothing was proposed: ${why}`, { cause });
+const giveUpChange: GiveUp = (_inLog, why, interruption) =>
+  new MembershipAborted(`nothing was proposed: ${why}`, interruption);
 
-const giveUpAbort: GiveUp = (inLog, why, cause) =>
+const giveUpAbort: GiveUp = (inLog, why, interruption) =>
   inLog
-    ? new OutcomeUnknown(`the abort is still in progress: ${why}`, { cause })
-    : new ProposalDropped(`the abort was not proposed: ${why}`, { cause });
+    ? new OutcomeUnknown(`the abort is still in progress: ${why}`, interruption)
+    : new ProposalDropped(`the abort was not proposed: ${why}`, interruption);
 
 /**
  * Returns whether the change in progress is an automatic one, such as an address update, that completes with
@@ -312,7 +338,11 @@ function isAutomaticUpdate({ change, leadershipTransfer }: RaftState): boolean {
   return change.automatic && !change.plan.needsJoint && change.catchUp.length === 0;
 }
 
-function preconditionError(waitsFor: Precondition | null, why: string, cause: unknown): MembershipRefused {
+function preconditionError(
+  waitsFor: Precondition | null,
+  why: string,
+  { cause }: Interruption,
+): MembershipRefused {
   if (waitsFor === 'note') {
     const message = `nothing was proposed; an automatic update of a member's details is not committed yet: ${why}`;
     return new MembershipRefused('change-in-progress', message, { cause });

@@ -1,4 +1,5 @@
 import { RenewedMap } from '../../common/collections/renewed-map.ts';
+import type { OutcomeUnknownReason, ReasonOptions } from '../../common/error-reasons.ts';
 import { OutcomeUnknown, ProposalDropped } from '../../common/errors.ts';
 import type { Entry, Index, Term } from '../../raft/log/entry.ts';
 
@@ -92,7 +93,11 @@ export class PendingRequests {
     }
     const outcome = this.#recent?.get(index);
     if (outcome === undefined)
-      waiter.fail(outcomeUnknownError(`the result of entry ${index} is no longer cached on this replica`));
+      waiter.fail(
+        outcomeUnknownError(`the result of entry ${index} is no longer cached on this replica`, {
+          reason: 'result-unavailable',
+        }),
+      );
     else if (outcome.term !== term) waiter.fail(droppedError({ index, term: outcome.term }));
     else if (outcome.refusal !== null) waiter.fail(outcome.refusal);
     else waiter.succeed(outcome.result);
@@ -144,7 +149,9 @@ export class PendingRequests {
       this.#dropExcludedBy(last);
     }
     const why = `this replica restored a snapshot up to entry ${last.index} instead of applying the entry`;
-    this.#failAsUnknown((registered) => registered.index <= last.index, why);
+    this.#failAsUnknown((registered) => registered.index <= last.index, why, {
+      reason: 'result-unavailable',
+    });
   }
 
   /**
@@ -152,11 +159,15 @@ export class PendingRequests {
    * more entries.
    */
   failAll(why: string, cause?: unknown): void {
-    this.#failAsUnknown(() => true, why, cause);
+    this.#failAsUnknown(() => true, why, { reason: 'stopped', cause });
   }
 
-  #failAsUnknown(matches: (registered: Registered) => boolean, why: string, cause?: unknown): void {
-    for (const { waiter } of this.#remove(matches)) waiter.fail(outcomeUnknownError(why, cause));
+  #failAsUnknown(
+    matches: (registered: Registered) => boolean,
+    why: string,
+    options: ReasonOptions<OutcomeUnknownReason>,
+  ): void {
+    for (const { waiter } of this.#remove(matches)) waiter.fail(outcomeUnknownError(why, options));
   }
 
   #remove(matches: (registered: Registered) => boolean): Registered[] {
@@ -177,12 +188,13 @@ export class PendingRequests {
   }
 }
 
-function outcomeUnknownError(why: string, cause?: unknown): OutcomeUnknown {
-  return new OutcomeUnknown(`the command may or may not be applied: ${why}`, { cause });
+function outcomeUnknownError(why: string, options: ReasonOptions<OutcomeUnknownReason>): OutcomeUnknown {
+  return new OutcomeUnknown(`the command may or may not be applied: ${why}`, options);
 }
 
 function droppedError({ index, term }: Position): ProposalDropped {
   return new ProposalDropped(
     `the command will never be applied: entry ${index} of term ${term} was committed instead`,
+    { reason: 'overwritten' },
   );
 }

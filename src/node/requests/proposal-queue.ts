@@ -77,9 +77,9 @@ export class ProposalQueue<Command, Result> {
     this.#limits = limits;
     this.#pending = pending;
     this.#instruments = instruments;
-    const giveUp: GiveUp = (inLog, why, cause) => {
+    const giveUp: GiveUp = (inLog, why, interruption) => {
       const reason = whyProposalsWait(replica.running);
-      return giveUpProposal(inLog, reason === null ? why : `${why}; ${reason}`, cause);
+      return giveUpProposal(inLog, reason === null ? why : `${why}; ${reason}`, interruption);
     };
     this.#tally = { unsettled: 0, instruments, giveUp };
     this.outgoing = new OutgoingProposals(limits.batchBytesMax, pending, instruments, (proposals) =>
@@ -177,6 +177,7 @@ export class ProposalQueue<Command, Result> {
     if (payload.length <= commandBytesMax) return payload;
     const error = new ProposalDropped(
       `the command has ${payload.length} bytes, more than commandBytesMax (${commandBytesMax}); propose smaller commands`,
+      { reason: 'too-large' },
     );
     this.#instruments.requestRefused('proposal', error);
     throw error;
@@ -237,7 +238,10 @@ export class ProposalQueue<Command, Result> {
         // may still be committed by other replicas.
         for (const { request } of proposals) {
           request.fail(
-            new OutcomeUnknown('the replica stopped while proposing the command', { cause: error }),
+            new OutcomeUnknown('the replica stopped while proposing the command', {
+              reason: 'stopped',
+              cause: error,
+            }),
           );
         }
         throw error;

@@ -1,6 +1,11 @@
 import type { KontikiError } from '../../common/errors.ts';
 import type { Caller } from '../../common/requests/caller.ts';
-import { type GiveUp, giveUpProposal, type RequestOwner } from '../../common/requests/request.ts';
+import {
+  type GiveUp,
+  giveUpProposal,
+  type Interruption,
+  type RequestOwner,
+} from '../../common/requests/request.ts';
 import { refusalError, type SessionOutcome } from '../../common/sessions/session-outcome.ts';
 import type { Instruments } from '../observing/instruments.ts';
 import type { QueuedProposal } from './queued-proposal.ts';
@@ -31,8 +36,8 @@ export class CountedProposal implements RequestOwner<unknown> {
     this.#beganAt = tally.instruments.requestBegan('proposal');
   }
 
-  giveUp(inLog: boolean, why: string, cause: unknown): KontikiError {
-    return this.#tally.giveUp(inLog, why, cause);
+  giveUp(inLog: boolean, why: string, interruption: Interruption): KontikiError {
+    return this.#tally.giveUp(inLog, why, interruption);
   }
 
   onSucceeded(value: unknown): void {

@@ -1,7 +1,12 @@
 import { AsyncResource } from 'node:async_hooks';
 import { ReadFailed } from '../../common/errors.ts';
 import type { Caller } from '../../common/requests/caller.ts';
-import { Request, type RequestLimits, type RequestOwner } from '../../common/requests/request.ts';
+import {
+  type Interruption,
+  Request,
+  type RequestLimits,
+  type RequestOwner,
+} from '../../common/requests/request.ts';
 import type { Timers } from '../../common/requests/shared-timer.ts';
 import type { RequestId } from '../../raft/identity.ts';
 import type { Index } from '../../raft/log/entry.ts';
@@ -35,6 +40,7 @@ export interface ReadOwner<Query, Answer> {
 interface ReadArguments<Query, Answer> {
   readonly query: Query;
   readonly maxStalenessMs: number | null;
+  readonly appliedIndexMin: Index;
   readonly beganAt: number;
   readonly caller: Caller<Answer>;
 }
@@ -46,6 +52,7 @@ export class QueuedRead<Query, Answer> implements RequestOwner<Answer> {
   readonly context = new AsyncResource('KontikiRead');
   readonly request: Request<Answer>;
   readonly maxStalenessMs: number | null;
+  readonly appliedIndexMin: Index;
   readonly beganAt: number;
   /**
    * The batch of reads with which this read shares a read index request. Null for a local read, which needs
@@ -58,14 +65,15 @@ export class QueuedRead<Query, Answer> implements RequestOwner<Answer> {
   constructor(owner: ReadOwner<Query, Answer>, args: ReadArguments<Query, Answer>, limits: RequestLimits) {
     this.query = args.query;
     this.maxStalenessMs = args.maxStalenessMs;
+    this.appliedIndexMin = args.appliedIndexMin;
     this.beganAt = args.beganAt;
     this.#owner = owner;
     this.#caller = args.caller;
     this.request = new Request<Answer>(owner.timers, limits, this);
   }
 
-  giveUp(_inLog: boolean, why: string, cause: unknown): ReadFailed {
-    return new ReadFailed(`the read did not finish: ${why}; ${this.#owner.whyWaiting(this)}`, { cause });
+  giveUp(_inLog: boolean, why: string, interruption: Interruption): ReadFailed {
+    return new ReadFailed(`the read did not finish: ${why}; ${this.#owner.whyWaiting(this)}`, interruption);
   }
 
   onSucceeded(answer: Answer): void {

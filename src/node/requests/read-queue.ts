@@ -33,6 +33,12 @@ interface ReadQueueParts {
   readonly applier: Pick<Applier<unknown, unknown>, 'readableIndex'>;
 }
 
+/** The options of a read that a replica makes for a client. */
+export interface ServedReadOptions extends ReadOptions {
+  /** The highest index that the client has seen. A `local` read is not answered from an earlier state. */
+  readonly appliedIndexMin?: Index | undefined;
+}
+
 type ReadLimits = Pick<ProposalLimits, 'timeoutMs' | 'pendingMax'>;
 type Queried<Query, Answer> = Pick<StateMachine<never, unknown, Query, Answer>, 'query'>;
 
@@ -81,6 +87,7 @@ export class ReadQueue<Query, Answer> {
   readonly #due: QueuedRead<Query, Answer>[] = [];
   #isContinuationScheduled = false;
   #unsettled = 0;
+  #highestQueried: Index = 0;
 
   constructor(parts: ReadQueueParts, limits: ReadLimits, stateMachine: Queried<Query, Answer>) {
     const { clock, instruments } = parts;
@@ -107,14 +114,22 @@ export class ReadQueue<Query, Answer> {
     return this.#unsettled;
   }
 
-  read(query: Query, consistency: ReadConsistency, options: ReadOptions): Promise<Answer> {
+  /**
+   * The highest applied index at which a query was started. It can exceed the current applied index, because
+   * reopening a damaged storage can restore an older snapshot.
+   */
+  get highestQueried(): Index {
+    return this.#highestQueried;
+  }
+
+  read(query: Query, consistency: ReadConsistency, options: ServedReadOptions): Promise<Answer> {
     if (!channels.read.hasSubscribers) return this.#read(query, consistency, options);
     const { id, group } = this.#instruments.node;
     const message = { id, group, consistency };
     return channels.read.tracePromise(() => this.#read(query, consistency, options), message);
   }
 
-  #read(query: Query, consistency: ReadConsistency, options: ReadOptions): Promise<Answer> {
+  #read(query: Query, consistency: ReadConsistency, options: ServedReadOptions): Promise<Answer> {
     const refused =
       refusalOf(options, notStartedError) ??
       validateMaxStaleness(consistency, options.maxStalenessMs) ??
@@ -128,7 +143,13 @@ export class ReadQueue<Query, Answer> {
     const caller = new AwaitingCaller<Answer>();
     const read = new QueuedRead(
       this.#readOwner,
-      { query, maxStalenessMs: options.maxStalenessMs ?? null, beganAt, caller },
+      {
+        query,
+        maxStalenessMs: options.maxStalenessMs ?? null,
+        appliedIndexMin: options.appliedIndexMin ?? 0,
+        beganAt,
+        caller,
+      },
       {
         timeoutMs: options.timeoutMs ?? this.#limits.timeoutMs,
         signal: options.signal,
@@ -176,7 +197,9 @@ export class ReadQueue<Query, Answer> {
   refuse(readId: RequestId, why: string): void {
     const reads = this.#takeRequested(readId)?.reads ?? [];
     for (const { request } of reads)
-      request.fail(new ReadFailed(`this replica cannot serve the read: ${why}`));
+      request.fail(
+        new ReadFailed(`this replica cannot serve the read: ${why}`, { reason: 'disk-nearly-full' }),
+      );
   }
 
   /**
@@ -301,8 +324,14 @@ export class ReadQueue<Query, Answer> {
   }
 
   #answerLocally(read: QueuedRead<Query, Answer>): void {
-    const { maxStalenessMs, request } = read;
+    const { maxStalenessMs, appliedIndexMin, request } = read;
     if (request.settled) return;
+    const appliedIndex = this.#applier.readableIndex ?? 0;
+    if (appliedIndex < appliedIndexMin) {
+      const why = `this replica has applied entries up to ${appliedIndex}, but the client has already seen entry ${appliedIndexMin}`;
+      request.fail(new ReadFailed(why, { reason: 'behind' }));
+      return;
+    }
     const provenMs = maxStalenessMs === null ? null : this.#replica.staleness();
     if (maxStalenessMs !== null && (provenMs === null || provenMs > maxStalenessMs)) {
       // A quiescent group (idle, with heartbeats paused) cannot prove a staleness bound, so fall back to a
@@ -319,6 +348,7 @@ export class ReadQueue<Query, Answer> {
   #answer(read: QueuedRead<Query, Answer>): void {
     const { query, context, request } = read;
     if (request.settled) return;
+    this.#highestQueried = Math.max(this.#highestQueried, this.#applier.readableIndex ?? 0);
     try {
       const answer = context.runInAsyncScope(() => this.#stateMachine.query(query));
       if (isPromiseLike(answer)) {
@@ -339,5 +369,5 @@ export class ReadQueue<Query, Answer> {
 /** How long reads are answered before yielding to the event loop. */
 const ANSWER_SLICE_MS = 10;
 
-const notStartedError: GiveUp = (_inLog, why, cause) =>
-  new ReadFailed(`the read was not started: ${why}`, { cause });
+const notStartedError: GiveUp = (_inLog, why, interruption) =>
+  new ReadFailed(`the read was not started: ${why}`, interruption);

@@ -16,13 +16,13 @@ const POLL_INTERVAL_MS = 50;
  */
 export function waitUntilReady(parts: AnyNodeParts, options: RequestLimits): Promise<void> {
   const { clock, replica } = parts;
-  const giveUp: GiveUp = (_inLog, why, cause) => {
+  const giveUp: GiveUp = (_inLog, why, interruption) => {
     const reason = statusOf(parts).notReady;
     const message =
       reason === null
         ? `the wait for readiness was cancelled: ${why}`
         : `this replica is not ready: ${why}; ${reason}`;
-    return new ReadFailed(message, { cause });
+    return new ReadFailed(message, interruption);
   };
   const refused = refusalOf(options, giveUp);
   if (refused !== null) return Promise.reject(refused);

@@ -26,6 +26,7 @@ export async function retryWhileUnknown<T>(
       const isLost = error instanceof OutcomeUnknown;
       if (!isLost && lost !== null && error instanceof KontikiError && error.outcomeKnown) {
         throw new OutcomeUnknown(`${lost.message}; the retry could not be proposed: ${error.message}`, {
+          reason: 'retry-failed',
           cause: error,
         });
       }

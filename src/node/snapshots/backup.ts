@@ -60,24 +60,31 @@ async function holdSnapshot(
   takeSnapshot: TakeSnapshot | null,
 ): Promise<HeldSnapshot> {
   if (takeSnapshot === null) {
-    throw new BackupFailed('cannot take a backup: the state machine has no snapshot()');
+    throw new BackupFailed('cannot take a backup: the state machine has no snapshot()', {
+      reason: 'no-snapshot-method',
+    });
   }
   const covered = applier.appliedIndex;
   for (let attempt = 1; ; attempt += 1) {
     const meta = await takeSnapshot().catch(rethrowAsError);
     if (meta === null) {
-      throw new BackupFailed('no entry has been applied yet: wait until the cluster has a leader');
+      throw new BackupFailed('no entry has been applied yet: wait until the cluster has a leader', {
+        reason: 'nothing-applied',
+      });
     }
     if (meta.index < covered) {
       throw new BackupFailed(
         `the state machine was rolled back from entry ${covered} to ${meta.index} during the backup; try again`,
+        { reason: 'storage-reopened' },
       );
     }
     replica.refuseWhenStopped();
     const { boot } = replica;
     const clusterId = boot?.core.state.clusterId ?? null;
     if (boot === null || clusterId === null) {
-      throw new BackupFailed('the storage is being reopened; try again in a moment');
+      throw new BackupFailed('the storage is being reopened; try again in a moment', {
+        reason: 'storage-reopened',
+      });
     }
     const { snapshots } = boot;
     try {
@@ -95,6 +102,7 @@ async function holdSnapshot(
 function rethrowAsError(cause: unknown): never {
   if (isInstance(cause, Error)) throw cause;
   throw new BackupFailed(`the state machine could not take a snapshot: it failed with ${messageOf(cause)}`, {
+    reason: 'snapshot-failed',
     cause,
   });
 }
@@ -124,6 +132,6 @@ function readFailure(replica: Replica, cause: unknown): BackupFailed {
   replica.refuseWhenStopped();
   return new BackupFailed(
     `the snapshot cannot be read: ${messageOf(cause)}. The output so far is not a valid backup; start again.`,
-    { cause },
+    { reason: 'unreadable', cause },
   );
 }

@@ -97,7 +97,9 @@ class TcpEndpoint implements TcpTransport {
 
   async open(local: LocalEndpoint): Promise<void> {
     if (this.#state !== 'new') {
-      throw new TransportFailed('this transport has already been opened; create a new one for each open');
+      throw new TransportFailed('this transport has already been opened; create a new one for each open', {
+        reason: 'already-opened',
+      });
     }
     this.#state = 'opening';
     const context = new TcpContext(this.#settings, this.#counters, local, this.#servedGroups);
@@ -120,7 +122,7 @@ class TcpEndpoint implements TcpTransport {
     server.on('error', (error) => reportOverloaded(`cannot accept a connection: ${errorReason(error)}`));
     if (this.#state !== 'opening') {
       server.close();
-      throw new TransportFailed('this transport was closed while it was opening');
+      throw new TransportFailed('this transport was closed while it was opening', { reason: 'closed' });
     }
     this.#listenPort = portOf(server);
     this.#state = 'open';
@@ -351,7 +353,10 @@ function listenFailed(settings: TcpSettings, cause: NodeJS.ErrnoException): Tran
     EAI_AGAIN: `the host name ${host} cannot be resolved at the moment: check the name server, or use an IP address`,
   };
   const why = advice[cause.code ?? ''] ?? errorReason(cause);
-  return new TransportFailed(`cannot listen on ${formatAddress(settings.listen)}: ${why}`, { cause });
+  return new TransportFailed(`cannot listen on ${formatAddress(settings.listen)}: ${why}`, {
+    reason: 'cannot-listen',
+    cause,
+  });
 }
 
 function portOf(server: Server): number {
