@@ -62,6 +62,7 @@ const answers: fc.Arbitrary<ClientAnswer> = fc.oneof(
   }),
   fc.record({
     kind: fc.constant('failed' as const),
+    appliedIndex: fc.nat(),
     id: fc.nat(),
     failure: fc.record({
       code: fc.constantFrom('KONTIKI_NOT_LEADER', 'KONTIKI_OVERLOADED', 'KONTIKI_TOO_STALE'),
