@@ -7,6 +7,7 @@ import { EffectRunner, type EffectRunnerParts } from './effect-runner.ts';
 import { Forwarding } from './forwarding/forwarding.ts';
 import type { Instruments } from './observing/instruments.ts';
 import type { ProposalQueue } from './requests/proposal-queue.ts';
+import type { SessionStamps } from './sessions/session-stamps.ts';
 import { LogRepair } from './storage/log-repair.ts';
 import type { StallLimits } from './storage/stall-watch.ts';
 
@@ -18,6 +19,7 @@ export interface RunningBootParts extends EffectRunnerParts {
   readonly settings: ClusterStartupSettings & StallLimits;
   readonly queue: ProposalQueue<unknown, unknown>;
   readonly instruments: Instruments;
+  readonly sessions: { readonly stamps: SessionStamps };
 }
 
 /**
@@ -41,7 +43,13 @@ export class RunningBoot {
     const settings = { ...parts.settings, clock: this.#clock };
     this.startup = new ClusterStartup(boot, settings, actions);
     this.repair = new LogRepair(boot, settings, this.startup, instruments, actions);
-    this.forwarding = new Forwarding(boot, this.#clock, queue.outgoing, instruments, actions);
+    this.forwarding = new Forwarding(
+      boot,
+      this.#clock,
+      queue.outgoing,
+      { instruments, stamps: parts.sessions.stamps },
+      actions,
+    );
     this.effects = new EffectRunner(boot, settings, parts, actions);
   }
 

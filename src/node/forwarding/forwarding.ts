@@ -6,9 +6,15 @@ import type { Raft } from '../../raft/raft.ts';
 import type { Boot, BootActions } from '../boot.ts';
 import type { Instruments } from '../observing/instruments.ts';
 import type { OutgoingProposals } from '../requests/outgoing-proposals.ts';
+import type { SessionStamps } from '../sessions/session-stamps.ts';
 import { answerForwardingProbe } from './capability-probe.ts';
 import { ForwardedProposals } from './forwarded-proposals.ts';
 import { Forwarder } from './forwarder.ts';
+
+interface ForwardingParts {
+  readonly instruments: Pick<Instruments, 'appended'>;
+  readonly stamps: Pick<SessionStamps, 'catchUp'>;
+}
 
 /**
  * Proposal forwarding for one opening of the storage. As a follower it forwards local proposals to the
@@ -24,7 +30,7 @@ export class Forwarding {
     boot: Boot,
     clock: Clock,
     outgoing: OutgoingProposals,
-    instruments: Pick<Instruments, 'appended'>,
+    { instruments, stamps }: ForwardingParts,
     actions: BootActions,
   ) {
     const { state } = boot.core;
@@ -35,6 +41,7 @@ export class Forwarding {
     this.#forwarded = new ForwardedProposals(state, {
       send,
       propose: (proposals, forwardedBy) => {
+        if (proposals.some(({ kind }) => kind === 'session')) stamps.catchUp();
         let result: ReturnType<Raft['propose']> | null = null;
         actions.input((now, core) => {
           result = core.propose(now, proposals, forwardedBy);

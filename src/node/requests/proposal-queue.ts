@@ -19,7 +19,7 @@ import type { Instruments } from '../observing/instruments.ts';
 import type { ReplicaHandle } from '../replica-handle.ts';
 import { OutgoingProposals } from './outgoing-proposals.ts';
 import type { PendingRequests } from './pending-requests.ts';
-import { CountedProposal, internalProposal, type ProposalTally } from './proposal-tally.ts';
+import { CountedProposal, type ProposalTally } from './proposal-tally.ts';
 import { batchLength, type QueuedProposal } from './queued-proposal.ts';
 import { whyProposalsWait } from './why-no-leader.ts';
 
@@ -129,25 +129,6 @@ export class ProposalQueue<Command, Result> {
     }
     if (channels.propose.hasSubscribers) settleFromPromise(caller, this.#traced('session', payload, options));
     else this.#submit({ kind: 'session', payload, message: null }, options, caller);
-    this.#replica.wake();
-  }
-
-  /**
-   * Queues an internal entry that carries only a timestamp, to advance the clock by which sessions expire. No
-   * caller waits for it, so it is neither traced nor counted in the request metrics.
-   */
-  proposeStamp(payload: Uint8Array): void {
-    if (this.#refusal({}) === null && this.#refuseBytes(payload.length) === null) {
-      const request = new Request(this.#timers, this.#limits, internalProposal(this.#tally));
-      this.#enqueue({
-        kind: 'session',
-        payload,
-        waitsForLeader: false,
-        forwards: false,
-        message: null,
-        request,
-      });
-    }
     this.#replica.wake();
   }
 

@@ -2,7 +2,7 @@ import type { KontikiError } from '../../common/errors.ts';
 import type { Caller } from '../../common/requests/caller.ts';
 import {
   type GiveUp,
-  giveUpProposal,
+ 
   type Interruption,
   type RequestOwner,
 } from '../../common/requests/request.ts';
@@ -57,16 +57,4 @@ export class CountedProposal implements RequestOwner<unknown> {
     this.#tally.unsettled -= 1;
     this.#tally.instruments.requestEnded('proposal', this.#beganAt, failure);
   }
-}
-
-/**
- * Tracks an internal proposal that no caller waits for. It counts towards the limit on pending proposals, but
- * not in the request metrics.
- */
-export function internalProposal(tally: ProposalTally): RequestOwner<unknown> {
-  tally.unsettled += 1;
-  const end = (): void => {
-    tally.unsettled -= 1;
-  };
-  return { giveUp: giveUpProposal, onSucceeded: end, onFailed: end };
 }

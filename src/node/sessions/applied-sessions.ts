@@ -45,7 +45,10 @@ export class AppliedSessions {
   }
 
   /** A read-only view of the live session table. */
-  get table(): Pick<SessionTable, 'size' | 'timeMs' | 'timeStepMaxMs' | 'resultBytes' | 'content'> {
+  get table(): Pick<
+    SessionTable,
+    'size' | 'timeMs' | 'timeStepMaxMs' | 'nextExpiryMs' | 'resultBytes' | 'content'
+  > {
     return this.#table;
   }
 

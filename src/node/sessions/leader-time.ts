@@ -18,7 +18,7 @@ export interface LeaderTerm {
  *
  * The monotonic clock is not fully trusted. The time between two samples counts for at most `timeStepMaxMs`,
  * and for nothing if the clock ran backwards. The rest of a larger jump is discarded, not added to later
- * entries. A leader samples at every heartbeat, so a correct clock loses no time.
+ * entries. A leader samples at least twice per `timeStepMaxMs`, so a correct clock loses no time.
  */
 export class LeaderTime {
   #term: Term = 0;
@@ -49,5 +49,10 @@ export class LeaderTime {
     if (passedMs > 0) this.#elapsedMs += Math.min(passedMs, table.timeStepMaxMs);
     if (this.#baseMs === null && termApplied) this.#baseMs = table.timeMs;
     return this.#baseMs === null ? table.timeMs : Math.floor(this.#baseMs + this.#elapsedMs);
+  }
+
+  /** Sets the estimate back by time that will not be recorded in the log. */
+  discard(ms: number): void {
+    this.#elapsedMs -= ms;
   }
 }

@@ -13,6 +13,7 @@ import type { Clock } from '../../platform/clock.ts';
 import type { Random } from '../../platform/random.ts';
 import type { Index } from '../../raft/log/entry.ts';
 import type { Allocate } from '../../transport/wire/byte-writer.ts';
+import { hostingOf } from '../hosting.ts';
 import type { Emit } from '../observing/events.ts';
 import type { RaftNodeOptions } from '../options.ts';
 import type { ReplicaHandle } from '../replica-handle.ts';
@@ -81,10 +82,16 @@ export class NodeSessions<Command, Result> {
       (index, error) => emit('result-not-kept', { index, error }),
       resultCodec === undefined ? packLossy : null,
     );
+    const append = (stampsMs: readonly number[]): boolean => {
+      const entries = stampsMs.map(
+        (stampMs) => ({ kind: 'session', payload: encodeSessionRecord({ kind: 'time' }, stampMs) }) as const,
+      );
+      return replica.withCore((now, core) => core.propose(now, entries))?.accepted === true;
+    };
     this.stamps = new SessionStamps(
       clock,
-      () => this.applied.table,
-      (stampMs) => queue.proposeStamp(encodeSessionRecord({ kind: 'time' }, stampMs)),
+      { table: () => this.applied.table, append },
+      { defers: hostingOf(options) !== undefined },
     );
     this.#port = {
       encode: (command) => queue.encode(command),

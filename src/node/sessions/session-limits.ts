@@ -23,8 +23,9 @@ export interface SessionSettings {
   /**
    * The most that one log entry can advance the session clock, in milliseconds. That clock is kept in the log
    * and decides when sessions expire. The value must not exceed a quarter of `sessionTimeoutMs`. While
-   * sessions exist but are idle, the leader appends a small entry at half this interval. Default 10,000, or a
-   * quarter of `sessionTimeoutMs` if that is less.
+   * sessions exist but are idle, the leader appends a small entry at half this interval. On a `RaftHost` it
+   * defers these entries for up to 60 times this interval, so that the group can stay quiescent. Default
+   * 10,000, or a quarter of `sessionTimeoutMs` if that is less.
    */
   readonly sessionTimeStepMaxMs?: number | undefined;
 }

@@ -6,29 +6,50 @@ import type { SessionTable } from './session-table.ts';
 /** The part of the core's state that `SessionStamps` reads. */
 export type LeaderState = Pick<RaftState, 'role' | 'hardState' | 'appliedIndex' | 'termStartIndex'>;
 
+export interface SessionStampsActions {
+  table(): Pick<SessionTable, 'size' | 'timeMs' | 'timeStepMaxMs' | 'nextExpiryMs'>;
+  /**
+   * Appends one timestamp-only entry per timestamp to the leader's log, at once.
+   *
+   * @returns false if the Raft core refused the entries.
+   */
+  append(stampsMs: readonly number[]): boolean;
+}
+
+/**
+ * The most time that the leader of a hosted group leaves unrecorded, in units of `timeStepMaxMs`: ten minutes
+ * by default. This bounds both the entries that a command waits behind and the time lost in a leader change.
+ */
+const DEFERRED_STEPS_MAX = 60;
+
 /**
  * Timestamps the session entries that this replica proposes. These timestamps drive the clock by which
- * sessions expire, so an idle leader keeps it advancing by proposing a timestamp-only entry every
- * `timeStepMaxMs / 2`. It proposes nothing while there are no sessions.
+ * sessions expire, so an idle leader keeps it advancing with timestamp-only entries, one every
+ * `timeStepMaxMs / 2`. It appends nothing while there are no sessions.
+ *
+ * Each of those entries would wake a quiescent group, so the leader of a hosted group only measures the time,
+ * and records it when a session is due to expire. One entry advances the clock by at most `timeStepMaxMs` on
+ * the replicas of every release, so the deferred time is recorded as a run of entries.
+ *
+ * A session must never expire early. A command marks its session as active at the table's time, so time that
+ * passed before the command must not be recorded after it. `catchUp` therefore runs before every session
+ * entry, and either records the deferred time or discards it. Discarded time only delays an expiry.
  */
 export class SessionStamps {
   readonly #clock: Clock;
-  readonly #table: () => Pick<SessionTable, 'size' | 'timeMs' | 'timeStepMaxMs'>;
-  readonly #propose: (stampMs: number) => void;
+  readonly #actions: SessionStampsActions;
+  readonly #defers: boolean;
   readonly #time = new LeaderTime();
   #leaderTerm: LeaderTerm | null = null;
   #timer: TimerHandle | null = null;
-  #stampedAt = 0;
+  /** The last timestamp-only entry that this replica appended in its term. It may not be applied yet. */
+  #appendedMs = 0;
 
-  /** @param propose - Proposes an entry that contains only this timestamp. */
-  constructor(
-    clock: Clock,
-    table: () => Pick<SessionTable, 'size' | 'timeMs' | 'timeStepMaxMs'>,
-    propose: (stampMs: number) => void,
-  ) {
+  /** @param defers - True if the replica's group can become quiescent. */
+  constructor(clock: Clock, actions: SessionStampsActions, { defers }: { readonly defers: boolean }) {
     this.#clock = clock;
-    this.#table = table;
-    this.#propose = propose;
+    this.#actions = actions;
+    this.#defers = defers;
   }
 
   /**
@@ -36,40 +57,72 @@ export class SessionStamps {
    * core's effects, and with null when the core has stopped.
    */
   afterDrain(state: LeaderState | null): void {
-    this.#leaderTerm = state === null ? null : leaderTermOf(state);
-    if (this.#leaderTerm === null || this.#table().size === 0) {
+    const leaderTerm = state === null ? null : leaderTermOf(state);
+    if (leaderTerm?.term !== this.#leaderTerm?.term) this.#appendedMs = 0;
+    this.#leaderTerm = leaderTerm;
+    if (leaderTerm === null || this.#actions.table().size === 0) {
       this.#disarm();
       return;
     }
-    this.#time.estimate(this.#clock.now(), this.#leaderTerm, this.#table());
+    this.#estimate();
     if (this.#timer === null) this.#arm(this.#intervalMs);
   }
 
   /**
-   * Returns the timestamp for a session entry proposed now. If this replica is not the leader it returns 0,
-   * which does not advance the clock by which sessions expire.
+   * Returns the timestamp for a session entry proposed now, after catching up. If this replica is not the
+   * leader it returns 0, which does not advance the clock by which sessions expire.
    */
   stamp(): number {
-    this.#stampedAt = this.#clock.now();
-    return this.#leaderTerm === null
-      ? 0
-      : this.#time.estimate(this.#stampedAt, this.#leaderTerm, this.#table());
+    return this.#leaderTerm === null ? 0 : this.#recordUpTo(this.#estimate());
+  }
+
+  /**
+   * Brings the clock in the log up to date if it lags by `timeStepMaxMs / 2` or more. Call it before
+   * appending session entries that another replica created, because they carry no time.
+   */
+  catchUp(): void {
+    this.stamp();
   }
 
   get #intervalMs(): number {
-    return this.#table().timeStepMaxMs / 2;
+    return this.#actions.table().timeStepMaxMs / 2;
   }
 
+  /** The time that the session clock reaches once the entries that are known to be in the log are applied. */
+  get #recordedMs(): number {
+    return Math.max(this.#actions.table().timeMs, this.#appendedMs);
+  }
+
+  #estimate(): number {
+    return this.#leaderTerm === null
+      ? 0
+      : this.#time.estimate(this.#clock.now(), this.#leaderTerm, this.#actions.table());
+  }
+
+  /** Returns the leader's estimate afterwards: `estimateMs`, or less if the lag had to be discarded. */
+  #recordUpTo(estimateMs: number): number {
+    const recordedMs = this.#recordedMs;
+    const { size, timeStepMaxMs } = this.#actions.table();
+    if (estimateMs - recordedMs < timeStepMaxMs / 2) return estimateMs;
+    if (size > 0 && this.#actions.append(stepsBetween(recordedMs, estimateMs, timeStepMaxMs))) {
+      this.#appendedMs = estimateMs;
+      return estimateMs;
+    }
+    this.#time.discard(estimateMs - recordedMs);
+    return recordedMs;
+  }
+
+  /** The timer runs even while the time is deferred, because `LeaderTime` needs regular samples. */
   #arm(delayMs: number): void {
     this.#timer = this.#clock.setTimer(delayMs, () => {
-      this.#timer = null;
-      const idleMs = this.#clock.now() - this.#stampedAt;
-      if (idleMs < this.#intervalMs && idleMs >= 0) {
-        this.#arm(this.#intervalMs - idleMs);
-      } else {
-        this.#propose(this.stamp());
-        this.#arm(this.#intervalMs);
-      }
+      const estimateMs = this.#estimate();
+      const lagMs = estimateMs - this.#recordedMs;
+      const isEarly = lagMs > 0 && lagMs < this.#intervalMs;
+      // Set the timer first. Appending can stop the replica, which must clear it.
+      this.#arm(isEarly ? this.#intervalMs - lagMs : this.#intervalMs);
+      const { nextExpiryMs, timeStepMaxMs } = this.#actions.table();
+      if (!this.#defers || estimateMs > nextExpiryMs || lagMs >= DEFERRED_STEPS_MAX * timeStepMaxMs)
+        this.#recordUpTo(estimateMs);
     });
   }
 
@@ -77,6 +130,12 @@ export class SessionStamps {
     if (this.#timer !== null) this.#clock.clearTimer(this.#timer);
     this.#timer = null;
   }
+}
+
+/** Returns the timestamps that lead from `fromMs` (exclusive) to `toMs` (inclusive) in steps of `stepMs`. */
+function stepsBetween(fromMs: number, toMs: number, stepMs: number): number[] {
+  const length = Math.ceil((toMs - fromMs) / stepMs);
+  return Array.from({ length }, (_, at) => Math.min(toMs, fromMs + (at + 1) * stepMs));
 }
 
 function leaderTermOf({ role, hardState, appliedIndex, termStartIndex }: LeaderState): LeaderTerm | null {

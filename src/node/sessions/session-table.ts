@@ -185,6 +185,11 @@ export class SessionTable {
     return this.#timeStepMaxMs;
   }
 
+  /** No session expires until the session clock has passed this time. */
+  get nextExpiryMs(): number {
+    return this.#nextExpiryMs;
+  }
+
   /** The total size of the stored results. */
   get resultBytes(): number {
     return this.#resultBytes;

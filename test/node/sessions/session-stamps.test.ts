@@ -10,16 +10,17 @@ const follower: LeaderState = {
 };
 const leader: LeaderState = { ...follower, role: 'leader', termStartIndex: 2 };
 
-function setUp(size = 1) {
+function setUp(size = 1, defers = false) {
   const clock = new ManualClock();
-  const table = { size, timeMs: 500, timeStepMaxMs: 100 };
+  const table = { size, timeMs: 500, timeStepMaxMs: 100, nextExpiryMs: Number.POSITIVE_INFINITY };
   const proposed: number[] = [];
-  const stamps = new SessionStamps(
-    clock,
-    () => table,
-    (stampMs) => proposed.push(stampMs),
-  );
-  return { clock, table, proposed, stamps };
+  const core = { accepts: true };
+  const append = (stampsMs: readonly number[]): boolean => {
+    if (core.accepts) proposed.push(...stampsMs);
+    return core.accepts;
+  };
+  const stamps = new SessionStamps(clock, { table: () => table, append }, { defers });
+  return { clock, table, proposed, stamps, core };
 }
 
 describe('an idle leader, which must keep time advancing in the log so that client sessions expire,', () => {
@@ -62,17 +63,68 @@ describe('an idle leader, which must keep time advancing in the log so that clie
 
 describe('the timestamps in the log by which client sessions expire', () => {
   it('need no entries of their own on a busy leader, because every session entry carries the time', () => {
-    const { clock, proposed, stamps } = setUp();
+    const { clock, table, proposed, stamps } = setUp();
     stamps.afterDrain(leader);
     const stamped: number[] = [];
     for (let i = 0; i < 20; i += 1) {
       clock.advance(30);
-      stamped.push(stamps.stamp());
+      table.timeMs = stamps.stamp();
+      stamped.push(table.timeMs);
     }
     expect(proposed).toEqual([]);
     expect(stamped).toEqual(Array.from({ length: 20 }, (_, i) => 530 + 30 * i));
     clock.advance(50);
     expect(proposed).toHaveLength(1);
+  });
+});
+
+describe('the leader of a hosted group, which defers timestamp-only entries,', () => {
+  function idleFor(ms: number) {
+    const made = setUp(1, true);
+    made.stamps.afterDrain(leader);
+    made.clock.advance(ms);
+    expect(made.proposed).toEqual([]);
+    return made;
+  }
+
+  it('records the deferred time once a session is due to expire, in steps that every replica accepts', () => {
+    const { clock, table, proposed } = idleFor(200);
+    table.nextExpiryMs = 820;
+    clock.advance(149);
+    expect(proposed).toEqual([]);
+    clock.advance(1);
+    expect(proposed).toEqual([600, 700, 800, 850]);
+  });
+
+  it('defers at most 60 steps', () => {
+    const { clock, proposed } = idleFor(5999);
+    clock.advance(1);
+    expect([proposed.length, proposed.at(-1)]).toEqual([60, 6500]);
+  });
+
+  it('records the deferred time once, ahead of the next session entries', () => {
+    const { stamps, proposed } = idleFor(230);
+    expect([stamps.stamp(), stamps.stamp()]).toEqual([730, 730]);
+    expect(proposed).toEqual([600, 700, 730]);
+  });
+
+  it('discards deferred time that the core refuses to append, so that it cannot count against a later command', () => {
+    const { clock, stamps, proposed, core } = idleFor(1000);
+    core.accepts = false;
+    expect(stamps.stamp()).toBe(500);
+    core.accepts = true;
+    clock.advance(70);
+    stamps.catchUp();
+    expect(proposed).toEqual([570]);
+  });
+
+  it('does not rely on entries of an earlier term, which may have been truncated', () => {
+    const { clock, stamps, proposed } = idleFor(200);
+    stamps.catchUp();
+    stamps.afterDrain({ ...leader, hardState: { term: 3, votedFor: null } });
+    clock.advance(100);
+    stamps.catchUp();
+    expect(proposed).toEqual([600, 700, 600]);
   });
 });
 

@@ -1,0 +1,74 @@
+import { describe, expect, it } from 'vitest';
+import { SimulatedProcess } from '../../lab/world/simulated/engine/process.ts';
+import { simulatedDial } from '../../lab/world/simulated/network/dial.ts';
+import { connect } from '../../src/client/index.ts';
+import { HostWorld, type Node } from './world.ts';
+
+const TIMEOUT_MS = 20_000;
+const STEP_MS = 1000;
+
+/** Starts one group on three hosts, and counts the Raft messages that its replicas send. */
+async function idleGroup() {
+  const world = new HostWorld();
+  const hosts = [await world.host('n1'), await world.host('n2'), await world.host('n3')];
+  const counted = { messages: 0 };
+  const nodes = await world.bootstrap('orders', hosts, {
+    sessionTimeoutMs: TIMEOUT_MS,
+    sessionTimeStepMaxMs: STEP_MS,
+    serveClients: true,
+    observer: ({ kind }) => {
+      if (kind === 'sent') counted.messages += 1;
+    },
+  });
+  const [leader, follower] = nodes as [Node, Node];
+  const sessions = (): number[] => nodes.map((node) => node.status().sessions);
+  return { world, nodes, leader, follower, counted, sessions };
+}
+
+describe('a client session in an idle hosted group', () => {
+  it('causes no Raft message while its client stays connected, and expires on time on every replica', async () => {
+    const { world, counted, sessions } = await idleGroup();
+    const { simulation, network } = world;
+    const process = new SimulatedProcess(simulation, 'client');
+    const clock = world.machine('n1').clock.forProcess(process);
+    const random = simulation.random.stream('client');
+    const dial = simulatedDial({ network, process, clock, random, sharesLinksOf: 'n1', breaksPerMille: 0 });
+    const members = [{ id: 'n1', address: 'n1' }];
+    await world.settle(connect({ members, group: 'orders', platform: { clock, random, dial } }).propose(1));
+    await world.advance(3000);
+    counted.messages = 0;
+    await world.advance(TIMEOUT_MS - 3100);
+    expect([counted.messages, sessions()]).toEqual([0, [1, 1, 1]]);
+    await world.advance(STEP_MS);
+    expect(sessions()).toEqual([0, 0, 0]);
+  });
+
+  it.each(['leader', 'follower'] as const)(
+    'lives for a full timeout after a late command through the %s, while an unused session expires on time',
+    async (through) => {
+      const group = await idleGroup();
+      const { world, sessions } = group;
+      const used = await world.settle(group[through].session({ forward: true }));
+      await world.settle(group.leader.session());
+      await world.advance(TIMEOUT_MS - 2000);
+      await world.settle(used.propose(1, { forward: true }));
+      await world.advance(2000 + STEP_MS);
+      expect(sessions()).toEqual([1, 1, 1]);
+      await world.advance(TIMEOUT_MS - 2100 - STEP_MS);
+      expect(sessions()).toEqual([1, 1, 1]);
+      await world.advance(STEP_MS);
+      expect(sessions()).toEqual([0, 0, 0]);
+    },
+  );
+
+  it('expires within one timeout of a leader change', async () => {
+    const { world, leader, sessions } = await idleGroup();
+    await world.settle(leader.session());
+    await world.advance(5000);
+    await world.settle(leader.transferLeadership());
+    await world.advance(TIMEOUT_MS - 5100);
+    expect(sessions()).toEqual([1, 1, 1]);
+    await world.advance(5100 + STEP_MS);
+    expect(sessions()).toEqual([0, 0, 0]);
+  });
+});
