@@ -63,6 +63,7 @@ it('an option set to undefined is treated as omitted', async () => {
     advertise: undefined,
     queueBytesMax: undefined,
     frameBytesMax: undefined,
+    clientConnectionsMax: undefined,
     handshakeTimeoutMs: undefined,
     keepAliveMs: undefined,
     reconnect: undefined,

@@ -100,7 +100,7 @@ export function clientSettings<Command, Result, Query, Answer>(
   const certificates = isOptions(options) ? certificatesOf(options.tls, problems) : null;
   if (problems.length > 0) throw new InvalidOptions(problems);
   const platform = options[platformKey(options)];
-  const clock = platform?.clock ?? nodeClock();
+  const clock = platform?.clock ?? systemClock;
   const timing = { clock, ...dialTiming };
   const tls = certificates === null ? null : new TlsLinks(certificates, timing);
   return {
@@ -142,6 +142,9 @@ const KNOWN_OPTIONS: Readonly<Record<keyof ClientOptions<unknown, unknown, unkno
   platform: true,
   doors: true,
 };
+
+/** One object for all clients, because only clients with the same clock share connections. */
+const systemClock = nodeClock();
 
 export const dialTiming = {
   /** The time allowed for connecting, including the handshake. */

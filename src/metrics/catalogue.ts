@@ -369,6 +369,11 @@ export const metricCatalogue = {
     unit: 'count',
     help: 'Connected clients that are not cluster members.',
   },
+  transport_client_connections: {
+    kind: 'gauge',
+    unit: 'count',
+    help: 'Connections from client processes, which the transport option clientConnectionsMax limits.',
+  },
   transport_queued_bytes: {
     kind: 'gauge',
     unit: 'bytes',

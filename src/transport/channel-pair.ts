@@ -1,3 +1,4 @@
+import { ChannelEnd } from './channel-end.ts';
 import type {
   AcceptClient,
   ChannelOwner,
@@ -6,7 +7,6 @@ import type {
   DialOwner,
 } from './client-channel.ts';
 import { clientProtocolVersion } from './client-handshake.ts';
-import { MalformedFrame } from './errors.ts';
 
 /**
  * Schedules a delivery to the other end of a socketless client connection. The `deliver` callbacks run
@@ -32,8 +32,8 @@ export function connectPair(
   schedule: { readonly toReplica: ScheduleDelivery; readonly toClient: ScheduleDelivery },
   reach: () => ConnectResult,
 ): ClientChannel {
-  const client = new ChannelEnd(schedule.toReplica, owner);
-  const replica = new ChannelEnd(schedule.toClient, null);
+  const client = new PairEnd(schedule.toReplica, owner);
+  const replica = new PairEnd(schedule.toClient, null);
   client.other = replica;
   replica.other = client;
   schedule.toReplica(() => {
@@ -45,22 +45,20 @@ export function connectPair(
     schedule.toClient(() => {
       if (!client.isClosed) owner.opened(reached.welcome);
     });
-    replica.owner = reached.accept(replica);
+    replica.accept(reached.accept);
   });
   return client;
 }
 
-class ChannelEnd implements ClientChannel {
+class PairEnd extends ChannelEnd {
   readonly version = clientProtocolVersion;
-  other: ChannelEnd | null = null;
-  owner: ChannelOwner | null;
-  isClosed = false;
+  other: PairEnd | null = null;
   queuedBytes = 0;
   readonly #schedule: ScheduleDelivery;
 
   constructor(schedule: ScheduleDelivery, owner: ChannelOwner | null) {
+    super(owner);
     this.#schedule = schedule;
-    this.owner = owner;
   }
 
   send(message: Uint8Array): void {
@@ -68,28 +66,12 @@ class ChannelEnd implements ClientChannel {
     this.queuedBytes += message.length;
     this.#schedule(() => {
       this.queuedBytes -= message.length;
-      this.other?.receive(message);
+      this.other?.deliver(message);
     }, message);
   }
 
   close(reason: string): void {
     this.end(reason);
     this.#schedule(() => this.other?.end('closed by the other side'));
-  }
-
-  receive(message: Uint8Array): void {
-    if (this.isClosed) return;
-    try {
-      this.owner?.receive(message);
-    } catch (error) {
-      if (!(error instanceof MalformedFrame)) throw error;
-      this.close(`bad message: ${error.reason}`);
-    }
-  }
-
-  end(reason: string): void {
-    if (this.isClosed) return;
-    this.isClosed = true;
-    this.owner?.closed(reason);
   }
 }

@@ -12,14 +12,19 @@ export interface ClientChannel {
    */
   readonly version?: number | undefined;
   /**
+   * On the replica's end, the size in bytes of the largest message that the client accepts. If it is absent,
+   * the limit is 64 MiB.
+   */
+  readonly messageBytesMax?: number | undefined;
+  /**
    * Sends a message, or does nothing if the connection is closed. The caller must not modify the bytes
    * afterwards.
    */
   send(message: Uint8Array): void;
-  /** The number of bytes waiting to be sent. */
+  /** The number of bytes waiting to be sent. A replica defers a client's requests while this is large. */
   readonly queuedBytes: number;
   /**
-   * Closes the connection and calls `ChannelOwner.closed` immediately. Messages already queued are still sent
+   * Closes the channel and calls `ChannelOwner.closed` immediately. Messages already queued are still sent
    * if the other end is reading.
    */
   close(reason: string): void;
@@ -52,7 +57,7 @@ export interface ClientWelcome {
 
 /**
  * Called with the channel of a client that the transport has accepted. Returns the callbacks for that
- * channel.
+ * channel. If it closes the channel before it returns, `closed` is called right afterwards.
  */
 export type AcceptClient = (channel: ClientChannel) => ChannelOwner;
 

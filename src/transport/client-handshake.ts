@@ -1,3 +1,4 @@
+import type { GroupId } from '../raft/identity.ts';
 import type { ClientHello, ClientWelcome } from './client-channel.ts';
 import type { HandshakeRefusal } from './contract.ts';
 import { MalformedFrame } from './errors.ts';
@@ -21,6 +22,10 @@ export const clientProtocolVersion = 1002;
 /** The version of release `0c3e1e1`, and of a channel that does not state its version. */
 export const firstClientProtocolVersion = 1001;
 
+/**
+ * Encodes the hello that names a group. In version 1001 it opens the connection, and in later versions it
+ * opens a channel.
+ */
 export function encodeClientHello(
   { group }: ClientHello,
   version: number = firstClientProtocolVersion,
@@ -28,24 +33,36 @@ export function encodeClientHello(
   return writePreamble(version).name('group', group).pack();
 }
 
+/** Encodes the hello that opens a connection for the channels of any number of groups. */
+export function encodeSharedHello(): Uint8Array {
+  return writePreamble(clientProtocolVersion).pack();
+}
+
 /**
- * Decodes the first handshake message (hello) of a client. Returns null if the message's protocol version
- * shows that the sender is not a client.
+ * Decodes the first handshake message (hello) of a client. The group is null if the client opens its channels
+ * later. Returns null if the message's protocol version shows that the sender is not a client.
  *
  * @throws MalformedFrame
  */
-export function decodeClientHello(body: Uint8Array): VersionedHello | OtherVersion | null {
+export function decodeClientHello(
+  body: Uint8Array,
+): { readonly group: GroupId | null } | OtherVersion | null {
   const { reader, count, version } = readPreamble(body);
   if (version < firstClientProtocolVersion) return null;
   if (version > clientProtocolVersion) return { otherVersion: version };
+  if (version === firstClientProtocolVersion) return decodeChannelHello(body);
+  checkCount('handshake', count, 2);
+  checkEnd(reader, body);
+  return { group: null };
+}
+
+/** @throws MalformedFrame */
+export function decodeChannelHello(body: Uint8Array): ClientHello {
+  const { reader, count } = readPreamble(body);
   const group = reader.name('group');
   checkCount('handshake', count, 3);
   checkEnd(reader, body);
-  return { group, version };
-}
-
-export interface VersionedHello extends ClientHello {
-  readonly version: number;
+  return { group };
 }
 
 export function encodeClientWelcome({ id, clusterId, messageBytesMax, version }: ClientWelcome): Uint8Array {
@@ -94,7 +111,7 @@ export function decodeClientAnswer(
 export function otherClientVersion(version: number): Refusal {
   return {
     reason: 'other-version',
-    message: `the client uses protocol version ${version}, but this replica uses ${clientProtocolVersion}: run releases of kontiki with the same protocol version`,
+    message: `the client uses protocol version ${version}, but this replica supports only ${firstClientProtocolVersion} to ${clientProtocolVersion}: upgrade the replica`,
   };
 }
 

@@ -220,8 +220,13 @@ export interface TransportStats {
   readonly refusedHandshakes: number;
   /** Refused handshakes by reason. Omitted if the transport does not count them. */
   readonly refusals?: Readonly<Partial<Record<HandshakeRefusal, number>>>;
-  /** The number of clients currently connected. Omitted if the transport does not accept clients. */
+  /**
+   * The number of clients currently connected. Each client that `connect` returned counts once, even if it
+   * shares a connection. Omitted if the transport does not accept clients.
+   */
   readonly clients?: number;
+  /** The number of connections that those clients use. Omitted if the transport has no connections. */
+  readonly clientConnections?: number;
   /** Bytes waiting in the send queues of all peers. */
   readonly queuedBytes: number;
 }

@@ -5,7 +5,10 @@ import type { HandshakeRefusal, TransportStats } from './contract.ts';
  * fields of `TransportStats` are gauges, read when `stats()` is called.
  */
 export type Counters = {
-  -readonly [K in Exclude<keyof TransportStats, 'queuedBytes' | 'refusals' | 'clients'>]: number;
+  -readonly [K in Exclude<
+    keyof TransportStats,
+    'queuedBytes' | 'refusals' | 'clients' | 'clientConnections'
+  >]: number;
 } & { readonly refusals: Partial<Record<HandshakeRefusal, number>> };
 
 export function newCounters(): Counters {

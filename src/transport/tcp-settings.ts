@@ -21,6 +21,11 @@ export interface TcpTransportOptions {
   readonly queueBytesMax?: number | undefined;
   /** The size in bytes of the largest message that can be sent or received. Default 64 MiB. */
   readonly frameBytesMax?: number | undefined;
+  /**
+   * The maximum number of connections from clients. The clients of one process share a connection for up to
+   * 1,024 groups. Further connections are refused, and their clients retry. Default 896.
+   */
+  readonly clientConnectionsMax?: number | undefined;
   /** The time limit in milliseconds for establishing a connection, including the handshake. Default 5000. */
   readonly handshakeTimeoutMs?: number | undefined;
   /**
@@ -56,6 +61,7 @@ export interface TcpSettings {
   readonly advertise: Address | null;
   readonly queueBytesMax: number;
   readonly frameBytesMax: number;
+  readonly clientConnectionsMax: number;
   readonly handshakeTimeoutMs: number;
   readonly keepAliveMs: number;
   readonly reconnectFromMs: number;
@@ -101,6 +107,7 @@ export function tcpSettings(options: TcpTransportOptions): TcpSettings {
       Number.MAX_SAFE_INTEGER,
     ),
     frameBytesMax: positive('frameBytesMax', options.frameBytesMax, defaultFrameBytesMax, 2 ** 31 - 1),
+    clientConnectionsMax: positive('clientConnectionsMax', options.clientConnectionsMax, 896, 2 ** 30),
     handshakeTimeoutMs: positive('handshakeTimeoutMs', options.handshakeTimeoutMs, 5000, DAY_MS),
     keepAliveMs: positive('keepAliveMs', options.keepAliveMs, 2000, DAY_MS),
     reconnectFromMs: positive('reconnect.fromMs', options.reconnect?.fromMs, 50, DAY_MS),
@@ -127,6 +134,7 @@ const KNOWN_OPTIONS: Readonly<Record<keyof TcpTransportOptions, true>> = {
   advertise: true,
   queueBytesMax: true,
   frameBytesMax: true,
+  clientConnectionsMax: true,
   handshakeTimeoutMs: true,
   keepAliveMs: true,
   reconnect: true,

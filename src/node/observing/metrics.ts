@@ -157,6 +157,7 @@ export function metricsOf(parts: AnyNodeParts, counters: EventCounters): Metrics
     transport_refused_handshakes_total: transport.refusedHandshakes,
     transport_refusals_total: byReason(Object.entries(transport.refusals ?? {})),
     transport_clients: transport.clients ?? 0,
+    transport_client_connections: transport.clientConnections ?? 0,
     transport_queued_bytes: transport.queuedBytes,
 
     storage_writes_pending: storage.pendingWrites,

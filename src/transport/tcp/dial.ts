@@ -1,160 +1,133 @@
-import type { Clock, TimerHandle } from '../../platform/clock.ts';
-import type { NodeId } from '../../raft/identity.ts';
-import { type Address, parseAddress } from '../address.ts';
+import type { Clock } from '../../platform/clock.ts';
+import { parseAddress } from '../address.ts';
 import type { ClientHello, Dial, DialledChannel, DialOwner } from '../client-channel.ts';
+import { credentialsKey } from './credentials-key.ts';
 import {
-  clientProtocolVersion,
-  decodeClientAnswer,
-  encodeClientHello,
-  firstClientProtocolVersion,
-} from '../client-handshake.ts';
-import { newCounters } from '../counters.ts';
-import { defaultFrameBytesMax, encodeFrame } from '../frame.ts';
-import { FramedSocket } from './framed-socket.ts';
-import { type Activity, KeepAlive } from './keep-alive.ts';
-import { eachMessage, MessageBatch } from './message-batch.ts';
-import { openSocket } from './open-socket.ts';
-import type { TlsLinks } from './tls.ts';
-
-export interface TcpDialSettings {
-  readonly clock: Clock;
-  /** Null if connections are not encrypted. */
-  readonly tls: TlsLinks | null;
-  readonly handshakeTimeoutMs: number;
-  readonly keepAliveMs: number;
-}
+  type DialTarget,
+  SharedConnection,
+  SoleConnection,
+  type TcpDialSettings,
+} from './dialled-connection.ts';
+import type { Activity } from './keep-alive.ts';
 
 /**
- * Returns a `Dial` that connects a client to replicas that use `tcpTransport`. All connections of one client
- * are pinged while any of them is in use. If several machines lose power together, the client therefore
- * detects all the failures at once, and not one by one as it fails over.
+ * Returns a `Dial` that connects a client to replicas that use `tcpTransport`. All such dials in a process
+ * share one connection per replica, provided that they have the same clock, timeouts and TLS credentials.
  */
 export function tcpDial(settings: TcpDialSettings): Dial {
-  const activity = { sends: 0 };
-  return (to, hello, owner) => {
-    const address = parseAddress(to.address);
-    if (typeof address !== 'string') {
-      const open = (version: number): TcpClientChannel =>
-        new TcpClientChannel(settings, activity, { address, id: to.id, hello, owner, version, fallBack });
-      const fallBack = (): void => {
-        channel = open(firstClientProtocolVersion);
-      };
-      let channel = open(clientProtocolVersion);
-      return {
-        send: (message) => channel.send(message),
-        get queuedBytes() {
-          return channel.queuedBytes;
-        },
-        close: (reason) => channel.close(reason),
-        expectNews: () => channel.expectNews(),
-      };
+  const pool = pools.get(settings.clock) ?? new ConnectionPool();
+  pools.set(settings.clock, pool);
+  return ({ id, address: text }, hello, owner) => {
+    const address = parseAddress(text);
+    if (typeof address === 'string') {
+      queueMicrotask(() => owner.closed(address));
+      return { send: () => {}, queuedBytes: 0, close: () => {} };
     }
-    queueMicrotask(() => owner.closed(address));
-    return { send: () => {}, queuedBytes: 0, close: () => {} };
+    // The credentials are read once, so that a connection always uses those that it is filed under.
+    const credentials = settings.tls?.certificates.current();
+    const { handshakeTimeoutMs, keepAliveMs } = settings;
+    const key = [id, text, handshakeTimeoutMs, keepAliveMs, credentials && credentialsKey(credentials)];
+    const target = { id, address, settings, credentials, activity: pool.activity };
+    return new PooledChannel(pool, { key: key.join(' '), target, hello, owner });
   };
 }
 
+const pools = new WeakMap<Clock, ConnectionPool>();
+
 interface DialRequest {
-  readonly id: NodeId;
-  readonly address: Address;
+  /** Equal for requests that may share a connection. */
+  readonly key: string;
+  readonly target: DialTarget;
   readonly hello: ClientHello;
   readonly owner: DialOwner;
-  readonly version: number;
-  /** Called instead of `owner.closed` if the replica speaks only the first protocol version. */
-  readonly fallBack: () => void;
 }
 
-class TcpClientChannel implements DialledChannel {
-  readonly #request: DialRequest;
-  readonly #clock: Clock;
-  readonly #socket: FramedSocket;
-  readonly #batch: MessageBatch;
-  readonly #keepAlive: KeepAlive;
-  readonly #timer: TimerHandle;
-  #isOpen = false;
-  #isClosed = false;
-  #needsFirstVersion = false;
+/** The connections of all clients that use one clock. */
+class ConnectionPool {
+  /**
+   * All connections are pinged while any of them is in use. If several machines lose power together, a client
+   * therefore detects all the failures at once, and not one by one as it fails over.
+   */
+  readonly activity: Activity = { sends: 0 };
+  /**
+   * The replicas that are known to speak only protocol version 1001, each with an open channel that was made
+   * right after the replica had refused a later version. Upgrading the replica closes that channel, and the
+   * next dial offers the later version again.
+   */
+  readonly outdated = new Map<string, PooledChannel>();
+  readonly #connections = new Map<string, Set<SharedConnection>>();
 
-  constructor(settings: TcpDialSettings, activity: Activity, request: DialRequest) {
-    const { clock, tls, handshakeTimeoutMs } = settings;
+  connectionFor({ key, target }: DialRequest): SharedConnection {
+    const connections = this.#connections.get(key) ?? new Set();
+    for (const connection of connections) if (connection.hasRoom) return connection;
+    const connection = new SharedConnection(target, () => {
+      connections.delete(connection);
+      if (connections.size === 0) this.#connections.delete(key);
+    });
+    this.#connections.set(key, connections.add(connection));
+    return connection;
+  }
+}
+
+/** A channel on a shared connection or, if the replica does not support that, on a connection of its own. */
+class PooledChannel implements DialledChannel {
+  readonly #pool: ConnectionPool;
+  readonly #request: DialRequest;
+  #channel: DialledChannel;
+  #isClosed = false;
+
+  constructor(pool: ConnectionPool, request: DialRequest) {
+    this.#pool = pool;
     this.#request = request;
-    this.#clock = clock;
-    const { address, id } = request;
-    const { socket, explain } = openSocket(address, id, tls, () => {
-      this.#socket.write(encodeFrame(encodeClientHello(request.hello, request.version)));
-    });
-    socket.setKeepAlive(true, KEEP_ALIVE_AFTER_MS);
-    this.#socket = new FramedSocket(socket, newCounters(), {
-      onFrame: (body) => this.#onFrame(body),
-      onMalformed: (reason) => this.#socket.destroy(`the server is not a kontiki replica: ${reason}`),
-      onClosed: (reason) => this.#onClosed(explain(reason)),
-    });
-    this.#batch = new MessageBatch(this.#socket, request.version);
-    this.#keepAlive = new KeepAlive(this.#socket, settings, activity);
-    this.#timer = clock.setTimer(handshakeTimeoutMs, () => {
-      this.#socket.destroy(`no response within ${handshakeTimeoutMs} ms`);
-    });
+    this.#channel = pool.outdated.has(request.key) ? this.#openSole(false) : this.#openShared();
   }
 
   get queuedBytes(): number {
-    return this.#batch.queuedBytes;
+    return this.#channel.queuedBytes;
   }
 
   send(message: Uint8Array): void {
-    this.#keepAlive.noteSent();
-    this.#batch.send(message);
+    this.expectNews();
+    this.#channel.send(message);
   }
 
   expectNews(): void {
-    this.#keepAlive.noteSent();
+    this.#pool.activity.sends += 1;
   }
 
   close(reason: string): void {
-    this.#batch.close(reason);
-  }
-
-  #onFrame(body: Uint8Array): void {
-    if (!this.#isOpen) {
-      this.#onAnswer(body);
-      return;
-    }
-    this.#keepAlive.noteReceived();
-    if (body.length > 0) eachMessage(body, this.#receive);
-  }
-
-  readonly #receive = (message: Uint8Array): void => {
-    if (!this.#isClosed) this.#request.owner.receive(message);
-  };
-
-  #onAnswer(body: Uint8Array): void {
-    const answer = decodeClientAnswer(body);
-    const { id } = this.#request;
-    if ('refused' in answer) {
-      this.#needsFirstVersion =
-        answer.needsFirstVersion && this.#request.version !== firstClientProtocolVersion;
-      this.#socket.destroy(answer.refused);
-    } else if (answer.id !== id)
-      this.#socket.destroy(`expected ${id} at this address, but ${answer.id} answered`);
-    else {
-      this.#isOpen = true;
-      this.#clock.clearTimer(this.#timer);
-      this.#socket.acceptBodiesUpTo(defaultFrameBytesMax);
-      this.#keepAlive.start();
-      this.#request.owner.opened(answer);
-    }
-  }
-
-  #onClosed(reason: string): void {
     this.#isClosed = true;
-    this.#clock.clearTimer(this.#timer);
-    this.#keepAlive.stop();
-    if (this.#needsFirstVersion) this.#request.fallBack();
-    else this.#request.owner.closed(reason);
+    this.#channel.close(reason);
+  }
+
+  #openShared(): DialledChannel {
+    const { hello, owner } = this.#request;
+    const connection = this.#pool.connectionFor(this.#request);
+    // An idle connection may be dead. Opening a channel has no timeout, so the keep-alive check must run.
+    this.expectNews();
+    return connection.open(hello, {
+      opened: (welcome) => owner.opened(welcome),
+      receive: (message) => owner.receive(message),
+      closed: (reason) => {
+        if (connection.needsFirstVersion && !this.#isClosed) this.#channel = this.#openSole(true);
+        else owner.closed(reason);
+      },
+    });
+  }
+
+  #openSole(followsRefusal: boolean): DialledChannel {
+    const { key, target, hello, owner } = this.#request;
+    const { outdated } = this.#pool;
+    return new SoleConnection(target, hello, {
+      opened: (welcome) => {
+        if (followsRefusal) outdated.set(key, this);
+        owner.opened(welcome);
+      },
+      receive: (message) => owner.receive(message),
+      closed: (reason) => {
+        if (outdated.get(key) === this) outdated.delete(key);
+        owner.closed(reason);
+      },
+    }).channel;
   }
 }
-
-/**
- * The idle time before TCP keep-alive probes start, so that a NAT or firewall does not drop an unused
- * connection.
- */
-const KEEP_ALIVE_AFTER_MS = 60_000;

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net';
+import type { Clock } from '../../platform/clock.ts';
 import type { Counters } from '../counters.ts';
 import { errorReason, MalformedFrame } from '../errors.ts';
 import { FrameReader } from '../frame.ts';
@@ -9,6 +10,10 @@ import { paceMinorGc } from './gc-pacing.ts';
 export interface SocketOwner {
   /** Called with the body of each received frame. May throw MalformedFrame if the body is invalid. */
   onFrame(body: Uint8Array): void;
+  /** Called after bytes have arrived, whether or not they completed a frame. */
+  onBytes?(): void;
+  /** Called when `isCongested` may have become false. */
+  onDrain?(): void;
   /** Called when the incoming stream is invalid. The owner must destroy the connection. */
   onMalformed(reason: string): void;
   onClosed(reason: string): void;
@@ -41,7 +46,19 @@ export class FramedSocket {
       this.#closeReason = errorReason(error);
     });
     socket.on('close', () => this.#finish());
-    socket.on('drain', () => this.#flush());
+    socket.on('drain', () => {
+      this.#flush();
+      if (!this.#closed) owner.onDrain?.();
+    });
+  }
+
+  get isClosed(): boolean {
+    return this.#closed;
+  }
+
+  /** Whether a frame written now would have to wait in this process. */
+  get isCongested(): boolean {
+    return this.#closed || this.#batchInFlight();
   }
 
   /** Bytes not yet passed to the operating system. */
@@ -98,16 +115,20 @@ export class FramedSocket {
   }
 
   /**
-   * Closes the socket after the queued data is sent, or immediately if the other side is not reading it.
-   * Calls `onClosed` immediately in both cases.
+   * Closes the socket after the queued data is sent, but within `LINGER_MS`, and immediately if much data is
+   * queued. Calls `onClosed` immediately in all cases.
    */
-  destroySoon(reason: string): void {
+  destroySoon(reason: string, clock: Clock): void {
+    if (this.#closed) return;
     this.#flush();
-    const isFlushed = this.#queueBytes === 0 && !this.#socket.writableNeedDrain;
+    if (this.#queueBytes > 0 || this.#socket.writableNeedDrain) {
+      this.destroy(reason);
+      return;
+    }
+    const timer = clock.setTimer(LINGER_MS, () => this.#socket.destroy());
+    this.#socket.once('close', () => clock.clearTimer(timer)).destroySoon();
     this.#closeReason = reason;
     this.#finish();
-    if (isFlushed) this.#socket.destroySoon();
-    else this.#socket.destroy();
   }
 
   /** Drops queued data, closes the socket and calls `onClosed` immediately. */
@@ -168,6 +189,7 @@ export class FramedSocket {
         this.#owner.onFrame(body);
         if (this.#closed) return;
       }
+      this.#owner.onBytes?.();
     } catch (error) {
       if (!(error instanceof MalformedFrame)) throw error;
       this.#owner.onMalformed(error.reason);
@@ -187,6 +209,8 @@ const IMMEDIATE_FLUSH_BYTES = 8 * 1024;
  * read, when a split frame is reassembled, and when it is passed to the state machine.
  */
 const COPIES_OF_RECEIVED = 3;
+/** How long a closing socket waits for the other side to read its last bytes. */
+const LINGER_MS = 1000;
 const BATCH_BYTES = 256 * 1024;
 /**
  * Once this many buffers at the front of the send queue have been written, they are removed from its array.

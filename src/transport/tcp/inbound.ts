@@ -1,14 +1,13 @@
 import type { Socket } from 'node:net';
 import type { TimerHandle } from '../../platform/clock.ts';
-import type { ClusterId, NodeId, ReplicaId } from '../../raft/identity.ts';
+import type { ClusterId, GroupId, NodeId, ReplicaId } from '../../raft/identity.ts';
 import { formatAddress } from '../address.ts';
-import type { AcceptClient, ChannelOwner, ClientChannel } from '../client-channel.ts';
+import type { AcceptClient } from '../client-channel.ts';
 import {
   clientProtocolVersion,
   decodeClientHello,
-  encodeClientWelcome,
+  firstClientProtocolVersion,
   otherClientVersion,
-  type VersionedHello,
 } from '../client-handshake.ts';
 import type { HandshakeRefusal, TransportIdentity } from '../contract.ts';
 import { MalformedFrame } from '../errors.ts';
@@ -25,7 +24,8 @@ import type { Lane } from '../lane.ts';
 import { decodeEnvelope } from '../wire.ts';
 import { keepAliveFrame, type TcpContext } from './context.ts';
 import { FramedSocket } from './framed-socket.ts';
-import { eachMessage, MessageBatch, messageHeadBytes } from './message-batch.ts';
+import { Receipts } from './keep-alive.ts';
+import { ServedConnection } from './served-connection.ts';
 
 /** The callbacks through which an accepted connection notifies its endpoint. */
 export interface InboundOwner {
@@ -42,7 +42,7 @@ export interface InboundOwner {
 /**
  * A TCP connection that this endpoint accepted. A peer replica uses it only to send, and this side writes
  * nothing after the handshake except keep-alive frames. If the handshake shows that a client has connected, a
- * `TcpServedClient` serves the connection instead.
+ * `ServedConnection` serves the connection instead.
  */
 export class TcpInbound {
   /** The peer that opened the connection. Null until the handshake succeeds. */
@@ -56,7 +56,7 @@ export class TcpInbound {
    * The object that serves this connection if a client opened it and was accepted. Null for a connection from
    * a replica.
    */
-  client: TcpServedClient | null = null;
+  client: ServedConnection | null = null;
   /**
    * The identity that the peer gave in its latest message. It can be more recent than the one in the
    * handshake, because the peer may have joined a cluster since it connected.
@@ -68,6 +68,7 @@ export class TcpInbound {
   readonly #socket: FramedSocket;
   readonly #connection: Socket;
   readonly #address: string;
+  readonly #receipts: Receipts;
   #timer: TimerHandle | null;
   #refused = false;
 
@@ -78,9 +79,14 @@ export class TcpInbound {
     this.#address = formatAddress({ host: socket.remoteAddress ?? 'unknown', port: socket.remotePort ?? 0 });
     this.#socket = new FramedSocket(socket, context.counters, {
       onFrame: (body) => this.#onFrame(body),
+      onBytes: () => {
+        if (this.#isWelcomed) this.#receipts.onBytes();
+      },
+      onDrain: () => this.client?.onDrain(),
       onMalformed: (reason) => this.#onMalformed(reason),
       onClosed: (reason) => this.#onClosed(reason),
     });
+    this.#receipts = new Receipts(context.settings, () => this.#sendKeepAlive());
     const { clock, handshakeTimeoutMs } = context.settings;
     this.#timer = clock.setTimer(handshakeTimeoutMs, () => {
       this.refuse('timeout', `no handshake within ${handshakeTimeoutMs} ms`);
@@ -104,10 +110,14 @@ export class TcpInbound {
 
   #onFrame(body: Uint8Array): void {
     if (this.#refused) return;
-    if (this.client !== null) this.client.onFrame(body);
-    else if (this.sender === null) this.#onHello(body);
-    else if (body.length === 0) this.#answerPing();
-    else this.#onEnvelope(body, this.sender.id);
+    if (!this.#isWelcomed) this.#onHello(body);
+    else if (body.length === 0) this.#receipts.send();
+    else if (this.sender !== null) this.#onEnvelope(body, this.sender.id);
+    else this.client?.onFrame(body);
+  }
+
+  get #isWelcomed(): boolean {
+    return this.sender !== null || this.client !== null;
   }
 
   #onHello(body: Uint8Array): void {
@@ -143,36 +153,48 @@ export class TcpInbound {
     this.#owner.onWelcomed(this);
   }
 
-  #onClient(hello: VersionedHello | OtherVersion): void {
-    const served = 'group' in hello ? this.#serve(hello) : otherClientVersion(hello.otherVersion);
-    if ('reason' in served) {
-      this.#sendRefusal(
-        null,
-        served,
-        encodeRefusal(served, 'version' in hello ? hello.version : clientProtocolVersion),
-      );
+  #onClient(hello: { readonly group: GroupId | null } | OtherVersion): void {
+    const group = 'group' in hello ? hello.group : null;
+    const admitted = 'group' in hello ? this.#admitConnection(group) : otherClientVersion(hello.otherVersion);
+    if (admitted !== null && typeof admitted !== 'function') {
+      const version = group === null ? clientProtocolVersion : firstClientProtocolVersion;
+      this.#sendRefusal(null, admitted, encodeRefusal(admitted, version));
       return;
     }
     this.#clearTimer();
-    this.client = served;
-    this.#socket.acceptBodiesUpTo(this.#context.settings.frameBytesMax);
+    this.client = new ServedConnection(this.#context, this.#socket, {
+      // The certificate is checked again for each channel, because the `tls` option may have changed.
+      admit: (named) => this.#checkClientCertificate() ?? this.#acceptorOf(named),
+      onRefused: (refusal) => this.#context.reportRefusal(null, this.#address, refusal),
+      onBadMessage: (reason) => this.#reportBadFrame(reason),
+    });
+    // Register the connection before the group sees it, because the group may close it at once.
     this.#owner.onWelcomed(this);
+    if (admitted === null) this.client.serveShared();
+    else this.client.serveSole(admitted);
   }
 
-  #serve({ group, version }: VersionedHello): TcpServedClient | Refusal {
-    const { identity, settings, servedGroups } = this.#context;
-    const problem = settings.tls?.verifyClient(this.#connection) ?? null;
-    if (problem !== null) return { reason: 'not-trusted', message: problem };
-    const accept = servedGroups.get(group);
-    if (accept === undefined) {
-      const message = `${identity.id} does not accept clients for group ${group}: open its node with \`serveClients: true\``;
-      return { reason: 'not-served', message };
-    }
+  /** Returns the reason to refuse a client's connection, or else the callback of the group that it named. */
+  #admitConnection(group: GroupId | null): Refusal | AcceptClient | null {
+    const admitted = this.#checkClientCertificate() ?? (group === null ? null : this.#acceptorOf(group));
+    if (admitted !== null && typeof admitted !== 'function') return admitted;
     const full = this.#owner.clientsFull();
-    if (full !== null) return { reason: 'overloaded', message: full };
-    const messageBytesMax = settings.frameBytesMax - messageHeadBytes;
-    this.#socket.write(encodeFrame(encodeClientWelcome({ ...identity, messageBytesMax, version })));
-    return new TcpServedClient(this.#socket, accept, version);
+    return full === null ? admitted : { reason: 'overloaded', message: full };
+  }
+
+  #checkClientCertificate(): Refusal | null {
+    const message = this.#context.settings.tls?.verifyClient(this.#connection) ?? null;
+    return message === null ? null : { reason: 'not-trusted', message };
+  }
+
+  #acceptorOf(group: GroupId): AcceptClient | Refusal {
+    const { identity, servedGroups } = this.#context;
+    return (
+      servedGroups.get(group) ?? {
+        reason: 'not-served',
+        message: `${identity.id} does not accept clients for group ${group}: open its node with \`serveClients: true\``,
+      }
+    );
   }
 
   /**
@@ -192,10 +214,12 @@ export class TcpInbound {
     return message === null ? null : { reason: 'not-trusted', message };
   }
 
-  #answerPing(): void {
-    // Disconnect a peer that sends keep-alive pings but never reads, because the replies would pile up in
-    // memory.
-    if (this.#socket.queuedBytes > UNREAD_BYTES_MAX) this.destroy('the other side is not reading');
+  #sendKeepAlive(): void {
+    const { queuedBytes } = this.#socket;
+    // Replies must not pile up for a process that sends pings but never reads. A client takes any data as a
+    // reply, and a peer is disconnected.
+    if (this.client !== null && queuedBytes > 0) return;
+    if (queuedBytes > UNREAD_BYTES_MAX) this.destroy('the other side is not reading');
     else this.#socket.write(keepAliveFrame);
   }
 
@@ -222,14 +246,18 @@ export class TcpInbound {
   }
 
   #onMalformed(reason: string): void {
-    if (this.sender === null && this.client === null) {
+    if (!this.#isWelcomed) {
       this.refuse('not-kontiki', `not a Kontiki handshake: ${reason}`);
       return;
     }
+    this.#reportBadFrame(reason);
+    this.destroy(`bad frame: ${reason}`);
+  }
+
+  #reportBadFrame(reason: string): void {
     this.#context.counters.badFrames += 1;
     const peer = this.sender?.id ?? null;
     this.#context.emit({ kind: 'bad-frame', peer, address: this.#address, reason });
-    this.destroy(`bad frame: ${reason}`);
   }
 
   #reportRefusal(peer: NodeId | null, reason: HandshakeRefusal, message: string): void {
@@ -239,8 +267,8 @@ export class TcpInbound {
 
   #onClosed(reason: string): void {
     this.#clearTimer();
-    this.client?.onClosed(reason);
     this.#owner.onClosed(this);
+    this.client?.onClosed(reason);
   }
 
   #clearTimer(): void {
@@ -250,34 +278,3 @@ export class TcpInbound {
 }
 
 const UNREAD_BYTES_MAX = 64 * 1024;
-
-/** The replica's end of the connection to an accepted client. */
-class TcpServedClient {
-  readonly channel: ClientChannel;
-  readonly #socket: FramedSocket;
-  readonly #owner: ChannelOwner;
-  #isClosed = false;
-
-  constructor(socket: FramedSocket, accept: AcceptClient, version: number) {
-    this.#socket = socket;
-    this.channel = new MessageBatch(socket, version);
-    this.#owner = accept(this.channel);
-  }
-
-  /** Handles a frame from the client: a batch of messages, or a keep-alive ping. May throw MalformedFrame. */
-  onFrame(body: Uint8Array): void {
-    if (body.length > 0) eachMessage(body, this.#receive);
-    // Reply to a ping only when nothing is queued, so that replies cannot pile up for a client that never
-    // reads.
-    else if (this.#socket.queuedBytes === 0) this.#socket.write(keepAliveFrame);
-  }
-
-  onClosed(reason: string): void {
-    this.#isClosed = true;
-    this.#owner.closed(reason);
-  }
-
-  readonly #receive = (message: Uint8Array): void => {
-    if (!this.#isClosed) this.#owner.receive(message);
-  };
-}

@@ -61,7 +61,8 @@ export class KeepAlive {
   /**
    * A lower bound on the number of keep-alive frames that the peer sent without being pinged, which is how it
    * advertises optional features. It is only a lower bound because the reply to a ping may still be in
-   * flight.
+   * flight. Receipts (see `Receipts`) also raise it, but come only from peers that advertise three features, so
+   * a fourth feature cannot be advertised this way.
    */
   get unsolicited(): number {
     return this.#pongs - this.#pings;
@@ -109,3 +110,38 @@ export class KeepAlive {
 }
 
 const SILENT_TICKS_MAX = 3;
+
+/**
+ * Tells the other side of a connection that its data keeps arriving. On a slow link, the sender cannot see
+ * that by itself: its ping waits behind megabytes in the kernel's buffers.
+ */
+export class Receipts {
+  readonly #clock: Clock;
+  readonly #intervalMs: number;
+  readonly #send: () => void;
+  #sentAt: number;
+
+  constructor(
+    { clock, keepAliveMs }: { readonly clock: Clock; readonly keepAliveMs: number },
+    send: () => void,
+  ) {
+    this.#clock = clock;
+    // The interval is longer than that of pings, so a connection whose pings arrive on time needs no receipts.
+    this.#intervalMs = Math.min(1.5 * keepAliveMs, RECEIPT_INTERVAL_MS_MAX);
+    this.#send = send;
+    this.#sentAt = clock.now();
+  }
+
+  /** Sends a receipt, unless one was sent recently. */
+  onBytes(): void {
+    if (this.#clock.now() - this.#sentAt >= this.#intervalMs) this.send();
+  }
+
+  send(): void {
+    this.#sentAt = this.#clock.now();
+    this.#send();
+  }
+}
+
+/** Clients ping every two seconds, whatever the replica's `keepAliveMs` is. */
+const RECEIPT_INTERVAL_MS_MAX = 3000;

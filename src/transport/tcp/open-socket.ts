@@ -4,6 +4,7 @@ import { nodeResolver } from '../../platform/node-resolver.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { Address } from '../address.ts';
 import type { TlsLinks } from './tls.ts';
+import type { TlsOptions } from './tls-options.ts';
 
 export interface OpeningSocket {
   readonly socket: Socket;
@@ -16,16 +17,18 @@ export interface OpeningSocket {
  * their DNS lookups.
  *
  * @param onConnected - Called once the socket is connected and, with TLS, the peer is verified.
+ * @param credentials - The TLS options to use, if the caller has already read them from `tls`.
  */
 export function openSocket(
   address: Address,
   id: NodeId,
   tls: TlsLinks | null,
   onConnected: () => void,
+  credentials?: TlsOptions,
 ): OpeningSocket {
   const { lookup, problem, release } = nodeResolver.resolution();
   const target = { ...address, lookup };
-  const socket = tls?.dial(target, id) ?? connect({ ...target, noDelay: true, keepAlive: true });
+  const socket = tls?.dial(target, id, credentials) ?? connect({ ...target, noDelay: true, keepAlive: true });
   let isConnected = false;
   socket.once('close', release).once(socket instanceof TLSSocket ? 'secureConnect' : 'connect', () => {
     isConnected = true;

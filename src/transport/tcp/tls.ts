@@ -46,8 +46,7 @@ export class TlsLinks {
     this.#handshakeTimeoutMs = handshakeTimeoutMs;
   }
 
-  dial(address: Address, receiver: NodeId): Socket {
-    const options = this.certificates.current();
+  dial(address: Address, receiver: NodeId, options: TlsOptions = this.certificates.current()): Socket {
     if (options.plain === 'dialled') return connectPlain({ ...address, noDelay: true, keepAlive: true });
     const socket: TLSSocket = connect({
       ...contextOf(options),

@@ -109,11 +109,11 @@ class TcpEndpoint implements TcpTransport {
       { noDelay: true, keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_AFTER_MS },
       (socket) => this.#onConnection(socket, context),
     );
-    server.maxConnections = CONNECTIONS_MAX;
+    server.maxConnections = this.#settings.clientConnectionsMax + RESERVED_CONNECTIONS;
     const reportOverloaded = (message: string): void =>
       context.reportRefusal(null, this.address, { reason: 'overloaded', message });
     server.on('drop', () =>
-      reportOverloaded(`the limit of ${CONNECTIONS_MAX} open connections has been reached`),
+      reportOverloaded(`the limit of ${server.maxConnections} open connections has been reached`),
     );
     this.#server = server;
     await listen(server, this.#settings);
@@ -179,7 +179,8 @@ class TcpEndpoint implements TcpTransport {
     return {
       ...this.#counters,
       refusals: { ...this.#counters.refusals },
-      clients: this.#clients.size,
+      clients: [...this.#clients].reduce((sum, { client }) => sum + (client?.channels ?? 0), 0),
+      clientConnections: this.#clients.size,
       queuedBytes: this.#links?.queuedBytes ?? 0,
     };
   }
@@ -196,7 +197,7 @@ class TcpEndpoint implements TcpTransport {
     this.#settings.tls?.close();
     for (const inbound of [...this.#handshaking, ...this.#inbound.values()])
       inbound.destroy('endpoint closed');
-    for (const { client } of [...this.#clients]) client?.channel.close('endpoint closed');
+    for (const { client } of [...this.#clients]) client?.close('endpoint closed');
     await stopped;
   }
 
@@ -274,7 +275,10 @@ class TcpEndpoint implements TcpTransport {
   #accept(socket: Socket, context: TcpContext): void {
     const inbound = new TcpInbound(context, socket, {
       onWelcomed: (welcomed) => this.#onWelcomed(welcomed),
-      clientsFull: () => (this.#clients.size < CLIENTS_MAX ? null : `${CLIENTS_MAX} clients are connected`),
+      clientsFull: () =>
+        this.#clients.size < this.#settings.clientConnectionsMax
+          ? null
+          : `${this.#clients.size} clients are connected, which is the limit: raise the replica's \`clientConnectionsMax\``,
       onClosed: (closed) => {
         this.#handshaking.delete(closed);
         this.#clients.delete(closed);
@@ -316,13 +320,11 @@ const inboundKey = ({ sender, lane }: TcpInbound): string | null =>
  * is enough for two round trips around the world, or for delays on a heavily loaded machine.
  */
 const CONNECT_ALLOWANCE_MS = 500;
-/** The maximum number of inbound connections, from peers and clients together. */
-const CONNECTIONS_MAX = 1024;
 /**
- * The maximum number of client connections. It is below the limit on all inbound connections, so that cluster
- * members can always connect.
+ * How many inbound connections are allowed beyond `clientConnectionsMax`, so that cluster members can always
+ * connect.
  */
-const CLIENTS_MAX = CONNECTIONS_MAX - 128;
+const RESERVED_CONNECTIONS = 128;
 /**
  * The idle time before TCP keep-alive probes start. The probes clean up the inbound connection of a peer that
  * crashed. Nothing else would close it, because the restarted peer has a new boot number, so its new

@@ -4,14 +4,19 @@ import { expect, it, onTestFinished } from 'vitest';
 import { nodeClock } from '../../../src/platform/node-clock.ts';
 import type { ClientChannel } from '../../../src/transport/client-channel.ts';
 import { encodeClientWelcome } from '../../../src/transport/client-handshake.ts';
+import { encodeRecords, recordKinds } from '../../../src/transport/client-records.ts';
 import { encodeFrame } from '../../../src/transport/frame.ts';
 import { tcpDial } from '../../../src/transport/tcp/dial.ts';
 
 /** Starts a server that welcomes clients and then never sends anything. */
 async function openUnresponsive(id: string) {
   const server = createServer((socket) => {
+    const payload = encodeClientWelcome({ id, clusterId: null, messageBytesMax: 1000, version: 1002 });
     socket.once('data', () => {
-      socket.write(encodeFrame(encodeClientWelcome({ id, clusterId: null, messageBytesMax: 1000 })));
+      socket.write(encodeFrame(payload));
+      socket.once('data', () =>
+        socket.write(encodeRecords([{ kind: recordKinds.answer, channel: 1, payload }])),
+      );
     });
   });
   server.listen(0, '127.0.0.1');

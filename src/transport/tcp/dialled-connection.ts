@@ -1,0 +1,226 @@
+import type { Clock, TimerHandle } from '../../platform/clock.ts';
+import type { NodeId } from '../../raft/identity.ts';
+import type { Address } from '../address.ts';
+import type { ClientHello, ClientWelcome, DialledChannel, DialOwner } from '../client-channel.ts';
+import {
+  clientProtocolVersion,
+  decodeClientAnswer,
+  encodeClientHello,
+  encodeSharedHello,
+  firstClientProtocolVersion,
+} from '../client-handshake.ts';
+import { isolate, Multiplexer, type SharedChannel } from '../client-multiplexer.ts';
+import { type ChannelRecord, encodeRecords, recordFrameBytesMax, recordKinds } from '../client-records.ts';
+import { newCounters } from '../counters.ts';
+import { MalformedFrame } from '../errors.ts';
+import { defaultFrameBytesMax, encodeFrame } from '../frame.ts';
+import { FramedSocket } from './framed-socket.ts';
+import { type Activity, KeepAlive, Receipts } from './keep-alive.ts';
+import { openSocket } from './open-socket.ts';
+import { messageHeadBytes, SoleChannel } from './sole-channel.ts';
+import type { TlsLinks } from './tls.ts';
+import type { TlsOptions } from './tls-options.ts';
+
+export interface TcpDialSettings {
+  readonly clock: Clock;
+  /** Null if connections are not encrypted. */
+  readonly tls: TlsLinks | null;
+  readonly handshakeTimeoutMs: number;
+  readonly keepAliveMs: number;
+}
+
+/** The replica to connect to, and how. */
+export interface DialTarget {
+  readonly id: NodeId;
+  readonly address: Address;
+  readonly settings: TcpDialSettings;
+  /** The TLS options to connect with. Undefined if connections are not encrypted. */
+  readonly credentials: TlsOptions | undefined;
+  readonly activity: Activity;
+}
+
+/** A client's connection to a replica: the handshake and the keep-alive check of every protocol version. */
+abstract class DialledConnection {
+  /** Whether the replica refused the connection because it speaks only protocol version 1001. */
+  needsFirstVersion = false;
+  protected isWelcomed = false;
+  protected readonly socket: FramedSocket;
+  readonly #id: NodeId;
+  readonly #clock: Clock;
+  readonly #keepAlive: KeepAlive;
+  readonly #timer: TimerHandle;
+
+  constructor({ id, address, settings, credentials, activity }: DialTarget, hello: Uint8Array) {
+    const { clock, tls, handshakeTimeoutMs } = settings;
+    this.#id = id;
+    this.#clock = clock;
+    const sendHello = (): void => this.socket.write(encodeFrame(hello));
+    const { socket, explain } = openSocket(address, id, tls, sendHello, credentials);
+    socket.setKeepAlive(true, KEEP_ALIVE_AFTER_MS);
+    this.socket = new FramedSocket(socket, newCounters(), {
+      onFrame: (body) => this.#onFrame(body),
+      onBytes: () => this.onBytes(),
+      onDrain: () => this.onDrain(),
+      onMalformed: (reason) => this.socket.destroy(`the server is not a kontiki replica: ${reason}`),
+      onClosed: (reason) => {
+        clock.clearTimer(this.#timer);
+        this.#keepAlive.stop();
+        this.onClosed(explain(reason));
+      },
+    });
+    this.#keepAlive = new KeepAlive(this.socket, settings, activity);
+    this.#timer = clock.setTimer(handshakeTimeoutMs, () => {
+      this.socket.destroy(`no response within ${handshakeTimeoutMs} ms`);
+    });
+  }
+
+  protected abstract onWelcome(welcome: ClientWelcome): void;
+  protected abstract onBody(body: Uint8Array): void;
+  protected abstract onClosed(reason: string): void;
+  protected onDrain(): void {}
+
+  /** Any received byte shows that the replica is alive, even if its reply to a ping is behind a large frame. */
+  protected onBytes(): void {
+    this.#keepAlive.noteReceived();
+  }
+
+  protected close(reason: string): void {
+    if (this.isWelcomed) this.socket.destroySoon(reason, this.#clock);
+    else this.socket.destroy(reason);
+  }
+
+  #onFrame(body: Uint8Array): void {
+    if (this.isWelcomed) {
+      this.onBody(body);
+      return;
+    }
+    const answer = decodeClientAnswer(body);
+    if ('refused' in answer) {
+      this.needsFirstVersion = answer.needsFirstVersion;
+      this.socket.destroy(answer.refused);
+    } else if (answer.id !== this.#id) {
+      this.socket.destroy(`expected ${this.#id} at this address, but ${answer.id} answered`);
+    } else {
+      this.isWelcomed = true;
+      this.#clock.clearTimer(this.#timer);
+      this.#keepAlive.start();
+      this.onWelcome(answer);
+    }
+  }
+}
+
+/** A connection that carries the channels of many groups. It closes with its last channel. */
+export class SharedConnection extends DialledConnection {
+  /** The owners of the open channels. */
+  readonly #owners = new Map<SharedChannel, DialOwner>();
+  readonly #onClosed: () => void;
+  readonly #receipts: Receipts;
+  #lastId = 0;
+  readonly #multiplexer = new Multiplexer({
+    side: 'client',
+    isCongested: () => !this.isWelcomed || this.socket.isCongested,
+    write: (frame) => this.socket.write(frame),
+    onRecord: (record) => this.#onRecord(record),
+    onChannelClosed: (channel) => this.#onChannelClosed(channel),
+  });
+
+  /** @param onClosed - Called when the connection ends, before the owners of its channels are notified. */
+  constructor(target: DialTarget, onClosed: () => void) {
+    super(target, encodeSharedHello());
+    this.#onClosed = onClosed;
+    this.#receipts = new Receipts(target.settings, () => this.socket.write(progressFrame));
+  }
+
+  get hasRoom(): boolean {
+    return !this.#multiplexer.isFull && this.#lastId < CHANNEL_ID_MAX;
+  }
+
+  open(hello: ClientHello, owner: DialOwner): DialledChannel {
+    const payload = encodeClientHello(hello, clientProtocolVersion);
+    this.#lastId += 1;
+    const channel = this.#multiplexer.add(this.#lastId, owner);
+    this.#owners.set(channel, owner);
+    channel.enqueue(recordKinds.open, payload);
+    return channel;
+  }
+
+  protected onWelcome({ version }: ClientWelcome): void {
+    if (version !== clientProtocolVersion) throw new MalformedFrame(`unexpected protocol version ${version}`);
+    this.socket.acceptBodiesUpTo(recordFrameBytesMax);
+    this.#multiplexer.flush();
+  }
+
+  protected onBody(body: Uint8Array): void {
+    this.#multiplexer.receive(body);
+  }
+
+  protected override onBytes(): void {
+    super.onBytes();
+    if (this.isWelcomed) this.#receipts.onBytes();
+  }
+
+  protected override onDrain(): void {
+    this.#multiplexer.flush();
+  }
+
+  protected onClosed(reason: string): void {
+    this.#onClosed();
+    this.#multiplexer.end(reason);
+  }
+
+  #onRecord({ kind, channel: id, payload }: ChannelRecord): void {
+    if (kind !== recordKinds.answer) throw new MalformedFrame(`unexpected record of kind ${kind}`);
+    const answer = decodeClientAnswer(payload);
+    const channel = this.#multiplexer.channel(id);
+    if (channel === undefined) return;
+    if ('refused' in answer) isolate(() => this.#multiplexer.drop(channel, answer.refused));
+    else {
+      channel.receiveBytesMax = Math.max(answer.messageBytesMax, defaultFrameBytesMax);
+      isolate(() => this.#owners.get(channel)?.opened(answer));
+    }
+  }
+
+  #onChannelClosed(channel: SharedChannel): void {
+    this.#owners.delete(channel);
+    if (this.#owners.size > 0) return;
+    this.#multiplexer.flush();
+    this.close('the last channel was closed');
+  }
+}
+
+/** A connection to a replica that speaks only protocol version 1001, which allows one group per connection. */
+export class SoleConnection extends DialledConnection {
+  readonly channel: SoleChannel;
+  readonly #owner: DialOwner;
+
+  constructor(target: DialTarget, hello: ClientHello, owner: DialOwner) {
+    super(target, encodeClientHello(hello, firstClientProtocolVersion));
+    this.#owner = owner;
+    this.channel = new SoleChannel(owner, {
+      queuedBytes: () => this.socket.queuedBytes,
+      write: (frame) => this.socket.write(frame),
+      close: (reason) => this.close(reason),
+    });
+  }
+
+  protected onWelcome(welcome: ClientWelcome): void {
+    this.socket.acceptBodiesUpTo(defaultFrameBytesMax + messageHeadBytes);
+    this.#owner.opened(welcome);
+  }
+
+  protected onBody(body: Uint8Array): void {
+    this.channel.receive(body);
+  }
+
+  protected onClosed(reason: string): void {
+    this.channel.end(reason);
+  }
+}
+
+const progressFrame = encodeRecords([{ kind: recordKinds.progress, channel: 0, payload: new Uint8Array(0) }]);
+const CHANNEL_ID_MAX = 2 ** 32 - 1;
+/**
+ * The idle time before TCP keep-alive probes start, so that a NAT or firewall does not drop an unused
+ * connection.
+ */
+const KEEP_ALIVE_AFTER_MS = 60_000;

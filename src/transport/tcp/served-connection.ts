@@ -1,0 +1,168 @@
+import type { TimerHandle } from '../../platform/clock.ts';
+import type { GroupId } from '../../raft/identity.ts';
+import type { ChannelEnd } from '../channel-end.ts';
+import type { AcceptClient } from '../client-channel.ts';
+import {
+  clientProtocolVersion,
+  decodeChannelHello,
+  encodeClientWelcome,
+  firstClientProtocolVersion,
+} from '../client-handshake.ts';
+import { channelsMax, isolate, Multiplexer } from '../client-multiplexer.ts';
+import { type ChannelRecord, recordFrameBytesMax, recordKinds } from '../client-records.ts';
+import { MalformedFrame } from '../errors.ts';
+import { defaultFrameBytesMax, encodeFrame } from '../frame.ts';
+import { encodeRefusal, type Refusal } from '../handshake.ts';
+import type { TcpContext } from './context.ts';
+import type { FramedSocket } from './framed-socket.ts';
+import { messageHeadBytes, SoleChannel } from './sole-channel.ts';
+
+export interface ServedConnectionOwner {
+  /** Returns the callback of the group that serves this client, or the reason to refuse the client. */
+  admit(group: GroupId): AcceptClient | Refusal;
+  onRefused(refusal: Refusal): void;
+  onBadMessage(reason: string): void;
+}
+
+/**
+ * The replica's end of the connection to a client process. It carries one channel in protocol version 1001,
+ * and any number up to `channelsMax` in later versions. A client that stops reading is disconnected.
+ */
+export class ServedConnection {
+  readonly #context: TcpContext;
+  readonly #socket: FramedSocket;
+  readonly #owner: ServedConnectionOwner;
+  readonly #channels = new Set<ChannelEnd>();
+  readonly #multiplexer: Multiplexer;
+  #sole: SoleChannel | null = null;
+  #stallTimer: TimerHandle | null = null;
+  #stalledTicks = 0;
+  /** The socket's `flushedBytes` at the previous check for a stalled client. */
+  #flushedBytes = 0;
+
+  constructor(context: TcpContext, socket: FramedSocket, owner: ServedConnectionOwner) {
+    this.#context = context;
+    this.#socket = socket;
+    this.#owner = owner;
+    this.#multiplexer = new Multiplexer({
+      side: 'replica',
+      isCongested: () => socket.isCongested,
+      write: (frame) => this.#write(frame),
+      onRecord: (record) => this.#onRecord(record),
+      onBadMessage: (reason) => owner.onBadMessage(reason),
+      onChannelClosed: (channel) => this.#channels.delete(channel),
+    });
+  }
+
+  /** The number of open channels. */
+  get channels(): number {
+    return this.#channels.size;
+  }
+
+  /** Welcomes a client that opens its channels later. */
+  serveShared(): void {
+    this.#socket.acceptBodiesUpTo(recordFrameBytesMax);
+    this.#write(encodeFrame(this.#welcome(clientProtocolVersion)));
+  }
+
+  /** Welcomes a client of protocol version 1001, whose hello named the group. */
+  serveSole(accept: AcceptClient): void {
+    this.#socket.acceptBodiesUpTo(this.#context.settings.frameBytesMax);
+    this.#write(encodeFrame(this.#welcome(firstClientProtocolVersion)));
+    const channel = new SoleChannel(null, {
+      queuedBytes: () => this.#socket.queuedBytes,
+      write: (frame) => this.#write(frame),
+      close: (reason) => this.#socket.destroySoon(reason, this.#context.settings.clock),
+      onBadMessage: (reason) => this.#owner.onBadMessage(reason),
+    });
+    this.#sole = channel;
+    this.#channels.add(channel);
+    isolate(() => channel.accept(accept));
+  }
+
+  /** @throws MalformedFrame */
+  onFrame(body: Uint8Array): void {
+    (this.#sole ?? this.#multiplexer).receive(body);
+  }
+
+  onDrain(): void {
+    this.#multiplexer.flush();
+  }
+
+  onClosed(reason: string): void {
+    if (this.#stallTimer !== null) this.#context.settings.clock.clearTimer(this.#stallTimer);
+    this.#multiplexer.end(reason);
+    isolate(() => this.#sole?.end(reason));
+  }
+
+  close(reason: string): void {
+    for (const channel of [...this.#channels]) isolate(() => channel.close(reason));
+    this.#multiplexer.flush();
+    this.#socket.destroySoon(reason, this.#context.settings.clock);
+  }
+
+  get #requestBytesMax(): number {
+    return this.#context.settings.frameBytesMax - messageHeadBytes;
+  }
+
+  #welcome(version: number): Uint8Array {
+    return encodeClientWelcome({
+      ...this.#context.identity,
+      messageBytesMax: this.#requestBytesMax,
+      version,
+    });
+  }
+
+  #onRecord({ kind, channel: id, payload }: ChannelRecord): void {
+    if (kind === recordKinds.progress) this.#stalledTicks = 0;
+    else if (kind === recordKinds.open) this.#open(id, decodeChannelHello(payload).group);
+    else throw new MalformedFrame(`unexpected record of kind ${kind} from a client`);
+  }
+
+  #open(id: number, group: GroupId): void {
+    if (this.#multiplexer.channel(id) !== undefined)
+      throw new MalformedFrame(`channel ${id} is already open`);
+    if (this.#multiplexer.isFull)
+      throw new MalformedFrame(`a connection may have at most ${channelsMax} channels`);
+    const admitted = this.#owner.admit(group);
+    const channel = this.#multiplexer.add(id, null);
+    if (typeof admitted !== 'function') {
+      channel.enqueue(recordKinds.answer, encodeRefusal(admitted, clientProtocolVersion));
+      channel.end(admitted.message);
+      this.#owner.onRefused(admitted);
+      return;
+    }
+    channel.receiveBytesMax = this.#requestBytesMax;
+    channel.messageBytesMax = Math.max(this.#requestBytesMax, defaultFrameBytesMax);
+    channel.enqueue(recordKinds.answer, this.#welcome(clientProtocolVersion));
+    this.#channels.add(channel);
+    isolate(() => channel.accept(admitted));
+  }
+
+  #write(frame: Uint8Array): void {
+    this.#socket.write(frame);
+    if (this.#stallTimer === null && !this.#socket.isClosed) this.#checkLater();
+  }
+
+  #checkLater(): void {
+    this.#stallTimer = this.#context.settings.clock.setTimer(STALL_TICK_MS, () => this.#checkProgress());
+  }
+
+  /**
+   * Disconnects a client that has read nothing for `STALLED_TICKS_MAX` checks while data was waiting. Checks
+   * are counted instead of elapsed time, so that a pause of this process costs the client only one of them.
+   * The kernel reports progress only once megabytes have left its buffer, so a client also reports it.
+   */
+  #checkProgress(): void {
+    const { queuedBytes, flushedBytes } = this.#socket;
+    this.#stalledTicks = queuedBytes === 0 || flushedBytes > this.#flushedBytes ? 0 : this.#stalledTicks + 1;
+    this.#flushedBytes = flushedBytes;
+    this.#stallTimer = null;
+    if (this.#stalledTicks >= STALLED_TICKS_MAX)
+      this.#socket.destroy(`the client has read nothing for ${STALLED_TICKS_MAX * STALL_TICK_MS} ms`);
+    else if (queuedBytes > 0) this.#checkLater();
+  }
+}
+
+const STALL_TICK_MS = 1000;
+const STALLED_TICKS_MAX = 15;
