@@ -21,16 +21,18 @@ export interface CommandCodec<Command> {
 }
 
 /**
- * Returns the default codec, which uses MessagePack. A value either decodes to an equal value, or `encode`
- * throws `ValueRefused`.
+ * Returns the default codec, which uses MessagePack. `encode` throws `ValueRefused` for a value that would
+ * visibly lose data, such as a `Map`, a function or a promise.
  *
  * Supported values:
  *
  * - strings, numbers, bigints, booleans, null and undefined;
  * - dates, buffers and typed arrays;
  * - regular expressions whose syntax every supported Node version can parse;
- * - built-in errors, without their stack;
- * - plain objects, arrays and sets of these.
+ * - errors that have only a name, a message and a cause, without their stack;
+ * - plain objects, arrays and sets of these;
+ * - class instances, which decode to the result of their `toJSON()`, or else to a plain object of their own
+ *   enumerable fields. Methods, getters of the class and `#private` fields are lost.
  */
 export function msgpackCodec<Command>(): CommandCodec<Command> {
   return codecWith(new ValuePacker());
@@ -42,6 +44,18 @@ export function msgpackCodec<Command>(): CommandCodec<Command> {
  */
 export function logCodec<Command>(): CommandCodec<Command> {
   return codecWith(new ValuePacker(logMemory()));
+}
+
+/** A codec for the results that sessions store. */
+export interface ResultCodec<Result> extends CommandCodec<Result> {
+  /** Returns whether the last encoded result contained a class instance, which decodes to plain data. */
+  lostClass?(): boolean;
+}
+
+/** Returns the default codec for the results that sessions store. */
+export function defaultResultCodec<Result>(): ResultCodec<Result> {
+  const packer = new ValuePacker();
+  return { ...codecWith<Result>(packer), lostClass: () => packer.lostClass };
 }
 
 /**

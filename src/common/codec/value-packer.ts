@@ -4,20 +4,25 @@ import { formatValue } from '../../raft/option-validation.ts';
 import { type Allocate, ByteWriter, type SizeTags } from '../../transport/wire/byte-writer.ts';
 import { ValueRefused } from '../errors.ts';
 import { hasCircularReference } from './circular-reference.ts';
+import { type InstanceKind, instanceKind, isBuiltIn, isThenable, kindWithoutJson } from './instance-kind.ts';
 
 /**
- * Encodes a value as MessagePack with msgpackr's extensions, or refuses it. It accepts only values that every
- * Kontiki release decodes unchanged, on every supported Node version, with or without msgpackr's native
+ * Encodes a value as MessagePack with msgpackr's extensions, or refuses it. It accepts only values whose data
+ * every Kontiki release decodes unchanged, on every supported Node version, with or without msgpackr's native
  * addon. Every replica must decode what one replica encoded, and an undecodable entry would stop them all,
  * again after every restart.
  *
- * Three things are not preserved: a null prototype, the shared identity of an object that is referenced
- * twice, and the stack of an error.
+ * It does not preserve prototypes, private and non-enumerable fields, the shared identity of an object that is
+ * referenced twice, or the stack of an error. `instanceKind` decides what the data of a class instance is.
  */
 export class ValuePacker {
+  /** Whether the last value contained an instance whose class decoding does not restore. */
+  lostClass = false;
   readonly #writer: ByteWriter;
-  /** The path from the root value to the part being encoded, with one key per level. */
-  readonly #keys: (string | number)[] = [];
+  /** The path from the root value to the part being encoded: one key per level, or null for a `toJSON` call. */
+  readonly #keys: (string | number | null)[] = [];
+  /** The objects on that path whose `toJSON` was called. */
+  readonly #converting: object[] = [];
   #isPacking = false;
 
   /** @param allocate - Allocates the output buffers. By default each value gets a separate buffer. */
@@ -28,13 +33,14 @@ export class ValuePacker {
   /**
    * Encodes a value. Equal values produce equal bytes, provided that their keys are in the same order.
    *
-   * @throws ValueRefused if the value would not decode unchanged.
+   * @throws ValueRefused if the value's data would not decode unchanged, or what a getter or `toJSON` throws.
    */
   pack(value: unknown): Buffer {
     // A getter of the value being encoded may call `pack` again. Use a new packer for that inner call, so
     // that it does not overwrite this one's state.
     if (this.#isPacking) return new ValuePacker().pack(value);
     this.#isPacking = true;
+    this.lostClass = false;
     try {
       this.#pack(value, 0);
       return this.#writer.copy();
@@ -155,26 +161,52 @@ export class ValuePacker {
     }
   }
 
-  /**
-   * Encodes an object that is neither a plain object nor an array. Built-in types are recognized by
-   * constructor name, so that values from another realm also work (`node:vm`, and test runners that use it).
-   */
+  /** Encodes an object whose prototype is not that of a plain object, an array or bytes of this realm. */
   #instance(value: object, depth: number, prototype: object): void {
     const type: string = prototype.constructor?.name ?? '';
     const binary = BINARY_TYPES.get(type);
-    if (type === 'Object' && Object.getPrototypeOf(prototype) === null) this.#properties(value, depth);
-    else if (type === 'Array' && Array.isArray(value)) this.#array(value, depth);
+    this.lostClass ||= binary === undefined && !isBuiltIn(prototype, type);
+    if (Array.isArray(value)) this.#array(value, depth);
     else if (binary !== undefined && (ArrayBuffer.isView(value) || types.isArrayBuffer(value))) {
       this.#binary(bytesOf(value), binary);
-    } else if (Object.keys(value).length > 0) this.#refuseInstance(value, depth, type);
-    else if (type === 'Date' && types.isDate(value)) this.#date(value);
-    else if (type === 'Set' && types.isSet(value)) this.#set([...value], depth);
-    else if (type === 'RegExp' && types.isRegExp(value) && value.lastIndex === 0) {
-      this.#regExp(value, depth);
-    } else if (ERROR_TYPES.includes(type) && types.isNativeError(value)) {
-      this.#typePrefix(0x65);
-      this.#array([type, value.message, value.cause], depth);
-    } else this.#refuseInstance(value, depth, type);
+    } else this.#instanceOfKind(value, depth, type, instanceKind(value, type));
+  }
+
+  #instanceOfKind(value: object, depth: number, type: string, kind: InstanceKind): void {
+    if (kind === 'fields') this.#properties(value, depth);
+    else if (kind === 'json') this.#json(value, depth, type);
+    else if (kind === 'date') this.#date(value as Date);
+    else if (kind === 'set') this.#set([...(value as Set<unknown>)], depth);
+    else if (kind === 'regexp') this.#regExp(value as RegExp, depth);
+    else if (kind === 'error') this.#error(value as Error, depth);
+    else this.#refuseInstance(value, depth, type);
+  }
+
+  /**
+   * Encodes the result of the value's `toJSON`. The call counts as a level of nesting, so that an endless
+   * chain of such calls is refused.
+   */
+  #json(value: object, depth: number, type: string): void {
+    const json: unknown = (value as { toJSON(): unknown }).toJSON();
+    if (json === value) {
+      this.#instanceOfKind(value, depth, type, kindWithoutJson(value));
+      return;
+    }
+    // The search in `#object` does not call `toJSON`, and so misses cycles through or within its result.
+    if (this.#converting.includes(value) || (depth >= CYCLE_CHECK_DEPTH && hasCircularReference(json)))
+      this.#refuse(depth, 'contains a circular reference', 'Remove the cycle');
+    this.#keys[depth] = null;
+    this.#converting.push(value);
+    try {
+      this.#pack(json, depth + 1);
+    } finally {
+      this.#converting.pop();
+    }
+  }
+
+  #error({ name, message, cause }: Error, depth: number): void {
+    this.#typePrefix(0x65);
+    this.#array([name, message, cause], depth);
   }
 
   #set(members: readonly unknown[], depth: number): void {
@@ -247,14 +279,18 @@ export class ValuePacker {
   }
 
   #refuseInstance(value: object, depth: number, type: string): never {
-    if (types.isPromise(value)) this.#refuse(depth, 'is a promise', 'Await it first');
+    if (isThenable(value)) this.#refuse(depth, 'is a promise', 'Await it first');
     if (types.isMap(value)) this.#refuse(depth, 'is a Map', 'Pass an object or an array of its entries');
     const problem = type === '' ? 'is not a plain object' : `is an instance of ${type}`;
     this.#refuse(depth, problem, 'Pass its data as a plain object');
   }
 
   #refuse(depth: number, problem: string, advice: string): never {
-    throw new ValueRefused(formatPath(this.#keys.slice(0, depth)), problem, advice);
+    throw new ValueRefused(
+      formatPath(this.#keys.slice(0, depth).filter((key) => key !== null)),
+      problem,
+      advice,
+    );
   }
 }
 
@@ -356,13 +392,4 @@ const BINARY_TYPES: ReadonlyMap<string, number> = new Map([
   ['ArrayBuffer', 16],
   ['DataView', 17],
 ]);
-const ERROR_TYPES = [
-  'Error',
-  'EvalError',
-  'RangeError',
-  'ReferenceError',
-  'SyntaxError',
-  'TypeError',
-  'URIError',
-];
 const KEYS_SHOWN = 10;

@@ -1,5 +1,5 @@
 import type { ApplyOutcome } from '../../common/apply-outcome.ts';
-import type { CommandCodec } from '../../common/codec/command-codec.ts';
+import type { ResultCodec } from '../../common/codec/command-codec.ts';
 import { encodeBareRefusal, encodeRefusal } from '../../common/sessions/kept-refusal.ts';
 import type { SessionOutcome } from '../../common/sessions/session-outcome.ts';
 import { parseSessionRecord } from '../../common/sessions/session-record.ts';
@@ -22,7 +22,7 @@ import { readSnapshotHead } from './snapshot-head.ts';
  */
 export class AppliedSessions {
   readonly counts: SessionCounts = { expired: 0, evicted: 0, repeated: 0 };
-  readonly #results: CommandCodec<unknown>;
+  readonly #results: ResultCodec<unknown>;
   readonly #encodeLossy: ((result: unknown) => Uint8Array) | null;
   readonly #notKept: (index: Index, error: Error) => void;
   #notKeptReported = false;
@@ -35,7 +35,7 @@ export class AppliedSessions {
    *   such results are not stored.
    */
   constructor(
-    results: CommandCodec<unknown>,
+    results: ResultCodec<unknown>,
     notKept: (index: Index, error: Error) => void,
     encodeLossy: ((result: unknown) => Uint8Array) | null = null,
   ) {
@@ -75,7 +75,8 @@ export class AppliedSessions {
   #executed(index: Index, verdict: { keep(answer: KeptAnswer): void }, answer: ApplyOutcome): SessionOutcome {
     const kept = this.#encode(index, answer);
     verdict.keep(kept);
-    return { kind: 'executed', result: kept.bytes, isLoose: kept.isLoose, answer };
+    const lostClass = answer.kind === 'result' && this.#results.lostClass?.() === true;
+    return { kind: 'executed', result: kept.bytes, isLoose: kept.isLoose, lostClass, answer };
   }
 
   /**

@@ -229,7 +229,7 @@ export class ClientSession<Command, Result> {
       throw new Error(`unexpected outcome for a session command: ${outcome.kind}`);
     }
     let why = '';
-    const isLossy = outcome.kind === 'executed' && outcome.isLoose === true;
+    const isLossy = outcome.kind === 'executed' && (outcome.isLoose === true || outcome.lostClass === true);
     try {
       if (!isLossy && outcome.result !== null) return this.#port.decode(outcome.result);
     } catch (error) {

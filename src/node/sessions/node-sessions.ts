@@ -1,4 +1,9 @@
-import { type CommandCodec, msgpackCodec, packLossy, userCodec } from '../../common/codec/command-codec.ts';
+import {
+  type CommandCodec,
+  defaultResultCodec,
+  packLossy,
+  userCodec,
+} from '../../common/codec/command-codec.ts';
 import { logMemory } from '../../common/codec/log-memory.ts';
 import { AwaitingCaller, type Caller } from '../../common/requests/caller.ts';
 import { type ProposeOptions, withTimeout } from '../../common/requests/request.ts';
@@ -66,7 +71,7 @@ export class NodeSessions<Command, Result> {
   ) {
     const { resultCodec } = options;
     const results =
-      resultCodec === undefined ? msgpackCodec<Result>() : userCodec('resultCodec', resultCodec);
+      resultCodec === undefined ? defaultResultCodec<Result>() : userCodec('resultCodec', resultCodec);
     this.#clock = clock;
     this.#random = settings.random;
     this.#queue = queue;

@@ -159,18 +159,13 @@ describe('the default codec for commands', () => {
   });
 });
 
-class Point {
-  readonly x = 1;
-}
 class Bytes extends Uint8Array {}
-class List extends Array {}
 const cycle: { self?: unknown } = {};
 cycle.self = cycle;
 
 describe('the default codec for commands', () => {
   it.each([
     ['a Map', { at: [new Map([[new Date(0), 1]])] }, '.at[0]', /is a Map.*an array of its entries/],
-    ['a class instance', { point: new Point() }, '.point', /is an instance of Point/],
     ['a promise', { user: Promise.resolve(1) }, '.user', /is a promise.*Await it/],
     ['a function', { 'a b': () => 1 }, '["a b"]', /is a function/],
     ['a symbol', [Symbol('x')], '[0]', /is a symbol/],
@@ -205,7 +200,6 @@ describe('the default codec for commands', () => {
     ['a RegExp match array', /b/.exec('abc'), '', /extra properties/],
     ['a byte order mark', [`\uFEFF${'a'.repeat(62)}`], '[0]', /byte order mark/],
     ['a boxed number', [new Number(1)], '[0]', /is an instance of Number/],
-    ['an Array subclass', new List(), '', /is an instance of List/],
     ['a Uint8Array subclass', new Bytes(1), '', /is an instance of Bytes/],
     [
       'an error with extra properties',
