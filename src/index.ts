@@ -44,6 +44,7 @@ export {
 export type { HistogramValue } from './metrics/histogram.ts';
 export type { BootstrapWaiting, DifferingList } from './node/cluster/bootstrap-coordinator.ts';
 export type { KnownBy } from './node/cluster/existing-cluster-detector.ts';
+export type { Obstacle, ObstacleReason } from './node/cluster/peer-reports.ts';
 export type {
   ApplyMessage,
   EventMessage,

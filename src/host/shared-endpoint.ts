@@ -1,4 +1,5 @@
 import { Closed } from '../common/errors.ts';
+import { isStartupRequest, NoticeSender } from '../node/cluster/notices.ts';
 import { bindClockToAsyncContext } from '../node/context-bound-clock.ts';
 import type { Clock } from '../platform/clock.ts';
 import type { GroupId, NodeId } from '../raft/identity.ts';
@@ -21,6 +22,7 @@ export class SharedEndpoint {
   readonly #groups = new Map<GroupId, LocalEndpoint>();
   readonly #peers = new SharedPeers();
   readonly #quiescence: QuiescenceCoordinator;
+  readonly #notices: NoticeSender;
   #identity: TransportIdentity | null = null;
   #openedAt = 0;
   #acceptsGroups = true;
@@ -28,6 +30,10 @@ export class SharedEndpoint {
   constructor(transport: Transport, clock: Clock) {
     this.#transport = transport;
     this.#clock = clock;
+    this.#notices = new NoticeSender(clock, {
+      send: (envelope) => transport.send(envelope),
+      requestersChanged: () => this.#updatePeers(),
+    });
     // Each tick sets the timer for the next. Without the binding, they would all keep alive the async context
     // of the call that opened the first group.
     this.#quiescence = new QuiescenceCoordinator(bindClockToAsyncContext(clock), (to, heartbeat) =>
@@ -61,6 +67,7 @@ export class SharedEndpoint {
 
   async close(): Promise<void> {
     this.#quiescence.stop();
+    this.#notices.stop();
     await this.#transport.close();
   }
 
@@ -118,6 +125,7 @@ export class SharedEndpoint {
         if (state === 'open' && this.#peers.set(group, peers)) this.#updatePeers();
       },
       send: (envelope) => shared.send(envelope),
+      whyUnreachable: (id) => shared.whyUnreachable?.(id) ?? null,
       stats: () => shared.stats(),
       close: async () => {
         const wasOpen = state === 'open';
@@ -147,7 +155,14 @@ export class SharedEndpoint {
   #receive(envelope: Envelope): void {
     const { from, message } = envelope;
     if (message.kind === 'HostWord') this.#quiescence.onHeartbeat(from, message);
-    this.#groups.get(envelope.group)?.receive(envelope);
+    const { group } = envelope;
+    const local = this.#groups.get(group);
+    if (local !== undefined) local.receive(envelope);
+    else if (this.#identity !== null && isStartupRequest(message)) {
+      const { id, incarnation, boot } = this.#identity;
+      const sender = { self: { id, incarnation, boot }, group, clusterId: null };
+      this.#notices.answer(envelope, sender, { reason: 'group-not-open', ids: [] });
+    }
   }
 
   /**
@@ -163,6 +178,7 @@ export class SharedEndpoint {
   }
 
   #updatePeers(): void {
-    this.#transport.setPeers(this.#peers.all());
+    const peers = this.#peers.all();
+    this.#transport.setPeers([...peers, ...this.#notices.requestersBesides(peers)]);
   }
 }

@@ -43,6 +43,11 @@ export interface Transport {
    */
   foundBy?(address: string): Promise<FoundBy>;
   /**
+   * Returns why the last attempt to connect to the peer `id` failed, for error messages. Returns null if the
+   * peer is connected, or no attempt has failed.
+   */
+  whyUnreachable?(id: NodeId): string | null;
+  /**
    * Accepts connections from clients (processes that are not cluster members) once the endpoint is open, and
    * passes the clients of `group` to `accept`. If a transport omits this method, its nodes cannot serve
    * clients.

@@ -1,9 +1,10 @@
 import type { Clock, TimerHandle } from '../../platform/clock.ts';
-import type { Incarnation, NodeId, ReplicaId } from '../../raft/identity.ts';
+import type { GroupId, Incarnation, NodeId, ReplicaId } from '../../raft/identity.ts';
 import type { Configuration, Member, Metadata } from '../../raft/membership/configuration.ts';
 import { MEMBER_BYTES_MAX, memberBytes } from '../../raft/membership/membership-plan.ts';
 import type { BootstrapAnswer, BootstrapMember, Envelope, Message } from '../../raft/message.ts';
 import type { KnownBy } from './existing-cluster-detector.ts';
+import { type Obstacle, REPORT_VALID_MS } from './peer-reports.ts';
 
 const QUERY_INTERVAL_MS = 200;
 /**
@@ -36,11 +37,18 @@ export interface BootstrapWaiting {
    * lost its disk, so it asks to join that cluster. Absent if no cluster is known to list it.
    */
   readonly knownBy?: readonly KnownBy[];
+  /** The known causes for the members in `unanswered` and `notEmpty`. Absent if none is known. */
+  readonly obstacles?: readonly Obstacle[];
 }
 
 export interface DifferingList {
   readonly id: NodeId;
   readonly members: readonly BootstrapMember[];
+}
+
+interface CoordinatingReplica extends ReplicaId {
+  readonly group: GroupId;
+  readonly metadata: Metadata;
 }
 
 /** Whether both lists have the same members at the same addresses in the same order. */
@@ -68,7 +76,7 @@ export function sameList(a: readonly BootstrapMember[], b: readonly BootstrapMem
  */
 export class BootstrapCoordinator {
   readonly #members: readonly BootstrapMember[];
-  readonly #self: ReplicaId & { readonly metadata: Metadata };
+  readonly #self: CoordinatingReplica;
   /**
    * The application-defined metadata that the other initial members sent for the first configuration, keyed
    * by the sender's incarnation.
@@ -77,14 +85,17 @@ export class BootstrapCoordinator {
   readonly #clock: Clock;
   readonly #actions: BootstrapCoordinatorActions;
   readonly #empty = new Map<NodeId, Incarnation>();
-  readonly #notEmpty = new Set<NodeId>();
+  /** The members whose last answer named another group. They cannot vote until their option is corrected. */
+  readonly #inOtherGroup = new Set<NodeId>();
+  /** The time at which each member last answered that it cannot take part. */
+  readonly #refusedAt = new Map<NodeId, number>();
   /** The time at which each member last reported that it has a cluster id but an empty log. */
   readonly #emptyLogReportedAt = new Map<NodeId, number>();
   #timer: TimerHandle | null = null;
 
   constructor(
     members: readonly BootstrapMember[],
-    self: ReplicaId & { readonly metadata: Metadata },
+    self: CoordinatingReplica,
     clock: Clock,
     actions: BootstrapCoordinatorActions,
   ) {
@@ -98,7 +109,7 @@ export class BootstrapCoordinator {
     if (this.#bootstrapIfAllAgree()) return;
     this.#actions.changed();
     for (const { id } of this.#others()) {
-      if (!this.#empty.has(id)) this.#actions.send(id, { kind: 'BootstrapQuery', members: this.#members });
+      if (!this.#isReady(id)) this.#actions.send(id, { kind: 'BootstrapQuery', members: this.#members });
     }
     this.#timer = this.#clock.setTimer(QUERY_INTERVAL_MS, () => this.start());
   }
@@ -112,8 +123,10 @@ export class BootstrapCoordinator {
     const { id, incarnation } = envelope.from;
     if (this.#timer === null || !this.#others().some((member) => member.id === id)) return;
     this.#empty.delete(id);
-    this.#notEmpty.delete(id);
-    if (!empty) this.#notEmpty.add(id);
+    this.#refusedAt.delete(id);
+    if (envelope.group === this.#self.group) this.#inOtherGroup.delete(id);
+    else this.#inOtherGroup.add(id);
+    if (!empty) this.#refusedAt.set(id, this.#clock.now());
     else if (otherMembers === null) this.#empty.set(id, incarnation);
     if (this.#bootstrapIfAllAgree()) this.stop();
   }
@@ -144,16 +157,20 @@ export class BootstrapCoordinator {
    */
   waitingFor(differing: readonly DifferingList[]): Pick<BootstrapWaiting, 'unanswered' | 'notEmpty'> {
     const others = this.#others().map(({ id }) => id);
+    const refuses = (id: NodeId): boolean =>
+      this.#clock.now() - (this.#refusedAt.get(id) ?? Number.NEGATIVE_INFINITY) <= REPORT_VALID_MS;
     const answered = (id: NodeId): boolean =>
-      this.#empty.has(id) || this.#notEmpty.has(id) || differing.some((list) => list.id === id);
+      this.#isReady(id) || refuses(id) || differing.some((list) => list.id === id);
     return {
       unanswered: others.filter((id) => !answered(id)),
-      notEmpty: others.filter((id) => this.#notEmpty.has(id)),
+      notEmpty: others.filter(refuses),
     };
   }
 
   #bootstrapIfAllAgree(): boolean {
     if (!this.#actions.mayBootstrap() || this.#others().some(({ id }) => !this.#empty.has(id))) return false;
+    // A cluster in which no majority serves this group could never elect a leader, but would occupy the storages.
+    if (2 * this.#inOtherGroup.size >= this.#members.length) return false;
     const voters = this.#members.map(({ id, address }): Member => {
       const isSelf = id === this.#self.id;
       const incarnation = isSelf ? this.#self.incarnation : (this.#empty.get(id) ?? '');
@@ -164,6 +181,10 @@ export class BootstrapCoordinator {
     });
     this.#actions.bootstrap({ id: '1.1', voters, outgoing: [], learners: [], retired: [] });
     return true;
+  }
+
+  #isReady(id: NodeId): boolean {
+    return this.#empty.has(id) && !this.#inOtherGroup.has(id);
   }
 
   #others(): BootstrapMember[] {
@@ -187,30 +208,3 @@ export interface BootstrapCoordinatorActions {
   /** Called when the reasons why the bootstrap is still waiting may have changed. */
   changed(): void;
 }
-
-/** Returns a message for the operator that explains what blocks the bootstrap and what to do about it. */
-export function describeWaiting({ knownBy = [], differing, unanswered, notEmpty }: BootstrapWaiting): string {
-  const [known] = knownBy;
-  if (known !== undefined) {
-    return (
-      `cluster not bootstrapped: this replica has no data, but is known to ${namesOf(knownBy)} of the existing cluster ${known.clusterId}. ` +
-      'It will ask to join that cluster once it learns their addresses; set `join` to those addresses to do so immediately. ' +
-      'To create a new cluster instead, stop those servers first, then restart this replica; they can take part in it only with an ' +
-      'empty storage'
-    );
-  }
-  if (differing.length > 0) {
-    return `cluster not bootstrapped: ${namesOf(differing)} and this replica were given different bootstrap lists`;
-  }
-  const reasons = [
-    ...(unanswered.length === 0 ? [] : [`no response yet from ${unanswered.join(', ')}`]),
-    ...(notEmpty.length === 0
-      ? []
-      : [`${notEmpty.join(', ')} already belong to a cluster, or are configured to join one`]),
-  ];
-  return reasons.length > 0
-    ? `cluster not bootstrapped yet: ${reasons.join('; ')}`
-    : 'cluster not bootstrapped yet: this replica is first waiting to see whether an existing cluster already lists it as a member';
-}
-
-const namesOf = (nodes: readonly { readonly id: string }[]): string => nodes.map(({ id }) => id).join(', ');

@@ -1,5 +1,5 @@
 import type { Clock } from '../../platform/clock.ts';
-import type { NodeId, ReplicaId } from '../../raft/identity.ts';
+import type { GroupId, NodeId, ReplicaId } from '../../raft/identity.ts';
 import type { Configuration, Metadata } from '../../raft/membership/configuration.ts';
 import type {
   BootstrapAnswer,
@@ -17,9 +17,11 @@ import {
   sameList,
 } from './bootstrap-coordinator.ts';
 import { ExistingClusterDetector, reportsEmptyLog } from './existing-cluster-detector.ts';
+import { REPORT_VALID_MS } from './peer-reports.ts';
 
 export interface BootstrappingSettings {
   readonly self: ReplicaId;
+  readonly group: GroupId;
   /** The operator's bootstrap list, or null if none was given. */
   readonly listed: readonly BootstrapMember[] | null;
   /**
@@ -42,6 +44,8 @@ export interface BootstrappingActions {
 }
 
 const LISTS_MAX = 32;
+/** How long a bootstrap may take after the wait for an existing cluster, if all members are running. */
+const BOOTSTRAP_TAKES_MS = 1_000;
 
 /**
  * A replica's part in bootstrapping a cluster. The first member of the bootstrap list coordinates, and the
@@ -52,7 +56,8 @@ export class Bootstrapping {
   readonly #actions: BootstrappingActions;
   readonly #detector: ExistingClusterDetector;
   #coordinator: BootstrapCoordinator | null = null;
-  #differing: DifferingList[] = [];
+  /** The bootstrap lists that differ from this replica's, with the time at which each was last received. */
+  readonly #lists = new Map<NodeId, { readonly list: DifferingList; readonly at: number }>();
   #stopped = false;
 
   constructor(settings: BootstrappingSettings, actions: BootstrappingActions) {
@@ -79,6 +84,11 @@ export class Bootstrapping {
     };
   }
 
+  /** Whether a bootstrap in which all members started with this one would have finished by now. */
+  get isOverdue(): boolean {
+    return this.#settings.clock.now() > this.#detector.waitUntil + BOOTSTRAP_TAKES_MS;
+  }
+
   get isCoordinating(): boolean {
     return this.#coordinator !== null;
   }
@@ -88,9 +98,9 @@ export class Bootstrapping {
    * list.
    */
   start(): void {
-    const { self, listed, metadata, clock } = this.#settings;
+    const { self, group, listed, metadata, clock } = this.#settings;
     if (listed === null || listed[0]?.id !== self.id) return;
-    this.#coordinator = new BootstrapCoordinator(listed, { ...self, metadata }, clock, {
+    this.#coordinator = new BootstrapCoordinator(listed, { ...self, group, metadata }, clock, {
       send: (to, message) => this.#actions.send({ id: to, incarnation: null }, message),
       bootstrap: (configuration) => this.#actions.bootstrap(configuration),
       mayBootstrap: () => this.#differing.length === 0 && this.#detector.isUnknown(),
@@ -172,15 +182,26 @@ export class Bootstrapping {
     this.#actions.changed();
   }
 
+  /**
+   * The differing lists of replicas that are still running. Forgetting one is safe, because a listed member
+   * counts only once it has answered with the same list.
+   */
+  get #differing(): DifferingList[] {
+    const since = this.#settings.clock.now() - REPORT_VALID_MS;
+    const recent = [...this.#lists.values()].filter(({ at }) => at >= since);
+    return recent.map(({ list }) => list).sort((a, b) => (a.id < b.id ? -1 : 1));
+  }
+
   #recordList(list: DifferingList): void {
     if (this.#stopped) return;
-    this.#differing = [...this.#differing.filter(({ id }) => id !== list.id), list].slice(-LISTS_MAX);
+    this.#lists.delete(list.id);
+    this.#lists.set(list.id, { list, at: this.#settings.clock.now() });
+    const [oldest] = this.#lists.size > LISTS_MAX ? this.#lists.keys() : [];
+    if (oldest !== undefined) this.#lists.delete(oldest);
     this.#actions.changed();
   }
 
   #removeList(id: NodeId): void {
-    if (!this.#differing.some((list) => list.id === id)) return;
-    this.#differing = this.#differing.filter((list) => list.id !== id);
-    this.#actions.changed();
+    if (this.#lists.delete(id)) this.#actions.changed();
   }
 }

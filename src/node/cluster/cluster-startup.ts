@@ -1,19 +1,12 @@
 import { Removed, Retired } from '../../common/errors.ts';
-import type { Clock } from '../../platform/clock.ts';
 import type { Random } from '../../platform/random.ts';
 import { isRaftMessage } from '../../raft/admission.ts';
 import { envelopeOf } from '../../raft/context.ts';
-import { type ClusterId, type GroupId, type NodeId, sameMember } from '../../raft/identity.ts';
+import { type ClusterId, sameMember } from '../../raft/identity.ts';
 import type { Configuration, Metadata } from '../../raft/membership/configuration.ts';
+import { members } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
-import type {
-  BootstrapMember,
-  BootstrapQuery,
-  Envelope,
-  JoinOutcome,
-  JoinRequest,
-  Message,
-} from '../../raft/message.ts';
+import type { BootstrapQuery, Envelope, JoinAnswer, JoinRequest, Message } from '../../raft/message.ts';
 import type { RaftOptions } from '../../raft/options.ts';
 import { bootOf } from '../../raft/replication/boots.ts';
 import type { Peer, Transport } from '../../transport/contract.ts';
@@ -23,38 +16,18 @@ import { AddressAnnouncer } from './address-announcer.ts';
 import type { BootstrapWaiting } from './bootstrap-coordinator.ts';
 import { Bootstrapping } from './bootstrapping.ts';
 import { isCreatedBy, newClusterId } from './cluster-id.ts';
+import { Contacts } from './contacts.ts';
 import { Joining } from './joining.ts';
 import { MetadataAnnouncer } from './metadata-announcer.ts';
-import type { OwnAddress } from './own-address.ts';
+import { addressOfSender, NoticeSender } from './notices.ts';
+import { type DiagnosticsSettings, logIsEmpty, StartupDiagnostics } from './startup-diagnostics.ts';
 
-export interface ClusterStartupSettings {
-  readonly group: GroupId;
-  readonly bootstrap: readonly BootstrapMember[] | null;
-  /**
-   * Seed addresses of an existing cluster. If null, this replica bootstraps a cluster or waits to be
-   * contacted by one.
-   */
-  readonly join: readonly BootstrapMember[] | null;
-  readonly ownAddress: OwnAddress;
+export interface ClusterStartupSettings extends DiagnosticsSettings {
   readonly metadata: Metadata;
-  readonly transport: Pick<Transport, 'setIdentity' | 'callers' | 'callsAgainWithinMs'>;
+  readonly transport: Pick<Transport, 'setIdentity' | 'callers' | 'callsAgainWithinMs' | 'whyUnreachable'>;
   readonly raft: RaftOptions;
-  readonly clock: Clock;
   readonly random: Random;
 }
-
-/** A peer (`by`) that sent this replica a message for a group (`name`) that it does not serve. */
-export interface OtherGroup {
-  readonly by: NodeId;
-  readonly name: GroupId;
-}
-
-export interface LastJoinAnswer {
-  readonly from: NodeId;
-  readonly answer: JoinOutcome;
-}
-
-const CONTACTS_MAX = 32;
 
 /**
  * Gets a replica into a cluster in one of three ways: it bootstraps one as the first member of the bootstrap
@@ -63,6 +36,7 @@ const CONTACTS_MAX = 32;
  * otherwise two bootstrapping nodes could each count the other as a member.
  */
 export class ClusterStartup {
+  readonly diagnostics: StartupDiagnostics;
   readonly #boot: Boot;
   readonly #settings: ClusterStartupSettings;
   readonly #actions: BootActions;
@@ -70,19 +44,10 @@ export class ClusterStartup {
   readonly #addressAnnouncer: AddressAnnouncer;
   readonly #metadataAnnouncer: MetadataAnnouncer;
   readonly #bootstrapping: Bootstrapping;
-  #answer: LastJoinAnswer | null = null;
-  #lastWaitingJson = '';
-  /**
-   * Peers that sent their own address and must get responses there, although no local configuration lists
-   * that address. Until this replica has a configuration, these are the nodes that sent it a bootstrap query,
-   * at the addresses in their own bootstrap lists. After that, only the leader is kept.
-   */
-  #contacts: readonly Peer[] = [];
+  readonly #notices: NoticeSender;
+  readonly #contacts = new Contacts(() => this.#setHints());
   #hints: readonly Peer[] = [];
   #begun = false;
-  #invitedAt: number | null = null;
-  #quarantineReported = false;
-  #otherGroup: OtherGroup | null = null;
   #stopped = false;
 
   constructor(boot: Boot, settings: ClusterStartupSettings, actions: BootActions) {
@@ -100,7 +65,7 @@ export class ClusterStartup {
       {
         send: (to, message) => this.#send({ id: to, incarnation: null }, message),
         answered: (from, { answer, leader }) => {
-          if (answer !== 'ask-leader') this.#answer = { from, answer };
+          this.diagnostics.peers.onJoinAnswer(from, answer);
           actions.emit('joining', { from, answer, leader });
         },
         retired: () => actions.stop(Retired.replaced(boot.self)),
@@ -122,6 +87,16 @@ export class ClusterStartup {
         changed: actions.wake,
       },
     );
+    this.#notices = new NoticeSender(settings.clock, {
+      send: actions.send,
+      requestersChanged: () => this.#setHints(),
+    });
+    this.diagnostics = new StartupDiagnostics(boot, settings, {
+      bootstrapping: this.#bootstrapping,
+      joining: this.#joining,
+      notices: this.#notices,
+      emit: actions.emit,
+    });
     const member = { id: boot.self.id, incarnation: boot.self.incarnation };
     this.#addressAnnouncer = new AddressAnnouncer(boot.core.state, settings, {
       send: (to, message) => this.#send(to, message),
@@ -143,33 +118,7 @@ export class ClusterStartup {
    * reason.
    */
   get waiting(): BootstrapWaiting | null {
-    return this.#bootstrapping.waiting;
-  }
-
-  /** A leader's latest answer to this replica's join request, or null if there has been none. */
-  get answer(): LastJoinAnswer | null {
-    return this.#answer;
-  }
-
-  /**
-   * The latest peer that sent a message for a Raft group other than this replica's, which suggests a
-   * misconfigured `group` option. Null if there is none.
-   */
-  get otherGroup(): OtherGroup | null {
-    return this.#otherGroup;
-  }
-
-  /** The first member in the `bootstrap` list, which creates the cluster. Null without that option. */
-  get bootstrapNode(): BootstrapMember | null {
-    return this.#settings.bootstrap?.[0] ?? null;
-  }
-
-  /**
-   * How long this replica has been waiting for its first entry from the cluster whose id it has stored. 0 if
-   * it has no cluster id, or already has entries.
-   */
-  get invitedForMs(): number {
-    return this.#invitedAt === null ? 0 : this.#settings.clock.now() - this.#invitedAt;
+    return this.diagnostics.waiting;
   }
 
   /**
@@ -198,13 +147,11 @@ export class ClusterStartup {
    * each batch of the Raft core's effects.
    */
   afterDrain(): void {
-    if (!this.#quarantineReported) this.#reportQuarantine();
     // Entries have arrived, so the cluster whose id this replica stored before its restart does exist and has
     // admitted it. Stop trying to bootstrap a new one.
     if (this.#bootstrapping.isCoordinating && !this.#logIsEmpty()) this.#bootstrapping.stop();
-    this.#trackInvitation();
-    this.#reportWaitingIfChanged();
-    this.#pruneContacts();
+    this.diagnostics.afterDrain();
+    this.#contacts.prune(this.#boot.core.state);
     this.#joining.afterDrain();
     this.#addressAnnouncer.afterDrain();
     this.#metadataAnnouncer.afterDrain();
@@ -218,6 +165,7 @@ export class ClusterStartup {
     this.#stopped = true;
     this.#bootstrapping.stop();
     this.#joining.stop();
+    this.#notices.stop();
     this.#addressAnnouncer.stop();
     this.#metadataAnnouncer.stop();
   }
@@ -227,9 +175,8 @@ export class ClusterStartup {
    *   see it.
    */
   receive(envelope: Envelope): boolean {
-    const { message, from, group } = envelope;
-    if (group !== this.#settings.group) this.#otherGroup = { by: from.id, name: group };
-    else if (this.#otherGroup?.by === from.id) this.#otherGroup = null;
+    const { message } = envelope;
+    this.diagnostics.observe(envelope);
     switch (message.kind) {
       case 'BootstrapQuery':
         this.#onQuery(envelope, message);
@@ -238,7 +185,7 @@ export class ClusterStartup {
         this.#bootstrapping.onAnswer(envelope, message);
         return true;
       case 'JoinAnswer':
-        this.#joining.onAnswer(envelope, message);
+        if (!this.#isFalseRelease(message)) this.#joining.onAnswer(envelope, message);
         return true;
       case 'JoinRequest':
         return this.#onJoinRequest(envelope, message);
@@ -254,25 +201,19 @@ export class ClusterStartup {
   }
 
   /**
-   * Emits the quarantine event if this replica's previous storage was quarantined (set aside as
-   * untrustworthy), unless the cluster has readmitted the replica since.
+   * Whether a bootstrap coordinator tells this replacement to give up its cluster id. The coordinator concludes
+   * from empty logs that the cluster never started, but this log is empty because it was quarantined. Unlike a
+   * coordinator, a leader names itself in its answers.
    */
-  #reportQuarantine(): void {
-    const { putAside } = this.#boot.instance.identity;
-    if (putAside !== undefined && this.#logIsEmpty()) this.#actions.emit('storage-put-aside', putAside);
-    this.#quarantineReported = true;
-  }
-
-  #trackInvitation(): void {
-    const isInvited = this.#boot.core.state.clusterId !== null && this.#logIsEmpty();
-    if (!isInvited) this.#invitedAt = null;
-    else this.#invitedAt ??= this.#settings.clock.now();
+  #isFalseRelease({ answer, leader }: JoinAnswer): boolean {
+    return answer === 'boot-went-back' && leader === null && this.#isReplacement() && this.#logIsEmpty();
   }
 
   #onQuery(envelope: Envelope, query: BootstrapQuery): void {
     const { id, incarnation } = envelope.from;
-    const address = query.members.find((member) => member.id === id)?.address;
-    if (address !== undefined && !this.#hasConfiguration()) this.#recordContact({ id, incarnation, address });
+    const address = addressOfSender(id, query);
+    if (address !== undefined && !this.#hasConfiguration())
+      this.#contacts.record({ id, incarnation, address });
     this.#bootstrapping.onQuery(envelope, query);
   }
 
@@ -298,7 +239,7 @@ export class ClusterStartup {
     // identity may run on a copy of that member's disk, and a copy that gets responses could win votes.
     const isLeader = state.leader !== null && sameMember(state.leader, from) && clusterId === state.clusterId;
     if (!isLeader || bootOf(state, from) !== from.boot) return false;
-    this.#recordContact(contact);
+    this.#contacts.record(contact);
     return true;
   }
 
@@ -390,41 +331,11 @@ export class ClusterStartup {
     this.#actions.send(envelopeOf(this.#boot.core.state, to, message));
   }
 
-  #recordContact(contact: Peer): void {
-    const { id, incarnation, address } = contact;
-    const known = this.#contacts.find((one) => one.id === id);
-    if (known?.incarnation === incarnation && known.address === address) return;
-    const others = this.#contacts.filter((one) => one.id !== id);
-    this.#contacts = [...others, contact].slice(-CONTACTS_MAX);
-    this.#setHints();
-  }
-
-  #pruneContacts(): void {
-    const { state } = this.#boot.core;
-    if (this.#contacts.length === 0 || !this.#hasConfiguration()) return;
-    const { leader } = state;
-    const isLeader = ({ id, incarnation }: Peer): boolean =>
-      id === leader?.id && incarnation === leader.incarnation;
-    if (this.#contacts.every(isLeader)) return;
-    this.#contacts = this.#contacts.filter(isLeader);
-    this.#setHints();
-  }
-
   #setHints(): void {
-    this.#hints = [...this.#joining.hints, ...this.#contacts];
+    const hints = [...this.#joining.hints, ...this.#contacts.peers];
+    const known = [...hints, ...members(currentConfiguration(this.#boot.core.state))];
+    this.#hints = [...hints, ...this.#notices.requestersBesides(known)];
     this.#actions.wake();
-  }
-
-  /**
-   * Emits `bootstrap-waiting` if the reasons why the bootstrap is blocked have changed. Call this only from
-   * the replica's event loop, which first runs after the caller of `open` has had a chance to attach
-   * listeners.
-   */
-  #reportWaitingIfChanged(): void {
-    const { waiting } = this;
-    const text = waiting === null ? '' : JSON.stringify(waiting);
-    if (waiting !== null && text !== this.#lastWaitingJson) this.#actions.emit('bootstrap-waiting', waiting);
-    this.#lastWaitingJson = text;
   }
 
   #hasConfiguration(): boolean {
@@ -436,7 +347,6 @@ export class ClusterStartup {
   }
 
   #logIsEmpty(): boolean {
-    const { log, hardState } = this.#boot.core.state;
-    return log.lastIndex === 0 && log.floorIndex === 0 && hardState.term === 0;
+    return logIsEmpty(this.#boot.core.state);
   }
 }

@@ -43,9 +43,10 @@ export function reportsEmptyLog(message: Message): boolean {
  * its leader would have sent this replica a message within an election timeout.
  */
 export class ExistingClusterDetector {
+  /** The time by which an existing cluster that lists this replica will have made contact. */
+  readonly waitUntil: number;
   readonly #transport: CallerSource;
   readonly #clock: Clock;
-  readonly #waitUntil: number;
   readonly #known = new Map<NodeId, KnownPeer>();
   readonly #emptyPeers = new Map<NodeId, ReplicaId>();
 
@@ -56,7 +57,7 @@ export class ExistingClusterDetector {
     // messages, so wait longer. Within two election timeouts a member without a leader asks for votes, and a
     // leader sends heartbeats more often than that.
     const messageWithinMs = transport.callers === undefined ? 2 * electionTimeoutMaxMs : 0;
-    this.#waitUntil = clock.now() + (transport.callsAgainWithinMs ?? 0) + messageWithinMs;
+    this.waitUntil = clock.now() + (transport.callsAgainWithinMs ?? 0) + messageWithinMs;
   }
 
   /**
@@ -75,7 +76,7 @@ export class ExistingClusterDetector {
       if (caller.clusterId === null) this.#removeCaller(caller);
       else this.#record(caller, caller.clusterId, false);
     }
-    return this.#known.size === 0 && this.#clock.now() >= this.#waitUntil;
+    return this.#known.size === 0 && this.#clock.now() >= this.waitUntil;
   }
 
   /**

@@ -6,7 +6,7 @@ import { describeImpairment } from '../../raft/election/stall.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { JoinOutcome } from '../../raft/message.ts';
 import type { TransportEvent } from '../../transport/contract.ts';
-import { describeWaiting } from '../cluster/bootstrap-coordinator.ts';
+import { describeWaiting, needsAttention } from '../cluster/describe-waiting.ts';
 import type { RaftNodeEvents } from './events.ts';
 
 /**
@@ -33,8 +33,7 @@ export function logEvents(node: EventEmitter<RaftNodeEvents>, logger: Logger): v
     ),
   );
   node.on('bootstrap-waiting', (event) => {
-    const needsAttention = event.differing.length > 0 || event.knownBy !== undefined;
-    logger[needsAttention ? 'warn' : 'info'](event, describeWaiting(event));
+    logger[needsAttention(event) ? 'warn' : 'info'](event, describeWaiting(event));
   });
   // Join requests are sent and answered several times a second, so log an answer only when it changes.
   const answers = new Map<NodeId, JoinOutcome>();

@@ -2,9 +2,7 @@ import type { NodeId } from '../../raft/identity.ts';
 import type { Index } from '../../raft/log/entry.ts';
 import { isMember, members } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
-import type { JoinOutcome } from '../../raft/message.ts';
 import type { RaftState } from '../../raft/state.ts';
-import { describeWaiting } from '../cluster/bootstrap-coordinator.ts';
 import type { ClusterStartup } from '../cluster/cluster-startup.ts';
 import { quorumOf } from '../observing/quorum-status.ts';
 
@@ -48,18 +46,8 @@ export function whyNotAnswered({ stall, log }: RaftState, index: Index): string 
  */
 export interface WaitingBoot {
   readonly state: RaftState;
-  readonly startup: Pick<
-    ClusterStartup,
-    'waiting' | 'answer' | 'otherGroup' | 'bootstrapNode' | 'invitedForMs'
-  >;
+  readonly startup: Pick<ClusterStartup, 'diagnostics'>;
 }
-
-/**
- * How long a replica may wait to be admitted before its error messages suggest that the cluster which invited
- * it no longer exists. A cluster that is bootstrapping admits its members well within this time, even on very
- * slow machines.
- */
-const BOOTSTRAP_WITHIN_MS = 30_000;
 
 /**
  * Explains why this replica knows no leader, for error messages. `running` is null while the storage is being
@@ -68,8 +56,9 @@ const BOOTSTRAP_WITHIN_MS = 30_000;
 export function whyNoLeader(running: WaitingBoot | null): string {
   if (running === null) return 'the storage is being reopened';
   const { state } = running;
+  const { diagnostics } = running.startup;
   const listed = members(currentConfiguration(state));
-  if (listed.length === 0) return whyNotAdmitted(running);
+  if (listed.length === 0) return diagnostics.whyNotAdmitted();
   const { missing, reachable } = quorumOf(state);
   // Suggest `kontiki recover` only if every unreachable member is running as another incarnation, that is,
   // without its old data. While one of them could still be started with its data, starting it is the right
@@ -80,7 +69,11 @@ export function whyNoLeader(running: WaitingBoot | null): string {
     const addresses = listed.filter((member) => member.id === id).map(({ address }) => address);
     return `${id} at ${addresses.join(' or ')}`;
   });
-  return silent.length === 0 ? 'none is elected yet' : `no response from ${silent.join(', ')}`;
+  if (silent.length === 0) return 'none is elected yet';
+  return [
+    `no response from ${silent.join(', ')}`,
+    ...diagnostics.whySilent(missing.map(({ id }) => id)),
+  ].join('; ');
 }
 
 /**
@@ -104,45 +97,7 @@ function describeLoneSurvivor(state: RaftState): string {
   const others = quorumOf(state).missing.map(({ id }) => id);
   return (
     `the storage of ${self.id} belongs to cluster ${clusterId}, but that cluster's data is missing on ${others.join(', ')}. ` +
-    `If the storage is left over from another cluster, empty it and restart ${self.id}. ` +
+    `If the storage is left over from another cluster, stop ${self.id}, empty it, and then restart ${[...others, self.id].join(', ')}. ` +
     'If the other replicas lost their disks, keep it: `kontiki recover` creates a new cluster from it'
   );
 }
-
-function whyNotAdmitted({ state, startup }: WaitingBoot): string {
-  const { clusterId, self, group } = state;
-  const { waiting, answer, otherGroup, bootstrapNode, invitedForMs } = startup;
-  if (otherGroup !== null) {
-    const differs = `${otherGroup.by} serves group ${otherGroup.name}, but this replica serves ${group}: give all members the same \`group\``;
-    // Besides the mismatch of group names, report what the bootstrap is waiting for. The group name may be
-    // correct, and the real mistake may be that the addresses point to a different cluster.
-    return waiting === null
-      ? differs
-      : `${differs}. If the groups are meant to differ: ${describeWaiting(waiting)}`;
-  }
-  const explanation = answer === null ? undefined : JOIN_ANSWER_TEXTS[answer.answer];
-  if (answer !== null && explanation !== undefined) return `${answer.from} answered that it ${explanation}`;
-  if (waiting !== null) return describeWaiting(waiting);
-  if (clusterId !== null) {
-    const advice = '. If that cluster no longer exists, empty the storage of this replica and restart it';
-    return (
-      `cluster ${clusterId} invited this replica, but has not admitted it yet` +
-      (invitedForMs > BOOTSTRAP_WITHIN_MS ? advice : '')
-    );
-  }
-  const awaitsBootstrapNode = bootstrapNode !== null && bootstrapNode.id !== self.id;
-  return `no cluster has admitted this replica yet${awaitsBootstrapNode ? `; a new cluster would be bootstrapped by ${bootstrapNode.id} at ${bootstrapNode.address}` : ''}`;
-}
-
-/**
- * Explanations for the answers to a join request that leave the replica waiting. The answers that stop the
- * replica are reported through events instead.
- */
-const JOIN_ANSWER_TEXTS: Partial<Record<JoinOutcome, string>> = {
-  listed: 'already lists this replica as a member and will replicate its log to it',
-  replacing: 'is admitting this replica as the replacement for the member that lost its disk',
-  'waiting-for-operator': 'will admit this replica once an operator calls changeMembership',
-  'waiting-for-change': 'will admit this replica after the current membership change',
-  'member-is-alive': 'refuses this replica, because another replica with the same id is still running',
-  'other-cluster': 'refuses this replica, because it belongs to another cluster',
-};

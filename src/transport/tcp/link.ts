@@ -37,6 +37,8 @@ export interface LinkOwner {
  */
 export class TcpLink {
   readonly peer: LinkTarget;
+  /** Why the last connection or attempt ended. Null before that, and while the link is up. */
+  failure: string | null = null;
   readonly #context: TcpContext;
   readonly #owner: LinkOwner;
   #data: TcpOutbound | null = null;
@@ -142,6 +144,7 @@ export class TcpLink {
   }
 
   #onReady(): void {
+    this.failure = null;
     this.#failures = 0;
     this.#context.noteHandshake(this.peer.id);
     this.#owner.onWelcomed();
@@ -174,6 +177,7 @@ export class TcpLink {
     this.#data = null;
     this.#urgent?.close('the data connection closed');
     if (this.#closed) return;
+    this.failure = `${this.peer.address}: ${reason}`;
     // Schedule the next connection attempt before notifying the link's owner. Its callbacks may close this
     // link, and closing must be able to cancel that attempt.
     const pauseMs = backoffMs(this.#context.settings, this.#failures);

@@ -43,6 +43,13 @@ export class TcpLinks {
     return this.#linkOf.get(peer);
   }
 
+  /** Returns why each address of the peer `id` failed, or null if one is connected or none has failed. */
+  whyUnreachable(id: NodeId): string | null {
+    const links = [...this.#links.values()].filter(({ peer }) => peer.id === id);
+    if (links.some(({ ready }) => ready)) return null;
+    return links.flatMap(({ failure }) => failure ?? []).join('; ') || null;
+  }
+
   /**
    * Makes every outbound link to peer `id` redial at once instead of waiting out its backoff. Called when
    * that peer has connected to this side, which shows that it is up.

@@ -171,6 +171,10 @@ class TcpEndpoint implements TcpTransport {
     return typeof parsed === 'string' ? parsed : null;
   }
 
+  whyUnreachable(id: string): string | null {
+    return this.#links?.whyUnreachable(id) ?? null;
+  }
+
   async foundBy(address: string): Promise<FoundBy> {
     return this.#state === 'open' && this.#selfProbe !== null ? this.#selfProbe.foundBy(address) : 'nobody';
   }
