@@ -174,6 +174,7 @@ export class RaftNode<Command, Result, Query, Answer>
     this.#parts.replica.refuseWhenStopped();
     if (to !== null && typeof to !== 'string')
       throw new InvalidOptions([`to: expected the id of a voter, such as 'n1', found ${formatValue(to)}`]);
+    this.#parts.sessions.stamps.catchUp();
     return this.#parts.leadership.transfer(to, this.#limitsOf(options));
   }
 
@@ -314,6 +315,7 @@ export class RaftNode<Command, Result, Query, Answer>
    * the `stopped` event lists it in `leftBehind` (see docs/errors.md).
    */
   close(): Promise<void> {
+    this.#parts.sessions.stamps.catchUp();
     return this.#parts.lifecycle.close();
   }
 

@@ -61,14 +61,28 @@ describe('a client session in an idle hosted group', () => {
     },
   );
 
-  it('expires within one timeout of a leader change', async () => {
+  it.each(['transferLeadership', 'close'] as const)(
+    'expires on time after %s on the leader',
+    async (call) => {
+      const { world, leader, sessions } = await idleGroup();
+      await world.settle(leader.session());
+      await world.advance(5000);
+      await world.settle<unknown>(leader[call]());
+      await world.advance(TIMEOUT_MS - 5100);
+      expect(sessions().slice(1)).toEqual([1, 1]);
+      await world.advance(2 * STEP_MS);
+      expect(sessions().slice(1)).toEqual([0, 0]);
+    },
+  );
+
+  it('expires late, by the time that was not recorded, after the leader has crashed', async () => {
     const { world, leader, sessions } = await idleGroup();
     await world.settle(leader.session());
     await world.advance(5000);
-    await world.settle(leader.transferLeadership());
-    await world.advance(TIMEOUT_MS - 5100);
-    expect(sessions()).toEqual([1, 1, 1]);
-    await world.advance(5100 + STEP_MS);
-    expect(sessions()).toEqual([0, 0, 0]);
+    world.machine('n1').kill();
+    await world.advance(TIMEOUT_MS);
+    expect(sessions().slice(1)).toEqual([1, 1]);
+    await world.advance(4000);
+    expect(sessions().slice(1)).toEqual([0, 0]);
   });
 });

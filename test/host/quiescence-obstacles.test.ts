@@ -61,6 +61,26 @@ describe('a hosted group becomes quiescent', () => {
     },
   );
 
+  it.each([[['n1']], [['n1', 'n2', 'n3']]])(
+    'while a learner is cut off, and brings it up to date when the partition heals (voters %j)',
+    async (voters) => {
+      const { world, leader, stepsWhenIdle, join } = await group(voters);
+      const learner = await join('n4');
+      await world.settle(leader.changeMembership({ add: [{ id: 'n4', role: 'learner' }] }));
+      const heal = world.network.cut(
+        voters.flatMap((id) => [
+          { from: id, to: 'n4' },
+          { from: 'n4', to: id },
+        ]),
+      );
+      await world.settle(leader.propose(5));
+      expect(await stepsWhenIdle()).toBe(0);
+      heal();
+      await world.advance(5000);
+      expect(learner.status()).toMatchObject({ notReady: null, appliedIndex: leader.status().appliedIndex });
+    },
+  );
+
   it('after a member that is down has been removed', async () => {
     const { world, leader, stepsWhenIdle } = await group(['n1', 'n2', 'n3']);
     world.machine('n3').kill();

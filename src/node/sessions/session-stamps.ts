@@ -18,7 +18,7 @@ export interface SessionStampsActions {
 
 /**
  * The most time that the leader of a hosted group leaves unrecorded, in units of `timeStepMaxMs`: ten minutes
- * by default. This bounds both the entries that a command waits behind and the time lost in a leader change.
+ * by default. This bounds both the entries that a command waits behind and the time lost when a leader fails.
  */
 const DEFERRED_STEPS_MAX = 60;
 
@@ -78,7 +78,8 @@ export class SessionStamps {
 
   /**
    * Brings the clock in the log up to date if it lags by `timeStepMaxMs / 2` or more. Call it before
-   * appending session entries that another replica created, because they carry no time.
+   * appending session entries that another replica created, because they carry no time, and before
+   * transferring leadership, because the next leader counts from the time in the log.
    */
   catchUp(): void {
     this.stamp();
