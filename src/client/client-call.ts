@@ -1,18 +1,21 @@
 import type { RequestOutcome } from '../common/client-protocol/client-answer.ts';
 import { errorOf } from '../common/client-protocol/client-failure.ts';
 import type { ClientRequest } from '../common/client-protocol/client-request.ts';
-import type { ReasonOptions, RequestFailureReason } from '../common/error-reasons.ts';
-import { Closed, type KontikiError, NotLeader, OutcomeUnknown, Overloaded } from '../common/errors.ts';
+import {
+  Closed,
+  type KontikiError,
+  NotLeader,
+  OutcomeUnknown,
+  Overloaded,
+  ReadFailed,
+} from '../common/errors.ts';
 import { AwaitingCaller } from '../common/requests/caller.ts';
 import { Request, type RequestLimits, type RequestOwner } from '../common/requests/request.ts';
-import type { DispatchedCall, Dispatcher } from './dispatcher.ts';
+import type { DispatchedCall, Dispatcher, FailureOptions } from './dispatcher.ts';
 import type { Outcome } from './replica-link.ts';
 
 /** Any outcome that a replica can report for a request, except a failure. */
 export type DeliveredOutcome = Exclude<RequestOutcome, { readonly kind: 'failed' }>;
-
-/** The reason and cause of a call that ends without a final answer from a replica. */
-export type FailureOptions = ReasonOptions<RequestFailureReason>;
 
 /**
  * One client call, retried until an attempt gives a final result or the call times out. Use it only for
@@ -27,6 +30,7 @@ export abstract class ClientCall<Value> implements DispatchedCall, RequestOwner<
   readonly request: Request<Value>;
   readonly timeoutMs: number;
   readonly begunAt: number;
+  timesBehind = 0;
   /**
    * True if some attempt of this call failed in a way that leaves open whether the cluster executed it, for
    * example because its answer was lost.
@@ -50,8 +54,8 @@ export abstract class ClientCall<Value> implements DispatchedCall, RequestOwner<
     return this.#caller.promise;
   }
 
-  /** Returns the request to send in the next attempt. */
-  abstract nextRequest(): ClientRequest;
+  /** Returns the request to send in the next attempt, or null if there is to be no attempt now. */
+  abstract nextRequest(): ClientRequest | null;
 
   /** Fails the call with this error, without further attempts. */
   abstract end(error: KontikiError): void;
@@ -70,7 +74,15 @@ export abstract class ClientCall<Value> implements DispatchedCall, RequestOwner<
   }
 
   giveUp(isSent: boolean, why: string, options: FailureOptions): KontikiError {
-    return this.timeoutOrAbortError(isSent, isSent ? why : `${why}; ${this.whyWaiting()}`, options);
+    return this.unfinishedError(
+      isSent,
+      isSent ? `${why}${this.#lastFailureText()}` : `${why}; ${this.whyWaiting()}`,
+      options,
+    );
+  }
+
+  abandon(why: string, options: FailureOptions): void {
+    this.request.fail(this.unfinishedError(false, why, options));
   }
 
   onSucceeded(value: Value): void {
@@ -86,8 +98,8 @@ export abstract class ClientCall<Value> implements DispatchedCall, RequestOwner<
   /** Handles a replica's answer. If this method throws, the call rejects with that error. */
   protected abstract onDelivered(outcome: DeliveredOutcome): void;
 
-  /** Creates the error for a call that timed out or was aborted. */
-  protected abstract timeoutOrAbortError(isSent: boolean, why: string, options: FailureOptions): KontikiError;
+  /** Creates the error for a call that ends without a final answer, for example because it timed out. */
+  protected abstract unfinishedError(isSent: boolean, why: string, options: FailureOptions): KontikiError;
 
   protected onSettled(): void {}
 
@@ -96,10 +108,11 @@ export abstract class ClientCall<Value> implements DispatchedCall, RequestOwner<
    * or is aborted.
    */
   protected whyWaiting(): string {
-    const { whyNoLeader } = this.#dispatcher.cluster;
-    return this.#lastFailure === null
-      ? whyNoLeader
-      : `${whyNoLeader}; the last attempt failed: ${this.#lastFailure.message}`;
+    return `${this.#dispatcher.cluster.whyNoLeader}${this.#lastFailureText()}`;
+  }
+
+  #lastFailureText(): string {
+    return this.#lastFailure === null ? '' : `; the last attempt failed: ${this.#lastFailure.message}`;
   }
 
   #release(): void {
@@ -112,6 +125,7 @@ export abstract class ClientCall<Value> implements DispatchedCall, RequestOwner<
     this.outcomeUnknown ||= !error.outcomeKnown;
     this.#lastFailure = error;
     this.#failures += 1;
+    if (isBehind(error)) this.timesBehind += 1;
     if (this.#dispatcher.isClosing || !isRetryable(error, this.outcomeUnknown)) this.end(error);
     else this.#dispatcher.retry(this, this.#failures);
   }
@@ -124,5 +138,14 @@ export abstract class ClientCall<Value> implements DispatchedCall, RequestOwner<
  */
 function isRetryable(error: KontikiError, outcomeUnknown: boolean): boolean {
   if (error instanceof Overloaded) return outcomeUnknown;
-  return error instanceof NotLeader || error instanceof Closed || error instanceof OutcomeUnknown;
+  return (
+    error instanceof NotLeader ||
+    error instanceof Closed ||
+    error instanceof OutcomeUnknown ||
+    isBehind(error)
+  );
+}
+
+function isBehind(error: KontikiError): boolean {
+  return error instanceof ReadFailed && error.reason === 'behind';
 }

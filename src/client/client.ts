@@ -12,7 +12,7 @@ import {
   type RequestOptions,
   refusalOf,
 } from '../common/requests/request.ts';
-import type { NodeId } from '../raft/identity.ts';
+import type { ClusterId, NodeId } from '../raft/identity.ts';
 import { Dispatcher } from './dispatcher.ts';
 import { ManagedSession } from './managed-session.ts';
 import { type ClientOptions, type ClientSettings, clientSettings } from './options.ts';
@@ -65,6 +65,14 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
   }
 
   /**
+   * The id of the cluster that the client uses, or null while it is not known. It changes when the client
+   * follows a new cluster (`whenClusterChanges`).
+   */
+  get clusterId(): ClusterId | null {
+    return this.#dispatcher.cluster.clusterId;
+  }
+
+  /**
    * Proposes a command, and resolves with the value that the state machine returned for it. The client
    * resends the command to the current leader until it gets an answer or the call times out (default:
    * `requestTimeoutMs`). Resending never applies the command twice.
@@ -92,9 +100,10 @@ export class Client<Command, Result, Query, Answer> implements AsyncDisposable {
   /**
    * Runs a query against the state machine, and resolves with its result. The consistency level defaults to
    * the client's `readConsistency`, then to the node's, then to `linearizable`, which reflects every command
-   * acknowledged before the call.
+   * acknowledged before the call. A `local` read reflects at least the calls that this client has completed.
    *
-   * @throws ReadFailed if the read timed out or was aborted, or the state machine's `query` threw.
+   * @throws ReadFailed if the read timed out or was aborted, the state machine's `query` threw, or the client
+   *   cannot use the cluster; see `reason`.
    * @throws TooStale if a local read cannot be proven to satisfy `maxStalenessMs`.
    * @throws InvalidOptions for an unknown consistency level, or a lease read that the nodes do not allow.
    * @throws Overloaded if too many calls are pending, or Closed if the client is closed.

@@ -1,30 +1,66 @@
 import type { TopologyUpdate } from '../common/client-protocol/client-answer.ts';
+import type { TimerHandle } from '../platform/clock.ts';
 import type { ClusterId, NodeId } from '../raft/identity.ts';
 import type { BootstrapMember } from '../raft/message.ts';
-import { type LinkSettings, ReplicaLink } from './replica-link.ts';
+import {
+  areDifferentClusters,
+  type ClusterIdentity,
+  clusterIdOf,
+  completeIdentity,
+  largestCluster,
+} from './cluster-identity.ts';
+import { findObstacle, type Obstacle } from './obstacle.ts';
+import { type LinkOwner, type LinkSettings, ReplicaLink } from './replica-link.ts';
+
+export interface ViewSettings extends LinkSettings {
+  /** Whether to switch to a cluster that has replaced the client's. Default: false. */
+  readonly followsClusterChange?: boolean;
+}
 
 /**
  * A client's view of the cluster: a connection (link) to every member, and the current leader. The view
  * starts from the members passed to `connect` and then follows the configuration that the replicas report, so
- * it finds members that were added or moved.
+ * it finds members that were added or moved. It uses only replicas of one cluster at a time.
  */
 export class ClusterView {
+  /** Set when the first request is sent. Until then, the client has no tie to the cluster that it chose. */
+  isUsed = false;
   readonly #seeds: readonly BootstrapMember[];
-  readonly #settings: LinkSettings;
+  readonly #settings: ViewSettings;
   readonly #onChange: () => void;
   readonly #links = new Map<NodeId, ReplicaLink>();
-  #clusterId: ClusterId | null = null;
+  readonly #linkOwner: LinkOwner = { seenIndex: 0, onTopologyUpdate: () => this.#onTopologyUpdate() };
+  #identity: ClusterIdentity | null = null;
+  #generation = 0;
+  #obstacle: Obstacle | null = null;
+  #choiceTimer: TimerHandle | null = null;
+  #isChoiceDue = false;
   #routeToLeader: ReplicaLink | null = null;
 
   /**
    * @param onChange - Called when a replica becomes reachable or unreachable, or reports a new leader or
    *   configuration.
    */
-  constructor(seeds: readonly BootstrapMember[], settings: LinkSettings, onChange: () => void) {
+  constructor(seeds: readonly BootstrapMember[], settings: ViewSettings, onChange: () => void) {
     this.#seeds = seeds;
     this.#settings = settings;
     this.#onChange = onChange;
     this.#syncLinks(seeds);
+  }
+
+  /** The id of the cluster that the client uses, or null if it is not known yet. */
+  get clusterId(): ClusterId | null {
+    return clusterIdOf(this.#identity);
+  }
+
+  /** The number of times that the client has switched to another cluster. A session is valid in only one. */
+  get generation(): number {
+    return this.#generation;
+  }
+
+  /** Why no call can succeed until an operator changes something, or null if there is no proof of that. */
+  get obstacle(): Obstacle | null {
+    return this.#obstacle;
   }
 
   /**
@@ -62,9 +98,18 @@ export class ClusterView {
     return this.leaderLink ?? [...this.#links.values()].find(knowsLeader) ?? null;
   }
 
-  /** A link to any reachable replica, preferring the leader. Null if none is reachable. */
-  get anyLink(): ReplicaLink | null {
-    return this.leaderLink ?? [...this.#links.values()].find(({ topology }) => topology !== null) ?? null;
+  /**
+   * Returns the link for a `local` read, or null if no replica is reachable. The leader comes first.
+   *
+   * @param skipped - How many replicas have refused this read because they were behind.
+   */
+  linkForLocalRead(skipped: number): ReplicaLink | null {
+    if (this.#obstacle !== null) return null;
+    const { leaderLink } = this;
+    if (skipped === 0 && leaderLink !== null) return leaderLink;
+    const others = [...this.#links.values()].filter((link) => link.topology !== null && link !== leaderLink);
+    const links = leaderLink === null ? others : [leaderLink, ...others];
+    return links[skipped % links.length] ?? null;
   }
 
   /**
@@ -84,13 +129,18 @@ export class ClusterView {
 
   /**
    * Tells the connection to every replica that a call is waiting for a leader. Each then checks that it is
-   * still alive, because a dead connection would never report the new leader.
+   * still alive, because a dead connection would never report the new leader. If there is an obstacle, the
+   * links that were refused check whether they still are.
    */
   expectNews(): void {
-    for (const link of this.#links.values()) link.expectNews();
+    for (const link of this.#links.values()) {
+      link.expectNews();
+      if (this.#obstacle !== null && link.refusal !== null) link.recheck();
+    }
   }
 
   close(): void {
+    this.#clearChoiceTimer();
     for (const link of this.#links.values()) link.close();
   }
 
@@ -110,10 +160,73 @@ export class ClusterView {
   }
 
   #onTopologyUpdate(): void {
+    this.#identity ??= this.#chooseCluster();
+    // Rejecting a replica closes its link, which calls this method again.
+    for (const link of [...this.#links.values()]) this.#admitOrReject(link);
     const latest = this.#latest;
     if (latest?.leader) this.#syncLinks([...latest.members, latest.leader]);
+    const refusals = [...this.#links.values()].map(({ refusal }) => refusal);
+    this.#obstacle = this.leader === null ? findObstacle(refusals) : null;
     this.#routeToLeader = this.#findRouteToLeader();
-    this.#onChange();
+    const successor = this.#obstacle?.successor ?? null;
+    if (successor !== null && (this.#settings.followsClusterChange === true || !this.isUsed))
+      this.#switchTo(successor);
+    else this.#onChange();
+  }
+
+  /**
+   * Chooses the cluster of a new client, or returns null if it is too early. The first replica to answer may
+   * be a stray one of another cluster, so the choice waits briefly for a majority of the members.
+   */
+  #chooseCluster(): ClusterIdentity | null {
+    const links = [...this.#links.values()];
+    const named = links.flatMap(({ identity, report }) =>
+      identity === null ? [] : [{ identity, hasLeader: report?.leader !== null }],
+    );
+    const largest = largestCluster(named.sort((a, b) => Number(b.hasLeader) - Number(a.hasLeader)));
+    const [first] = largest;
+    if (first === undefined) return null;
+    if (2 * largest.length > links.length || this.#isChoiceDue || !links.some(({ isUnheard }) => isUnheard)) {
+      this.#clearChoiceTimer();
+      return first.identity;
+    }
+    this.#choiceTimer ??= this.#settings.clock.setTimer(CHOICE_WAIT_MS, () => {
+      this.#isChoiceDue = true;
+      this.#onTopologyUpdate();
+    });
+    return null;
+  }
+
+  #clearChoiceTimer(): void {
+    if (this.#choiceTimer !== null) this.#settings.clock.clearTimer(this.#choiceTimer);
+    this.#choiceTimer = null;
+  }
+
+  #admitOrReject(link: ReplicaLink): void {
+    const { identity, report } = link;
+    const own = this.#identity;
+    if (report === null) return;
+    // A replica of protocol version 1001 may belong to a cluster without naming it.
+    if (identity === null && report.clusterId === undefined) link.admit();
+    else if (identity === null || own === null) link.isAdmitted = false;
+    else if (areDifferentClusters(identity, own)) {
+      link.reject(
+        identity,
+        `the replica belongs to cluster ${clusterIdOf(identity)}, but this client uses cluster ${clusterIdOf(own)}`,
+      );
+    } else {
+      this.#identity = completeIdentity(own, identity);
+      link.admit();
+    }
+  }
+
+  /** Leaves the current cluster. Its log indexes and sessions mean nothing in the successor. */
+  #switchTo(successor: ClusterIdentity): void {
+    this.#identity = successor;
+    this.#generation += 1;
+    this.#linkOwner.seenIndex = 0;
+    for (const link of this.#links.values()) link.reconnect();
+    this.#onTopologyUpdate();
   }
 
   /**
@@ -136,18 +249,11 @@ export class ClusterView {
   }
 
   #newLink(id: NodeId): ReplicaLink {
-    const link = new ReplicaLink(id, this.#settings, {
-      checkClusterId: (clusterId) => this.#checkClusterId(clusterId),
-      onTopologyUpdate: () => this.#onTopologyUpdate(),
-    });
+    const link = new ReplicaLink(id, this.#settings, this.#linkOwner);
     this.#links.set(id, link);
     return link;
   }
-
-  #checkClusterId(clusterId: ClusterId | null): string | null {
-    this.#clusterId ??= clusterId;
-    return clusterId === null || clusterId === this.#clusterId
-      ? null
-      : `the replica belongs to cluster ${clusterId}, but this client uses cluster ${this.#clusterId}: check the addresses`;
-  }
 }
+
+/** How long a new client waits for the other members to answer, if fewer than a majority agree on a cluster. */
+const CHOICE_WAIT_MS = 250;

@@ -1,4 +1,5 @@
 import type { ClientRequest } from '../common/client-protocol/client-request.ts';
+import type { ReasonOptions, RequestFailureReason, UnusableReason } from '../common/error-reasons.ts';
 import { Closed, type KontikiError, ProposalDropped, ReadFailed } from '../common/errors.ts';
 import { AwaitedRequest } from '../common/requests/awaited-request.ts';
 import type { GiveUp, Request, RequestLimits } from '../common/requests/request.ts';
@@ -6,8 +7,12 @@ import { SharedTimer } from '../common/requests/shared-timer.ts';
 import type { Clock, TimerHandle } from '../platform/clock.ts';
 import type { Random } from '../platform/random.ts';
 import type { BootstrapMember } from '../raft/message.ts';
-import { ClusterView } from './cluster-view.ts';
-import type { LinkSettings, ReplicaLink, ResponseHandler } from './replica-link.ts';
+import { ClusterView, type ViewSettings } from './cluster-view.ts';
+import { obstacleTexts } from './obstacle.ts';
+import type { ReplicaLink, ResponseHandler } from './replica-link.ts';
+
+/** The reason and cause of a call that ends without a final answer from a replica. */
+export type FailureOptions = ReasonOptions<RequestFailureReason>;
 
 /**
  * The parts of a client call (a proposal or read) that `Dispatcher` needs in order to send it to a replica
@@ -17,7 +22,12 @@ export interface DispatchedCall extends ResponseHandler {
   readonly request: Pick<Request<unknown>, 'settled' | 'inLog'>;
   readonly timeoutMs: number;
   readonly begunAt: number;
-  nextRequest(): ClientRequest;
+  /** The number of attempts that a replica refused because it was behind what the client has seen. */
+  readonly timesBehind: number;
+  /** Returns null if the call is not to be sent after all, and has been failed or queued elsewhere. */
+  nextRequest(): ClientRequest | null;
+  /** Fails the call while none of its attempts is in flight. */
+  abandon(why: string, options: FailureOptions): void;
   end(error: KontikiError): void;
 }
 
@@ -34,7 +44,8 @@ export class Dispatcher {
   readonly cluster: ClusterView;
   /** The calls for which no suitable replica is reachable at the moment. */
   readonly #waiting = new Set<DispatchedCall>();
-  readonly #waitingForLeader = new Set<AwaitedRequest<BootstrapMember>>();
+  /** The pending `waitForLeader` calls, with the time at which each began. */
+  readonly #waitingForLeader = new Map<AwaitedRequest<BootstrapMember>, number>();
   /**
    * The connection most recently chosen for requests that need the leader. It leads to the leader, or to a
    * replica that forwards to the leader.
@@ -48,7 +59,7 @@ export class Dispatcher {
   readonly #deposed = new Map<ReplicaLink, TimerHandle>();
 
   /** @param requestTimeoutMs - The default timeout. Calls with this timeout share one timer. */
-  constructor(members: readonly BootstrapMember[], settings: LinkSettings, requestTimeoutMs: number) {
+  constructor(members: readonly BootstrapMember[], settings: ViewSettings, requestTimeoutMs: number) {
     this.clock = settings.clock;
     this.#random = settings.random;
     this.timers = new SharedTimer(settings.clock, requestTimeoutMs);
@@ -62,15 +73,21 @@ export class Dispatcher {
    *   because requests with equal timeouts can share a timer on the replica.
    */
   dispatch(call: DispatchedCall, timeoutMs = call.timeoutMs): void {
+    this.remove(call);
     const request = call.nextRequest();
+    if (request === null) return;
     const isLocal = request.kind === 'read' && request.consistency === 'local';
-    const link = isLocal ? this.cluster.anyLink : this.cluster.routeToLeader;
+    const link = isLocal ? this.cluster.linkForLocalRead(call.timesBehind) : this.cluster.routeToLeader;
     if (link === null) {
-      this.#waiting.add(call);
-      this.cluster.expectNews();
+      const failure = this.#failureSince(call.begunAt);
+      if (failure !== null) call.abandon(failure.why, { reason: failure.reason });
+      else {
+        this.#waiting.add(call);
+        this.cluster.expectNews();
+      }
       return;
     }
-    this.remove(call);
+    this.cluster.isUsed = true;
     call.request.inLog = true;
     const tooLarge = link.send(request, Math.min(Math.ceil(timeoutMs), Number.MAX_SAFE_INTEGER), call);
     if (tooLarge !== null)
@@ -122,13 +139,14 @@ export class Dispatcher {
     const request = new AwaitedRequest<BootstrapMember>(this.clock, limits, this.#noLeader, () =>
       this.#waitingForLeader.delete(request),
     );
-    this.#waitingForLeader.add(request);
+    this.#waitingForLeader.set(request, this.clock.now());
+    if (this.cluster.obstacle !== null) this.cluster.expectNews();
     return request.promise;
   }
 
   close(): void {
     for (const call of [...this.#waiting]) call.end(new Closed(null, 'client'));
-    for (const request of [...this.#waitingForLeader]) request.fail(new Closed(null, 'client'));
+    for (const request of [...this.#waitingForLeader.keys()]) request.fail(new Closed(null, 'client'));
     for (const timer of this.#deposed.values()) this.clock.clearTimer(timer);
     this.cluster.close();
     this.timers.stop();
@@ -142,9 +160,28 @@ export class Dispatcher {
     this.dispatch(call, Math.max(1, call.begunAt + call.timeoutMs - this.clock.now()));
   }
 
+  /**
+   * Returns why a call that began at this time cannot succeed, or null if it should keep waiting. A call
+   * therefore always waits for a connection attempt, and a program that retries in a loop does not spin.
+   */
+  #failureSince(begunAt: number): { readonly reason: UnusableReason; readonly why: string } | null {
+    const { obstacle } = this.cluster;
+    if (obstacle === null || obstacle.confirmedAt <= begunAt) return null;
+    return {
+      reason: obstacle.reason,
+      why: `${obstacleTexts[obstacle.reason]} (${this.cluster.whyNoLeader})`,
+    };
+  }
+
   #onChange(): void {
     const { leader, routeToLeader } = this.cluster;
-    if (leader !== null) for (const request of [...this.#waitingForLeader]) request.succeed(leader);
+    for (const [request, begunAt] of [...this.#waitingForLeader]) {
+      const failure = this.#failureSince(begunAt);
+      if (leader !== null) request.succeed(leader);
+      else if (failure !== null)
+        request.fail(new ReadFailed(`no leader was found: ${failure.why}`, { reason: failure.reason }));
+      else if (this.cluster.obstacle !== null) this.cluster.expectNews();
+    }
     if (routeToLeader !== null && routeToLeader !== this.#leader)
       this.#onDeposed(this.#leader, routeToLeader);
     for (const call of [...this.#waiting]) if (this.#waiting.has(call)) this.#dispatchWithRemainingTime(call);

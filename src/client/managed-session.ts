@@ -1,12 +1,21 @@
 import type { ClientRequest } from '../common/client-protocol/client-request.ts';
 import type { CommandCodec } from '../common/codec/command-codec.ts';
 import { RenewedSet } from '../common/collections/renewed-set.ts';
-import { Closed, type KontikiError, messageOf, OutcomeUnknown, SessionExpired } from '../common/errors.ts';
+import {
+  Closed,
+  type KontikiError,
+  messageOf,
+  OutcomeUnknown,
+  Overloaded,
+  ReadFailed,
+  SessionExpired,
+} from '../common/errors.ts';
 import { giveUpProposal, type RequestLimits } from '../common/requests/request.ts';
 import { decodeRefusal } from '../common/sessions/kept-refusal.ts';
 import { refusalError } from '../common/sessions/session-outcome.ts';
-import { ClientCall, type DeliveredOutcome, type FailureOptions } from './client-call.ts';
-import type { Dispatcher } from './dispatcher.ts';
+import { ClientCall, type DeliveredOutcome } from './client-call.ts';
+import type { Dispatcher, FailureOptions } from './dispatcher.ts';
+import { isUnusableReason } from './obstacle.ts';
 import { ReadCall } from './read-call.ts';
 import { SessionWindow } from './session-window.ts';
 
@@ -24,6 +33,8 @@ export class ManagedSession<Result> {
   readonly #timeoutMs: number;
   #session: SessionWindow | null = null;
   #isOpening = false;
+  /** Why the latest attempt to open a session failed, or null if it succeeded. */
+  #openFailure: unknown = null;
   /**
    * The proposals that have not been sent yet, in call order. They wait for a session to open, or for the
    * session to drop below its limit of unanswered commands.
@@ -51,14 +62,25 @@ export class ManagedSession<Result> {
    */
   async close(timeoutMs: number): Promise<void> {
     for (const proposal of [...this.#waiting]) proposal.end(new Closed(null, 'client'));
-    if (this.#session !== null)
-      await this.#call({ kind: 'close-session', session: this.#session.id }, timeoutMs);
+    if (this.#session === null || !this.isCurrent(this.#session)) return;
+    await this.#call({ kind: 'close-session', session: this.#session.id }, timeoutMs, () => {}).promise.catch(
+      () => {},
+    );
   }
 
   whyNoSequence(): string {
-    return this.#session === null
-      ? `no session is open; ${this.dispatcher.cluster.whyNoLeader}`
-      : `the session window is full (${this.#session.size} unanswered commands)`;
+    if (this.#session !== null)
+      return `the session window is full (${this.#session.size} unanswered commands)`;
+    const failure =
+      this.#openFailure === null
+        ? ''
+        : `; the last attempt to open one failed: ${messageOf(this.#openFailure)}`;
+    return `no session is open; ${this.dispatcher.cluster.whyNoLeader}${failure}`;
+  }
+
+  /** Whether the session was opened in the cluster that the client now uses. */
+  isCurrent(session: SessionWindow): boolean {
+    return session.generation === this.dispatcher.cluster.generation;
   }
 
   /** Called when the cluster reports that it no longer knows the session. */
@@ -108,7 +130,7 @@ export class ManagedSession<Result> {
 
   #admit(session: SessionWindow): void {
     for (const proposal of this.#waiting) {
-      if (!session.hasRoom) return;
+      if (session !== this.#session || !session.hasRoom) return;
       this.#waiting.delete(proposal);
       proposal.enter(session);
       this.dispatcher.dispatchAfterWait(proposal);
@@ -122,24 +144,47 @@ export class ManagedSession<Result> {
   async #open(): Promise<void> {
     this.#isOpening = true;
     for (let failures = 1; this.#session === null && this.#waiting.size > 0; failures += 1) {
-      const opened = await this.#call({ kind: 'open-session' }, this.#timeoutMs);
-      if (opened?.kind === 'session-opened') this.#session = new SessionWindow(opened.session, opened.window);
-      else await new Promise<void>((resolve) => this.dispatcher.afterBackoff(failures, resolve));
+      const call = this.#call({ kind: 'open-session' }, this.#timeoutMs, (opened) => {
+        if (opened.kind !== 'session-opened')
+          throw new Error(`unexpected answer to opening a session: ${opened.kind}`);
+        return new SessionWindow(opened.session, opened.window, this.dispatcher.cluster.generation);
+      });
+      try {
+        this.#session = await call.promise;
+        this.#openFailure = null;
+      } catch (error) {
+        this.#onOpenFailed(error, call.begunAt);
+        await new Promise<void>((resolve) => this.dispatcher.afterBackoff(failures, resolve));
+      }
     }
     this.#isOpening = false;
     if (this.#session !== null) this.#admit(this.#session);
   }
 
-  /** Sends a request that opens or closes a session. Resolves with null if the request fails. */
-  #call(request: ClientRequest, timeoutMs: number): Promise<DeliveredOutcome | null> {
-    const context = {
-      dispatcher: this.dispatcher,
-      answerOf: (outcome: DeliveredOutcome) => outcome,
-      onEnded: () => {},
-    };
-    const call = new ReadCall(context, request, { timeoutMs });
+  /**
+   * Fails the waiting proposals if the attempt to open a session failed for a reason that does not pass by
+   * itself. Proposals that began after that attempt wait for the next one.
+   */
+  #onOpenFailed(error: unknown, begunAt: number): void {
+    this.#openFailure = error;
+    for (const proposal of [...this.#waiting]) {
+      if (error instanceof Overloaded && error.reason === 'disk-nearly-full') proposal.end(error);
+      else if (error instanceof ReadFailed && isUnusableReason(error.reason) && proposal.begunAt <= begunAt)
+        proposal.abandon(error.message, { reason: error.reason });
+    }
+  }
+
+  /** Sends a request that opens or closes a session. */
+  #call<Value>(
+    request: ClientRequest,
+    timeoutMs: number,
+    answerOf: (outcome: DeliveredOutcome) => Value,
+  ): ReadCall<Value> {
+    const call = new ReadCall({ dispatcher: this.dispatcher, answerOf, onEnded: () => {} }, request, {
+      timeoutMs,
+    });
     this.dispatcher.dispatch(call);
-    return call.promise.catch(() => null);
+    return call;
   }
 }
 
@@ -166,8 +211,12 @@ class Proposal<Result> extends ClientCall<Result> {
     this.#sequence = session.take();
   }
 
-  nextRequest(): ClientRequest {
+  nextRequest(): ClientRequest | null {
     if (this.#session === null) throw new Error('cannot send a command without a session');
+    if (!this.#manager.isCurrent(this.#session)) {
+      this.#leaveFormerCluster(this.#session);
+      return null;
+    }
     const { id: session, lowestUnanswered } = this.#session;
     return { kind: 'command', session, sequence: this.#sequence, lowestUnanswered, command: this.#command };
   }
@@ -183,7 +232,7 @@ class Proposal<Result> extends ClientCall<Result> {
     else this.request.succeed(this.#decode(outcome.payload));
   }
 
-  protected timeoutOrAbortError(isSent: boolean, why: string, options: FailureOptions): KontikiError {
+  protected unfinishedError(isSent: boolean, why: string, options: FailureOptions): KontikiError {
     return giveUpProposal(isSent || this.outcomeUnknown, why, options);
   }
 
@@ -200,6 +249,20 @@ class Proposal<Result> extends ClientCall<Result> {
     const gone = outcome.reason === 'session-gone' ? this.#session : null;
     if (gone !== null) this.#manager.onSessionGone(gone);
     if (gone === null || this.outcomeUnknown) throw refusalError(outcome, !this.outcomeUnknown);
+    this.#session = null;
+    this.#manager.assignSequence(this);
+  }
+
+  /**
+   * Handles a command whose session belongs to a cluster that the client has left. If the command may have
+   * been applied there, the new cluster may have inherited its effect, so it is never sent again.
+   */
+  #leaveFormerCluster(session: SessionWindow): void {
+    this.#manager.onSessionGone(session);
+    if (this.outcomeUnknown) {
+      this.abandon('it was sent to a cluster that has since been replaced', { reason: 'cluster-changed' });
+      return;
+    }
     this.#session = null;
     this.#manager.assignSequence(this);
   }

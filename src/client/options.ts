@@ -41,6 +41,13 @@ export interface ClientOptions<Command, Result, Query, Answer> {
    */
   readonly readConsistency?: ReadConsistency | undefined;
   /**
+   * Decides what happens when a majority of the members' addresses answer for another cluster, for example
+   * after a restore. With `fail`, calls fail with the reason `cluster-changed`. With `follow`, the client
+   * switches to that cluster, whose state may be older. A command that may have reached the former cluster is
+   * never resent, and fails with `OutcomeUnknown`. Default: `fail`.
+   */
+  readonly whenClusterChanges?: 'fail' | 'follow' | undefined;
+  /**
    * The TLS settings for a cluster that uses TLS, with a client certificate issued by the cluster's
    * certificate authority. A function is called for each new connection, so it can reload renewed
    * certificates. Default: no TLS.
@@ -81,6 +88,7 @@ export interface ClientSettings<Command, Result, Query, Answer> {
   readonly requestTimeoutMs: number;
   readonly pendingRequestsMax: number;
   readonly readConsistency: ReadConsistency | null;
+  readonly followsClusterChange: boolean;
   readonly reconnectFromMs: number;
   readonly reconnectToMs: number;
   readonly clock: Clock;
@@ -115,6 +123,7 @@ export function clientSettings<Command, Result, Query, Answer>(
     requestTimeoutMs: options.requestTimeoutMs ?? 10_000,
     pendingRequestsMax: options.pendingRequestsMax ?? 65_536,
     readConsistency: options.readConsistency ?? null,
+    followsClusterChange: options.whenClusterChanges === 'follow',
     reconnectFromMs: options.reconnect?.fromMs ?? 50,
     reconnectToMs: options.reconnect?.toMs ?? 2000,
     clock,
@@ -137,6 +146,7 @@ const KNOWN_OPTIONS: Readonly<Record<keyof ClientOptions<unknown, unknown, unkno
   requestTimeoutMs: true,
   pendingRequestsMax: true,
   readConsistency: true,
+  whenClusterChanges: true,
   tls: true,
   reconnect: true,
   platform: true,
@@ -158,7 +168,7 @@ export const dialTiming = {
 
 function validateClientOptions(options: ClientOptions<unknown, unknown, unknown, unknown>): string[] {
   if (!isOptions(options)) return [`expected an object of options, found ${formatValue(options)}`];
-  const { members, group, readConsistency, reconnect } = options;
+  const { members, group, readConsistency, reconnect, whenClusterChanges } = options;
   const key = platformKey(options);
   const platform = options[key];
   const problems = unknownOptions(options, Object.keys(KNOWN_OPTIONS));
@@ -171,6 +181,11 @@ function validateClientOptions(options: ClientOptions<unknown, unknown, unknown,
     if (options[name] !== undefined) problems.push(...validatePositiveInteger(name, options[name]));
   }
   if (readConsistency !== undefined) problems.push(...validateConsistencyName(readConsistency));
+  if (whenClusterChanges !== undefined && whenClusterChanges !== 'fail' && whenClusterChanges !== 'follow') {
+    problems.push(
+      `whenClusterChanges: expected "fail" or "follow", found ${formatValue(whenClusterChanges)}`,
+    );
+  }
   if (reconnect !== undefined) {
     if (!isOptions(reconnect))
       problems.push(`reconnect: expected an object, found ${formatValue(reconnect)}`);

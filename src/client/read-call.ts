@@ -1,8 +1,8 @@
 import type { ClientRequest } from '../common/client-protocol/client-request.ts';
 import { type KontikiError, OutcomeUnknown, ReadFailed } from '../common/errors.ts';
 import type { RequestLimits } from '../common/requests/request.ts';
-import { ClientCall, type DeliveredOutcome, type FailureOptions } from './client-call.ts';
-import type { Dispatcher } from './dispatcher.ts';
+import { ClientCall, type DeliveredOutcome } from './client-call.ts';
+import type { Dispatcher, FailureOptions } from './dispatcher.ts';
 
 export interface ReadCallContext<Answer> {
   readonly dispatcher: Dispatcher;
@@ -44,9 +44,10 @@ export class ReadCall<Answer> extends ClientCall<Answer> {
     this.request.succeed(this.#context.answerOf(outcome));
   }
 
-  protected timeoutOrAbortError(isSent: boolean, why: string, options: FailureOptions): KontikiError {
+  protected unfinishedError(isSent: boolean, why: string, options: FailureOptions): KontikiError {
     const summary =
       isSent || this.outcomeUnknown ? 'no answer was received' : 'no replica could serve the request';
-    return new ReadFailed(`${summary}: ${why}`, options);
+    const isBehind = options.reason === 'timed-out' && this.timesBehind > 0;
+    return new ReadFailed(`${summary}: ${why}`, isBehind ? { reason: 'behind' } : options);
   }
 }

@@ -1,14 +1,21 @@
 import {
   decodeClientAnswer,
+  isExtendedVersion,
   type RequestOutcome,
   type TopologyUpdate,
 } from '../common/client-protocol/client-answer.ts';
 import { type ClientRequest, encodeClientRequest } from '../common/client-protocol/client-request.ts';
 import { RenewedMap } from '../common/collections/renewed-map.ts';
 import type { Clock, TimerHandle } from '../platform/clock.ts';
-import type { ClusterId, GroupId, NodeId } from '../raft/identity.ts';
+import type { GroupId, NodeId } from '../raft/identity.ts';
+import type { Index } from '../raft/log/entry.ts';
 import { type Backoff, backoffMs } from '../transport/backoff.ts';
 import type { ClientWelcome, Dial, DialledChannel } from '../transport/client-channel.ts';
+import { AddressHistory } from './address-history.ts';
+import type { ClusterIdentity } from './cluster-identity.ts';
+import type { Refusal } from './obstacle.ts';
+
+type ClientRefusal = Exclude<Refusal['reason'], 'cluster-changed'>;
 
 export interface LinkSettings extends Backoff {
   readonly clock: Clock;
@@ -21,8 +28,11 @@ export interface LinkSettings extends Backoff {
  * `ClusterView` that owns it.
  */
 export interface LinkOwner {
-  /** Returns why the connected replica must not be used, or null if it belongs to this client's cluster. */
-  checkClusterId(clusterId: ClusterId | null): string | null;
+  /**
+   * The highest applied index in any answer from the client's cluster. Links raise it, and send it with every
+   * read, so that a `local` read never sees an earlier state than a call that finished before it.
+   */
+  seenIndex: Index;
   /** Called when the replica reports its view of the leader and members, or the connection closes. */
   onTopologyUpdate(): void;
 }
@@ -43,17 +53,24 @@ export interface ResponseHandler {
  */
 export class ReplicaLink {
   readonly id: NodeId;
+  /** Set by the owner once it has accepted the connected replica as one of the client's cluster. */
+  isAdmitted = false;
   readonly #settings: LinkSettings;
   readonly #owner: LinkOwner;
-  /** The known addresses of the replica, tried in rotation. */
-  #addresses: readonly string[] = [];
-  #attempts = 0;
+  readonly #history = new AddressHistory();
+  /** The address of the current connection, or of the latest attempt. */
+  #address = '';
+  #hasFailed = false;
   /** The number of connection failures since the replica was last reached. */
   #failures = 0;
   #channel: DialledChannel | null = null;
-  #messageBytesMax = 0;
-  #topology: TopologyUpdate | null = null;
+  #welcome: ClientWelcome | null = null;
+  #report: TopologyUpdate | null = null;
+  #dialledAt = 0;
+  /** The cluster of a replica that the owner has rejected, while its connection is being closed. */
+  #rejected: ClusterIdentity | null = null;
   #timer: TimerHandle | null = null;
+  #timerDueAt = 0;
   #disconnectReason = 'no answer yet';
   #closed = false;
   #lastRequest = 0;
@@ -66,22 +83,71 @@ export class ReplicaLink {
   }
 
   /** The replica's latest report of the leader and members, or null while the link is not connected. */
+  get report(): TopologyUpdate | null {
+    return this.#report;
+  }
+
+  /** Like `report`, but also null unless the replica is admitted, and may therefore be sent requests. */
   get topology(): TopologyUpdate | null {
-    return this.#topology;
+    return this.isAdmitted ? this.#report : null;
+  }
+
+  /** The cluster of the connected replica, or null if the replica has not named one. */
+  get identity(): ClusterIdentity | null {
+    if (this.#report === null || this.#report.clusterId === null) return null;
+    const identity = { group: this.#report.clusterId ?? null, endpoint: this.#welcome?.clusterId ?? null };
+    return identity.group === null && identity.endpoint === null ? null : identity;
+  }
+
+  /** The refusal that keeps the client from this replica, or null if another attempt may succeed. */
+  get refusal(): Refusal | null {
+    return this.#report === null ? this.#history.refusal : null;
+  }
+
+  /** True until the first connection attempt has failed or the replica has sent a report. */
+  get isUnheard(): boolean {
+    return this.#report === null && !this.#hasFailed;
   }
 
   /** Describes why the replica is unreachable, for error messages. */
   get why(): string {
-    return `${this.id} at ${this.#addresses.join(' or ')}: ${this.#disconnectReason}`;
+    const state = this.#report === null ? this.#disconnectReason : 'not known to belong to a cluster yet';
+    return `${this.id} at ${this.#history.addresses.join(' or ')}: ${state}`;
   }
 
   /** Sets the addresses to dial. An existing connection is kept. */
   setAddresses(addresses: readonly string[]): void {
-    if (addresses.join(' ') === this.#addresses.join(' ')) return;
-    this.#addresses = addresses;
-    this.#attempts = 0;
+    if (this.#history.replace(addresses)) this.reconnect();
+  }
+
+  /** Forgets earlier failures, and dials immediately unless there is a connection. */
+  reconnect(): void {
     this.#failures = 0;
+    this.#history.forgetFailures();
     if (this.#channel === null) this.#dial();
+  }
+
+  /** Shortens the wait for the next connection attempt, because a call needs to know whether it is refused. */
+  recheck(): void {
+    if (this.#timer === null) return;
+    const pauseMs = Math.max(1, this.#dialledAt + RECHECK_INTERVAL_MS - this.#settings.clock.now());
+    if (this.#settings.clock.now() + pauseMs < this.#timerDueAt - 1) this.#dialAfter(pauseMs);
+  }
+
+  /** Disconnects from a replica that belongs to another cluster. The link keeps reconnecting. */
+  reject(identity: ClusterIdentity, why: string): void {
+    this.isAdmitted = false;
+    this.#report = null;
+    this.#rejected = identity;
+    this.#channel?.close(why);
+  }
+
+  /** Marks the connected replica as usable. */
+  admit(): void {
+    if (this.isAdmitted) return;
+    this.isAdmitted = true;
+    this.#failures = 0;
+    this.#history.onReached(this.#address);
   }
 
   /**
@@ -91,9 +157,11 @@ export class ReplicaLink {
    */
   send(request: ClientRequest, timeoutMs: number, handler: ResponseHandler): string | null {
     const id = this.#lastRequest + 1;
-    const message = encodeClientRequest({ id, timeoutMs }, request);
-    if (message.length > this.#messageBytesMax) {
-      return `it has ${message.length} bytes, but ${this.id} accepts at most ${this.#messageBytesMax}`;
+    const appliedIndexMin = isExtendedVersion(this.#welcome?.version) ? this.#owner.seenIndex : undefined;
+    const message = encodeClientRequest({ id, timeoutMs, appliedIndexMin }, request);
+    const bytesMax = this.#welcome?.messageBytesMax ?? 0;
+    if (message.length > bytesMax) {
+      return `it has ${message.length} bytes, but ${this.id} accepts at most ${bytesMax}`;
     }
     this.#lastRequest = id;
     this.#handlers.set(id, handler);
@@ -129,57 +197,68 @@ export class ReplicaLink {
 
   #dial(): void {
     this.#clearTimer();
-    const address = this.#addresses[this.#attempts % this.#addresses.length];
+    const address = this.#history.next();
     if (address === undefined) return;
-    this.#attempts += 1;
+    this.#address = address;
+    this.#dialledAt = this.#settings.clock.now();
     const { dial, group } = this.#settings;
     this.#channel = dial(
       { id: this.id, address },
       { group },
       {
-        opened: (welcome) => this.#onOpened(welcome),
+        opened: (welcome) => {
+          this.#welcome = welcome;
+        },
         receive: (message) => this.#onMessage(message),
-        closed: (reason) => this.#onClosed(reason),
+        closed: (reason, refusal?: ClientRefusal) => this.#onClosed(reason, refusal),
       },
     );
   }
 
-  #onOpened({ clusterId, messageBytesMax }: ClientWelcome): void {
-    const problem = this.#owner.checkClusterId(clusterId);
-    if (problem !== null) {
-      this.#channel?.close(problem);
-      return;
-    }
-    // The attempt count selects the address to dial. Undo its increment, so that the next reconnect starts
-    // with the address that just worked.
-    this.#attempts -= 1;
-    this.#messageBytesMax = messageBytesMax;
-  }
-
   #onMessage(message: Uint8Array): void {
+    if (this.#rejected !== null) return;
     const answer = decodeClientAnswer(message);
     if (answer.kind === 'news') {
-      this.#failures = 0;
-      this.#topology = answer;
+      this.#report = answer;
       this.#owner.onTopologyUpdate();
       return;
     }
     // A late answer finds no handler, and is ignored, if the client has already given up its request as lost.
     const handler = this.#handlers.get(answer.id);
     this.#handlers.delete(answer.id);
-    handler?.onOutcome(answer);
+    if (handler === undefined) return;
+    const { appliedIndex = 0 } = answer;
+    if (appliedIndex > this.#owner.seenIndex) this.#owner.seenIndex = appliedIndex;
+    handler.onOutcome(answer);
   }
 
-  #onClosed(reason: string): void {
+  #onClosed(reason: string, refusal: ClientRefusal | undefined): void {
     this.#channel = null;
-    this.#topology = null;
+    this.#welcome = null;
+    this.#report = null;
+    this.isAdmitted = false;
+    this.#hasFailed = true;
     this.#disconnectReason = reason;
+    this.#history.onFailed(this.#address, reason, this.#refusalOf(refusal));
+    this.#rejected = null;
     this.abandonRequests(`the connection to ${this.id} ended: ${reason}`);
     if (this.#closed) return;
-    const pauseMs = backoffMs(this.#settings, this.#failures);
+    this.#dialAfter(backoffMs(this.#settings, this.#failures));
     this.#failures += 1;
-    this.#timer = this.#settings.clock.setTimer(pauseMs, () => this.#dial());
     this.#owner.onTopologyUpdate();
+  }
+
+  #refusalOf(reason: ClientRefusal | undefined): Refusal | null {
+    const dialledAt = this.#dialledAt;
+    if (this.#rejected !== null) return { reason: 'cluster-changed', identity: this.#rejected, dialledAt };
+    return reason === undefined ? null : { reason, dialledAt };
+  }
+
+  #dialAfter(pauseMs: number): void {
+    const { clock } = this.#settings;
+    this.#clearTimer();
+    this.#timerDueAt = clock.now() + pauseMs;
+    this.#timer = clock.setTimer(pauseMs, () => this.#dial());
   }
 
   #clearTimer(): void {
@@ -187,3 +266,6 @@ export class ReplicaLink {
     this.#timer = null;
   }
 }
+
+/** The shortest interval at which waiting calls make a link dial a replica that refuses the client. */
+const RECHECK_INTERVAL_MS = 500;

@@ -7,6 +7,8 @@ import type { SessionId } from '../common/sessions/session-record.ts';
 export class SessionWindow {
   readonly id: SessionId;
   readonly size: number;
+  /** The `ClusterView.generation` in which the session was opened. */
+  readonly generation: number;
   #next = 1;
   #lowestUnanswered = 1;
   /**
@@ -15,9 +17,10 @@ export class SessionWindow {
    */
   readonly #released = new Set<number>();
 
-  constructor(id: SessionId, size: number) {
+  constructor(id: SessionId, size: number, generation = 0) {
     this.id = id;
     this.size = size;
+    this.generation = generation;
   }
 
   /**

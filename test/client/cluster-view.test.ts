@@ -37,7 +37,9 @@ function setUp() {
     const message = encodeClientAnswer({ kind: 'news', term: 1, leader: member('b'), ...update });
     owners.get(id)?.receive(message);
   };
-  return { view, sendUpdate, dialled: () => dialled };
+  const welcome = (id: string, clusterId: string | null) =>
+    owners.get(id)?.opened({ id, clusterId, messageBytesMax: 1000 });
+  return { view, sendUpdate, welcome, dialled: () => dialled };
 }
 
 it('a client disconnects from a member that reports a newer configuration without itself, although other replicas still list that member', () => {
@@ -60,5 +62,28 @@ it('a client sends requests through a follower until the leader has itself told 
   expect([view.leader?.id, view.leaderLink, view.routeToLeader?.id]).toEqual(['b', null, 'a']);
   sendUpdate('b', { ...update, term: 2 });
   expect(view.routeToLeader?.id).toBe('b');
+  view.close();
+});
+
+const [one, two, host] = ['1'.repeat(16), '2'.repeat(16), 'f'.repeat(16)];
+
+it.each([
+  ['both use version 1001 and name different clusters', [one, undefined], [two, undefined], false],
+  ['their hosts agree but their groups differ', [host, one], [host, two], false],
+  ['their hosts differ but their groups agree', [host, one], [null, one], true],
+  ['only one names its group, and their hosts agree', [host, one], [host, undefined], true],
+  ['only one names its group, and their hosts differ', [one, one], [two, undefined], false],
+  ['the second has no cluster yet', [one, one], [null, null], false],
+] as const)('a client uses a second replica only if it is of the same cluster: %s', (_name, a, b, isUsed) => {
+  const { view, sendUpdate, welcome } = setUp();
+  const update = { members: [member('a'), member('b')], membersSince: 1 };
+  for (const [id, [endpoint, group]] of [
+    ['a', a],
+    ['b', b],
+  ] as const) {
+    welcome(id, endpoint);
+    sendUpdate(id, { ...update, ...(group === undefined ? {} : { clusterId: group }) });
+  }
+  expect(view.routeToLeader?.id).toBe(isUsed ? 'b' : 'a');
   view.close();
 });

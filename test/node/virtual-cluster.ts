@@ -3,8 +3,10 @@ import { SimulatedProcess } from '../../lab/world/simulated/engine/process.ts';
 import { Simulation } from '../../lab/world/simulated/engine/simulation.ts';
 import { RaftNode } from '../../src/index.ts';
 import type { Clock } from '../../src/platform/clock.ts';
+import type { Random } from '../../src/platform/random.ts';
 import type { Message } from '../../src/raft/message.ts';
 import { memoryStorage } from '../../src/storage/index.ts';
+import type { Dial } from '../../src/transport/client-channel.ts';
 import { type MemoryNetwork, memoryNetwork, type Transport } from '../../src/transport/index.ts';
 import { type Node, type Options, Total } from './nodes.ts';
 
@@ -37,13 +39,22 @@ export class VirtualCluster {
   ): Promise<{ leader: Node; followers: readonly Node[] }> {
     const members = ids.map((id) => ({ id, address: id }));
     const of = typeof options === 'function' ? options : () => options;
-    for (const id of ids) this.nodes.push(await this.#open(id, { bootstrap: { members }, ...of(id) }));
+    for (const id of ids) this.nodes.push(await this.open(id, { bootstrap: { members }, ...of(id) }));
     await this.until(() => this.nodes.every((node) => node.status().notReady === null));
     return { leader: this.leader, followers: this.nodes.filter((node) => node !== this.leader) };
   }
 
   async close(): Promise<void> {
     await Promise.all(this.nodes.splice(0).map((node) => node.close()));
+  }
+
+  /** The `platform` option for a client of this cluster. */
+  get clientPlatform(): { readonly clock: Clock; readonly random: Random; readonly dial: Dial } {
+    return {
+      clock: this.#clock,
+      random: this.#simulation.random.stream('clients'),
+      dial: this.#network.dial,
+    };
   }
 
   /** The leader with the highest term. */
@@ -92,7 +103,8 @@ export class VirtualCluster {
     await outcome;
   }
 
-  async #open(id: string, options: Partial<Options>): Promise<Node> {
+  /** Opens a replica on this network. The caller must add it to `nodes`, or close it. */
+  async open(id: string, options: Partial<Options>): Promise<Node> {
     return RaftNode.open<number, number, string, number>({
       id,
       storage: memoryStorage(),
