@@ -59,6 +59,8 @@ export type ReadFailedReason =
   | RequestFailureReason
   /** On the replica that served a client, `query` or a codec threw. */
   | 'query-failed'
+  /** The answer exceeds the replica's frame size. */
+  | 'too-large'
   /** The replica has not applied everything that this client has already seen. */
   | 'behind'
   /** The replica cannot catch up, because its disk is nearly full. */

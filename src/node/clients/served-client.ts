@@ -1,12 +1,11 @@
 import {
-  encodeOutcome,
   failed,
   isExtendedVersion,
   type RequestOutcome,
 } from '../../common/client-protocol/client-answer.ts';
 import { isSerializableError } from '../../common/client-protocol/client-failure.ts';
 import { type ClientRequest, decodeClientRequest } from '../../common/client-protocol/client-request.ts';
-import { NotLeader, OutcomeUnknown, Overloaded, ProposalDropped, ReadFailed } from '../../common/errors.ts';
+import { NotLeader, Overloaded, ProposalDropped, ReadFailed } from '../../common/errors.ts';
 import { SignalWatchers } from '../../common/requests/abort-signal.ts';
 import { AwaitingCaller, type Caller } from '../../common/requests/caller.ts';
 import type { ProposeOptions } from '../../common/requests/request.ts';
@@ -14,12 +13,14 @@ import type { SessionOutcome } from '../../common/sessions/session-outcome.ts';
 import type { SessionId, Unstamped } from '../../common/sessions/session-record.ts';
 import { isInstance, messageOf } from '../../platform/thrown-value.ts';
 import type { ChannelOwner, ClientChannel } from '../../transport/client-channel.ts';
-import { defaultFrameBytesMax } from '../../transport/frame.ts';
+import type { ReadRecipient } from '../requests/queued-read.ts';
 import type { ServedReadOptions } from '../requests/read-queue.ts';
 import { parseSessionToken } from '../sessions/session-token.ts';
+import { AnswerQueue } from './answer-queue.ts';
+import { QueryPacer } from './query-pacer.ts';
 import type { ServingNode } from './serving-node.ts';
 
-/** The maximum number of in-flight requests per client. */
+/** The maximum number of requests per client that are in flight, or whose answers wait to be sent. */
 const REQUESTS_MAX = 8192;
 /**
  * The maximum total size of the in-flight requests of all clients. A request of any size is accepted if it is
@@ -27,31 +28,38 @@ const REQUESTS_MAX = 8192;
  */
 const REQUEST_BYTES_MAX = 64 * 1024 * 1024;
 /**
- * The maximum total size of the answers queued for one client. If nothing is queued, one answer may exceed
- * this, up to the transport's frame size limit.
+ * The maximum total size of the answers waiting for one client, beyond which an answer to a read is replaced by
+ * `Overloaded`. Only asynchronous queries that were all running at the same time can produce this much.
  */
-const ANSWER_BYTES_MAX = 16 * 1024 * 1024;
+const ANSWER_BYTES_MAX = 1024 * 1024 * 1024;
+/** A client is disconnected if this many refusals wait for it, in addition to the answers to its requests. */
+const REFUSALS_MAX = 128 * 1024;
 
 type RequestOf<Kind extends ClientRequest['kind']> = Extract<ClientRequest, { readonly kind: Kind }>;
 
-type Finish = (outcome: RequestOutcome) => void;
-
 /**
- * The server side of one client connection. It limits the number and size of in-flight requests and the size
- * of queued answers, which bounds the resources that a client can consume.
+ * The server side of one client's channel. It limits the number and size of in-flight requests. While the
+ * client's answers are waiting to be sent, it defers the client's queries and commands, so that it never has
+ * to drop an answer (docs/decisions/0022).
  */
 export class ServedClient implements ChannelOwner {
+  readonly pacer: QueryPacer;
   readonly #node: ServingNode;
   readonly #channel: ClientChannel;
   /** Aborted when the connection closes, which ends the client's pending requests. */
   readonly #disconnect = new AbortController();
   readonly #signal = this.#disconnect.signal;
+  readonly #answers: AnswerQueue;
+  /** The commands that arrived while answers were waiting to be sent. */
+  readonly #deferred: DeferredCommand[] = [];
   #isDisconnected = false;
   #inFlight = 0;
 
   constructor(node: ServingNode, channel: ClientChannel) {
     this.#node = node;
     this.#channel = channel;
+    this.#answers = new AnswerQueue(node.clock, channel, { tooLarge, onDrained: () => this.#onDrained() });
+    this.pacer = new QueryPacer(node.clock, () => node.reads.resumeHeld());
     // Register this abort watcher before any request registers its own, so that `#isDisconnected` is already
     // set when a disconnect aborts the requests. The watcher also keeps the abort signal's listener
     // installed, which would otherwise be added and removed with each request.
@@ -62,11 +70,17 @@ export class ServedClient implements ChannelOwner {
     });
   }
 
+  /** Whether the client's queries must wait. */
+  get holdsQueries(): boolean {
+    return this.#answers.isCongested || this.pacer.isExhausted;
+  }
+
   receive(message: Uint8Array): void {
     const { head, request } = decodeClientRequest(message);
     const refused = this.#overload(message.length);
     if (refused !== null) {
-      this.#sendOutcome(head.id, request.kind, failed(refused));
+      if (this.#answers.length < REQUESTS_MAX + REFUSALS_MAX) this.#sendOutcome(head.id, failed(refused));
+      else this.#channel.close('the client is not reading its answers');
       return;
     }
     this.#inFlight += 1;
@@ -79,26 +93,65 @@ export class ServedClient implements ChannelOwner {
       forward: true,
       appliedIndexMin: head.appliedIndexMin,
     };
-    const accepted = { id: head.id, kind: request.kind, bytes: message.length };
-    if (request.kind === 'command') this.#propose(request, options, accepted);
-    else this.#handle(request, options, (outcome) => this.finish(accepted, outcome));
+    const accepted = { id: head.id, bytes: message.length };
+    if (request.kind === 'read') this.#read(request, options, accepted);
+    else if (request.kind !== 'command') {
+      const outcome =
+        request.kind === 'open-session'
+          ? this.#openSession(options)
+          : this.#closeSession(request.session, options);
+      outcome.catch(failed).then((settled) => this.finish(accepted, settled));
+    } else if (this.#answers.isCongested) {
+      this.#deferred.push({ request, accepted, deadline: this.#node.clock.now() + head.timeoutMs });
+    } else this.#propose(request, options, accepted);
   }
 
   /** Sends the outcome of a request to the client. Must be called exactly once per accepted request. */
-  finish({ id, kind, bytes }: AcceptedRequest, outcome: RequestOutcome): void {
+  finish({ id, bytes }: AcceptedRequest, outcome: RequestOutcome): void {
     this.#inFlight -= 1;
     this.#node.requestBytes -= bytes;
-    if (!this.#isDisconnected) this.#sendOutcome(id, kind, outcome);
+    if (!this.#isDisconnected) this.#sendOutcome(id, outcome);
+  }
+
+  /** Encodes the answer of a query. */
+  answered(answer: unknown): RequestOutcome {
+    const { bytes } = this.#answers;
+    if (bytes >= ANSWER_BYTES_MAX)
+      return failed(
+        new Overloaded('queued-bytes', `${bytes} bytes of answers are already waiting for this client`),
+      );
+    try {
+      return { kind: 'answered', payload: this.#node.answers.encode(answer) };
+    } catch (error) {
+      return readFailure(error);
+    }
   }
 
   closed(reason: string): void {
     this.#disconnect.abort(reason);
     this.#node.channels.delete(this.#channel);
+    this.#answers.close();
+    for (const { accepted } of this.#deferred.splice(0)) this.#node.requestBytes -= accepted.bytes;
+    this.#node.reads.resumeHeld();
+  }
+
+  #onDrained(): void {
+    this.pacer.reset();
+    this.#node.reads.resumeHeld();
+    const now = this.#node.clock.now();
+    for (const { request, accepted, deadline } of this.#deferred.splice(0)) {
+      const timeoutMs = Math.ceil(deadline - now);
+      if (timeoutMs > 0) this.#propose(request, { timeoutMs, signal: this.#signal, forward: true }, accepted);
+      else {
+        const why = 'the command timed out while earlier answers were being sent to this client';
+        this.finish(accepted, failed(new Overloaded('queued-bytes', why)));
+      }
+    }
   }
 
   #overload(bytes: number): Overloaded | null {
     const { requestBytes } = this.#node;
-    if (this.#inFlight >= REQUESTS_MAX) {
+    if (this.#inFlight + this.#answers.length >= REQUESTS_MAX) {
       return new Overloaded('pending-requests', `this client already has ${REQUESTS_MAX} requests in flight`);
     }
     if (requestBytes === 0 || requestBytes + bytes <= REQUEST_BYTES_MAX) return null;
@@ -106,20 +159,6 @@ export class ServedClient implements ChannelOwner {
       'queued-bytes',
       `the client requests in flight already total ${requestBytes} bytes`,
     );
-  }
-
-  /**
-   * Handles any client request except a command. Reads chain as few promises as possible onto the one that
-   * `node.read` returns, because extra promises are costly at high request rates.
-   */
-  #handle(
-    request: Exclude<ClientRequest, RequestOf<'command'>>,
-    options: ProposeOptions & ServedReadOptions,
-    finish: Finish,
-  ): void {
-    if (request.kind === 'read') this.#read(request, options, finish);
-    else if (request.kind === 'open-session') this.#openSession(options).catch(failed).then(finish);
-    else this.#closeSession(request.session, options).catch(failed).then(finish);
   }
 
   async #openSession(options: ProposeOptions): Promise<RequestOutcome> {
@@ -137,7 +176,7 @@ export class ServedClient implements ChannelOwner {
   #read(
     request: RequestOf<'read'>,
     { timeoutMs, signal, appliedIndexMin }: ServedReadOptions,
-    finish: Finish,
+    accepted: AcceptedRequest,
   ): void {
     const { consistency, maxStalenessMs, query } = request;
     const options = {
@@ -146,21 +185,14 @@ export class ServedClient implements ChannelOwner {
       appliedIndexMin,
       consistency: consistency ?? undefined,
       maxStalenessMs: maxStalenessMs ?? undefined,
+      recipient: new ServedRead(this, accepted),
     };
-    const onFailed = (error: unknown): void => finish(readFailure(error));
+    const onFailed = (error: unknown): void => this.finish(accepted, readFailure(error));
     try {
       const { api, queries } = this.#node;
-      api.read(queries.decode(query), options).then((answer) => finish(this.#answered(answer)), onFailed);
+      api.read(queries.decode(query), options).catch(onFailed);
     } catch (error) {
       onFailed(error);
-    }
-  }
-
-  #answered(answer: unknown): RequestOutcome {
-    try {
-      return { kind: 'answered', payload: this.#node.answers.encode(answer) };
-    } catch (error) {
-      return readFailure(error);
     }
   }
 
@@ -182,24 +214,17 @@ export class ServedClient implements ChannelOwner {
     node.sessions.attempt(record, options, new ServedCommand(this, node, record, accepted));
   }
 
-  #sendOutcome(id: number, kind: ClientRequest['kind'], outcome: RequestOutcome): void {
-    const channel = this.#channel;
-    const index = isExtendedVersion(channel.version) ? this.#node.answeredIndex : undefined;
-    const message = encodeOutcome(id, outcome, index);
-    const waiting = channel.queuedBytes;
-    const bytesMax = waiting === 0 ? defaultFrameBytesMax : ANSWER_BYTES_MAX - waiting;
-    if (message.length <= bytesMax) channel.send(message);
-    else if (waiting > 2 * ANSWER_BYTES_MAX) channel.close('the client is not reading its answers');
-    else {
-      const why = `the answer is too large to send: it has ${message.length} bytes, and ${waiting} bytes are already queued for this client`;
-      const lost =
-        kind === 'read'
-          ? new Overloaded('queued-bytes', why)
-          : new OutcomeUnknown(why, { reason: 'result-unavailable' });
-      channel.send(encodeOutcome(id, failed(lost), index));
-    }
+  #sendOutcome(id: number, outcome: RequestOutcome): void {
+    const index = isExtendedVersion(this.#channel.version) ? this.#node.answeredIndex : undefined;
+    this.#answers.push(id, outcome, index);
   }
 }
+
+/** Sending the request again would not help, so the client must not take either outcome as a reason to retry. */
+const tooLarge = ({ kind }: RequestOutcome, why: string): RequestOutcome =>
+  kind === 'applied'
+    ? { kind: 'refused', reason: 'result-dropped', why }
+    : failed(new ReadFailed(why, { reason: 'too-large' }));
 
 const readFailure = (error: unknown): RequestOutcome =>
   failed(
@@ -211,9 +236,38 @@ const readFailure = (error: unknown): RequestOutcome =>
 /** A client request that the replica has accepted and not yet answered. */
 interface AcceptedRequest {
   readonly id: number;
-  readonly kind: ClientRequest['kind'];
   /** The size of the request message, in bytes. */
   readonly bytes: number;
+}
+
+interface DeferredCommand {
+  readonly request: RequestOf<'command'>;
+  readonly accepted: AcceptedRequest;
+  /** The time at which the client stops waiting for the command. */
+  readonly deadline: number;
+}
+
+/** Sends the answer of a query at once, so that its size is known before the client's next query runs. */
+class ServedRead implements ReadRecipient {
+  readonly #client: ServedClient;
+  readonly #accepted: AcceptedRequest;
+
+  constructor(client: ServedClient, accepted: AcceptedRequest) {
+    this.#client = client;
+    this.#accepted = accepted;
+  }
+
+  get isBusy(): boolean {
+    return this.#client.holdsQueries;
+  }
+
+  onPending(): void {
+    this.#client.pacer.onStarted();
+  }
+
+  onAnswer(answer: unknown): void {
+    this.#client.finish(this.#accepted, this.#client.answered(answer));
+  }
 }
 
 /** Waits for a command on a client's behalf, and converts its outcome to an answer in the client protocol. */

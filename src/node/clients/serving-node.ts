@@ -14,6 +14,8 @@ interface NodeApi extends Pick<AnyNodeParts['sessions'], 'session'> {
 /** The components, codecs and counters that all client connections of one node share. */
 export class ServingNode {
   readonly api: NodeApi;
+  readonly clock: AnyNodeParts['clock'];
+  readonly reads: Pick<AnyNodeParts['reads'], 'resumeHeld'>;
   readonly sessions: AnyNodeParts['sessions'];
   readonly queries: CommandCodec<unknown>;
   readonly answers: CommandCodec<unknown>;
@@ -30,6 +32,8 @@ export class ServingNode {
     options: RaftNodeOptions<unknown, unknown, unknown, unknown>,
   ) {
     this.api = api;
+    this.clock = parts.clock;
+    this.reads = parts.reads;
     this.sessions = parts.sessions;
     this.queries = remoteCodec('queryCodec', options.queryCodec);
     this.answers = remoteCodec('answerCodec', options.answerCodec);

@@ -37,12 +37,23 @@ export interface ReadOwner<Query, Answer> {
   onSettled(read: QueuedRead<Query, Answer>, failure: { readonly error: unknown } | null): void;
 }
 
+/** A remote client that a read is made for, and that may be slow to take answers. */
+export interface ReadRecipient {
+  /** While this is true, the query is not run. The recipient calls `ReadQueue.resumeHeld` afterwards. */
+  readonly isBusy: boolean;
+  /** Called when the query has returned a promise. */
+  onPending(): void;
+  /** Called as soon as the answer exists, before the next query runs. Must not throw. */
+  onAnswer(answer: unknown): void;
+}
+
 interface ReadArguments<Query, Answer> {
   readonly query: Query;
   readonly maxStalenessMs: number | null;
   readonly appliedIndexMin: Index;
   readonly beganAt: number;
   readonly caller: Caller<Answer>;
+  readonly recipient: ReadRecipient | undefined;
 }
 
 /** A caller's query that has not been answered yet. */
@@ -59,6 +70,7 @@ export class QueuedRead<Query, Answer> implements RequestOwner<Answer> {
    * no read index, and until the request is made.
    */
   batch: Batch<Query, Answer> | null = null;
+  readonly recipient: ReadRecipient | undefined;
   readonly #owner: ReadOwner<Query, Answer>;
   readonly #caller: Caller<Answer>;
 
@@ -67,6 +79,7 @@ export class QueuedRead<Query, Answer> implements RequestOwner<Answer> {
     this.maxStalenessMs = args.maxStalenessMs;
     this.appliedIndexMin = args.appliedIndexMin;
     this.beganAt = args.beganAt;
+    this.recipient = args.recipient;
     this.#owner = owner;
     this.#caller = args.caller;
     this.request = new Request<Answer>(owner.timers, limits, this);
@@ -78,6 +91,7 @@ export class QueuedRead<Query, Answer> implements RequestOwner<Answer> {
 
   onSucceeded(answer: Answer): void {
     this.#owner.onSettled(this, null);
+    this.recipient?.onAnswer(answer);
     this.#caller.resolve(answer);
   }
 

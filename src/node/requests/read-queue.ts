@@ -19,7 +19,7 @@ import type { Instruments } from '../observing/instruments.ts';
 import type { ReplicaHandle } from '../replica-handle.ts';
 import type { StateMachine } from '../state-machine.ts';
 import type { ProposalLimits } from './proposal-queue.ts';
-import { type Batch, QueuedRead, type ReadOwner } from './queued-read.ts';
+import { type Batch, QueuedRead, type ReadOwner, type ReadRecipient } from './queued-read.ts';
 import { whyReadsWait } from './why-no-leader.ts';
 
 /** The components that the read queue uses. */
@@ -37,6 +37,7 @@ interface ReadQueueParts {
 export interface ServedReadOptions extends ReadOptions {
   /** The highest index that the client has seen. A `local` read is not answered from an earlier state. */
   readonly appliedIndexMin?: Index | undefined;
+  readonly recipient?: ReadRecipient | undefined;
 }
 
 type ReadLimits = Pick<ProposalLimits, 'timeoutMs' | 'pendingMax'>;
@@ -85,6 +86,8 @@ export class ReadQueue<Query, Answer> {
   readonly #answering = new RenewedSet<QueuedRead<Query, Answer>>();
   /** The reads that are ready to be answered, in order. */
   readonly #due: QueuedRead<Query, Answer>[] = [];
+  /** The reads that were ready while their recipient was busy. */
+  readonly #held: QueuedRead<Query, Answer>[] = [];
   #isContinuationScheduled = false;
   #unsettled = 0;
   #highestQueried: Index = 0;
@@ -149,6 +152,7 @@ export class ReadQueue<Query, Answer> {
         appliedIndexMin: options.appliedIndexMin ?? 0,
         beganAt,
         caller,
+        recipient: options.recipient,
       },
       {
         timeoutMs: options.timeoutMs ?? this.#limits.timeoutMs,
@@ -234,11 +238,23 @@ export class ReadQueue<Query, Answer> {
     for (const read of this.#due) {
       if (answered > 0 && this.#clock.now() - beganAt >= ANSWER_SLICE_MS) break;
       answered += 1;
-      if (read.batch === null) this.#answerLocally(read);
+      if (read.recipient?.isBusy === true && !read.request.settled) this.#held.push(read);
+      else if (read.batch === null) this.#answerLocally(read);
       else this.#answer(read);
     }
     this.#due.splice(0, answered);
-    if (this.#due.length === 0) return;
+    if (this.#due.length > 0) this.#continueLater();
+  }
+
+  /** Tries the reads again whose recipient was busy. */
+  resumeHeld(): void {
+    if (this.#held.length === 0) return;
+    for (const read of this.#held.splice(0)) this.#due.push(read);
+    this.#continueLater();
+  }
+
+  #continueLater(): void {
+    if (this.#isContinuationScheduled) return;
     this.#isContinuationScheduled = true;
     this.#clock.endOfTurn(() => {
       this.#isContinuationScheduled = false;
@@ -265,7 +281,7 @@ export class ReadQueue<Query, Answer> {
     const batches = [...this.#requested.values(), ...this.#unrequested, ...this.#granted];
     const { linearizable, lease } = this.#queued;
     const queued = [
-      ...[linearizable, lease, this.#due].flatMap((reads) => reads.splice(0)),
+      ...[linearizable, lease, this.#due, this.#held].flatMap((reads) => reads.splice(0)),
       ...this.#local,
       ...this.#answering,
     ];
@@ -276,6 +292,7 @@ export class ReadQueue<Query, Answer> {
   #whyWaiting(read: QueuedRead<Query, Answer>): string {
     if (this.#answering.has(read))
       return 'query() was called, and the promise that it returned has not settled';
+    if (read.recipient?.isBusy === true) return 'earlier answers are still being sent to this client';
     const { batch } = read;
     const appliedIndex = this.#applier.readableIndex;
     if (batch !== null && batch.index === null) return whyReadsWait(this.#replica.running);
@@ -353,6 +370,7 @@ export class ReadQueue<Query, Answer> {
       const answer = context.runInAsyncScope(() => this.#stateMachine.query(query));
       if (isPromiseLike(answer)) {
         this.#answering.add(read);
+        read.recipient?.onPending();
         answer.then(
           (value) => request.succeed(value),
           (error: unknown) => request.fail(error),

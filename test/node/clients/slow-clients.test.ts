@@ -1,0 +1,219 @@
+import { afterEach, expect, it } from 'vitest';
+import { type ClientAnswer, decodeClientAnswer } from '../../../src/common/client-protocol/client-answer.ts';
+import {
+  type ClientRequest,
+  encodeClientRequest,
+} from '../../../src/common/client-protocol/client-request.ts';
+import { msgpackCodec, RaftNode, type StateMachine } from '../../../src/index.ts';
+import { nodeRandom } from '../../../src/platform/node-random.ts';
+import { memoryStorage } from '../../../src/storage/index.ts';
+import type { AcceptClient, ChannelOwner, ClientChannel } from '../../../src/transport/client-channel.ts';
+import { memoryNetwork } from '../../../src/transport/index.ts';
+import { ManualClock } from '../manual-clock.ts';
+
+const MiB = 1024 * 1024;
+const codec = msgpackCodec<number>();
+const zeros = Buffer.alloc(5 * MiB);
+
+/** A client whose answers stay in its channel until the test reads them. */
+class ManualClient implements ClientChannel {
+  readonly version = 1002;
+  messageBytesMax: number | undefined;
+  queuedBytes = 0;
+  isClosed = false;
+  readonly #owner: ChannelOwner;
+  readonly #queued: Uint8Array[] = [];
+  #lastId = 0;
+
+  constructor(accept: AcceptClient) {
+    this.#owner = accept(this);
+  }
+
+  send(message: Uint8Array): void {
+    this.#queued.push(message);
+    this.queuedBytes += message.length;
+  }
+
+  close(reason: string): void {
+    this.isClosed = true;
+    this.#owner.closed(reason);
+  }
+
+  request(request: ClientRequest, timeoutMs = 3_600_000): void {
+    this.#lastId += 1;
+    this.#owner.receive(encodeClientRequest({ id: this.#lastId, timeoutMs }, request));
+  }
+
+  query(bytes: number, timeoutMs?: number): void {
+    const query = codec.encode(bytes);
+    this.request({ kind: 'read', consistency: null, maxStalenessMs: null, query }, timeoutMs);
+  }
+
+  takeAnswers(): ClientAnswer[] {
+    this.queuedBytes = 0;
+    return this.#queued
+      .splice(0)
+      .map(decodeClientAnswer)
+      .filter(({ kind }) => kind !== 'news');
+  }
+}
+
+let close: () => Promise<void>;
+afterEach(() => close());
+
+/** Opens a node whose commands and queries return as many bytes as they ask for. */
+async function openNode(answer: (value: Buffer) => unknown = (value) => value) {
+  const clock = new ManualClock();
+  const calls = { apply: 0, query: 0 };
+  const stateMachine: StateMachine<number, unknown, number, unknown> = {
+    apply: (bytes) => {
+      calls.apply += 1;
+      return zeros.subarray(0, bytes);
+    },
+    query: (bytes) => {
+      calls.query += 1;
+      return answer(zeros.subarray(0, bytes));
+    },
+  };
+  const transport = memoryNetwork().transport('a');
+  let accept: AcceptClient;
+  transport.serveClients = (_group, given) => {
+    accept = given;
+  };
+  const run = async (ms = 500): Promise<void> => {
+    for (let turn = 0; turn < 25; turn += 1) {
+      clock.advance(ms / 25);
+      clock.endTurn();
+      await new Promise(setImmediate);
+    }
+  };
+  const node = await RaftNode.open({
+    id: 'a',
+    storage: memoryStorage(),
+    transport,
+    stateMachine,
+    bootstrap: { members: [{ id: 'a', address: 'a' }] },
+    serveClients: true,
+    platform: { clock, random: nodeRandom() },
+  });
+  close = async () => {
+    await Promise.all([node.close(), run()]);
+  };
+  while (node.status().role !== 'leader') await run();
+  const connect = () => new ManualClient(accept);
+  const readAll = async (client: ManualClient): Promise<ClientAnswer[]> => {
+    const answers: ClientAnswer[] = [];
+    for (await run(); client.queuedBytes > 0; await run()) answers.push(...client.takeAnswers());
+    return answers;
+  };
+  const openSession = async (client: ManualClient) => {
+    client.request({ kind: 'open-session' });
+    const [opened] = await readAll(client);
+    if (opened?.kind !== 'session-opened') throw new Error('no session was opened');
+    let sequence = 0;
+    return (bytes: number, timeoutMs?: number): void => {
+      sequence += 1;
+      const command = codec.encode(bytes);
+      client.request(
+        { kind: 'command', session: opened.session, sequence, lowestUnanswered: 1, command },
+        timeoutMs,
+      );
+    };
+  };
+  return { clock, calls, run, connect, readAll, openSession };
+}
+
+const kindsOf = (answers: readonly ClientAnswer[]) => answers.map(({ kind }) => kind);
+
+it.each([
+  ['synchronous', (value: Buffer) => value, 1],
+  ['asynchronous', async (value: Buffer) => value, 8],
+])('%s queries wait while the client is not reading, and each then runs once', async (_, answer, started) => {
+  const { calls, run, connect, readAll } = await openNode(answer);
+  const client = connect();
+  for (let i = 0; i < 12; i += 1) client.query(5 * MiB);
+  await run(60_000);
+  expect(calls.query).toBe(started);
+  expect(kindsOf(await readAll(client))).toEqual(Array(12).fill('answered'));
+  expect(calls.query).toBe(12);
+});
+
+it('a client that is not reading does not delay the queries of another client', async () => {
+  const { connect, readAll } = await openNode();
+  const [slow, other] = [connect(), connect()];
+  for (const client of [slow, slow, slow, other]) client.query(5 * MiB);
+  expect(kindsOf(await readAll(other))).toEqual(['answered']);
+});
+
+it('queries whose promises stay pending do not keep later queries from running', async () => {
+  const { calls, connect, readAll } = await openNode((value) =>
+    value.length > 0 ? value : new Promise(() => {}),
+  );
+  const client = connect();
+  for (let i = 0; i < 500; i += 1) client.query(0);
+  client.query(1);
+  expect(kindsOf(await readAll(client))).toEqual(['answered']);
+  expect(calls.query).toBe(501);
+});
+
+it('all results of concurrent commands arrive, and a later command waits until they have been read', async () => {
+  const { calls, run, connect, readAll, openSession } = await openNode();
+  const client = connect();
+  const propose = await openSession(client);
+  for (let i = 0; i < 5; i += 1) propose(5 * MiB);
+  await run();
+  propose(1);
+  await run();
+  expect(calls.apply).toBe(5);
+  expect(kindsOf(await readAll(client))).toEqual(Array(6).fill('applied'));
+  expect(calls.apply).toBe(6);
+});
+
+it('a deferred request is not executed after its timeout', async () => {
+  const { calls, run, connect, readAll, openSession } = await openNode();
+  const client = connect();
+  const propose = await openSession(client);
+  client.query(5 * MiB);
+  await run();
+  propose(1, 1000);
+  client.query(1, 1000);
+  await run(2000);
+  expect(await readAll(client)).toMatchObject([
+    { kind: 'answered' },
+    { failure: { message: expect.stringContaining('earlier answers are still being sent') } },
+    { failure: { message: expect.stringContaining('the command timed out while earlier answers') } },
+  ]);
+  expect(calls).toEqual({ apply: 0, query: 1 });
+});
+
+it('a closed channel leaves no timer, and its deferred requests are not executed', async () => {
+  const { clock, calls, run, connect, openSession } = await openNode();
+  const client = connect();
+  const propose = await openSession(client);
+  client.query(5 * MiB);
+  await run();
+  propose(1);
+  client.query(1);
+  await run();
+  const timers = clock.timersSet;
+  client.close('gone');
+  await run();
+  // One timer polled the channel, and the other was the timeout of the read.
+  expect(clock.timersSet).toBe(timers - 2);
+  expect(calls).toEqual({ apply: 0, query: 1 });
+});
+
+it("an answer beyond the channel's limit becomes an error that the client does not retry", async () => {
+  const { connect, readAll, openSession } = await openNode();
+  const client = connect();
+  const propose = await openSession(client);
+  client.messageBytesMax = 1000;
+  client.query(900);
+  client.query(1000);
+  expect(await readAll(client)).toMatchObject([
+    { kind: 'answered' },
+    { failure: { code: 'KONTIKI_READ_FAILED', reason: 'too-large' } },
+  ]);
+  propose(1000);
+  expect(await readAll(client)).toMatchObject([{ kind: 'refused', reason: 'result-dropped' }]);
+});
