@@ -1,6 +1,12 @@
 import { type CommandCodec, remoteCodec } from '../common/codec/command-codec.ts';
 import { InvalidOptions } from '../common/errors.ts';
-import { isId, validateCodecs, validateMembers, validatePositiveInteger } from '../common/option-checks.ts';
+import {
+  isId,
+  validateCodecs,
+  validateMembers,
+  validateMethods,
+  validatePositiveInteger,
+} from '../common/option-checks.ts';
 import { type ReadConsistency, validateConsistencyName } from '../common/requests/read-options.ts';
 import type { Clock } from '../platform/clock.ts';
 import { nodeClock } from '../platform/node-clock.ts';
@@ -10,6 +16,7 @@ import type { GroupId } from '../raft/identity.ts';
 import type { BootstrapMember } from '../raft/message.ts';
 import { formatValue, isOptions, platformKey, unknownOptions } from '../raft/option-validation.ts';
 import type { Dial } from '../transport/client-channel.ts';
+import { tcpAddressMistake } from '../transport/tcp/address-mistake.ts';
 import { tcpDial } from '../transport/tcp/dial.ts';
 import { TlsLinks } from '../transport/tcp/tls.ts';
 import { certificatesOf, type TlsOptions } from '../transport/tcp/tls-options.ts';
@@ -106,6 +113,7 @@ export function clientSettings<Command, Result, Query, Answer>(
 ): ClientSettings<Command, Result, Query, Answer> {
   const problems = validateClientOptions(options);
   const certificates = isOptions(options) ? certificatesOf(options.tls, problems) : null;
+  if (problems.length === 0) problems.push(...validateNetwork(options));
   if (problems.length > 0) throw new InvalidOptions(problems);
   const platform = options[platformKey(options)];
   const clock = platform?.clock ?? systemClock;
@@ -204,4 +212,13 @@ function validateClientOptions(options: ClientOptions<unknown, unknown, unknown,
     else problems.push(`${key}: expected { clock, random, dial }, found ${formatValue(platform)}`);
   }
   return problems;
+}
+
+/** Checks that the client can dial at least one member, from which it learns the addresses of the others. */
+function validateNetwork(options: ClientOptions<unknown, unknown, unknown, unknown>): string[] {
+  const key = platformKey(options);
+  const dial = options[key]?.dial ?? null;
+  if (dial !== null) return validateMethods(key, options[key], ['dial']);
+  const mistakes = options.members.map(({ address }) => tcpAddressMistake(address));
+  return mistakes.includes(null) ? [] : mistakes.map((mistake, at) => `members[${at}].address: ${mistake}`);
 }

@@ -1,6 +1,6 @@
 import type { Logger } from 'pino';
 import { InvalidOptions } from '../common/errors.ts';
-import type { RaftNodeOptions } from '../node/options.ts';
+import { type RaftNodeOptions, validateServerOptions } from '../node/options.ts';
 import type { Clock } from '../platform/clock.ts';
 import type { Random } from '../platform/random.ts';
 import type { GroupId, NodeId } from '../raft/identity.ts';
@@ -53,13 +53,7 @@ export function assertValidHostOptions(options: RaftHostOptions): void {
     throw new InvalidOptions([`expected an object of options, found ${formatValue(options)}`]);
   }
   const problems = unknownOptions(options, Object.keys(KNOWN));
-  for (const name of ['storage', 'transport'] as const) {
-    if (typeof options[name]?.open !== 'function') {
-      problems.push(`${name}: expected an object with open(), found ${formatValue(options[name])}`);
-    }
-  }
-  if (options.logger !== undefined && typeof options.logger?.child !== 'function')
-    problems.push('logger: expected an object with child()');
+  problems.push(...validateServerOptions(options));
   if (problems.length > 0) throw new InvalidOptions(problems);
 }
 

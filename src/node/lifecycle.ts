@@ -4,6 +4,7 @@ import type { Incarnation } from '../raft/identity.ts';
 import { StorageRefused } from '../storage/errors.ts';
 import { REGISTRY } from '../storage/log-records.ts';
 import { type Boot, type BootActions, openBoot } from './boot.ts';
+import { startupProblems } from './cluster/address-checks.ts';
 import { quiescentReplica } from './quiescent-replica.ts';
 import type { Replica, ReplicaParts, ReplicaSettings } from './replica.ts';
 import type { PendingRequests } from './requests/pending-requests.ts';
@@ -45,7 +46,8 @@ export class Lifecycle {
     const { transport, storage } = this.#settings;
     const boot = await openBoot(storage, this.#settings, this.#parts.applier, null);
     try {
-      this.#requireAddressToJoin(boot);
+      const problems = startupProblems(this.#settings, boot.core.state);
+      if (problems.length > 0) throw new InvalidOptions(problems);
       await transport.open({
         identity: { ...boot.self, clusterId: boot.instance.identity.clusterId },
         receive: (envelope) => this.#replica.receive(envelope),
@@ -69,16 +71,6 @@ export class Lifecycle {
   /** Stops the replica because of an error. Does nothing if it has already stopped. */
   stop(error: unknown): void {
     this.#stop(asError(error));
-  }
-
-  /** Throws if this replica is to join a cluster but has no address to put in its join request. */
-  #requireAddressToJoin({ core }: Boot): void {
-    const { join, ownAddress, transport } = this.#settings;
-    if (join === null || ownAddress.in(core.state) !== null) return;
-    throw new InvalidOptions([
-      `address: the transport listens on all interfaces (${transport.address}), which is not an address that other replicas can ` +
-        'connect to; set the address at which they can reach this replica',
-    ]);
   }
 
   #begin(boot: Boot): void {

@@ -200,33 +200,14 @@ export function resolveRaftOptions(options: AnyOptions): RaftOptions {
     throw new InvalidOptions([`expected an object of options, found ${formatValue(options)}`]);
   }
   const problems = unknownOptions(options, Object.keys(KNOWN_OPTIONS));
-  if (!isId(options.id)) {
-    problems.push(
-      `id: ${formatValue(options.id)} is not a valid id; expected 1 to 64 characters of A-Z a-z 0-9 . _ -`,
-    );
-  }
-  if (options.group !== undefined && !isId(options.group)) {
-    problems.push(
-      `group: ${formatValue(options.group)} is not a valid id; expected 1 to 64 characters of A-Z a-z 0-9 . _ -`,
-    );
-  }
   problems.push(
-    ...validateMethods('storage', options.storage, ['open']),
-    ...validateMethods('transport', options.transport, [
-      'open',
-      'send',
-      'setPeers',
-      'setIdentity',
-      'stats',
-      'close',
-    ]),
+    ...validateServerOptions(options),
+    ...(options.group === undefined ? [] : validateId('group', options.group)),
     ...validateMethods('stateMachine', options.stateMachine, ['apply', 'query']),
     ...validateSnapshotMethods(options.stateMachine),
     ...validateCodecs(options),
     ...validateServeClients(options),
     ...(options.snapshots === undefined ? [] : validateMethods('snapshots', options.snapshots, ['due'])),
-    ...(options.logger === undefined ? [] : validateMethods('logger', options.logger, ['child'])),
-    ...validatePlatform(platformKey(options), options[platformKey(options)]),
     ...validateBootstrap(options),
     ...validateJoin(options),
     ...validateMetadata(options.metadata),
@@ -267,6 +248,25 @@ export function resolveRaftOptions(options: AnyOptions): RaftOptions {
   if (problems.length === 0) problems.push(...validateMessageSizes(options, raft));
   if (problems.length > 0) throw new InvalidOptions(problems);
   return raft;
+}
+
+/** Validates the options that a `RaftHost` supplies to all of its groups. */
+export function validateServerOptions(
+  options: Pick<AnyOptions, 'id' | 'storage' | 'transport' | 'logger' | 'platform' | 'doors'>,
+): string[] {
+  const transportMethods = ['open', 'send', 'setPeers', 'setIdentity', 'stats', 'close'];
+  return [
+    ...validateId('id', options.id),
+    ...validateMethods('storage', options.storage, ['open']),
+    ...validateMethods('transport', options.transport, transportMethods),
+    ...(options.logger === undefined ? [] : validateMethods('logger', options.logger, ['child'])),
+    ...validatePlatform(platformKey(options), options[platformKey(options)]),
+  ];
+}
+
+function validateId(name: string, id: unknown): string[] {
+  if (isId(id)) return [];
+  return [`${name}: ${formatValue(id)} is not a valid id; expected 1 to 64 characters of A-Z a-z 0-9 . _ -`];
 }
 
 function raftOptionsOf(given: unknown): { readonly raft: RaftOptions; readonly problems: readonly string[] } {

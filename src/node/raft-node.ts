@@ -12,6 +12,7 @@ import type { RaftOptions } from '../raft/options.ts';
 import { NodeParts, REQUEST_TIMEOUT_MS } from './assembly.ts';
 import { ClientService } from './clients/client-service.ts';
 import { ServingNode } from './clients/serving-node.ts';
+import { changedAddressCheck } from './cluster/address-checks.ts';
 import { hostingOf } from './hosting.ts';
 import { channels } from './observing/channels.ts';
 import { EventReporter } from './observing/event-reporter.ts';
@@ -235,7 +236,7 @@ export class RaftNode<Command, Result, Query, Answer>
   async changeMembership(change: RequestedChange, options: MembershipOptions = {}): Promise<Configuration> {
     this.#parts.replica.refuseWhenStopped();
     const { transport } = this.#options;
-    const problems = validateChange(change, (address) => transport.addressMistake?.(address) ?? null);
+    const problems = validateChange(change, changedAddressCheck(transport, this.#parts.replica.lastState));
     if (problems.length > 0) throw new InvalidOptions(problems);
     return this.#parts.membership.change(change, options);
   }

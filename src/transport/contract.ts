@@ -33,8 +33,10 @@ export interface Transport {
   /**
    * Validates an address. Returns a message if no peer could ever be reached at `address`, and otherwise
    * null. If a transport omits this method, every string is a valid address.
+   *
+   * @param from - The address of one peer that has to reach `address`, if that is known.
    */
-  addressMistake?(address: string): string | null;
+  addressMistake?(address: string, from?: string): string | null;
   /**
    * Checks whether `address` leads to this endpoint, and whether other machines could use it too. Call it
    * after `open`. The node uses the result to correct its own address in the cluster configuration. If a

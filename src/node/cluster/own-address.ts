@@ -39,6 +39,11 @@ export class OwnAddress {
     return (bootstrap ?? join ?? []).find((one) => one.id === id)?.address ?? null;
   }
 
+  /** The address from the startup options that this replica advertises. Null if it advertises another. */
+  get explicit(): string | null {
+    return this.#settings.transport.listensEverywhere === true ? this.specified : this.#settings.address;
+  }
+
   /** Returns the address to advertise, or null if there is none. */
   in(state: RaftState): string | null {
     return this.#confirmed !== null && this.#confirmed === configuredAddress(state)

@@ -1,7 +1,7 @@
 import { createServer, type Server, type Socket } from 'node:net';
 import type { GroupId } from '../../raft/identity.ts';
 import type { Envelope } from '../../raft/message.ts';
-import { formatAddress, isWildcard, parseAddress } from '../address.ts';
+import { formatAddress, isWildcard } from '../address.ts';
 import type { AcceptClient } from '../client-channel.ts';
 import type {
   FoundBy,
@@ -19,6 +19,7 @@ import { type Lane, laneOf } from '../lane.ts';
 import { PeerTable } from '../peer-table.ts';
 import { type TcpSettings, type TcpTransportOptions, tcpSettings } from '../tcp-settings.ts';
 import { encodeInPieces } from '../wire.ts';
+import { tcpAddressMistake } from './address-mistake.ts';
 import { TcpContext } from './context.ts';
 import { TcpInbound } from './inbound.ts';
 import type { LinkTarget, TcpLink } from './link.ts';
@@ -166,9 +167,8 @@ class TcpEndpoint implements TcpTransport {
     return [...this.#inbound.values()].flatMap(({ caller }) => caller ?? []);
   }
 
-  addressMistake(address: string): string | null {
-    const parsed = parseAddress(address);
-    return typeof parsed === 'string' ? parsed : null;
+  addressMistake(address: string, from?: string): string | null {
+    return tcpAddressMistake(address, from);
   }
 
   whyUnreachable(id: string): string | null {
