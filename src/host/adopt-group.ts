@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 import type { Disk } from '../platform/disk.ts';
+import type { Random } from '../platform/random.ts';
 import type { ClusterId, GroupId, NodeId } from '../raft/identity.ts';
 import { openDirectory, SEGMENT_BYTES } from '../storage/disk/file-storage.ts';
 import type { FileStorageInstance } from '../storage/disk/file-storage-instance.ts';
@@ -7,7 +8,7 @@ import { noScrub } from '../storage/disk/log/scrub.ts';
 import { type IdentityRecord, readIdentity } from '../storage/disk/metadata/identity-file.ts';
 import { nodeStoragePlatform, type StoragePlatform } from '../storage/disk/storage-platform.ts';
 import { RecoveryRefused, StorageRefused } from '../storage/errors.ts';
-import { type LogRecord, REGISTRY } from '../storage/log-records.ts';
+import { type LogRecord, newLogName, REGISTRY } from '../storage/log-records.ts';
 import { namesIn, removeAll, removeFolder } from '../storage/offline/folder-tree.ts';
 import { initialStateOf, writeInitialState } from '../storage/offline/new-cluster.ts';
 import { withLocks } from '../storage/offline/recover-cluster.ts';
@@ -84,7 +85,7 @@ export async function adoptGroup(options: AdoptOptions): Promise<AdoptedGroup> {
     await removeFolder(platform.disk, scratch);
     const adopted = await withCopy(made, member, { platform, scratch, signal, group: undefined }, (copy) =>
       withHostStorage(into, hostIdentity, platform, (storage) =>
-        adopt(copy, { storage, into, replace, signal }),
+        adopt(copy, { storage, into, replace, signal, random: platform.random }),
       ),
     );
     await removeSource(platform.disk, made);
@@ -142,10 +143,11 @@ async function adopt(
     readonly storage: FileStorageInstance;
     readonly into: string;
     readonly replace: boolean;
+    readonly random: Random;
     readonly signal: AbortSignal | undefined;
   },
 ): Promise<AdoptedGroup> {
-  const { storage, into, replace, signal } = to;
+  const { storage, into, replace, signal, random } = to;
   const { held, identity } = copy;
   const { group, hardState, configuration } = held;
   const { id, incarnation, clusterId } = identity;
@@ -173,7 +175,7 @@ async function adopt(
       `${into} already holds group ${group}. Set the replace option to delete its data for that group and adopt this one`,
     );
   }
-  const log = registry.isTaken(group) || hasUnregisteredLog ? registry.freeName(group) : group;
+  const log = registry.isTaken(group) || hasUnregisteredLog ? newLogName(group, random) : group;
   const record: LogRecord = { group, log, use: 'live', incarnation, clusterId };
   await registry.append([{ ...record, use: 'gone' }]);
   const beginning = initialStateOf(copy, { term: hardState.term, signal });

@@ -7,7 +7,7 @@ import type {
   StorageInstance,
   StorageStats,
 } from '../storage/contract.ts';
-import type { StorageFailed } from '../storage/errors.ts';
+import { StorageFailed } from '../storage/errors.ts';
 import type { LogRecord } from '../storage/log-records.ts';
 import { DEFAULT_GROUP, type SharedInstance } from './shared-instance.ts';
 
@@ -22,7 +22,10 @@ export interface GroupInstanceActions {
 
 /** One group's view of an open shared storage. */
 export class GroupInstance implements StorageInstance {
-  readonly failed: Promise<StorageFailed>;
+  #resolveFailed: (failure: StorageFailed) => void = () => {};
+  readonly failed = new Promise<StorageFailed>((resolve) => {
+    this.#resolveFailed = resolve;
+  });
   readonly #shared: SharedInstance;
   readonly #log: LogStorage;
   readonly #actions: GroupInstanceActions;
@@ -43,7 +46,9 @@ export class GroupInstance implements StorageInstance {
     this.#actions = actions;
     this.#boot = shared.storage.identity.boot;
     this.#statsBefore = shared.storage.stats();
-    this.failed = log.failed === undefined ? shared.failed : Promise.race([shared.failed, log.failed]);
+    log.failed?.then(this.#resolveFailed);
+    if (shared.failure === null) shared.failureListeners.add(this.#resolveFailed);
+    else this.#resolveFailed(shared.failure);
   }
 
   get identity(): StorageIdentity {
@@ -60,6 +65,8 @@ export class GroupInstance implements StorageInstance {
   async adoptCluster(clusterId: ClusterId): Promise<void> {
     const { group, clusterId: known } = this.#record;
     if (known === clusterId) return;
+    // The group may have been removed since, and the record would bring it back.
+    if (this.#closing !== null) throw new StorageFailed(`the log of group ${group} is closed`);
     if (known !== null) throw new Error(`group ${group} belongs to cluster ${known}, not to ${clusterId}`);
     const record = { ...this.#record, clusterId };
     await this.#shared.registry.append([record]);
@@ -102,6 +109,7 @@ export class GroupInstance implements StorageInstance {
 
   async #close(): Promise<void> {
     this.#actions.closed();
+    this.#shared.failureListeners.delete(this.#resolveFailed);
     if (this.#shared.failure === null) await this.#shared.storage.closeLog?.(this.#record.log);
   }
 }

@@ -1,8 +1,15 @@
+import type { Clock, TimerHandle } from '../platform/clock.ts';
 import type { GroupId, Incarnation } from '../raft/identity.ts';
-import type { CommandEntry } from '../raft/log/entry.ts';
+import type { CommandEntry, Index } from '../raft/log/entry.ts';
 import { emptyConfiguration } from '../raft/membership/configuration.ts';
-import type { LogStorage, SnapshotMeta, SnapshotStorage, StorageInstance } from '../storage/contract.ts';
-import { StorageRefused } from '../storage/errors.ts';
+import type {
+  LogStorage,
+  SnapshotMeta,
+  SnapshotStorage,
+  StorageInstance,
+  WriteRequest,
+} from '../storage/contract.ts';
+import { StorageFailed, StorageRefused } from '../storage/errors.ts';
 import {
   type LogRecord,
   type LogRecords,
@@ -10,6 +17,13 @@ import {
   openRegistry,
   REGISTRY,
 } from '../storage/log-records.ts';
+
+/**
+ * A snapshot of the registry holds all records. Up to this many, one is written after every change. Beyond
+ * that, changes are collected for one millisecond per record, so that the snapshots take a fixed share of the
+ * disk's time however many groups there are.
+ */
+const UNPACED_RECORDS_MAX = 64;
 
 /**
  * Records which log of a shared storage each group uses, and each replica's identity: its cluster id, and its
@@ -24,44 +38,56 @@ export class GroupRegistry {
   #log: LogStorage;
   #boot: number;
   readonly #records: LogRecords;
-  /**
-   * The names of logs that may exist without a registry record: those found when the storage was opened, and
-   * those of groups that have no cluster id yet. These names must not be given to a new log.
-   */
-  readonly #unregistered: Set<GroupId>;
+  /** The logs without a record that the storage held when it was opened, or null if it cannot list its logs. */
+  readonly #unregistered: Set<GroupId> | null;
+  /** The forgotten records that the log may still mention, each with the log's last index at the time. */
+  #forgotten: { readonly record: LogRecord; readonly index: Index }[] = [];
   readonly #snapshots: SnapshotStorage;
   /** The registry's latest snapshot, or null if there is none. */
   #snapshot: SnapshotMeta | null;
+  #hasChangedSinceSnapshot = false;
+  /** The snapshot that is being written, or null if there is none. */
+  #snapshotting: Promise<void> | null = null;
+  readonly #clock: Clock | null;
+  #timer: TimerHandle | null = null;
+  #isStopped = false;
   #lastIndex: number;
   #writes = 0;
-  /** The number of writes to the group registry's log that are not durable yet. */
-  #pendingWrites = 0;
-  /**
-   * The running task that writes snapshots of the group registry until the latest one covers the registry's
-   * whole log, or null if no such task is running.
-   */
-  #snapshotting: Promise<void> | null = null;
+  #lastWrite: Promise<void> = Promise.resolve();
+  #resolveFailed: (failure: StorageFailed) => void = () => {};
+  /** Resolves when a write fails. The records in memory may then be ahead of the disk, so it must be reopened. */
+  readonly failed = new Promise<StorageFailed>((resolve) => {
+    this.#resolveFailed = resolve;
+  });
 
-  private constructor(instance: StorageInstance, { log, records, snapshots, snapshot }: OpenedRegistry) {
+  private constructor(
+    instance: StorageInstance,
+    { log, records, snapshots, snapshot }: OpenedRegistry,
+    clock: Clock | null,
+  ) {
+    const { groups } = instance;
     this.#log = log;
     this.#boot = instance.identity.boot;
-    this.#unregistered = new Set(instance.groups);
+    this.#unregistered =
+      groups === undefined ? null : new Set(groups.filter((name) => records.of(name) === null));
     this.#records = records;
     this.#snapshots = snapshots;
     this.#snapshot = snapshot;
+    this.#clock = clock;
     this.#lastIndex = log.recovered.lastIndex;
   }
 
   /**
    * Opens the registry that records each group's log and replica identity in a shared storage.
    *
+   * @param clock - Paces the snapshots of a large registry. Without it they are written at once.
    * @throws StorageRefused (`damaged`) if the registry is damaged, because those identities are then unknown.
    */
-  static async open(instance: StorageInstance): Promise<GroupRegistry> {
+  static async open(instance: StorageInstance, clock: Clock | null = null): Promise<GroupRegistry> {
     const opened = await openRegistry(instance);
     const { damage } = opened.log.recovered;
     if (damage !== null) throw damaged(damage.report);
-    const registry = new GroupRegistry(instance, opened);
+    const registry = new GroupRegistry(instance, opened, clock);
     if (registry.#lastIndex >= opened.first) await registry.#writeSnapshot();
     registry.#watch(instance);
     return registry;
@@ -82,12 +108,18 @@ export class GroupRegistry {
     );
   }
 
-  /**
-   * Returns the registry records of logs that no group needs any longer, and whose disk space has not been
-   * freed yet.
-   */
+  /** Returns the records of the logs that no group needs any longer. */
   unusedLogs(): LogRecord[] {
-    return this.#records.all.filter(({ use }) => use === 'gone');
+    return this.#records.all.filter(({ use }) => use === 'gone' || use === 'cleared');
+  }
+
+  quarantinedOf(group: GroupId): LogRecord[] {
+    return this.#records.quarantinedOf(group);
+  }
+
+  /** Whether any log of this storage has ever been taken out of use. */
+  get hasRetired(): boolean {
+    return this.#records.hasRetired;
   }
 
   /** Whether the registry has a record of a current or former log with this name. */
@@ -95,42 +127,73 @@ export class GroupRegistry {
     return this.#records.of(name) !== null;
   }
 
-  /** Returns a log name for the group that has never been used. */
-  freeName(group: GroupId): GroupId {
-    return this.#records.freeName(group, this.#unregistered);
-  }
-
-  /**
-   * Reserves the name of a log that a group is using but that has no registry record yet, so that `freeName`
-   * never returns it.
-   */
-  reserve(name: GroupId): void {
-    this.#unregistered.add(name);
+  /** Whether the storage may hold a log of this name that has no record, as a standalone node leaves it. */
+  mayBeUnregistered(name: GroupId): boolean {
+    return !this.isTaken(name) && (this.#unregistered?.has(name) ?? true);
   }
 
   /** Appends the records atomically, and resolves once they are durable. */
   async append(records: readonly LogRecord[]): Promise<void> {
     this.#records.apply(records);
+    this.#hasChangedSinceSnapshot = true;
+    await this.#appendEntry(records);
+    this.#scheduleSnapshot();
+  }
+
+  /**
+   * Drops the record of a log that has been erased. The next snapshot makes that durable.
+   *
+   * The record of a log that is named after its group is kept. Such a log may have voted with the storage's
+   * incarnation, and without the record every release would give the group that incarnation again.
+   */
+  forget(record: LogRecord): void {
+    if (record.log === record.group) return;
+    this.#records.forget(record.log);
+    this.#forgotten.push({ record, index: this.#lastIndex });
+    this.#hasChangedSinceSnapshot = true;
+  }
+
+  /** Tests with an empty write whether the storage still works. If it does not, `failed` resolves. */
+  async probe(): Promise<void> {
+    await this.#write({ entries: [] }).catch(() => {});
+  }
+
+  /** Stops scheduling snapshots. */
+  stop(): void {
+    this.#isStopped = true;
+    if (this.#timer !== null) this.#clock?.clearTimer(this.#timer);
+  }
+
+  /** Stops, and writes a last snapshot if one is due. Never rejects. */
+  async close(): Promise<void> {
+    this.stop();
+    await this.#snapshotting;
+    if (this.#hasChangedSinceSnapshot) await this.#writeSnapshot().catch(() => {});
+  }
+
+  #appendEntry(records: readonly LogRecord[]): Promise<void> {
     this.#lastIndex += 1;
     const payload = Buffer.from(JSON.stringify(records));
     const entry: CommandEntry = { kind: 'command', index: this.#lastIndex, term: 1, payload };
-    this.#pendingWrites += 1;
+    // The group registry is stored as a Raft log but holds no elections. Its entries still need a term, so the
+    // first write sets term 1.
+    const first = this.#lastIndex === 1 ? { hardState: { term: 1, votedFor: null } } : {};
+    this.#lastWrite = this.#write({ ...first, entries: [entry] });
+    return this.#lastWrite;
+  }
+
+  async #write(request: Omit<WriteRequest, 'writeId'>): Promise<void> {
+    this.#writes += 1;
     try {
-      await this.#log.write({
-        writeId: this.#nextWriteId(),
-        // The group registry is stored as a Raft log but holds no elections. Its entries still need a term,
-        // so the first write sets term 1.
-        ...(this.#lastIndex === 1 ? { hardState: { term: 1, votedFor: null } } : {}),
-        entries: [entry],
-      });
-    } finally {
-      this.#pendingWrites -= 1;
+      await this.#log.write({ writeId: { boot: this.#boot, sequence: this.#writes }, ...request });
+    } catch (cause) {
+      this.#resolveFailed(
+        cause instanceof StorageFailed
+          ? cause
+          : new StorageFailed('the group registry could not be written', { cause }),
+      );
+      throw cause;
     }
-    // Snapshot the registry, unless a snapshot task is already running. Many groups may be bootstrapped at
-    // once, and one snapshot can cover all their records.
-    this.#snapshotting ??= this.#writeSnapshots().finally(() => {
-      this.#snapshotting = null;
-    });
   }
 
   #watch(instance: StorageInstance): void {
@@ -148,8 +211,10 @@ export class GroupRegistry {
     this.#log = await instance.openLog(REGISTRY, { snapshot: this.#snapshot });
     this.#boot = instance.identity.boot;
     // Replace each entry that the registry's log has lost with one that holds all current registry records.
-    // Replaying the later entries on top of it still gives the same state.
-    const payload = Buffer.from(JSON.stringify(this.#records.all));
+    // Replaying the later entries on top of it still gives the same state. Forgotten records are included,
+    // because an earlier entry may list their logs as live.
+    const records = [...this.#forgotten.map(({ record }) => record), ...this.#records.all];
+    const payload = Buffer.from(JSON.stringify(records));
     let { damage } = this.#log.recovered;
     while (damage !== null) {
       const [hole] = damage.holes;
@@ -160,18 +225,32 @@ export class GroupRegistry {
     this.#watch(instance);
   }
 
-  /**
-   * Writes snapshots of the registry until the latest covers every log entry. An interruption is harmless,
-   * because the log has all the records.
-   */
-  async #writeSnapshots(): Promise<void> {
-    try {
-      while (this.#pendingWrites === 0 && (this.#snapshot?.index ?? 0) < this.#lastIndex)
-        await this.#writeSnapshot();
-    } catch {
-      // Ignore a failure to snapshot the registry: the storage is closed, or has failed and reports that
-      // itself. The snapshot is written the next time the registry is opened.
-    }
+  /** Starts a snapshot now or soon, unless one is already due. One snapshot covers all changes before it. */
+  #scheduleSnapshot(): void {
+    if (
+      this.#isStopped ||
+      this.#snapshotting !== null ||
+      this.#timer !== null ||
+      !this.#hasChangedSinceSnapshot
+    )
+      return;
+    const start = (): void => {
+      this.#timer = null;
+      this.#snapshotting = this.#writeSnapshot().then(
+        () => {
+          this.#snapshotting = null;
+          this.#scheduleSnapshot();
+        },
+        // A failure is harmless, because the log has all the records. The next change tries again.
+        () => {
+          this.#snapshotting = null;
+          this.#hasChangedSinceSnapshot = true;
+        },
+      );
+    };
+    const { size } = this.#records;
+    if (this.#clock === null || size <= UNPACED_RECORDS_MAX) start();
+    else this.#timer = this.#clock.setTimer(size, start);
   }
 
   /**
@@ -180,20 +259,17 @@ export class GroupRegistry {
    */
   async #writeSnapshot(): Promise<void> {
     const before = this.#snapshot;
+    // If records were only forgotten, the new snapshot still needs an index of its own.
+    if (before?.index === this.#lastIndex) await this.#appendEntry([]);
     const at = { index: this.#lastIndex, term: 1, configuration: emptyConfiguration };
-    this.#snapshot = await this.#snapshots.write(at, [Buffer.from(JSON.stringify(this.#records.all))]);
+    const content = Buffer.from(JSON.stringify(this.#records.all));
+    this.#hasChangedSinceSnapshot = false;
+    await this.#lastWrite;
+    this.#snapshot = await this.#snapshots.write(at, [content]);
     if (before === null || before.index <= this.#log.recovered.floor.index) return;
     const { index, term, configuration } = before;
-    await this.#log.write({
-      writeId: this.#nextWriteId(),
-      entries: [],
-      floor: { index, term, configuration },
-    });
-  }
-
-  #nextWriteId(): { readonly boot: number; readonly sequence: number } {
-    this.#writes += 1;
-    return { boot: this.#boot, sequence: this.#writes };
+    await this.#write({ entries: [], floor: { index, term, configuration } });
+    this.#forgotten = this.#forgotten.filter((one) => one.index > index);
   }
 }
 

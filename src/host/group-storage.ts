@@ -2,10 +2,10 @@ import type { Random } from '../platform/random.ts';
 import type { GroupId } from '../raft/identity.ts';
 import type { LogStorage, Storage, StorageInstance, StorageOpenRequest } from '../storage/contract.ts';
 import { StorageFailed, StorageRefused } from '../storage/errors.ts';
-import type { LogRecord } from '../storage/log-records.ts';
+import { type LogRecord, newLogName } from '../storage/log-records.ts';
 import { GroupInstance } from './group-instance.ts';
 import type { GroupRegistry } from './group-registry.ts';
-import type { SharedInstance } from './shared-instance.ts';
+import { DEFAULT_GROUP, type SharedInstance } from './shared-instance.ts';
 import type { SharedStorage } from './shared-storage.ts';
 
 /**
@@ -29,6 +29,8 @@ export class GroupStorage implements Storage {
   readonly #shared: SharedStorage;
   readonly #group: GroupId;
   readonly #random: Random;
+  /** The log that `open` created for a group that the storage did not know, or null if there is none. */
+  #created: GroupId | null = null;
 
   constructor(shared: SharedStorage, group: GroupId, random: Random) {
     this.#shared = shared;
@@ -40,7 +42,7 @@ export class GroupStorage implements Storage {
     const instance = await this.#shared.open();
     const { storage } = instance;
     try {
-      const known = await this.#recordIn(instance.registry);
+      const known = await this.#recordIn(instance);
       if (storage.closeLog === undefined && instance.opened.has(known.log)) {
         // This group's log was opened before, and a storage without `closeLog` cannot reopen a single log.
         // Mark the whole storage as failed instead, so that it is reopened for all groups.
@@ -51,7 +53,7 @@ export class GroupStorage implements Storage {
       const before: LogRecord = { ...known, use: 'gone' };
       if (mustWipe) {
         const created = await this.#newIncarnation(instance.registry, { clusterId: null, before });
-        this.#shared.clear(instance);
+        this.#shared.clear(instance, [before]);
         return await this.#openLog(instance, created, { ...request, isNew: true });
       }
       return await this.#openLog(instance, known, request).catch(async (error: unknown) => {
@@ -70,28 +72,46 @@ export class GroupStorage implements Storage {
         return this.#openLog(instance, created, { ...request, isNew: true });
       });
     } catch (error) {
-      if (error instanceof StorageFailed) instance.fail(error);
+      // The error may concern only this group, as an unreadable snapshot does. The other groups must then not
+      // be made to reopen the storage, least of all at each of this group's retries.
+      if (error instanceof StorageFailed) await instance.registry.probe();
       throw error;
     }
   }
 
   /**
-   * Returns the registry record of the group's log. For a group that is new to this storage, the record
-   * exists only in memory until the group has a cluster id.
+   * Deletes what `open` created, after the node has failed to open. A group that the storage knew before keeps
+   * its data. Never rejects.
    */
-  async #recordIn(registry: GroupRegistry): Promise<LogRecord> {
+  async discard(): Promise<void> {
+    if (this.#created !== null) await this.#shared.discard(this.#group, this.#created).catch(() => {});
+  }
+
+  /**
+   * Returns the registry record of the group's log.
+   *
+   * A new group's log is named after the group and has the storage's incarnation, as a standalone node's does,
+   * and its record exists only in memory until the group has a cluster id. Such a record can never be dropped
+   * (see `GroupRegistry.forget`). So once a log has been retired on this storage, which shows that groups come
+   * and go, new groups get a log name and an incarnation of their own.
+   */
+  async #recordIn({ registry, opened }: SharedInstance): Promise<LogRecord> {
     const group = this.#group;
     const known = registry.find(group);
     if (known !== null) return known;
-    if (registry.isTaken(group)) return this.#newIncarnation(registry, { clusterId: null });
-    registry.reserve(group);
-    return { group, log: group, use: 'live', incarnation: null, clusterId: null };
+    const plain: LogRecord = { group, log: group, use: 'live', incarnation: null, clusterId: null };
+    const isFree = !registry.isTaken(group);
+    if (registry.mayBeUnregistered(group) || (isFree && opened.has(group))) return plain;
+    const isPlain = isFree && (group === DEFAULT_GROUP || !registry.hasRetired);
+    const record = isPlain ? plain : await this.#newIncarnation(registry, { clusterId: null });
+    this.#created = record.log;
+    return record;
   }
 
   async #newIncarnation(registry: GroupRegistry, { before, ...fields }: NewIncarnation): Promise<LogRecord> {
     const group = this.#group;
     const incarnation = Buffer.from(this.#random.bytes(8)).toString('hex');
-    const log = registry.freeName(group);
+    const log = newLogName(group, this.#random);
     const record: LogRecord = { group, log, use: 'live', incarnation, ...fields };
     await registry.append(before === undefined ? [record] : [before, record]);
     return record;
@@ -107,7 +127,8 @@ export class GroupStorage implements Storage {
     // A replica without a cluster id has never voted, so its log can be opened as new. The storage's cluster
     // id is checked too, because a log left by a standalone node has no registry record but belongs to that
     // cluster.
-    const hasNoCluster = record.clusterId === null && storage.identity.clusterId === null;
+    const mayBeStandalone = record.incarnation === null && storage.identity.clusterId !== null;
+    const hasNoCluster = record.clusterId === null && !mayBeStandalone;
     instance.opened.add(record.log);
     const log = await storage.openLog(record.log, { snapshot, isNew: isNew ?? hasNoCluster });
     const isStandaloneLog = record.clusterId === null && !(isEmpty(log) && snapshot === null);

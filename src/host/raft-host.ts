@@ -103,7 +103,7 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
     });
     this.#platform = { clock: sharedTurns(clock), random };
     this.#endpoint = new SharedEndpoint(options.transport, clock);
-    this.#storage = new SharedStorage(options.storage, options.id, (identity) =>
+    this.#storage = new SharedStorage(options.storage, options.id, clock, (identity) =>
       this.#endpoint.setIdentity(identity),
     );
   }
@@ -190,11 +190,12 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
         if (this.#closing !== null && leftBehind.length > 0) this.#isResponsive = false;
       },
     };
+    const storage = new GroupStorage(this.#storage, group, this.#platform.random);
     const nodeOptions = {
       ...(options as RaftNodeOptions<Command, Result, Query, Answer>),
       id: this.id,
       group,
-      storage: new GroupStorage(this.#storage, group, this.#platform.random),
+      storage,
       transport,
       logger: this.#options.logger?.child({ group }) as Logger | undefined,
       platform: this.#platform,
@@ -207,6 +208,7 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
       return node;
     } catch (error) {
       await transport.close();
+      await storage.discard();
       // A closing host takes the storage and the transport away from a group that is still opening. The
       // resulting error would suggest that one of them has failed.
       throw this.#closing === null ? error : new Closed();

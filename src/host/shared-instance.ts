@@ -17,20 +17,17 @@ export const DEFAULT_GROUP: GroupId = 'default';
 export class SharedInstance {
   readonly storage: StorageInstance;
   readonly registry: GroupRegistry;
-  /** The names of the logs that have been opened since the shared storage was last opened. */
+  /** The names of the logs that have been opened, and not deleted, since the storage was last opened. */
   readonly opened = new Set<GroupId>();
   /** The failure that requires every group to reopen the storage, or null if there has been none. */
   failure: StorageFailed | null = null;
-  #resolveFailed: (failure: StorageFailed) => void = () => {};
-  /** Resolves with the error when the shared storage fails and has to be reopened. */
-  readonly failed = new Promise<StorageFailed>((resolve) => {
-    this.#resolveFailed = resolve;
-  });
+  /** The open groups' callbacks for that failure. A promise would keep those of closed groups too. */
+  readonly failureListeners = new Set<(failure: StorageFailed) => void>();
 
   constructor(storage: StorageInstance, registry: GroupRegistry) {
     this.storage = storage;
     this.registry = registry;
-    storage.failed.then((failure) => this.fail(failure));
+    for (const { failed } of [storage, registry]) failed.then((failure) => this.fail(failure));
   }
 
   /**
@@ -65,6 +62,7 @@ export class SharedInstance {
   fail(failure: StorageFailed): void {
     if (this.failure !== null) return;
     this.failure = failure;
-    this.#resolveFailed(failure);
+    this.registry.stop();
+    for (const listener of this.failureListeners) listener(failure);
   }
 }

@@ -1,10 +1,11 @@
+import type { Clock } from '../platform/clock.ts';
 import type { GroupId, NodeId } from '../raft/identity.ts';
 import { emptyConfiguration } from '../raft/membership/configuration.ts';
 import type { Storage, StorageIdentity, StorageSpace } from '../storage/contract.ts';
 import { StorageFailed } from '../storage/errors.ts';
 import type { LogRecord } from '../storage/log-records.ts';
 import { GroupRegistry } from './group-registry.ts';
-import { SharedInstance } from './shared-instance.ts';
+import { DEFAULT_GROUP, SharedInstance } from './shared-instance.ts';
 
 /**
  * A storage shared by the replicas of several groups. It is opened once for all of them, and reopened once
@@ -13,6 +14,7 @@ import { SharedInstance } from './shared-instance.ts';
 export class SharedStorage {
   readonly #storage: Storage;
   readonly #id: NodeId;
+  readonly #clock: Clock;
   readonly #onIdentity: (identity: StorageIdentity) => void;
   readonly #listeners = new Set<(space: StorageSpace) => void>();
   #space: StorageSpace | null = null;
@@ -22,7 +24,8 @@ export class SharedStorage {
   #isClosed = false;
 
   /** @param onIdentity - Called with the storage's identity after each open and whenever it changes. */
-  constructor(storage: Storage, id: NodeId, onIdentity: (identity: StorageIdentity) => void) {
+  constructor(storage: Storage, id: NodeId, clock: Clock, onIdentity: (identity: StorageIdentity) => void) {
+    this.#clock = clock;
     this.#storage = storage;
     this.#id = id;
     this.#onIdentity = onIdentity;
@@ -63,33 +66,57 @@ export class SharedStorage {
   async remove(group: GroupId): Promise<void> {
     const instance = await this.open();
     const { registry, storage } = instance;
-    const known = registry.find(group);
-    // A group without a registry record has data only if a standalone node left its log here. There is
-    // nothing to delete if the storage never joined a cluster, or if the registry already accounts for that
-    // log name.
-    if (known === null && (storage.identity.clusterId === null || registry.isTaken(group))) return;
-    const unregistered = { group, log: group, incarnation: null, clusterId: null };
-    await registry.append([{ ...(known ?? unregistered), use: 'gone' }]);
-    this.identityChanged(instance);
-    await this.clear(instance);
+    // A group without a record may have a log that a standalone node left, or one that has not joined a cluster
+    // yet. An empty `default` log is left alone, because its record would cost the host its cluster id.
+    const hasUnregisteredLog =
+      (storage.identity.clusterId !== null && registry.mayBeUnregistered(group)) ||
+      (group !== DEFAULT_GROUP && instance.opened.has(group) && !registry.isTaken(group));
+    const unregistered: LogRecord = { group, log: group, use: 'live', incarnation: null, clusterId: null };
+    const live = registry.find(group) ?? (hasUnregisteredLog ? unregistered : null);
+    await this.#retire(instance, [...(live === null ? [] : [live]), ...registry.quarantinedOf(group)]);
+  }
+
+  /** Deletes the log that was created for a group whose node then failed to open, unless it is in use. */
+  async discard(group: GroupId, log: GroupId): Promise<void> {
+    const instance = await this.open();
+    const record = instance.registry.find(group);
+    if (record?.log === log && record.clusterId === null) await this.#retire(instance, [record]);
+    // A log without a record has never been written, so it is erased at once and its name can be used again.
+    else if (!instance.registry.isTaken(log))
+      await instance.storage.deleteLog?.(log, () => instance.opened.delete(log));
   }
 
   /**
-   * Frees the disk space of logs that are no longer needed. A log that cannot be cleared now is tried again
-   * when the storage is reopened. Callers need not await the result.
+   * Deletes logs whose records durably say that they are no longer needed. A log that cannot be deleted now is
+   * tried again when the storage is reopened. Never rejects, and callers need not await the result.
    */
-  clear(instance: SharedInstance): Promise<void> {
+  clear(instance: SharedInstance, records: readonly LogRecord[]): Promise<void> {
     this.#clearing = this.#clearing.then(async () => {
-      for (const record of instance.registry.unusedLogs()) await clearLog(instance, record).catch(() => {});
+      for (const record of records) {
+        if (this.#isClosed || instance.failure !== null) return;
+        await clearLog(instance, record).catch(() => {});
+      }
     });
     return this.#clearing;
   }
 
   async close(): Promise<void> {
     this.#isClosed = true;
+    this.#instance?.registry.stop();
     await this.#opening?.catch(() => {});
     await this.#clearing;
+    await this.#instance?.registry.close();
     await this.#instance?.storage.close();
+  }
+
+  async #retire(instance: SharedInstance, records: readonly LogRecord[]): Promise<void> {
+    if (records.length === 0) return;
+    // A log that the storage can delete becomes `cleared` at once, which saves `clearLog` a write.
+    const use = instance.storage.deleteLog === undefined ? 'gone' : 'cleared';
+    const retired = records.map((record): LogRecord => ({ ...record, use }));
+    await instance.registry.append(retired);
+    this.identityChanged(instance);
+    await this.clear(instance, retired);
   }
 
   async #openNext(): Promise<SharedInstance> {
@@ -105,11 +132,18 @@ export class SharedStorage {
       },
     });
     try {
-      const instance = new SharedInstance(storage, await GroupRegistry.open(storage));
+      const instance = new SharedInstance(storage, await GroupRegistry.open(storage, this.#clock));
       await instance.followDefaultGroup();
       this.#instance = instance;
       this.identityChanged(instance);
-      this.clear(instance);
+      // The record of a log that is named after its group outlives the log, and needs no further work.
+      const stored = new Set(storage.groups);
+      const isDone = ({ use, log, group }: LogRecord): boolean =>
+        use === 'cleared' && log === group && !stored.has(log);
+      this.clear(
+        instance,
+        instance.registry.unusedLogs().filter((record) => !isDone(record)),
+      );
       return instance;
     } catch (error) {
       await storage.close().catch(() => {});
@@ -118,12 +152,24 @@ export class SharedStorage {
   }
 }
 
-/**
- * Frees the space of a log that is no longer needed, by replacing all its contents with an empty snapshot.
- * This uses only operations that every storage has. If it is interrupted, it starts over the next time the
- * storage is opened.
- */
-async function clearLog({ storage, registry, opened }: SharedInstance, record: LogRecord): Promise<void> {
+/** Frees the space of a log that is no longer needed. If it is interrupted, it starts over at the next open. */
+async function clearLog(instance: SharedInstance, record: LogRecord): Promise<void> {
+  const { storage, registry, opened } = instance;
+  const cleared: LogRecord = { ...record, use: 'cleared' };
+  if (storage.deleteLog === undefined) {
+    if (record.use === 'gone') await emptyLog(instance, record);
+    return;
+  }
+  // Release 0c3e1e1 opens and writes a log that is `gone`, which it must not do with a partly deleted one.
+  if (record.use === 'gone') await registry.append([cleared]);
+  await storage.deleteLog(record.log, () => {
+    opened.delete(record.log);
+    registry.forget(cleared);
+  });
+}
+
+/** Replaces all contents of a log with an empty snapshot, using only operations that every storage has. */
+async function emptyLog({ storage, registry, opened }: SharedInstance, record: LogRecord): Promise<void> {
   const { log: name } = record;
   // A storage without `closeLog` can open each log only once, so skip a log that has already been opened. It
   // is cleared after the whole storage is reopened.

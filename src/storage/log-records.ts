@@ -1,3 +1,4 @@
+import type { Random } from '../platform/random.ts';
 import type { ClusterId, GroupId, Incarnation } from '../raft/identity.ts';
 import type { Index } from '../raft/log/entry.ts';
 import type { LogStorage, SnapshotMeta, SnapshotStorage, StorageInstance } from './contract.ts';
@@ -21,8 +22,8 @@ export interface LogRecord {
   readonly group: GroupId;
   /**
    * The state of the log. `live`: in use. `aside`: quarantined after its vote or compaction point was lost,
-   * with all data kept. `gone`: no longer needed. `cleared`: no longer needed, and almost all its data is
-   * deleted.
+   * with all data kept. `gone`: no longer needed. `cleared`: no longer needed, and never opened again by any
+   * release. Its data is deleted, or is being deleted.
    */
   readonly use: 'live' | 'aside' | 'gone' | 'cleared';
   /**
@@ -45,15 +46,27 @@ export interface LogRecord {
 export class LogRecords {
   readonly #records = new Map<GroupId, LogRecord>();
   readonly #live = new Map<GroupId, LogRecord>();
+  readonly #aside = new Map<GroupId, LogRecord>();
 
   get all(): LogRecord[] {
     return [...this.#records.values()];
+  }
+
+  get size(): number {
+    return this.#records.size;
+  }
+
+  /** Whether there is a record of a log that is no longer in use. */
+  get hasRetired(): boolean {
+    return this.#records.size > this.#live.size;
   }
 
   apply(records: readonly LogRecord[]): void {
     for (const record of records) {
       const { log, group, use } = record;
       this.#records.set(log, record);
+      if (use === 'aside') this.#aside.set(log, record);
+      else this.#aside.delete(log);
       if (use === 'live') this.#live.set(group, record);
       else if (this.#live.get(group)?.log === log) this.#live.delete(group);
     }
@@ -68,18 +81,24 @@ export class LogRecords {
     return this.#records.get(log) ?? null;
   }
 
-  /**
-   * Returns a log name for the group that has never been used.
-   *
-   * @param unregistered - The names of logs that may exist without a record.
-   */
-  freeName(group: GroupId, unregistered: ReadonlySet<GroupId>): GroupId {
-    for (let generation = 2; ; generation += 1) {
-      const suffix = `.${generation}`;
-      const name = `${group.slice(0, NAME_MAX - suffix.length)}${suffix}`;
-      if (!this.#records.has(name) && !unregistered.has(name)) return name;
-    }
+  /** Returns the records of a group's quarantined logs. */
+  quarantinedOf(group: GroupId): LogRecord[] {
+    return [...this.#aside.values()].filter((record) => record.group === group);
   }
+
+  /** Drops the record of a log that is `cleared`. */
+  forget(log: GroupId): void {
+    this.#records.delete(log);
+  }
+}
+
+/**
+ * Returns a name for a new log of the group. It is never used twice, so that whatever a disk keeps or brings
+ * back of a deleted log cannot be taken for part of a later one.
+ */
+export function newLogName(group: GroupId, random: Random): GroupId {
+  const suffix = `.${Buffer.from(random.bytes(8)).toString('hex')}`;
+  return `${group.slice(0, NAME_MAX - suffix.length)}${suffix}`;
 }
 
 /**

@@ -38,6 +38,8 @@ interface Group {
   entries: Entry[];
   committed?: LogPosition;
   readonly snapshots: MemorySnapshots;
+  /** Set once the log is deleted. Its further operations reject with this error. */
+  failure?: StorageFailed;
 }
 
 /**
@@ -60,7 +62,7 @@ export function memoryStorage(platform: { readonly random?: Random } = {}): Stor
       // The boot number counts opens, so 1 means that the storage was just created or wiped.
       if (state.identity.boot === 1) state.groups.clear();
       state.open = true;
-      return new MemoryInstance(state, state.identity);
+      return new MemoryInstance(state, state.identity, request.isShared === true);
     },
   };
 }
@@ -94,6 +96,7 @@ class MemoryInstance implements StorageInstance {
   /** Never resolves, because a memory storage does no background work. */
   readonly failed = new Promise<never>(() => {});
   readonly #state: MemoryState;
+  readonly #isShared: boolean;
   #identity: StorageIdentity;
   readonly #counts = { writes: 0, blocks: 0, syncs: 0, bytesWritten: 0, rawBytes: 0, pendingWrites: 0 };
   readonly #syncLatency = new Histogram();
@@ -102,7 +105,8 @@ class MemoryInstance implements StorageInstance {
   #failure: StorageFailed | null = null;
   #closing: Promise<void> | null = null;
 
-  constructor(state: MemoryState, identity: StorageIdentity) {
+  constructor(state: MemoryState, identity: StorageIdentity, isShared: boolean) {
+    this.#isShared = isShared;
     this.#state = state;
     this.#identity = identity;
   }
@@ -147,9 +151,20 @@ class MemoryInstance implements StorageInstance {
     if (this.#opened.delete(name)) this.#closed.add(name);
   }
 
+  async deleteLog(name: GroupId, onErased: () => void): Promise<void> {
+    refuseBadName('group', name);
+    await this.closeLog(name);
+    if (this.#failure !== null) throw this.#failure;
+    this.group(name).failure = new StorageFailed(`the log of group ${name} was deleted`);
+    this.#state.groups.delete(name);
+    this.#closed.delete(name);
+    onErased();
+  }
+
   snapshots(name: GroupId): SnapshotStorage {
     refuseBadName('group', name);
-    return this.group(name).snapshots.view(() => this.#failure);
+    const group = this.group(name);
+    return group.snapshots.view(() => this.#failure ?? group.failure ?? null);
   }
 
   stats(): StorageStats {
@@ -191,6 +206,11 @@ class MemoryInstance implements StorageInstance {
     return this.#failure;
   }
 
+  /** Returns the error for a failure of one log, and fails the storage too unless several groups share it. */
+  failLog(why: string): StorageFailed {
+    return this.#isShared ? new StorageFailed(`a log of the memory storage failed: ${why}`) : this.fail(why);
+  }
+
   /** Applies one write in a microtask, in call order. */
   async scheduleWrite(bytes: number, apply: () => void): Promise<void> {
     if (this.#failure !== null) throw this.#failure;
@@ -213,6 +233,7 @@ class MemoryLog implements LogStorage {
   readonly recovered: RecoveredLog;
   readonly #instance: MemoryInstance;
   readonly #group: Group;
+  #ownFailure: StorageFailed | null = null;
 
   constructor(instance: MemoryInstance, group: Group) {
     this.#instance = instance;
@@ -239,7 +260,7 @@ class MemoryLog implements LogStorage {
   }
 
   async read({ from, to, bytesMax }: { from: Index; to: Index; bytesMax: number }): Promise<Entry[]> {
-    if (this.#instance.failure !== null) throw this.#instance.failure;
+    this.#throwIfFailed();
     const { floor, entries } = this.#group;
     const found: Entry[] = [];
     let bytes = 0;
@@ -261,7 +282,13 @@ class MemoryLog implements LogStorage {
     return null;
   }
 
+  #throwIfFailed(): void {
+    const failure = this.#instance.failure ?? this.#group.failure ?? this.#ownFailure;
+    if (failure !== null) throw failure;
+  }
+
   #apply(request: WriteRequest): void {
+    this.#throwIfFailed();
     const group = this.#group;
     const problem = mistakeIn(request, {
       ownTerm: group.hardState.term,
@@ -269,7 +296,8 @@ class MemoryLog implements LogStorage {
       lastIndex: group.floor.index + group.entries.length,
       termAt: (index) => termAt(group, index),
     });
-    if (problem !== null) throw this.#instance.fail(problem);
+    if (problem !== null) this.#ownFailure = this.#instance.failLog(problem);
+    this.#throwIfFailed();
     const { hardState, cutFrom, entries, floor } = request;
     if (hardState !== undefined) group.hardState = hardState;
     if (cutFrom !== undefined) group.entries.length = cutFrom - 1 - group.floor.index;

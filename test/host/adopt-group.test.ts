@@ -103,7 +103,7 @@ it('one group can be restored from its backup without affecting the other groups
   expect(groups.map(({ group, record }) => [group, record?.group, record?.use])).toEqual([
     ['kontiki.groups', undefined, undefined],
     ['orders', 'orders', 'gone'],
-    ['orders.2', 'orders', 'live'],
+    [expect.stringMatching(/^orders\.[0-9a-f]{16}$/), 'orders', 'live'],
     ['users', 'users', 'live'],
   ]);
 

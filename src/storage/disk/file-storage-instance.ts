@@ -1,9 +1,9 @@
 import { Histogram } from '../../metrics/histogram.ts';
+import type { Clock } from '../../platform/clock.ts';
 import type { DirectoryLock } from '../../platform/disk.ts';
 import type { HardState } from '../../raft/effect.ts';
 import type { ClusterId, GroupId } from '../../raft/identity.ts';
 import type { Index } from '../../raft/log/entry.ts';
-import type { Configuration } from '../../raft/membership/configuration.ts';
 import type {
   LogStorage,
   OpenLogOptions,
@@ -13,24 +13,20 @@ import type {
   StorageSpace,
   StorageStats,
 } from '../contract.ts';
-import { type LostPromises, StorageFailed, type StorageRefused } from '../errors.ts';
+import { StorageFailed } from '../errors.ts';
 import { refuseBadName } from '../names.ts';
 import type { FileStorageSettings } from './file-storage-settings.ts';
 import type { GroupLog } from './log/group-log.ts';
 import { Scrub } from './log/scrub.ts';
 import type { Commit, ShardHost } from './log/shard-host.ts';
+import { MetadataEraser, removeSnapshotFolder } from './log-deletion.ts';
 import { type FloorRecord, writeFloor } from './metadata/floor-file.ts';
 import { HardStateFiles } from './metadata/hard-state-file.ts';
 import { type IdentityRecord, seedOf, writeIdentity } from './metadata/identity-file.ts';
 import { WatermarkFile } from './metadata/watermark-file.ts';
-import { classifyLog, type LogClassification } from './recovery/classify-log.ts';
-import { describeVerdict } from './recovery/describe-verdict.ts';
-import { groupsIn, readRecords } from './recovery/group-records.ts';
-import { openGroupLog, reopenGroupLog } from './recovery/open-log.ts';
-import { type OpenedShard, openShard, shardName, shardNumberOf } from './recovery/open-shard.ts';
-import { hardStateOf, type Records, type RefusedVerdict, recover, type Verdict } from './recovery/recover.ts';
-import { latestReadableConfiguration } from './recovery/recovered-log.ts';
-import { asRefusal, damagedLogError, lostIdentityError, refuseMissingCodec } from './refusals.ts';
+import { FoundLogs } from './recovery/found-logs.ts';
+import { reopenGroupLog } from './recovery/open-log.ts';
+import { type OpenedShard, openShard, shardName } from './recovery/open-shard.ts';
 import { SnapshotFiles } from './snapshots/snapshot-files.ts';
 import { SpaceWatch } from './space-watch.ts';
 
@@ -44,11 +40,11 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
   readonly seed: number;
   #identity: IdentityRecord;
   #hardStates: HardStateFiles | null = null;
-  #hasHardState = true;
-  readonly #lostHardStates = new Map<GroupId, string>();
   #marks: WatermarkFile | null = null;
+  #open: OpenFiles | null = null;
   #space: SpaceWatch | null = null;
   readonly #shards: OpenedShard[] = [];
+  /** The logs that are open, being opened or being deleted. */
   readonly #opened = new Set<GroupId>();
   readonly #logs = new Map<GroupId, GroupLog>();
   /** Logs that were opened and then closed again by this instance. */
@@ -56,6 +52,8 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
   #identityWriting: Promise<void> | null = null;
   readonly #scrub: Scrub;
   readonly #snapshots = new Map<GroupId, SnapshotFiles>();
+  /** The removals of snapshot folders that are in progress. */
+  readonly #removals = new Set<Promise<void>>();
   #failure: StorageFailed | null = null;
   #resolveFailed: (failure: StorageFailed) => void = () => {};
   readonly failed = new Promise<StorageFailed>((resolve) => {
@@ -87,10 +85,12 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     const instance = new FileStorageInstance(settings, found, lock);
     try {
       await instance.#openFiles({ isNew });
-      if (isNew) instance.#refuseUnlessEmpty();
-      else await instance.#refuseDamage();
-      instance.#refuseMissingCodec();
-      await instance.#files().hardStates.settle();
+      const { logs, hardStates, marks } = instance.#files();
+      if (isNew) logs.refuseUnlessEmpty();
+      else await logs.refuseDamage();
+      logs.refuseMissingCodec();
+      await hardStates.settle();
+      await marks.freeUnusedSlots();
       for (const { shard } of instance.#shards) await shard.backend.settle();
       const identity = { ...found, boot: found.boot + 1 };
       await writeIdentity(settings.platform.disk, settings.directory, identity);
@@ -116,7 +116,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
    * is then discarded.
    */
   get groups(): GroupId[] {
-    return groupsIn(this.#files(), this.#shards);
+    return this.#files().logs.groups;
   }
 
   /**
@@ -124,7 +124,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
    * null.
    */
   lostHardStateOf(group: GroupId): string | null {
-    return this.#lostHardStates.get(group) ?? null;
+    return this.#files().logs.lostHardStates.get(group) ?? null;
   }
 
   async adoptCluster(clusterId: ClusterId): Promise<void> {
@@ -140,44 +140,58 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     if (this.#failure !== null) throw this.#failure;
     refuseBadName('group', group);
     if (this.#opened.has(group)) throw new Error(`the log of group ${group} is already open`);
-    const used = this.#closedLogs.get(group);
-    if (used !== undefined) return this.#reopenLog(used, options);
     this.#opened.add(group);
-    const { shard, found } = this.#shardOf(group);
-    const classification = await this.#classifyForOpen(group, options).catch((error: unknown) => {
+    const { logs } = this.#files();
+    try {
+      const used = this.#closedLogs.get(group);
+      const log = await (used === undefined ? logs.open(group, options) : this.#reopenLog(used, options));
+      this.#closedLogs.delete(group);
+      this.#logs.set(group, log);
+      if (this.isShared) logs.shardOf(group).shard.compactor.logOpened();
+      return log;
+    } catch (error) {
       this.#opened.delete(group);
-      throw asRefusal(this.#settings.directory, error);
-    });
-    const { verdict, dead } = classification;
-    if (isRefused(verdict)) {
-      this.#opened.delete(group);
-      const affectedGroups = this.isShared ? [group] : this.groups;
-      throw this.#refusal(group, verdict, await this.#lostPromises(affectedGroups));
+      throw error;
     }
-    const log = await openGroupLog(
-      { shard, found, group, label: this.#labelOf(group) },
-      verdict,
-      classification,
-    );
-    if (verdict.kind === 'clean') {
-      // Opening a log normally writes a marker block (the open record) at once. A storage shared by many
-      // groups defers it until the log's first write, so that opening hundreds of logs does not cost one sync
-      // each.
-      if (!this.isShared) await shard.submitFill(() => shard.writeOpenRecords([log]));
-      if (dead !== null) shard.compact(group, dead);
-    }
-    found.release(group);
-    this.#logs.set(group, log);
-    return log;
   }
 
   async closeLog(group: GroupId): Promise<void> {
     const log = this.#logs.get(group);
     if (log === undefined) return;
     await log.idle();
+    if (this.#logs.get(group) !== log) return;
     this.#logs.delete(group);
     this.#closedLogs.set(group, log);
     this.#opened.delete(group);
+  }
+
+  async deleteLog(group: GroupId, onErased: () => void): Promise<void> {
+    refuseBadName('group', group);
+    const { logs, hardStates, marks, eraser } = this.#files();
+    const { shard, found, lostNumbers } = logs.shardOf(group);
+    const log = this.logOf(group);
+    log?.failWith(deleted(group));
+    this.#opened.add(group);
+    for (const map of [this.#logs, this.#closedLogs, lostNumbers]) map.delete(group);
+    await log?.idle();
+    const mayHaveBlocks =
+      hardStates.find(group).kind === 'found' ||
+      marks.find(group).durableNumber > 0 ||
+      found.of(group).length > 0;
+    found.release(group);
+    let onGone = (): void => {};
+    const blocksGone = new Promise<void>((resolve) => {
+      onGone = resolve;
+    });
+    if (mayHaveBlocks) await shard.dropLog(group, onGone);
+    await this.#removeSnapshots(group);
+    const erase = (): Promise<void> =>
+      eraser.erase(group, () => {
+        this.#opened.delete(group);
+        onErased();
+      });
+    if (mayHaveBlocks) blocksGone.then(erase);
+    else await erase();
   }
 
   /** Starts reporting free disk space to the callback. Call it at most once. */
@@ -203,6 +217,10 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
 
   // ---- ShardHost implementation
 
+  get clock(): Clock {
+    return this.#settings.platform.clock;
+  }
+
   get work() {
     return this.#settings.platform.work;
   }
@@ -223,7 +241,11 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     return this.#files().marks;
   }
 
-  failureOf(what: string, cause: unknown): StorageFailed {
+  failLog(what: string, cause: unknown): StorageFailed {
+    return this.isShared ? this.#failureOf(what, cause) : this.fail(what, cause);
+  }
+
+  #failureOf(what: string, cause: unknown): StorageFailed {
     const why = cause instanceof Error ? `: ${cause.message}` : '';
     return new StorageFailed(`${this.#settings.directory}: ${what}${why}`, { cause });
   }
@@ -234,7 +256,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
    */
   fail(what: string, cause: unknown): StorageFailed {
     if (this.#failure === null) {
-      this.#failure = this.failureOf(what, cause);
+      this.#failure = this.#failureOf(what, cause);
       for (const { shard } of this.#shards) shard.rejectQueued(this.#failure);
       if (this.#closing === null) this.#resolveFailed(this.#failure);
     }
@@ -263,10 +285,6 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     this.#files().marks.prepare(group, durableNumber);
   }
 
-  now(): number {
-    return this.#settings.platform.clock.now();
-  }
-
   written(writes: number): void {
     this.#counts.writes += writes;
   }
@@ -292,18 +310,15 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
 
   async #reopenLog(log: GroupLog, { snapshot }: OpenLogOptions): Promise<GroupLog> {
     const { group } = log;
-    this.#opened.add(group);
-    this.#closedLogs.delete(group);
     // Before reopening a closed log, wait for its pending work, such as background copying of its entries out
-    // of old segment files.
+    // of old segment files. Failing the old object keeps more such work from starting.
+    log.failWith(new StorageFailed(`the log of group ${group} is closed`));
     await log.idle();
     await this.#changeIdentity('the new boot number', (identity) => ({
       ...identity,
       boot: identity.boot + 1,
     }));
-    const reopened = await reopenGroupLog(this.#shardOf(group).shard, log, snapshot);
-    this.#logs.set(group, reopened);
-    return reopened;
+    return reopenGroupLog(this.#files().logs.shardOf(group).shard, log, snapshot);
   }
 
   /**
@@ -332,8 +347,8 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     const names = await disk.list(directory);
     // The hard-state files are created before the identity file, so an existing storage without them has lost
     // them. Recreating them empty would wrongly claim that the replica never voted.
-    this.#hasHardState = isNew || (await HardStateFiles.exist(disk, directory));
-    this.#hardStates = this.#hasHardState
+    const hasHardState = isNew || (await HardStateFiles.exist(disk, directory));
+    this.#hardStates = hasHardState
       ? await HardStateFiles.open(disk, directory, this.seed)
       : HardStateFiles.lost();
     this.#marks = await WatermarkFile.open(disk, `${directory}/mark`, this.seed, {
@@ -346,105 +361,11 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
       this.#shards.push(await openShard(shardOptions, this.#marks, this));
     }
     await disk.syncDirectory(directory);
-  }
-
-  /**
-   * Refuses a directory that has data but no identity file. A new storage writes its identity before any
-   * data, so the file must have been lost.
-   */
-  #refuseUnlessEmpty(): void {
-    const { hardStates, marks } = this.#files();
-    const isEmpty = this.#shards.every(({ found }) => found.isEmpty);
-    if (isEmpty && hardStates.isEmpty && marks.groups.length === 0) return;
-    throw lostIdentityError(this.#settings.directory, 'the identity file is missing, but there is a log');
-  }
-
-  async #refuseDamage(): Promise<void> {
-    for (const group of this.groups) {
-      const { verdict } = await this.#classify(group);
-      if (verdict.kind === 'tail-lost') this.#shardOf(group).lostNumbers.set(group, verdict.lost.to);
-      // Refuse the whole storage if a group has lost its vote or compaction point. In a storage shared by
-      // several groups, the others keep working, and only opening that group's log is refused.
-      if (isRefused(verdict) && !(this.isShared && this.#hasHardState))
-        throw this.#refusal(group, verdict, await this.#lostPromises(this.groups));
-    }
-    if (this.#hasHardState || this.#settings.logOnly === true) return;
-    // Both hard-state files are missing. Refuse even though no group has any data, because a replica can vote
-    // without ever storing an entry.
-    throw damagedLogError(this.#settings.directory, bothFilesMissing, { configurations: [] });
-  }
-
-  async #lostPromises(groups: readonly GroupId[]): Promise<Omit<LostPromises, 'what'>> {
-    const configurations: (Configuration | null)[] = [];
-    for (const group of groups) {
-      const { shard, found } = this.#shardOf(group);
-      const classified = await this.#classify(group);
-      const snapshot = await this.#snapshotsOf(group).latest();
-      configurations.push(
-        await latestReadableConfiguration(classified, snapshot, found.intactOf(group), shard),
-      );
-    }
-    return { configurations };
-  }
-
-  #refuseMissingCodec(): void {
-    const { directory, platform } = this.#settings;
-    for (const group of this.groups) {
-      const { lowestNumber } = this.#files().marks.find(group);
-      const blocks = this.#shardOf(group).found.of(group);
-      refuseMissingCodec(blocks, { directory, group, lowestNumber }, platform.work);
-    }
-  }
-
-  async #classify(
-    group: GroupId,
-    { isNew = false }: Pick<OpenLogOptions, 'isNew'> = {},
-  ): Promise<{ verdict: Verdict; records: Records; floor: FloorRecord | null }> {
-    const { directory, platform } = this.#settings;
-    const sources = { disk: platform.disk, directory, seed: this.seed, ...this.#files() };
-    const { records: found, floor } = await readRecords(group, sources, this.#shardOf(group).found);
-    const records: Records = isNew ? { ...found, hardState: { kind: 'none' } } : found;
-    const verdict = recover(records);
-    if (this.#settings.logOnly !== true || verdict.kind !== 'hard-state-lost')
-      return { verdict, records, floor };
-    this.#lostHardStates.set(group, `${this.#labelOf(group)}: ${describeVerdict(verdict)}`);
-    const assumed = { ...records, hardState: hardStateOf(records) };
-    return { verdict: recover(assumed), records: assumed, floor };
-  }
-
-  /**
-   * Determines whether a group's log is intact or damaged, and where it starts.
-   *
-   * @returns that classification, plus `dead`: the log index and block number below which snapshots and
-   *   blocks can be deleted, or null if there is no compaction point.
-   */
-  async #classifyForOpen(
-    group: GroupId,
-    { snapshot, ...options }: OpenLogOptions,
-  ): Promise<LogClassification & { readonly dead: Pick<FloorRecord, 'index' | 'lowestNumber'> | null }> {
-    const { verdict, records, floor } = await this.#classify(group, options);
-    const { found } = this.#shardOf(group);
-    const classification = await classifyLog({
-      verdict,
-      records,
-      floor,
-      liveOf: (numbers) => found.liveOf(group, numbers),
-      snapshot,
-      latest: () => this.#snapshotsOf(group).latest(),
-      damagedAhead: () => this.#snapshotsOf(group).damagedAhead,
-    });
-    if (floor === null) return { ...classification, dead: null };
-    const index = Math.min(floor.index, classification.floor?.index ?? 0);
-    return { ...classification, dead: { index, lowestNumber: floor.lowestNumber } };
-  }
-
-  #refusal(group: GroupId, verdict: RefusedVerdict, lost: Omit<LostPromises, 'what'>): StorageRefused {
-    const what = this.#hasHardState ? describeVerdict(verdict) : bothFilesMissing;
-    return damagedLogError(this.#settings.directory, `${this.#labelOf(group)}: ${what}`, lost);
-  }
-
-  #labelOf(group: GroupId): string {
-    return `shard ${this.#shardNumberOf(group)}, group ${group}`;
+    const files = { disk, directory, seed: this.seed, hardStates: this.#hardStates, marks: this.#marks };
+    const logs = new FoundLogs(settings, { files, shards: this.#shards, hasHardState }, (group) =>
+      this.#snapshotsOf(group),
+    );
+    this.#open = { ...files, logs, eraser: new MetadataEraser(files, this) };
   }
 
   // ---- closing
@@ -454,11 +375,13 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     this.#space?.stop();
     await this.#scrub.stop();
     for (const { shard } of this.#shards) await shard.idle();
+    await this.#open?.eraser.idle();
     this.fail('the storage is closed', undefined);
     // Wait a second time for each storage shard's write queue to empty. New writes are rejected by now, but
     // those submitted during the first wait may still be in flight.
     for (const { shard } of this.#shards) await shard.idle();
     for (const snapshots of this.#snapshots.values()) await snapshots.idle();
+    await Promise.allSettled([...this.#removals, this.#open?.eraser.idle()]);
     await this.#closeFiles();
     await this.#lock.release();
   }
@@ -475,35 +398,51 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
    * store must know of all pending operations in the group's snapshot folder.
    */
   #snapshotsOf(group: GroupId): SnapshotFiles {
-    let snapshots = this.#snapshots.get(group);
-    if (snapshots === undefined) {
-      const directory = `${this.#settings.directory}/snapshots-${group}`;
-      const options = { directory, seed: this.seed, failure: () => this.#failure };
-      snapshots = new SnapshotFiles(this.#settings.platform.disk, options);
-      this.#snapshots.set(group, snapshots);
-    }
+    const known = this.#snapshots.get(group);
+    if (known !== undefined) return known;
+    const failure = (): StorageFailed | null =>
+      this.#failure ?? (this.#snapshots.get(group) === snapshots ? null : deleted(group));
+    const options = { directory: this.#snapshotFolder(group), seed: this.seed, failure };
+    const snapshots: SnapshotFiles = new SnapshotFiles(this.#settings.platform.disk, options);
+    this.#snapshots.set(group, snapshots);
     return snapshots;
   }
 
-  #files(): { readonly hardStates: HardStateFiles; readonly marks: WatermarkFile } {
-    if (this.#hardStates === null || this.#marks === null) throw new Error('the storage is not open yet');
-    return { hardStates: this.#hardStates, marks: this.#marks };
+  /** Fails a group's snapshot store, waits for its operations in flight, and removes its folder. */
+  async #removeSnapshots(group: GroupId): Promise<void> {
+    if (this.#failure !== null) throw this.#failure;
+    const idle = this.#snapshots.get(group)?.idle() ?? Promise.resolve();
+    this.#snapshots.delete(group);
+    const removal = idle.then(() =>
+      removeSnapshotFolder(this.#settings.platform.disk, this.#snapshotFolder(group)),
+    );
+    this.#removals.add(removal);
+    try {
+      await removal;
+    } catch (cause) {
+      throw this.#failureOf(`the snapshots of group ${group} could not be deleted`, cause);
+    } finally {
+      this.#removals.delete(removal);
+    }
   }
 
-  #shardOf(group: GroupId): OpenedShard {
-    const shard = this.#shards[this.#shardNumberOf(group)];
-    if (shard === undefined)
-      throw new Error(`the storage shard that should hold the log of group ${group} is not open`);
-    return shard;
+  #snapshotFolder(group: GroupId): string {
+    return `${this.#settings.directory}/snapshots-${group}`;
   }
 
-  #shardNumberOf(group: GroupId): number {
-    return shardNumberOf(group, this.#settings.shards);
+  #files(): OpenFiles {
+    if (this.#open === null) throw new Error('the storage is not open yet');
+    return this.#open;
   }
 }
 
-const bothFilesMissing = 'both hard-state files are missing, so it is not known how this replica voted';
+interface OpenFiles {
+  readonly hardStates: HardStateFiles;
+  readonly marks: WatermarkFile;
+  readonly logs: FoundLogs;
+  readonly eraser: MetadataEraser;
+}
 
-function isRefused(verdict: Verdict): verdict is RefusedVerdict {
-  return verdict.kind === 'hard-state-lost' || verdict.kind === 'floor-lost';
+function deleted(group: GroupId): StorageFailed {
+  return new StorageFailed(`the log of group ${group} was deleted`);
 }

@@ -41,6 +41,7 @@ export interface ScanOptions {
  * deleted together.
  */
 export interface PinnedFile {
+  /** What deleting the file gains: its size, and an allowance for each deleted log that waits for it to go. */
   readonly bytes: number;
   /**
    * For each Raft group that may still need this log file, the highest number among the group's blocks in the
@@ -86,6 +87,15 @@ export interface Backend {
   flagDamaged(location: BlockLocation): Promise<void>;
   /** Deletes a Raft group's log blocks with numbers below `number`. The deletion may be deferred. */
   dropBelow(group: GroupId, number: number): Promise<void>;
+  /**
+   * Deletes all blocks of a Raft group that is no longer written. The deletion may be deferred. `onGone` is
+   * called once no block of the group is left and no crash can bring one back.
+   *
+   * @returns whether the caller must now call `commitDrops`.
+   */
+  dropGroup(group: GroupId, onGone: () => void): Promise<boolean>;
+  /** Does the part of `dropGroup` that must not overlap with an append. */
+  commitDrops(): Promise<void>;
   /**
    * Returns, oldest first, the files that cannot be deleted because some groups still need blocks in them,
    * although other groups no longer do.

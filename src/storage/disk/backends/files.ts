@@ -17,6 +17,7 @@ import {
   SegmentIndexes,
 } from './segment-index.ts';
 import { type SegmentScan, scanSegment } from './segment-scan.ts';
+import { DroppedGroups, SegmentUsers } from './segment-users.ts';
 import { StrayBytes } from './stray-bytes.ts';
 import { retryOnIoError } from './unreadable.ts';
 
@@ -34,11 +35,7 @@ interface Segment {
   zeroedTo: number;
   /** True if the zeros preallocated at the end of the segment file were left by an earlier process. */
   hasOldZeros: boolean;
-  /**
-   * For each Raft group, the highest number among its log blocks in this segment file, counting damaged
-   * blocks too.
-   */
-  readonly highest: Map<GroupId, number>;
+  readonly users: SegmentUsers;
   /**
    * The headers of the segment's blocks, collected so that its index file can be written later. null if that
    * file already exists or the segment contains damaged bytes.
@@ -96,7 +93,7 @@ export class FilesBackend implements Backend {
    * startup and found intact. `settle` clears their flags.
    */
   readonly #reverified: string[] = [];
-  readonly #lowest = new Map<GroupId, number>();
+  readonly #dropped = new DroppedGroups();
   /** The pending `close` calls of deleted segment files. */
   readonly #closing = new Set<Promise<void>>();
   /**
@@ -230,10 +227,25 @@ export class FilesBackend implements Backend {
   }
 
   async dropBelow(group: GroupId, number: number): Promise<void> {
-    if (number <= (this.#lowest.get(group) ?? 0)) return;
-    this.#lowest.set(group, number);
-    const isDead = (segment: Segment): boolean =>
-      !segment.hasStrayDamage && [...segment.highest].every(([of]) => !this.#mayNeed(of, segment));
+    for (const { users } of this.#segments) users.dropBelow(group, number);
+    await this.#removeUnneeded();
+  }
+
+  async dropGroup(group: GroupId, onGone: () => void): Promise<boolean> {
+    this.#dropped.add(group, this.#segments.filter(({ users }) => users.drop(group)).length, onGone);
+    await this.#removeUnneeded();
+    return this.#segments.at(-1)?.users.isWorthEnding(this.#segments.length) === true;
+  }
+
+  /** Ends the last segment early, so that it can be deleted along with the blocks of dropped groups. */
+  async commitDrops(): Promise<void> {
+    await this.#beginSegment();
+    await this.#removeUnneeded();
+  }
+
+  async #removeUnneeded(): Promise<void> {
+    const isDead = ({ hasStrayDamage, users }: Segment): boolean =>
+      !hasStrayDamage && users.highest.size === 0;
     // The last segment file is never deleted, even if no group needs its blocks: appends go there, and its
     // name prevents segment numbers from being reused.
     const dead = this.#segments.slice(0, -1).filter(isDead);
@@ -245,19 +257,21 @@ export class FilesBackend implements Backend {
       await this.#disk.remove(this.#path(segment.name));
     }
     if (dead.length > 0) await this.#disk.syncDirectory(this.#directory);
+    for (const { users } of dead) this.#dropped.segmentDeleted(users);
   }
 
   /**
    * Returns the segment files that cannot be deleted because some groups still need blocks in them, although
    * other groups no longer do. The last two segments are skipped: the last is still being written, and an
-   * active group may be about to compact away its blocks in the one before.
+   * active group may be about to compact away its blocks in the one before. That one is included if
+   * many dropped groups wait for it.
    */
   pinnedFiles(): PinnedFile[] {
-    return this.#segments.slice(0, -2).flatMap((segment): PinnedFile[] => {
-      const highest = new Map([...segment.highest].filter(([of]) => this.#mayNeed(of, segment)));
-      const isPinned = highest.size < segment.highest.size && !segment.hasStrayDamage;
-      return isPinned ? [{ bytes: segment.size, highest }] : [];
-    });
+    const isLastButOneDue = this.#segments.at(-2)?.users.isWorthEnding(1) === true;
+    return this.#segments
+      .slice(0, isLastButOneDue ? -1 : -2)
+      .filter(({ users, hasStrayDamage }) => users.isPartlyObsolete && !hasStrayDamage)
+      .map(({ users, size }) => ({ bytes: size + users.allowanceBytes, highest: users.highest }));
   }
 
   /** Closes every segment file, even if closing some of them fails. */
@@ -348,10 +362,6 @@ export class FilesBackend implements Backend {
     }
   }
 
-  #mayNeed(group: GroupId, { highest }: Segment): boolean {
-    return (highest.get(group) ?? -1) >= (this.#lowest.get(group) ?? 0);
-  }
-
   /**
    * Removes the zeros preallocated at the end of a segment, and writes its index file. Call it only once the
    * segment is durable and the next segment exists.
@@ -391,7 +401,7 @@ export class FilesBackend implements Backend {
     segment.hasStrayDamage = found.strays.some(({ stray }) => stray === 'damaged');
     for (const block of found.blocks) {
       const { group, number } = block.intact ? block.header : block;
-      segment.highest.set(group, Math.max(number, segment.highest.get(group) ?? 0));
+      segment.users.add(group, Math.max(number, segment.users.highest.get(group) ?? 0));
       if (!block.intact) {
         blocks.push({ intact: false, group, number, torn: block.torn });
         continue;
@@ -431,7 +441,7 @@ export class FilesBackend implements Backend {
 }
 
 function makeSegment(name: string, file: DiskFile, size: number): Segment {
-  const [highest, reads] = [new Map<GroupId, number>(), new Set<Promise<unknown>>()];
+  const [users, reads] = [new SegmentUsers(), new Set<Promise<unknown>>()];
   const known = {
     zeroedTo: 0,
     hasOldZeros: false,
@@ -440,7 +450,7 @@ function makeSegment(name: string, file: DiskFile, size: number): Segment {
     hasStrayDamage: false,
     isDropped: false,
   };
-  return { name, file, size, highest, reads, ...known };
+  return { name, file, size, users, reads, ...known };
 }
 
 function concatBlocks(blocks: readonly SealedBlock[]): Buffer {
@@ -454,7 +464,7 @@ function recordAppended(segment: Segment, blocks: readonly SealedBlock[]): Block
   return blocks.map(({ header, bytes }) => {
     const extent: BlockExtent = { segment, offset: segment.size, length: bytes.length };
     segment.size += bytes.length;
-    segment.highest.set(header.group, header.number);
+    segment.users.add(header.group, header.number);
     segment.headers?.add(header, bytes);
     return { backendLocation: extent };
   });

@@ -26,6 +26,8 @@ const ERASE_BATCH_SIZE = 1000;
  * LevelDB reclaims deleted data late, but compacting more often would rewrite live data for little gain.
  */
 const COMPACT_EACH_BYTES = 32 * 1024 * 1024;
+/** The space of a deleted log with at least this many blocks is freed at once, by a manual compaction. */
+const LARGE_LOG_BLOCKS = 128;
 
 /**
  * Stores blocks in one LevelDB database, keyed by group and block number. LevelDB does not order concurrent
@@ -45,11 +47,13 @@ export class LevelBackend implements Backend {
   #database: Database;
   readonly #seed: number;
   /**
-   * For each Raft group, the block number below which all of its log blocks have been deleted from the
-   * database.
+   * For each Raft group that has deleted blocks since the last manual compaction, the block number below which
+   * all of its blocks are deleted.
    */
   readonly #lowest = new Map<GroupId, number>();
   #bytesSinceCompaction = 0;
+  /** The groups whose deletion is not synced yet, with the callback of each. */
+  readonly #dropped = new Map<GroupId, () => void>();
 
   constructor(platform: Pick<StoragePlatform, 'disk' | 'openDatabase'>, directory: string, seed: number) {
     this.#directory = directory;
@@ -122,6 +126,27 @@ export class LevelBackend implements Backend {
     for (const [of, lowest] of this.#lowest) {
       await this.#database.compactRange?.(makeKey(of, 0), makeKey(of, lowest));
     }
+    this.#lowest.clear();
+  }
+
+  async dropGroup(group: GroupId, onGone: () => void): Promise<boolean> {
+    const range = { gte: makeKey(group, 0), lt: makeKey(group, Number.MAX_SAFE_INTEGER) };
+    const some = await this.#database.keys({ ...range, limit: LARGE_LOG_BLOCKS }).all();
+    await this.#database.clear(range);
+    if (some.length === LARGE_LOG_BLOCKS) await this.#database.compactRange?.(range.gte, range.lt);
+    this.#lowest.delete(group);
+    this.#dropped.set(group, onGone);
+    return true;
+  }
+
+  /** Syncs LevelDB's write-ahead log, which `clear` does not, by deleting keys that no block has. */
+  async commitDrops(): Promise<void> {
+    await this.#database.batch(
+      [...this.#dropped.keys()].map((group) => deletion(makeKey(group, 0))),
+      synced,
+    );
+    for (const onGone of this.#dropped.values()) onGone();
+    this.#dropped.clear();
   }
 
   /**

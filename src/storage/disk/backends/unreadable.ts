@@ -69,6 +69,8 @@ export function quarantineBeforeWrite(found: Backend | null, replace: () => Prom
     readTogether: async (locations) => (current ?? (await replaced())).readTogether(locations),
     flagDamaged: async (location) => current?.flagDamaged(location),
     dropBelow: async (group, number) => (await replaced()).dropBelow(group, number),
+    dropGroup: async (group, onGone) => (await replaced()).dropGroup(group, onGone),
+    commitDrops: async () => (await replaced()).commitDrops(),
     pinnedFiles: () => current?.pinnedFiles() ?? [],
     quarantine: async () => {
       await replaced();

@@ -53,6 +53,10 @@ export class Compression {
     return compressor === null ? null : (raw) => this.#compress(group, compressor, raw);
   }
 
+  forget(group: GroupId): void {
+    this.#backoffs.delete(group);
+  }
+
   async #compress(group: GroupId, compressor: Compressor, raw: Buffer): ReturnType<CompressBody> {
     if (raw.length < COMPRESS_FROM_BYTES) return null;
     const backoff = this.#backoffOf(group);

@@ -42,10 +42,11 @@ export interface LogHost {
   /** The error that made the whole storage unusable, or null while it is healthy. */
   readonly failure: StorageFailed | null;
   fail(what: string, cause: unknown): StorageFailed;
-  /** True if several groups share the storage. A failed read then fails only the affected log. */
-  readonly isShared: boolean;
-  /** Creates a `StorageFailed` error without marking the storage itself as failed. */
-  failureOf(what: string, cause: unknown): StorageFailed;
+  /**
+   * Returns the error for a failure that concerns one log. It also fails the storage, unless several groups
+   * share it.
+   */
+  failLog(what: string, cause: unknown): StorageFailed;
   readonly committedPositions: Pick<WatermarkFile, 'committedOf' | 'saveCommitted'>;
 }
 
@@ -152,6 +153,22 @@ export class GroupLog implements LogStorage {
     return this.failure === null && this.isFloorOnDisk && !isUntouchedDamage && this.holes().length === 0;
   }
 
+  /** Whether the end of the log was found lost, and nothing has been written since. */
+  get hasLostTail(): boolean {
+    return this.#isQueuedDamaged && this.recovered.damage?.end === null;
+  }
+
+  /** Fails this log until it is reopened. The other logs of a shared storage keep working. */
+  fail(what: string, cause: unknown): StorageFailed {
+    return this.failWith(this.#shard.host.failLog(what, cause));
+  }
+
+  failWith(failure: StorageFailed): StorageFailed {
+    this.#ownFailure ??= failure;
+    this.#resolveFailed(this.#ownFailure);
+    return this.#ownFailure;
+  }
+
   write(request: WriteRequest): Promise<void> {
     if (this.#ownFailure !== null) return Promise.reject(this.#ownFailure);
     const queued = this.#queued;
@@ -163,7 +180,7 @@ export class GroupLog implements LogStorage {
         lastIndex: queued.lastIndex,
         termAt: (index) => queued.termAt(index),
       });
-    if (problem !== null) return Promise.reject(this.#shard.host.fail(problem, undefined));
+    if (problem !== null) return Promise.reject(this.fail(problem, undefined));
     const { hardState, cutFrom, entries, floor } = request;
     if (this.#endsDamage(request)) this.#isQueuedDamaged = false;
     if (hardState !== undefined) this.#queuedHardState = hardState;
@@ -174,7 +191,7 @@ export class GroupLog implements LogStorage {
   }
 
   saveCommitted(position: LogPosition): void {
-    this.#shard.host.committedPositions.saveCommitted(this.group, position);
+    if (this.#ownFailure === null) this.#shard.host.committedPositions.saveCommitted(this.group, position);
   }
 
   repair(entries: readonly Entry[]): Promise<RecoveredLog | null> {
@@ -321,16 +338,8 @@ export class GroupLog implements LogStorage {
       if (this.#blockOf(index)?.block.header.number !== header.number) return null;
       const last = header.firstIndex + header.entryCount - 1;
       const what = `${this.label}: block ${header.number}, entries ${header.firstIndex} to ${last}, cannot be read`;
-      throw this.#shard.host.isShared
-        ? this.#failAlone(block, what, cause)
-        : this.#shard.host.fail(what, cause);
+      this.damaged.add(block);
+      throw this.fail(what, cause);
     }
-  }
-
-  #failAlone(block: StoredBlock, what: string, cause: unknown): StorageFailed {
-    this.damaged.add(block);
-    this.#ownFailure ??= this.#shard.host.failureOf(what, cause);
-    this.#resolveFailed(this.#ownFailure);
-    return this.#ownFailure;
   }
 }

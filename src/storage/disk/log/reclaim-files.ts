@@ -48,12 +48,15 @@ export interface ReclaimableShard {
  * numbers above `upTo` then hold every entry after the floor (compaction point), and give the end of the log.
  * Replay applies them last, so they override whatever remains of the old blocks. The gap in the block numbers
  * before them looks the same as in any repaired log (see recover.ts).
+ *
+ * @returns how many logs it examined.
  */
-export async function reclaimFiles(shard: ReclaimableShard): Promise<void> {
+export async function reclaimFiles(shard: ReclaimableShard): Promise<number> {
   const { backend, host } = shard;
-  if (shard.isClosing || host.failure !== null) return;
+  if (shard.isClosing || host.failure !== null) return 0;
   const logOf = (group: GroupId): GroupLog | null => host.logOf(group);
-  for (const group of new Set(backend.pinnedFiles().flatMap(({ highest }) => [...highest.keys()]))) {
+  const groups = new Set(backend.pinnedFiles().flatMap(({ highest }) => [...highest.keys()]));
+  for (const group of groups) {
     if (logOf(group) === null) await backend.dropBelow(group, host.deadBelow(group));
   }
   let remaining = findStragglers(backend.pinnedFiles(), logOf);
@@ -65,6 +68,7 @@ export async function reclaimFiles(shard: ReclaimableShard): Promise<void> {
     for (const [log, lowestNumber] of moved) await backend.dropBelow(log.group, lowestNumber);
     remaining = remaining.filter(({ log }) => isMovable(shard, log) && !moved.has(log));
   }
+  return groups.size;
 }
 
 /**

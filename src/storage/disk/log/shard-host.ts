@@ -1,3 +1,4 @@
+import type { Clock } from '../../../platform/clock.ts';
 import type { Work } from '../../../platform/work.ts';
 import type { HardState } from '../../../raft/effect.ts';
 import type { GroupId } from '../../../raft/identity.ts';
@@ -20,6 +21,7 @@ export interface Commit {
  * owns it.
  */
 export interface ShardHost extends LogHost {
+  readonly clock: Clock;
   readonly work: Work;
   readonly codec: CodecName;
   saveHardState(group: GroupId, hardState: HardState): Promise<void>;
@@ -38,8 +40,6 @@ export interface ShardHost extends LogHost {
    * block (the durability watermark) can then be encoded during the wait.
    */
   prepareWatermark(group: GroupId, durableNumber: number): void;
-  /** Returns the current time in milliseconds, for measuring `Commit.tookMs`. */
-  now(): number;
   written(writes: number): void;
   synced(commit: Commit): void;
 }

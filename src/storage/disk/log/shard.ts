@@ -2,16 +2,16 @@ import type { Work } from '../../../platform/work.ts';
 import type { GroupId } from '../../../raft/identity.ts';
 import type { Entry, Index } from '../../../raft/log/entry.ts';
 import type { LogFloor, RecoveredLog, WriteRequest } from '../../contract.ts';
-import type { StorageFailed } from '../../errors.ts';
+import { StorageFailed } from '../../errors.ts';
 import { validateRepair } from '../../validate-write.ts';
 import type { Backend, BlockLocation } from '../backends/backend.ts';
 import { type SealedBlock, seal, sealPlain } from '../format/block.ts';
 import { Compression } from '../format/compression.ts';
-import type { FloorRecord } from '../metadata/floor-file.ts';
 import { describeHoles } from '../recovery/describe-verdict.ts';
 import { recoveredLog } from '../recovery/recovered-log.ts';
 import { Batch, type Draft, type PendingWrite, pack } from './batch.ts';
 import { CommitMemory } from './commit-memory.ts';
+import { Compactor } from './compactor.ts';
 import type { GroupLog, LogShard } from './group-log.ts';
 import { lastBefore } from './live-blocks.ts';
 import {
@@ -21,7 +21,7 @@ import {
   sealDrafts,
   termBefore,
 } from './next-blocks.ts';
-import { type Fill, type ReclaimableShard, reclaimFiles } from './reclaim-files.ts';
+import type { Fill, ReclaimableShard } from './reclaim-files.ts';
 import type { ShardHost } from './shard-host.ts';
 
 /**
@@ -54,6 +54,7 @@ interface PendingFill {
 export class Shard implements LogShard, ReclaimableShard {
   readonly backend: Backend;
   readonly host: ShardHost;
+  readonly compactor = new Compactor(this);
   readonly #compression: Compression;
   /**
    * The reusable memory in which the batch now being written is encoded. Batches encoded ahead of time
@@ -65,8 +66,6 @@ export class Shard implements LogShard, ReclaimableShard {
   /** The number of write requests in the batch that is currently being written and synced. */
   #inFlight = 0;
   #running: Promise<void> | null = null;
-  #compaction: Promise<void> = Promise.resolve();
-  #isReclaimScheduled = false;
   isClosing = false;
 
   constructor(backend: Backend, host: ShardHost) {
@@ -93,8 +92,10 @@ export class Shard implements LogShard, ReclaimableShard {
     });
   }
 
-  submitRepair(log: GroupLog, entries: readonly Entry[]): Promise<RecoveredLog | null> {
-    return this.submitFill(() => this.#repair(log, entries));
+  async submitRepair(log: GroupLog, entries: readonly Entry[]): Promise<RecoveredLog | null> {
+    const outcome = await this.submitFill(() => this.#repair(log, entries));
+    if (outcome instanceof StorageFailed) throw outcome;
+    return outcome;
   }
 
   submitFill<T>(fill: () => Promise<T>): Promise<T> {
@@ -167,22 +168,10 @@ export class Shard implements LogShard, ReclaimableShard {
     if (sealed.length > 0) await this.#append(sealed);
   }
 
-  /**
-   * Deletes, in the background, the blocks and snapshots that a durable compaction point made obsolete. No
-   * write waits for this, because obsolete data is ignored anyway, and whatever a crash leaves is deleted at
-   * the next open.
-   */
-  compact(group: GroupId, { index, lowestNumber }: Pick<FloorRecord, 'index' | 'lowestNumber'>): void {
-    this.#compaction = this.#compaction.then(async () => {
-      if (this.host.failure !== null) return;
-      try {
-        await this.host.dropSnapshotsBelow(group, index);
-        await this.backend.dropBelow(group, lowestNumber);
-      } catch (cause) {
-        this.host.fail('data made obsolete by a snapshot could not be deleted', cause);
-      }
-    });
-    this.#scheduleReclaim();
+  /** Releases everything that the shard holds of a deleted log. See `Compactor.dropLog`. */
+  async dropLog(group: GroupId, onGone: () => void): Promise<void> {
+    await this.compactor.dropLog(group, onGone);
+    this.#compression.forget(group);
   }
 
   /**
@@ -192,7 +181,7 @@ export class Shard implements LogShard, ReclaimableShard {
   async idle(): Promise<void> {
     this.isClosing = true;
     await this.#running;
-    await this.#compaction;
+    await this.compactor.idle();
   }
 
   /**
@@ -201,21 +190,6 @@ export class Shard implements LogShard, ReclaimableShard {
    */
   rejectQueued(failure: StorageFailed): void {
     for (const job of this.#queue.splice(0)) for (const { reject } of requestsOf(job)) reject(failure);
-  }
-
-  /**
-   * Schedules `reclaimFiles`, which frees mostly obsolete segment files, to run after all pending deletions,
-   * so that it runs once for several compactions.
-   */
-  #scheduleReclaim(): void {
-    if (this.#isReclaimScheduled) return;
-    this.#isReclaimScheduled = true;
-    this.#compaction = this.#compaction.then(async () => {
-      this.#isReclaimScheduled = false;
-      await reclaimFiles(this).catch((cause: unknown) => {
-        this.host.fail('mostly obsolete segment files could not be reclaimed', cause);
-      });
-    });
   }
 
   #enqueue(write: PendingWrite): void {
@@ -303,21 +277,23 @@ export class Shard implements LogShard, ReclaimableShard {
     await this.writeOpenRecords(drafts.map(({ log }) => log));
   }
 
-  async #repair(log: GroupLog, entries: readonly Entry[]): Promise<RecoveredLog | null> {
+  /** Returns a failure that concerns only this log, because throwing it would fail the whole storage. */
+  async #repair(log: GroupLog, entries: readonly Entry[]): Promise<RecoveredLog | StorageFailed | null> {
     const last = entries.at(-1)?.index ?? 0;
     const hole = log.holes().find(({ from, to }) => from <= last && last <= to);
     if (hole === undefined) return null;
     const problem = validateRepair(entries, hole, log.termAt(hole.from - 1));
-    if (problem !== null) throw this.host.fail(problem, undefined);
+    if (problem !== null) return log.fail(problem, undefined);
     await this.writeOpenRecords([log]);
     await this.fill([{ log, entries }]);
     const recovered = await this.#currentStateOf(log);
+    if (recovered instanceof StorageFailed) return recovered;
     log.onRepaired(recovered);
     this.host.written(1);
     return recovered;
   }
 
-  async #currentStateOf(log: GroupLog): Promise<RecoveredLog> {
+  async #currentStateOf(log: GroupLog): Promise<RecoveredLog | StorageFailed> {
     const { hardState, floor, end } = log;
     const holes = log.holes();
     const report = `${log.label}: ${describeHoles(holes, { end, missing: [] })}`;
@@ -326,18 +302,18 @@ export class Shard implements LogShard, ReclaimableShard {
     try {
       return await recoveredLog(this, log.blocks, { hardState, floor, lastIndex, damage });
     } catch (cause) {
-      throw this.host.fail('a configuration of the repaired log cannot be read', cause);
+      return log.fail('a configuration of the repaired log cannot be read', cause);
     }
   }
 
   #append(sealed: readonly NextBlock[]): Promise<void> {
-    const beganAt = this.host.now();
+    const beganAt = this.host.clock.now();
     const prepareWatermarks = (): void => {
       for (const { log, block } of sealed) this.host.prepareWatermark(log.group, block.header.number);
     };
     return this.backend
       .append(sealed.map(blockOf), prepareWatermarks)
-      .then((locations) => this.#onDurable(sealed, locations, this.host.now() - beganAt));
+      .then((locations) => this.#onDurable(sealed, locations, this.host.clock.now() - beganAt));
   }
 
   #onDurable(sealed: readonly NextBlock[], locations: readonly BlockLocation[], tookMs: number): void {
@@ -379,7 +355,7 @@ export class Shard implements LogShard, ReclaimableShard {
     log.floor = floor;
     log.isFloorOnDisk = true;
     if (log.end.index <= index || !agrees) log.end = { number: log.end.number, index, term };
-    this.compact(log.group, { index, lowestNumber });
+    this.compactor.compact(log.group, { index, lowestNumber });
   }
 }
 

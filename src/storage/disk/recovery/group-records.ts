@@ -122,6 +122,17 @@ export class FoundBlocks {
     return this.intactOf(group).filter(({ header }) => live.has(header.number));
   }
 
+  /** Records that blocks which the scan found intact have been damaged since. */
+  markDamaged(group: GroupId, damaged: ReadonlySet<StoredBlock>): void {
+    const checked = this.of(group).map(
+      (block): ScannedBlock =>
+        block.intact && damaged.has(block)
+          ? { intact: false, group, number: block.header.number, torn: false }
+          : block,
+    );
+    this.#byGroup.set(group, checked);
+  }
+
   release(group: GroupId): void {
     this.#byGroup.delete(group);
   }

@@ -5,7 +5,7 @@ import { retryOnIoError } from '../backends/unreadable.ts';
 import { GroupLog } from '../log/group-log.ts';
 import { isHole, lastBefore } from '../log/live-blocks.ts';
 import type { Shard } from '../log/shard.ts';
-import { checkBlock } from '../log/stored-block.ts';
+import { checkBlock, type StoredBlock } from '../log/stored-block.ts';
 import type { FloorRecord } from '../metadata/floor-file.ts';
 import { coveredUpTo, type LogClassification } from './classify-log.ts';
 import { describeHoles, describeLostSnapshot, describeVerdict } from './describe-verdict.ts';
@@ -42,7 +42,7 @@ export async function openGroupLog(
   const coveredDamage =
     covered === null ? {} : { covered: { ...covered, report: `${label}: ${covered.report}` } };
   const failed = (cause: unknown): never => {
-    throw shard.host.fail(`a configuration of group ${group} cannot be read`, cause);
+    throw shard.host.failLog(`a configuration of group ${group} cannot be read`, cause);
   };
   const lost = lostFloor && {
     floor: lostFloor,
@@ -104,29 +104,36 @@ export async function reopenGroupLog(
 ): Promise<GroupLog> {
   const { group, label, blocks, end, hardState, nextNumber, openRecord, isFloorOnDisk } = log;
   const common = { label, blocks, end, nextNumber, openRecord, isFloorOnDisk };
-  if (openRecord !== null && openRecord.cutFrom <= end.index) {
-    // This log had already lost its last entries when it was first opened, and nothing has been written
-    // since. Unless more blocks have become unreadable, reuse the state that was recovered then.
-    if (log.damaged.size === 0) return new GroupLog(shard, group, { ...common, recovered: log.recovered });
-    throw shard.host.fail(`${label}: further blocks of an already damaged log cannot be read`, undefined);
-  }
-  for (const block of log.damaged) {
-    // Reread a block that was unreadable earlier, because that disk error may have been transient.
-    const isReadable = await retryOnIoError(() => checkBlock(block, shard.backend, shard.host.seed)).then(
-      (read) => 'value' in read,
-      () => false,
+  const failed = (cause: unknown): never => {
+    throw shard.host.failLog(`a configuration of group ${group} cannot be read`, cause);
+  };
+  // The blocks with configuration entries are read below, and one that is damaged must not fail every attempt.
+  const suspects = blocks
+    .held()
+    .filter(({ block }) => log.damaged.has(block) || block.header.hasConfiguration);
+  const unreadable = await unreadableAmong(
+    shard,
+    suspects.map(({ block }) => block),
+  );
+  if (log.hasLostTail) {
+    // The damage is reported again, since no write has recorded it. An unreadable block adds to the lost tail.
+    const { floor, damage } = log.recovered;
+    const first = suspects.find(({ block }) => unreadable.has(block))?.firstIndex ?? Number.POSITIVE_INFINITY;
+    const lastIndex = Math.max(floor.index, Math.min(log.recovered.lastIndex, first - 1));
+    const recovered = await recoveredLog(shard, blocks, { hardState, floor, lastIndex, damage }).catch(
+      failed,
     );
-    if (!isReadable) blocks.drop(block, end);
+    blocks.cutFrom(lastIndex + 1);
+    const cut = openRecord && { ...openRecord, cutFrom: lastIndex + 1 };
+    return new GroupLog(shard, group, { ...common, openRecord: cut, recovered });
   }
+  for (const block of unreadable) blocks.drop(block, end);
   const isSnapshotLost = snapshot !== undefined && log.floor.index > (snapshot?.index ?? 0);
   if (isSnapshotLost) blocks.commit(log.floor);
   const covered = isSnapshotLost ? null : coveredOf(log, snapshot ?? null);
   const start = isSnapshotLost || covered !== null ? (snapshot ?? emptyStart) : log.floor;
   const { index, term, configuration } = start;
   const holes = blocks.gaps({ floorIndex: index, lastIndex: end.index }).filter(isHole);
-  const failed = (cause: unknown): never => {
-    throw shard.host.fail(`a configuration of group ${group} cannot be read`, cause);
-  };
   const known: Configuration | null = isSnapshotLost
     ? await latestKnownConfiguration(shard, blocks, { floor: log.floor, end }).catch(failed)
     : null;
@@ -149,6 +156,21 @@ export async function reopenGroupLog(
     isFloorOnDisk: isFloorOnDisk && start === log.floor,
     recovered,
   });
+}
+
+/** Returns those of the blocks that are corrupt or cannot be read. An I/O error is retried, since it may pass. */
+export async function unreadableAmong(
+  shard: Shard,
+  blocks: readonly StoredBlock[],
+): Promise<Set<StoredBlock>> {
+  const unreadable = new Set<StoredBlock>();
+  for (const block of blocks) {
+    const read = await retryOnIoError(() => checkBlock(block, shard.backend, shard.host.seed)).catch(
+      () => ({}),
+    );
+    if (!('value' in read)) unreadable.add(block);
+  }
+  return unreadable;
 }
 
 /**
