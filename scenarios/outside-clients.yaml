@@ -6,6 +6,7 @@
 # its connection does not know the outcome of those commands and resends them in its session. Meanwhile the leader
 # restarts at a new address and all three members are replaced in turn, so none of the originally configured members
 # remains. Finally all replicas lose power at once. That closes no connection, so a client takes up to 8 s to notice.
+# Half of the reads are local. They may be stale, but must never go backwards when a client changes replicas.
 name: outside-clients
 description: External clients keep finding the cluster as its members change, and their retries take effect exactly once.
 
@@ -22,6 +23,7 @@ workload:
   keys: 6
   mix: {read: 3, write: 4, cas: 3}
   outside: all
+  local-reads: true
 
 duration: 45s
 

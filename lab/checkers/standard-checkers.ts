@@ -6,6 +6,7 @@ import { PersistedSurvives } from './durability/persisted-survives.ts';
 import { AcknowledgedWrites } from './history/acknowledged-writes.ts';
 import { ExactlyOnce, type ExactlyOnceOptions } from './history/exactly-once.ts';
 import { Linearizability } from './history/linearizability.ts';
+import { MonotonicReads } from './history/monotonic-reads.ts';
 import { CommitQuorum } from './raft/commit-quorum.ts';
 import { ConfigurationOverlap } from './raft/configuration-overlap.ts';
 import { ElectionSafety } from './raft/election-safety.ts';
@@ -47,6 +48,7 @@ export interface StandardCheckersOptions extends Pick<ExactlyOnceOptions, 'histo
  * | acknowledged-writes   | no acknowledged write is lost or applied twice   | dissertation 6.3 |
  * | exactly-once          | a command retried in a session is applied once   | dissertation 6.3 |
  * | linearizability       | the cluster behaves like a single copy           | Herlihy, Wing    |
+ * | monotonic-reads       | a client's local reads never go backwards        | dissertation 6.4 |
  *
  * `exactly-once` is included only if the clients use sessions. The returned list is ordered for diagnosis:
  * when one step violates several properties, the first violation is the closest to the root cause.
@@ -69,5 +71,6 @@ export function standardCheckers(options: StandardCheckersOptions): Checker[] {
     new AcknowledgedWrites(options.history, options.decodeCommand),
     ...(decodeResult === null ? [] : [new ExactlyOnce({ ...options, decodeResult })]),
     new Linearizability(options.history),
+    new MonotonicReads(options.history),
   ];
 }

@@ -165,7 +165,7 @@ function generateWorkload(
     // reads to every write, so use `each` (one replica per read, in turn) instead.
     ...(random.chance(800) ? { 'reads-at': writesAtEach ? 'each' : 'all' } : {}),
     ...(writesAtEach ? { 'writes-at': 'each' } : {}),
-    ...(random.chance(150) ? { outside: pick(random, ['half', 'all']) } : {}),
+    ...(random.chance(150) ? { outside: pick(random, ['half', 'all']), 'local-reads': true } : {}),
     ...(hasSessions ? { sessions: true, 'lost-answers': `${random.integer(0, 10)}%` } : {}),
   };
 }

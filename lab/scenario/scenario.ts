@@ -148,6 +148,8 @@ export interface WorkloadSpec {
    * client, starting with the first. Default: `none`.
    */
   readonly outside?: 'none' | 'half' | 'all';
+  /** Whether half of the reads of the `outside` clients have `local` consistency. Default: false. */
+  readonly localReads?: boolean;
   /** The periods in which clients only read. Null or undefined means that there are none. */
   readonly quiet?: QuietSpec | null;
 }

@@ -260,6 +260,11 @@ export const sections = {
       .describe(
         'Which clients run as separate processes and use `kontiki/client`, which chooses replicas itself. Each is located next to one machine and shares its network links.',
       ),
+    'local-reads': flag()
+      .default(false)
+      .describe(
+        'Half of the reads of the `outside` clients have `local` consistency. These reads need not be linearizable, but must never go backwards for one client.',
+      ),
     quiet: workloadSettings.quiet,
     timeout: duration({ positive: true })
       .prefault('2s')
@@ -279,7 +284,15 @@ export const sections = {
     overload: workloadSettings.overload,
   })
     .transform(
-      ({ timeout: timeoutMs, overload, quiet, 'reads-at': readsAt, 'writes-at': writesAt, ...rest }) => {
+      ({
+        timeout: timeoutMs,
+        overload,
+        quiet,
+        'reads-at': readsAt,
+        'writes-at': writesAt,
+        'local-reads': localReads,
+        ...rest
+      }) => {
         const {
           'operations-per-second': operationsPerSecond,
           'lost-answers': lostAnswersPerMille,
@@ -294,6 +307,7 @@ export const sections = {
           quiet: quiet ?? null,
           readsAt,
           writesAt,
+          ...(localReads ? { localReads } : {}),
         };
       },
     )

@@ -10,7 +10,10 @@ import type { KvCommand, KvQuery } from './kv.ts';
  */
 export interface ExternalClient {
   propose(command: KvCommand, options: { readonly timeoutMs: number }): Promise<KvResult>;
-  read(query: KvQuery, options: { readonly timeoutMs: number }): Promise<KvResult>;
+  read(
+    query: KvQuery,
+    options: { readonly timeoutMs: number; readonly consistency?: 'local' | undefined },
+  ): Promise<KvResult>;
   close(): Promise<void>;
 }
 

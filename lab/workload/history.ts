@@ -19,7 +19,8 @@ export interface Operation {
 }
 
 export type KvCall =
-  | { readonly kind: 'read'; readonly key: string }
+  /** `isLocal` marks a read with `local` consistency, whose result may be stale. */
+  | { readonly kind: 'read'; readonly key: string; readonly isLocal?: true }
   | { readonly kind: 'write'; readonly key: string; readonly value: number }
   /**
    * Compare-and-set: sets `value` if the current value is `expected`, where null means that the key is

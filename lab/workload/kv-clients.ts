@@ -214,7 +214,15 @@ export class KvClients {
     // If a slow operation has put the client behind its schedule, skip the missed operations instead of
     // sending them in a burst.
     if (client.dueAt < now) client.dueAt = now;
-    client.timer = clock.setTimer(client.dueAt - now, () => this.#begin(client, this.#nextCall()));
+    client.timer = clock.setTimer(client.dueAt - now, () => this.#begin(client, this.#nextCallOf(client)));
+  }
+
+  /** With `localReads`, half of the reads of an external client have `local` consistency. */
+  #nextCallOf({ external }: Client): KvCall {
+    const { random, spec } = this.#options;
+    const call = this.#nextCall();
+    const mayBeLocal = call.kind === 'read' && external !== null && spec.localReads === true;
+    return mayBeLocal && random.integer(0, 2) === 0 ? { ...call, isLocal: true } : call;
   }
 
   #nextCall(): KvCall {
@@ -262,7 +270,9 @@ export class KvClients {
       );
     });
     const answer =
-      call.kind === 'read' ? external.read(call, { timeoutMs }) : external.propose(call, { timeoutMs });
+      call.kind === 'read'
+        ? external.read(call, { timeoutMs, consistency: call.isLocal ? 'local' : undefined })
+        : external.propose(call, { timeoutMs });
     answer.then(
       (result) => this.#ok(client, running, result),
       (error: unknown) => {

@@ -1,4 +1,5 @@
 import type { Mutant } from './mutant.ts';
+import { clientMutants } from './mutants/clients.ts';
 import { electionMutants } from './mutants/election.ts';
 import { membershipMutants } from './mutants/membership.ts';
 import { readMutants } from './mutants/reads.ts';
@@ -12,6 +13,7 @@ import { transportMutants } from './mutants/transport.ts';
  * All deliberate bugs (mutants) for mutation testing, sorted by name. `kontiki zoo` tests them in this order.
  */
 export const mutants: readonly Mutant[] = [
+  ...clientMutants,
   ...electionMutants,
   ...membershipMutants,
   ...readMutants,

@@ -15,7 +15,7 @@ const STEPS_MAX = 300_000;
  * copy of the data could have produced it (Herlihy and Wing 1990). Each key is checked separately, which is
  * sufficient because linearizability is a local property. An operation that is still running or has an
  * unknown outcome may have taken effect at any time after its call, or never. A failed operation never took
- * effect.
+ * effect. Reads with `local` consistency are ignored.
  *
  * @returns Null if the history is linearizable. Otherwise the first key that is not, with a minimal set of
  *   contradictory operations. A history that cannot be decided within `stepsMax` never passes: `undecided`
@@ -66,6 +66,7 @@ export class Linearizability implements Checker {
 function byKey(operations: readonly Operation[]): Map<string, Operation[]> {
   const keys = new Map<string, Operation[]>();
   for (const operation of operations) {
+    if (operation.call.kind === 'read' && operation.call.isLocal) continue;
     const ofKey = keys.get(operation.call.key);
     if (ofKey) ofKey.push(operation);
     else keys.set(operation.call.key, [operation]);

@@ -118,6 +118,13 @@ const scenarioCases: readonly ScenarioCase[] = [
     message: /had a vote for n\d in term \d+ and now has no vote$/,
   },
   {
+    mutant: 'local-read-goes-backwards',
+    scenario: scenarios.localReadsFailOver,
+    seeds: 5,
+    checker: 'monotonic-reads',
+    message: /which misses entry \d+/,
+  },
+  {
     mutant: 'session-lost-with-the-log',
     scenario: scenarios.retriedWrites,
     seeds: 3,

@@ -117,3 +117,13 @@ duration: 24s
 timeline:
   - {at: 2s, for: 20s, crash: leader}
 `;
+
+/** Leaders crash under external clients, whose local reads then go to followers that are slightly behind. */
+export const localReadsFailOver = `
+name: planted
+duration: 8s
+workload: {clients: 6, operations-per-second: 100, keys: 1, outside: all, local-reads: true}
+timeline:
+  - {at: 1s, for: 1s, crash: leader}
+  - {at: 5s, for: 1s, crash: leader}
+`;

@@ -1,0 +1,13 @@
+import type { Mutant } from '../mutant.ts';
+
+/** Bugs in `kontiki/client` and in the replicas' side of its protocol. */
+export const clientMutants: readonly Mutant[] = [
+  {
+    name: 'local-read-goes-backwards',
+    description:
+      "A replica answers a client's local read from an earlier state than the client has already seen.",
+    source: 'dissertation 6.4.1',
+    file: 'src/node/requests/read-queue.js',
+    edits: [{ find: 'if (appliedIndex < appliedIndexMin) {', plant: 'if (false) {' }],
+  },
+];
