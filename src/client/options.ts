@@ -18,8 +18,8 @@ import { formatValue, isOptions, platformKey, unknownOptions } from '../raft/opt
 import type { Dial } from '../transport/client-channel.ts';
 import { tcpAddressMistake } from '../transport/tcp/address-mistake.ts';
 import { tcpDial } from '../transport/tcp/dial.ts';
-import { TlsLinks } from '../transport/tcp/tls.ts';
 import { certificatesOf, type TlsOptions } from '../transport/tcp/tls-options.ts';
+import { clientTls } from './client-tls.ts';
 
 /** The options of `connect`. */
 export interface ClientOptions<Command, Result, Query, Answer> {
@@ -118,7 +118,7 @@ export function clientSettings<Command, Result, Query, Answer>(
   const platform = options[platformKey(options)];
   const clock = platform?.clock ?? systemClock;
   const timing = { clock, ...dialTiming };
-  const tls = certificates === null ? null : new TlsLinks(certificates, timing);
+  const tls = certificates === null ? null : clientTls(certificates, options.members, clock);
   return {
     members: options.members.map(({ id, address }) => ({ id, address })),
     group: options.group ?? 'default',

@@ -379,6 +379,12 @@ export const metricCatalogue = {
     unit: 'bytes',
     help: 'Bytes waiting to be sent, summed over all peers.',
   },
+  transport_certificate_expiry_timestamp_seconds: {
+    kind: 'gauge',
+    unit: 'seconds',
+    labels: ['role'],
+    help: 'When the first TLS certificate of each role (own, chain or authority) expires, in seconds since the Unix epoch.',
+  },
 
   // ---- storage, summed over all groups that share it
   storage_writes_pending: {

@@ -194,7 +194,29 @@ export type TransportEvent =
       readonly peer: NodeId | null;
       readonly address: string;
       readonly reason: string;
+    }
+  /** One of this endpoint's own TLS certificates needs attention. `address` is that of this endpoint. */
+  | {
+      readonly kind: 'certificate';
+      readonly peer: null;
+      readonly address: string;
+      readonly reason: CertificateProblem;
+      readonly message: string;
     };
+
+/** `untrusted` means that a member with the same `tls` options would refuse this endpoint's certificate. */
+export type CertificateProblem = 'expiring' | 'expired' | 'not-yet-valid' | 'untrusted';
+
+/** A TLS certificate that an endpoint uses for new connections. */
+export interface CertificateStatus {
+  /** The endpoint's own certificate, an issuer that it presents with it, or an authority that it trusts. */
+  readonly role: 'own' | 'chain' | 'authority';
+  readonly subject: string;
+  /** The start of the validity period, in milliseconds since the Unix epoch. */
+  readonly validFromMs: number;
+  /** The time of expiry, in milliseconds since the Unix epoch. */
+  readonly validToMs: number;
+}
 
 export type HandshakeRefusal =
   | 'other-cluster'
@@ -234,6 +256,8 @@ export interface TransportStats {
   readonly clients?: number;
   /** The number of connections that those clients use. Omitted if the transport has no connections. */
   readonly clientConnections?: number;
+  /** The TLS certificates in use. Omitted if the transport has none. */
+  readonly certificates?: readonly CertificateStatus[];
   /** Bytes waiting in the send queues of all peers. */
   readonly queuedBytes: number;
 }

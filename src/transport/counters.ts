@@ -7,7 +7,7 @@ import type { HandshakeRefusal, TransportStats } from './contract.ts';
 export type Counters = {
   -readonly [K in Exclude<
     keyof TransportStats,
-    'queuedBytes' | 'refusals' | 'clients' | 'clientConnections'
+    'queuedBytes' | 'refusals' | 'clients' | 'clientConnections' | 'certificates'
   >]: number;
 } & { readonly refusals: Partial<Record<HandshakeRefusal, number>> };
 

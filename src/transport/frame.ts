@@ -145,7 +145,10 @@ export class FrameReader {
   #frameLength(bytes: Uint8Array): number {
     const length = readUint32(bytes, 0);
     if (length > this.bodyBytesMax) {
-      throw new MalformedFrame(`frame of ${length} bytes exceeds the limit of ${this.bodyBytesMax}`);
+      // The first record of a TLS connection starts with these two bytes.
+      const hint =
+        length >>> 16 === 0x1603 ? '; the other side may use TLS, so set the `tls` option on both sides' : '';
+      throw new MalformedFrame(`frame of ${length} bytes exceeds the limit of ${this.bodyBytesMax}${hint}`);
     }
     return frameHeadBytes + length;
   }

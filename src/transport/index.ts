@@ -11,6 +11,8 @@ export {
   transportConformance,
 } from './conformance.ts';
 export type {
+  CertificateProblem,
+  CertificateStatus,
   FoundBy,
   HandshakeRefusal,
   LocalEndpoint,

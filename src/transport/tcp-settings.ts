@@ -43,7 +43,7 @@ export interface TcpTransportOptions {
     | undefined;
   /**
    * Encrypts all connections with mutual TLS, and accepts only peers with a certificate of the cluster. A
-   * function is called for each connection, so it can reload certificates from their files. By default
+   * function is called for each connection and once a minute, so it can reload certificates from their files. By default
    * connections are not encrypted, which is safe only if every host on the network is trusted.
    */
   readonly tls?: TlsOptions | (() => TlsOptions) | undefined;

@@ -177,6 +177,9 @@ function logTransport(event: TransportEvent, logger: Logger): void {
     case 'refused':
       logger.warn(event, `transport: refused (${event.reason}): ${event.message}`);
       return;
+    case 'certificate':
+      logger[event.reason === 'expiring' ? 'warn' : 'error'](event, `transport: ${event.message}`);
+      return;
     case 'bad-frame':
       logger.warn(event, `transport: bad frame, ${event.peer ?? event.address}: ${event.reason}`);
   }

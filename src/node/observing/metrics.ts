@@ -4,6 +4,7 @@ import { uncommittedBytes } from '../../raft/log/proposals.ts';
 import { isJoint } from '../../raft/membership/configuration.ts';
 import { currentConfiguration } from '../../raft/membership/membership.ts';
 import type { Progress } from '../../raft/replication/progress.ts';
+import type { CertificateStatus } from '../../transport/contract.ts';
 import type { AnyNodeParts } from '../assembly.ts';
 import type { EventName } from './events.ts';
 import type { RequestTally } from './instruments.ts';
@@ -159,6 +160,7 @@ export function metricsOf(parts: AnyNodeParts, counters: EventCounters): Metrics
     transport_clients: transport.clients ?? 0,
     transport_client_connections: transport.clientConnections ?? 0,
     transport_queued_bytes: transport.queuedBytes,
+    transport_certificate_expiry_timestamp_seconds: earliestExpiries(transport.certificates ?? []),
 
     storage_writes_pending: storage.pendingWrites,
     storage_writes_total: storage.writes,
@@ -185,6 +187,13 @@ function pendingOf({ total, succeeded, failed }: RequestTally): number {
 
 function byReason(counts: Iterable<readonly [string, number]>): MetricSample<'reason'>[] {
   return [...counts].map(([reason, value]) => ({ labels: { reason }, value }));
+}
+
+function earliestExpiries(certificates: readonly CertificateStatus[]): MetricSample<'role'>[] {
+  const earliest = new Map<string, number>();
+  for (const { role, validToMs } of certificates)
+    earliest.set(role, Math.min(validToMs, earliest.get(role) ?? validToMs));
+  return [...earliest].map(([role, ms]) => ({ labels: { role }, value: ms / 1000 }));
 }
 
 type PeerLabels = { readonly peer: string; readonly incarnation: string };

@@ -16,6 +16,7 @@ import type { JoinOutcome } from '../../raft/message.ts';
 import { isFreshnessSuspended } from '../../raft/quiescence.ts';
 import type { RaftState } from '../../raft/state.ts';
 import type { StorageSpace } from '../../storage/contract.ts';
+import type { CertificateStatus } from '../../transport/contract.ts';
 import type { AnyNodeParts } from '../assembly.ts';
 import type { BootstrapWaiting } from '../cluster/bootstrap-coordinator.ts';
 import { latestConfiguration, leaderOf } from '../leader.ts';
@@ -81,6 +82,8 @@ export interface NodeStatus {
    * The reasons why bootstrap is blocked. Present only while the replica is waiting to bootstrap a cluster.
    */
   readonly bootstrap?: BootstrapWaiting;
+  /** The TLS certificates that the transport uses for new connections. Absent without TLS. */
+  readonly certificates?: readonly CertificateStatus[];
 }
 
 export interface PeerStatus {
@@ -112,6 +115,7 @@ export function statusOf({ replica, applier, sessions, disk, settings }: AnyNode
   const { running, lastState: last } = replica;
   const state = running?.state ?? null;
   const bootstrap = running?.startup.waiting ?? null;
+  const { certificates } = settings.transport.stats();
   return {
     id: settings.id,
     incarnation: last?.self.incarnation ?? '',
@@ -138,6 +142,7 @@ export function statusOf({ replica, applier, sessions, disk, settings }: AnyNode
     disk: disk.last,
     notReady: whyNotReady(replica, stalenessMs),
     ...(bootstrap === null ? {} : { bootstrap }),
+    ...(certificates === undefined ? {} : { certificates }),
   };
 }
 

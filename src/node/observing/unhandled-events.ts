@@ -28,6 +28,8 @@ export function onUnhandledEvent(subject: string, { name, event }: NamedEvent, h
       `failed to take a snapshot at entry ${event.index}, and will not compact its log until a snapshot succeeds`,
       event.error,
     );
+  } else if (name === 'transport' && event.kind === 'certificate') {
+    warn('has a certificate problem', event.message);
   } else if (name === 'stopped') {
     const { error } = event;
     // Removal from the cluster is a normal way for a replica to stop, not a failure.

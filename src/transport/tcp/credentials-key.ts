@@ -1,14 +1,12 @@
 import { createHash } from 'node:crypto';
-import { contextOf, type TlsOptions } from './tls-options.ts';
+import type { LoadedTls } from './tls-options.ts';
 
 /**
  * Returns a text that is equal for two sets of TLS options only if they present the same certificate and trust
  * the same peers. Strings and bytes are compared by their current content, and callbacks by identity.
  */
-export function credentialsKey(options: TlsOptions): string {
-  // The spread alone would miss options that are inherited or are getters of a class.
-  const { isOf, isClient, plain } = options;
-  const described = describe({ ...options, ...contextOf(options), isOf, isClient, plain });
+export function credentialsKey({ credentials, policy }: LoadedTls): string {
+  const described = describe({ ...credentials.material, ...policy });
   return createHash('sha256').update(JSON.stringify(described)).digest('hex');
 }
 

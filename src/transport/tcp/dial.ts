@@ -8,6 +8,7 @@ import {
   SoleConnection,
   type TcpDialSettings,
 } from './dialled-connection.ts';
+import { HandshakePacer } from './handshake-pacer.ts';
 import type { Activity } from './keep-alive.ts';
 
 /**
@@ -15,7 +16,7 @@ import type { Activity } from './keep-alive.ts';
  * share one connection per replica, provided that they have the same clock, timeouts and TLS credentials.
  */
 export function tcpDial(settings: TcpDialSettings): Dial {
-  const pool = pools.get(settings.clock) ?? new ConnectionPool();
+  const pool = pools.get(settings.clock) ?? new ConnectionPool(settings.clock);
   pools.set(settings.clock, pool);
   return ({ id, address: text }, hello, owner) => {
     const address = parseAddress(text);
@@ -24,7 +25,7 @@ export function tcpDial(settings: TcpDialSettings): Dial {
       return { send: () => {}, queuedBytes: 0, close: () => {} };
     }
     // The credentials are read once, so that a connection always uses those that it is filed under.
-    const credentials = settings.tls?.certificates.current();
+    const credentials = settings.tls?.certificates.reload();
     const { handshakeTimeoutMs, keepAliveMs } = settings;
     const key = [id, text, handshakeTimeoutMs, keepAliveMs, credentials && credentialsKey(credentials)];
     const target = { id, address, settings, credentials, activity: pool.activity };
@@ -56,6 +57,16 @@ class ConnectionPool {
    */
   readonly outdated = new Map<string, PooledChannel>();
   readonly #connections = new Map<string, Set<SharedConnection>>();
+  readonly pacer: HandshakePacer;
+
+  constructor(clock: Clock) {
+    this.pacer = new HandshakePacer(clock);
+  }
+
+  /** Whether the request would start a TLS handshake, and not share a connection. */
+  needsTlsHandshake({ key, target }: DialRequest): boolean {
+    return target.credentials !== undefined && !this.#connections.has(key);
+  }
 
   connectionFor({ key, target }: DialRequest): SharedConnection {
     const connections = this.#connections.get(key) ?? new Set();
@@ -79,7 +90,21 @@ class PooledChannel implements DialledChannel {
   constructor(pool: ConnectionPool, request: DialRequest) {
     this.#pool = pool;
     this.#request = request;
-    this.#channel = pool.outdated.has(request.key) ? this.#openSole(false) : this.#openShared();
+    const open = (): void => {
+      this.#channel = pool.outdated.has(request.key) ? this.#openSole(false) : this.#openShared();
+    };
+    // This placeholder stands in for the channel while the TLS handshake waits for its turn.
+    this.#channel = {
+      send: () => {},
+      queuedBytes: 0,
+      close: (reason) => {
+        if (cancel?.()) request.owner.closed(reason);
+      },
+    };
+    const cancel = pool.needsTlsHandshake(request)
+      ? pool.pacer.schedule(request.target.address.host, open)
+      : null;
+    if (cancel === null) open();
   }
 
   get queuedBytes(): number {

@@ -19,7 +19,7 @@ import { type Activity, KeepAlive, Receipts } from './keep-alive.ts';
 import { openSocket } from './open-socket.ts';
 import { messageHeadBytes, SoleChannel } from './sole-channel.ts';
 import type { TlsLinks } from './tls.ts';
-import type { TlsOptions } from './tls-options.ts';
+import type { LoadedTls } from './tls-options.ts';
 
 export interface TcpDialSettings {
   readonly clock: Clock;
@@ -35,7 +35,7 @@ export interface DialTarget {
   readonly address: Address;
   readonly settings: TcpDialSettings;
   /** The TLS options to connect with. Undefined if connections are not encrypted. */
-  readonly credentials: TlsOptions | undefined;
+  readonly credentials: LoadedTls | undefined;
   readonly activity: Activity;
 }
 

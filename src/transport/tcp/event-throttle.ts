@@ -59,5 +59,5 @@ function keyOf(event: Exclude<TransportEvent, { readonly kind: 'connected' }>): 
   const { kind, peer, reason } = event;
   if (kind === 'disconnected') return `${peer} ${kind} ${reason}`;
   const host = event.address.slice(0, event.address.lastIndexOf(':'));
-  return `${peer ?? ''} ${kind} ${host} ${reason} ${kind === 'refused' ? event.message : ''}`;
+  return `${peer ?? ''} ${kind} ${host} ${reason} ${'message' in event ? event.message : ''}`;
 }

@@ -4,7 +4,7 @@ import { nodeResolver } from '../../platform/node-resolver.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { Address } from '../address.ts';
 import type { TlsLinks } from './tls.ts';
-import type { TlsOptions } from './tls-options.ts';
+import type { LoadedTls } from './tls-options.ts';
 
 export interface OpeningSocket {
   readonly socket: Socket;
@@ -24,7 +24,7 @@ export function openSocket(
   id: NodeId,
   tls: TlsLinks | null,
   onConnected: () => void,
-  credentials?: TlsOptions,
+  credentials?: LoadedTls,
 ): OpeningSocket {
   const { lookup, problem, release } = nodeResolver.resolution();
   const target = { ...address, lookup };

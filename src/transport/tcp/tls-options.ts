@@ -1,8 +1,10 @@
-import { createSecureContext, type PeerCertificate, type SecureContextOptions } from 'node:tls';
+import type { PeerCertificate, SecureContextOptions } from 'node:tls';
 import { isDeepStrictEqual } from 'node:util';
+import { isPromiseLike } from '../../platform/promise-like.ts';
+import { messageOf } from '../../platform/thrown-value.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import { formatValue, isOptions, unknownOptions } from '../../raft/option-validation.ts';
-import { errorReason } from '../errors.ts';
+import { Credentials } from './tls-credentials.ts';
 
 /**
  * The certificates with which members authenticate each other, as PEM strings or Buffers in the format of
@@ -12,12 +14,12 @@ export interface TlsOptions
   extends Pick<SecureContextOptions, 'key' | 'cert' | 'pfx' | 'passphrase' | 'minVersion'> {
   /**
    * The certificate authorities that sign the members' certificates. Certificates from any other authority
-   * are refused, even if that authority is in `pfx`.
+   * are refused, even if that authority is in `pfx`. An intermediate authority does not need its root here.
    */
   readonly ca: string | Buffer | (string | Buffer)[];
   /**
-   * Returns whether `certificate` belongs to the member `id`. By default, one of its subject alternative
-   * names must equal the id.
+   * Returns whether `certificate` belongs to the member `id`. By default, one of its DNS subject alternative
+   * names must equal the id. Case is ignored, unless another known member's id differs only in case.
    */
   readonly isOf?: ((id: NodeId, certificate: PeerCertificate) => boolean) | undefined;
   /**
@@ -39,24 +41,70 @@ export interface TlsOptions
  * only partly written, so the previous certificates stay in use until the new ones are valid.
  */
 export class Certificates {
-  /** Called with the reason when new certificates cannot be used. */
-  onUnusable: (message: string) => void = () => {};
+  /** Called after every reload, with the reason if the new certificates cannot be used. */
+  onReloaded: (problem: string | null) => void = () => {};
   readonly #read: () => TlsOptions;
-  #usable: TlsOptions;
+  #usable: LoadedTls;
+  /** The latest material and the outcome of parsing it, so that neither outcome is computed twice. */
+  #parsed: { readonly material: SecureContextOptions; readonly outcome: Credentials | string } | null = null;
 
-  /** @param first - The first result of `read`, already validated. */
-  constructor(read: () => TlsOptions, first: TlsOptions) {
+  /** @throws Error if the first result of `read` is invalid. */
+  constructor(read: () => TlsOptions) {
     this.#read = read;
+    const first = this.#load();
+    if (typeof first === 'string') throw new Error(first);
     this.#usable = first;
   }
 
-  current(): TlsOptions {
-    const read = readUsable(this.#read, this.#usable);
-    if (typeof read === 'string')
-      this.onUnusable(`keeping the previous certificates, because the new ones are invalid: ${read}`);
-    else this.#usable = read;
+  get policy(): TlsPolicy {
+    return this.#usable.policy;
+  }
+
+  /** The same object is returned for as long as the certificates do not change. */
+  get credentials(): Credentials {
+    return this.#usable.credentials;
+  }
+
+  /** Reads the option again, and returns its latest valid value. */
+  reload(): LoadedTls {
+    const loaded = this.#load();
+    if (typeof loaded === 'string') {
+      this.onReloaded(`keeping the previous certificates, because the new ones are invalid: ${loaded}`);
+    } else {
+      this.#usable = loaded;
+      this.onReloaded(null);
+    }
     return this.#usable;
   }
+
+  /** Reads the options, and returns an error message if they are invalid. */
+  #load(): LoadedTls | string {
+    try {
+      const given = this.#read();
+      const problems = validateTlsOptions(given);
+      if (problems.length > 0) return problems.map((problem) => `tls${problem}`).join('; ');
+      // The options are copied, because a program may renew its certificates by changing them in place.
+      const { isOf, isClient, plain } = given;
+      const material = materialOf(given);
+      if (this.#parsed === null || !isDeepStrictEqual(material, this.#parsed.material))
+        this.#parsed = { material, outcome: parse(material) };
+      const { outcome } = this.#parsed;
+      return typeof outcome === 'string'
+        ? outcome
+        : { policy: { isOf, isClient, plain }, credentials: outcome };
+    } catch (error) {
+      return `tls: ${messageOf(error)}`;
+    }
+  }
+}
+
+/** The options that decide which connections are allowed, apart from the certificates. */
+export type TlsPolicy = Pick<TlsOptions, 'isOf' | 'isClient' | 'plain'>;
+
+/** One valid value of the `tls` option. It does not change when the program changes the option. */
+export interface LoadedTls {
+  readonly policy: TlsPolicy;
+  readonly credentials: Credentials;
 }
 
 /**
@@ -65,22 +113,37 @@ export class Certificates {
  */
 export function certificatesOf(given: unknown, problems: string[]): Certificates | null {
   if (given === undefined) return null;
-  const read = typeof given === 'function' ? (given as () => TlsOptions) : () => given as TlsOptions;
-  const first = readUsable(read, null);
-  if (typeof first !== 'string') return new Certificates(read, first);
-  problems.push(first);
-  return null;
+  try {
+    return new Certificates(
+      typeof given === 'function' ? (given as () => TlsOptions) : () => given as TlsOptions,
+    );
+  } catch (error) {
+    problems.push(messageOf(error));
+    return null;
+  }
 }
 
-/** Calls `read` and returns the options if they are valid, or else an error message. */
-function readUsable(read: () => TlsOptions, previous: TlsOptions | null): TlsOptions | string {
+/** A program that calls `connect` once per group passes the same certificates many times in a row. */
+let lastParsed: WeakRef<Credentials> | null = null;
+
+/** Returns an error message if no connection could ever be made with `material`. */
+function parse(material: SecureContextOptions): Credentials | string {
   try {
-    const options = read();
-    if (previous !== null && isDeepStrictEqual(contextOf(options), contextOf(previous))) return options;
-    const problems = validateTlsOptions(options);
-    return problems.length === 0 ? options : problems.map((problem) => `tls${problem}`).join('; ');
+    const last = lastParsed?.deref();
+    const credentials = last && isDeepStrictEqual(material, last.material) ? last : new Credentials(material);
+    lastParsed = new WeakRef(credentials);
+    const { certificates } = credentials.authorities;
+    if (certificates.length === 0) return 'tls.ca: every certificate in it is incomplete or malformed';
+    // Node can trust a certificate that is not an authority only through `pfx` or through trust settings.
+    const mayBeTrusted =
+      material.pfx ||
+      certificates.some(({ ca, subject, issuer }) => ca || subject === issuer) ||
+      String(material.ca).includes('BEGIN TRUSTED');
+    return mayBeTrusted
+      ? credentials
+      : 'tls.ca: expected the certificate of an authority, found only certificates that may not sign others';
   } catch (error) {
-    return `tls: ${error instanceof Error ? errorReason(error) : String(error)}`;
+    return `tls: ${messageOf(error)}`;
   }
 }
 
@@ -96,13 +159,13 @@ const KNOWN_OPTIONS: Readonly<Record<keyof TlsOptions, true>> = {
   plain: true,
 };
 
-/**
- * Returns the problems in the TLS options. Each starts with the path of the field, relative to `tls`.
- *
- * @throws Error if a certificate or key cannot be parsed.
- */
+/** Returns the problems in the TLS options. Each starts with the path of the field, relative to `tls`. */
 function validateTlsOptions(options: TlsOptions): string[] {
   if (!isOptions(options)) return [`: expected an object of options, found ${formatValue(options)}`];
+  if (isPromiseLike(options)) {
+    Promise.resolve(options).catch(() => {});
+    return [': expected an object of options, found a promise: read the files synchronously'];
+  }
   const { ca, plain, pfx } = options;
   const problems = unknownOptions(options, Object.keys(KNOWN_OPTIONS), '.');
   // Without `ca`, Node would trust the public authorities.
@@ -113,7 +176,7 @@ function validateTlsOptions(options: TlsOptions): string[] {
     if (!isCertificate(one)) problems.push(`.ca: expected the text of a PEM file, found ${formatValue(one)}`);
   }
   for (const name of ['key', 'cert'] as const) {
-    if (pfx === undefined && options[name] === undefined)
+    if (!pfx && !options[name])
       problems.push(
         `.${name}: expected the text of a PEM file, found nothing: both sides must present a certificate`,
       );
@@ -126,7 +189,6 @@ function validateTlsOptions(options: TlsOptions): string[] {
   if (plain !== undefined && !['refused', 'accepted', 'dialled'].includes(plain)) {
     problems.push(`.plain: expected refused, accepted or dialled, found ${formatValue(plain)}`);
   }
-  createSecureContext(contextOf(options));
   return problems;
 }
 
@@ -134,10 +196,17 @@ function validateTlsOptions(options: TlsOptions): string[] {
  * Whether `pem` contains a certificate. Node silently ignores a `ca` value that does not, and then trusts no
  * peer.
  */
-const isCertificate = (pem: string | Buffer): boolean =>
-  /-----BEGIN (X509 |TRUSTED )?CERTIFICATE-----/.test(pem.toString());
+const isCertificate = (pem: unknown): boolean =>
+  /-----BEGIN (X509 |TRUSTED )?CERTIFICATE-----/.test(String(pem));
 
-export function contextOf({ key, cert, ca, pfx, passphrase, minVersion }: TlsOptions): SecureContextOptions {
+function materialOf({ key, cert, ca, pfx, passphrase, minVersion }: TlsOptions): SecureContextOptions {
   const all = Object.entries({ key, cert, ca, pfx, passphrase, minVersion });
-  return Object.fromEntries(all.filter(([, value]) => value !== undefined));
+  return copyOf(Object.fromEntries(all.filter(([, value]) => value !== undefined))) as SecureContextOptions;
+}
+
+function copyOf(value: unknown): unknown {
+  if (value instanceof Uint8Array) return Buffer.from(value);
+  if (Array.isArray(value)) return value.map(copyOf);
+  if (!isOptions(value) || ArrayBuffer.isView(value)) return value;
+  return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, copyOf(field)]));
 }

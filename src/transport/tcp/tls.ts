@@ -1,13 +1,13 @@
 import { connect as connectPlain, type Socket } from 'node:net';
-import { connect, createServer, type PeerCertificate, TLSSocket } from 'node:tls';
-import { types } from 'node:util';
+import { connect, type Server, TLSSocket } from 'node:tls';
 import type { Clock } from '../../platform/clock.ts';
-import { isPromiseLike } from '../../platform/promise-like.ts';
+import { codeOf, messageOf } from '../../platform/thrown-value.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { Address } from '../address.ts';
-import { errorReason } from '../errors.ts';
-import { isSignedByCa } from './authorities.ts';
-import { type Certificates, contextOf, type TlsOptions } from './tls-options.ts';
+import { HandshakePacer } from './handshake-pacer.ts';
+import type { Credentials } from './tls-credentials.ts';
+import type { Certificates, LoadedTls } from './tls-options.ts';
+import { clientProblem, memberProblem, trustProblem } from './tls-verification.ts';
 
 /** Receives the outcome of `TlsLinks.accept`. At most one callback is called per connection. */
 export interface Acceptor {
@@ -24,73 +24,82 @@ export interface Acceptor {
  * length, which is smaller.
  */
 const TLS_FIRST_BYTE = 0x16;
-/** The limit on accepted connections that have not finished the TLS handshake. */
-const SECURING_MAX = 64;
+/** The most that is read of a connection's first TLS record before OpenSSL takes over. */
+const AWAITED_BYTES_MAX = 4096;
 
 /** Dials and accepts mutual TLS connections, on which both sides present a certificate. */
 export class TlsLinks {
   readonly certificates: Certificates;
+  /** Returns the ids of the known members. Ids that differ only in case need exact names in certificates. */
+  knownIds: () => readonly NodeId[] = () => [];
   readonly #clock: Clock;
-  readonly #handshakeTimeoutMs: number;
-  readonly #securing = new Set<Socket>();
+  readonly #pacer: HandshakePacer;
+  #server: { readonly credentials: Credentials; readonly server: Server } | null = null;
+  /** The accepted connections that are in the TLS handshake, by `connectionKey`. */
+  readonly #securing = new Map<string, Acceptor>();
 
   /**
-   * @param certificates - Read for each connection, so that certificates can be rotated without a restart.
+   * @param certificates - Reloaded for each connection, so that certificates can be rotated without a restart.
    */
-  constructor(
-    certificates: Certificates,
-    { clock, handshakeTimeoutMs }: { clock: Clock; handshakeTimeoutMs: number },
-  ) {
+  constructor(certificates: Certificates, { clock }: { readonly clock: Clock }) {
     this.certificates = certificates;
     this.#clock = clock;
-    this.#handshakeTimeoutMs = handshakeTimeoutMs;
+    this.#pacer = new HandshakePacer(clock);
   }
 
-  dial(address: Address, receiver: NodeId, options: TlsOptions = this.certificates.current()): Socket {
-    if (options.plain === 'dialled') return connectPlain({ ...address, noDelay: true, keepAlive: true });
-    const socket: TLSSocket = connect({
-      ...contextOf(options),
+  /** Dials the member `receiver`. If it cannot be verified, the socket is destroyed with the reason. */
+  dial(
+    address: Address,
+    receiver: NodeId,
+    { policy, credentials }: LoadedTls = this.certificates.reload(),
+  ): Socket {
+    if (policy.plain === 'dialled') return connectPlain({ ...address, noDelay: true, keepAlive: true });
+    const socket = connect({
+      secureContext: credentials.context,
       ...address,
       // Send no server name (SNI), because a member is identified by its id and not by its host name.
       servername: '',
-      // Verify the peer even if NODE_TLS_REJECT_UNAUTHORIZED=0 is set for other connections of the process.
-      rejectUnauthorized: true,
-      checkServerIdentity: (_host, certificate) => {
-        const problem = isSignedByCa(options, socket.getPeerCertificate(true), this.#clock.wall())
-          ? verifyMemberCertificate(options, receiver, certificate)
-          : `the presented certificate is not trusted: ${UNKNOWN_SIGNER} (${NOT_SIGNED_BY_CA})`;
-        return problem === null ? undefined : new Error(problem);
-      },
+      checkServerIdentity: () => undefined,
+      // The peer is verified below. Node would discard its chain, which is needed to explain a refusal.
+      rejectUnauthorized: false,
+    });
+    const explain = (error: Error): void => {
+      error.message = handshakeFailure(error);
+    };
+    // This listener is the first, so the socket is destroyed before anything is written to it or read from it.
+    socket.once('error', explain).once('secureConnect', () => {
+      socket.off('error', explain);
+      const certificate = socket.getPeerCertificate();
+      const problem =
+        trustProblem(socket, credentials.authorities, 'serverAuth', this.#clock.wall()) ??
+        memberProblem(policy, certificate, receiver, this.knownIds());
+      if (problem !== null) socket.destroy(new Error(problem));
     });
     return socket.setNoDelay(true).setKeepAlive(true);
   }
 
+  /** Secures an accepted connection. The caller limits the time, and destroys `socket` to give up. */
   accept(socket: Socket, acceptor: Acceptor): void {
-    this.#securing.add(socket);
-    // If too many TLS handshakes are in progress, close the oldest. A real member finishes in a few round
-    // trips, so the oldest has already had enough time.
-    const [oldest] = this.#securing.size > SECURING_MAX ? this.#securing : [];
-    oldest?.destroy();
-    const timer = this.#clock.setTimer(this.#handshakeTimeoutMs, () => socket.destroy());
-    socket
-      .once('close', () => {
-        this.#clock.clearTimer(timer);
-        this.#securing.delete(socket);
-      })
-      .on('error', () => {})
-      .once('readable', () => {
-        const first = socket.read(1) as Buffer | null;
-        if (first === null) return;
-        socket.unshift(first);
-        const isPlain = first[0] !== TLS_FIRST_BYTE;
-        if (isPlain && !this.#acceptsPlain) {
-          this.#refusePlain(socket, acceptor);
-          return;
-        }
-        this.#clock.clearTimer(timer);
-        if (isPlain) this.#admit(socket, socket, acceptor);
-        else this.#secure(socket, acceptor);
-      });
+    const key = connectionKey(socket);
+    const { remoteAddress: host = 'unknown' } = socket;
+    const secureUnlessAbandoned = (): void => {
+      // Under overload a connection waits in the kernel's queue, and the other side may have timed out by now.
+      // `read` returns less than was asked for only if the stream has ended.
+      if (socket.destroyed || socket.read(socket.readableLength + 1) !== null) socket.destroy();
+      else this.#secure(socket, key, acceptor);
+    };
+    awaitFirstRecord(socket, (isTls) => {
+      if (isTls) {
+        // The second callback runs after another poll for I/O, which delivers the end of the stream.
+        this.#clock.endOfTurn(() =>
+          this.#clock.endOfTurn(() => {
+            if (!socket.destroyed) socket.once('close', this.#pacer.schedule(host, secureUnlessAbandoned));
+          }),
+        );
+      } else if ((this.certificates.reload().policy.plain ?? 'refused') !== 'refused')
+        acceptor.onReady(socket);
+      else refuse(socket, 'only TLS connections are accepted: set the `tls` option on both sides', acceptor);
+    });
   }
 
   /**
@@ -98,9 +107,8 @@ export class TlsLinks {
    * Returns null on success, or for a plaintext connection that the options allow.
    */
   verifyMember(socket: Socket, id: NodeId): string | null {
-    return socket instanceof TLSSocket
-      ? verifyMemberCertificate(this.certificates.current(), id, socket.getPeerCertificate())
-      : null;
+    if (!(socket instanceof TLSSocket)) return null;
+    return memberProblem(this.certificates.policy, socket.getPeerCertificate(), id, this.knownIds());
   }
 
   /**
@@ -109,126 +117,90 @@ export class TlsLinks {
    */
   verifyClient(socket: Socket): string | null {
     if (!(socket instanceof TLSSocket)) return null;
-    const { isClient = hasNoDnsName } = this.certificates.current();
-    const certificate = socket.getPeerCertificate();
-    const answer = runCertificateCallback('isClient', () => isClient(certificate));
-    if (answer === true) return null;
-    return `the presented certificate is not a client certificate: ${answer || namesOf(certificate)}`;
+    return clientProblem(this.certificates.policy, socket.getPeerCertificate());
   }
 
-  /** Destroys the connections that have not finished the TLS handshake. */
-  close(): void {
-    for (const socket of [...this.#securing]) socket.destroy();
+  #secure(socket: Socket, key: string, acceptor: Acceptor): void {
+    this.#securing.set(key, acceptor);
+    socket.once('close', () => {
+      if (this.#securing.get(key) === acceptor) this.#take(key)?.onRefused(CLOSED_BY_DIALLER, null);
+    });
+    const { credentials } = this.certificates.reload();
+    if (this.#server?.credentials !== credentials)
+      this.#server = { credentials, server: this.#createServer(credentials) };
+    this.#server.server.emit('connection', socket);
   }
 
-  /**
-   * Runs the TLS handshake on an accepted socket. Each socket gets its own non-listening TLS server, so every
-   * event of that server belongs to this connection.
-   */
-  #secure(socket: Socket, acceptor: Acceptor): void {
-    const options = this.certificates.current();
-    createServer({
-      ...contextOf(options),
-      requestCert: true,
-      // Untrusted certificates are refused below. If Node refused them, neither side would learn the reason.
-      rejectUnauthorized: false,
-      handshakeTimeout: this.#handshakeTimeoutMs,
-    })
-      .once('secureConnection', (secured) => {
-        const isTrusted =
-          secured.authorized && isSignedByCa(options, secured.getPeerCertificate(true), this.#clock.wall());
-        if (isTrusted) this.#admit(socket, secured, acceptor);
-        else this.#refuseUntrusted(socket, secured, acceptor);
+  #createServer(credentials: Credentials): Server {
+    return credentials
+      .createServer()
+      .on('secureConnection', (secured) => {
+        const acceptor = this.#take(connectionKey(secured));
+        // A connection that has been reset has no address any more.
+        if (acceptor === undefined) {
+          secured.destroy();
+          return;
+        }
+        const problem = trustProblem(secured, credentials.authorities, 'clientAuth', this.#clock.wall());
+        if (problem === null) acceptor.onReady(secured);
+        else refuse(secured, problem, acceptor);
       })
-      .once('tlsClientError', (error) => acceptor.onRefused(errorReason(error), null))
-      .emit('connection', socket);
+      .on('tlsClientError', (error, secured) => {
+        if (!isHangUp(error)) this.#take(connectionKey(secured))?.onRefused(handshakeFailure(error), null);
+        secured.destroy();
+      });
   }
 
-  /**
-   * Refuses an untrusted certificate. The reason is sent over the encrypted connection, and all incoming data
-   * is discarded.
-   */
-  #refuseUntrusted(raw: Socket, secured: TLSSocket, acceptor: Acceptor): void {
-    const timer = this.#clock.setTimer(this.#handshakeTimeoutMs, () => raw.destroy());
-    raw.once('close', () => this.#clock.clearTimer(timer));
-    const code = String(secured.authorizationError ?? NOT_SIGNED_BY_CA);
-    const why = UNTRUSTED_REASONS[code] ?? UNKNOWN_SIGNER;
-    const hasCertificate = Object.keys(secured.getPeerCertificate()).length > 0;
-    secured.on('error', () => {}).resume();
-    acceptor.onRefused(
-      hasCertificate
-        ? `the presented certificate is not trusted: ${why} (${code})`
-        : 'no certificate was presented',
-      secured,
-    );
+  #take(key: string): Acceptor | undefined {
+    const acceptor = this.#securing.get(key);
+    this.#securing.delete(key);
+    return acceptor;
   }
-
-  #admit(raw: Socket, ready: Socket, acceptor: Acceptor): void {
-    this.#securing.delete(raw);
-    acceptor.onReady(ready);
-  }
-
-  get #acceptsPlain(): boolean {
-    return (this.certificates.current().plain ?? 'refused') !== 'refused';
-  }
-
-  #refusePlain(socket: Socket, acceptor: Acceptor): void {
-    acceptor.onRefused('only TLS connections are accepted: set the `tls` option on both sides', socket);
-    // Read and discard incoming data. Otherwise this side would never see the other side close.
-    socket.resume();
-  }
-}
-
-function verifyMemberCertificate(
-  { isOf = hasDnsName, isClient }: TlsOptions,
-  id: NodeId,
-  certificate: PeerCertificate,
-): string | null {
-  const clientResult =
-    isClient === undefined ? false : runCertificateCallback('isClient', () => isClient(certificate));
-  if (clientResult === true) return `the presented certificate belongs to a client, not to ${id}`;
-  const answer = clientResult || runCertificateCallback('isOf', () => isOf(id, certificate));
-  if (answer === true) return null;
-  return `the presented certificate does not belong to ${id}: ${answer || namesOf(certificate)}`;
 }
 
 /**
- * Runs the user's `isOf` or `isClient` callback and returns its result as a boolean. If the callback throws,
- * or returns an Error or a promise, returns a message instead, and the certificate must be refused.
+ * Calls back once the first bytes show that a connection is plaintext, or its first TLS record has arrived, and
+ * leaves those bytes unread. A connection that sends less costs no TLS state and takes no turn from the others.
  */
-function runCertificateCallback(name: 'isOf' | 'isClient', callback: () => unknown): boolean | string {
-  try {
-    const answer = callback();
-    // Node's `checkServerIdentity` takes the same arguments and returns an Error to reject, so an Error must
-    // not count as true.
-    if (answer instanceof Error || types.isNativeError(answer))
-      return `tls.${name} returned ${String(answer)}`;
-    if (!isPromiseLike(answer)) return Boolean(answer);
-    // A promise is always truthy and would accept every certificate, so refuse it whatever it resolves to.
-    Promise.resolve(answer).catch(() => {});
-    return `tls.${name} returned a promise`;
-  } catch (error) {
-    return `tls.${name} threw ${String(error)}`;
+function awaitFirstRecord(socket: Socket, onArrived: (isTls: boolean) => void): void {
+  let bytes = Buffer.alloc(0);
+  const onReadable = (): void => {
+    const chunk = socket.read() as Buffer | null;
+    if (chunk === null) return;
+    bytes = Buffer.concat([bytes, chunk]);
+    const isTls = bytes[0] === TLS_FIRST_BYTE;
+    // The header of a record has five bytes, and ends with the length of the rest.
+    const recordBytes = 5 + (bytes.length < 5 ? 0 : bytes.readUInt16BE(3));
+    if (isTls && bytes.length < Math.min(recordBytes, AWAITED_BYTES_MAX)) return;
+    socket.off('readable', onReadable).unshift(bytes);
+    onArrived(isTls);
+  };
+  socket.on('readable', onReadable);
+}
+
+/** Identifies a TCP connection. A TLS server does not say which accepted socket a `TLSSocket` wraps. */
+const connectionKey = ({ localAddress, remoteAddress, remotePort }: Socket): string =>
+  `${localAddress} ${remoteAddress} ${remotePort}`;
+
+function refuse(socket: Socket, message: string, acceptor: Acceptor): void {
+  // Read and discard incoming data. Otherwise this side would never see the other side close.
+  socket.on('error', () => {}).resume();
+  acceptor.onRefused(message, socket);
+}
+
+/** Node sends no TLS alert when it rejects a certificate, so the accepting side sees only this. */
+const CLOSED_BY_DIALLER =
+  "the other side closed the connection during the TLS handshake: it may not trust this replica's certificate, or have timed out";
+
+const isHangUp = (error: Error): boolean => ['ECONNRESET', 'EPIPE'].includes(codeOf(error) ?? '');
+
+/** Explains an error that occurred before the TLS handshake finished. */
+export function handshakeFailure(error: Error): string {
+  if (isHangUp(error)) {
+    return 'the other side closed the connection during the TLS handshake: it may not have the `tls` option, or be overloaded';
   }
-}
-
-const namesOf = ({ subjectaltname = 'no subject alternative name' }: PeerCertificate): string =>
-  `it has ${subjectaltname}`;
-
-const UNKNOWN_SIGNER = 'it is not signed by a trusted certificate authority';
-/** The code for a certificate that Node accepted only because of an authority in the `pfx` file. */
-const NOT_SIGNED_BY_CA = 'NOT_SIGNED_BY_CA';
-
-/** Explanations by OpenSSL error code. The many codes for an unknown signer share a default message. */
-const UNTRUSTED_REASONS: Readonly<Record<string, string>> = {
-  CERT_HAS_EXPIRED: 'it has expired',
-  CERT_NOT_YET_VALID: 'it is not valid yet',
-};
-
-function hasDnsName(id: NodeId, { subjectaltname = '' }: PeerCertificate): boolean {
-  return subjectaltname.split(', ').includes(`DNS:${id}`);
-}
-
-function hasNoDnsName({ subjectaltname = '' }: PeerCertificate): boolean {
-  return !subjectaltname.split(', ').some((name) => name.startsWith('DNS:'));
+  // The message of an OpenSSL error includes addresses and source files, but its `reason` is readable.
+  const { reason } = error as { readonly reason?: unknown };
+  if (typeof reason !== 'string') return messageOf(error);
+  return `the TLS handshake failed: ${reason}`;
 }

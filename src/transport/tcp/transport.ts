@@ -13,19 +13,19 @@ import type {
 } from '../contract.ts';
 import { newCounters } from '../counters.ts';
 import { errorReason, MalformedFrame, TransportFailed } from '../errors.ts';
-import { encodeFrame, frameHeadBytes, sealFrame } from '../frame.ts';
-import { encodeRefusal } from '../handshake.ts';
+import { frameHeadBytes, sealFrame } from '../frame.ts';
 import { type Lane, laneOf } from '../lane.ts';
 import { PeerTable } from '../peer-table.ts';
 import { type TcpSettings, type TcpTransportOptions, tcpSettings } from '../tcp-settings.ts';
 import { encodeInPieces } from '../wire.ts';
 import { tcpAddressMistake } from './address-mistake.ts';
+import { PENDING_HANDSHAKES_MAX, TcpAdmission } from './admission.ts';
 import { TcpContext } from './context.ts';
 import { TcpInbound } from './inbound.ts';
 import type { LinkTarget, TcpLink } from './link.ts';
 import { TcpLinks } from './links.ts';
 import { TcpSelfProbe } from './self-probe.ts';
-import type { TlsLinks } from './tls.ts';
+import { CertificateWatch } from './tls-watch.ts';
 
 /** A transport over TCP. */
 export interface TcpTransport extends Transport {
@@ -58,7 +58,9 @@ class TcpEndpoint implements TcpTransport {
   readonly #peers = new PeerTable();
   #links: TcpLinks | null = null;
   #selfProbe: TcpSelfProbe | null = null;
-  /** Accepted connections that have not finished their handshake, oldest first. */
+  #admission: TcpAdmission | null = null;
+  #certificateWatch: CertificateWatch | null = null;
+  /** Accepted connections that have not finished the Kontiki handshake. */
   readonly #handshaking = new Set<TcpInbound>();
   /**
    * The inbound connections from peers, keyed by id, incarnation, boot number and lane (data or urgent). A
@@ -105,12 +107,15 @@ class TcpEndpoint implements TcpTransport {
     this.#state = 'opening';
     const context = new TcpContext(this.#settings, this.#counters, local, this.#servedGroups);
     this.#context = context;
-    if (this.#settings.tls !== null) this.#reportUnusableCertificates(this.#settings.tls, context);
+    const admission = new TcpAdmission(context);
+    this.#admission = admission;
     const server = createServer(
       { noDelay: true, keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_AFTER_MS },
-      (socket) => this.#onConnection(socket, context),
+      (socket) => admission.admit(socket, (ready, release) => this.#accept(ready, context, release)),
     );
-    server.maxConnections = this.#settings.clientConnectionsMax + RESERVED_CONNECTIONS;
+    // Unfinished handshakes have a limit of their own, and must not use up this one.
+    server.maxConnections =
+      this.#settings.clientConnectionsMax + RESERVED_CONNECTIONS + PENDING_HANDSHAKES_MAX;
     const reportOverloaded = (message: string): void =>
       context.reportRefusal(null, this.address, { reason: 'overloaded', message });
     server.on('drop', () =>
@@ -130,6 +135,11 @@ class TcpEndpoint implements TcpTransport {
     this.#links = new TcpLinks(context);
     this.#selfProbe = new TcpSelfProbe(context);
     this.#connect(context);
+    const { tls } = this.#settings;
+    if (tls === null) return;
+    tls.knownIds = () => [context.identity, ...this.#peers.peers].map(({ id }) => id);
+    this.#certificateWatch = new CertificateWatch(tls, context, this.address);
+    this.#certificateWatch.start();
   }
 
   setIdentity(identity: TransportIdentity): void {
@@ -186,6 +196,7 @@ class TcpEndpoint implements TcpTransport {
       clients: [...this.#clients].reduce((sum, { client }) => sum + (client?.channels ?? 0), 0),
       clientConnections: this.#clients.size,
       queuedBytes: this.#links?.queuedBytes ?? 0,
+      ...(this.#settings.tls && { certificates: this.#settings.tls.certificates.credentials.statuses }),
     };
   }
 
@@ -198,16 +209,12 @@ class TcpEndpoint implements TcpTransport {
     });
     this.#links?.close();
     this.#selfProbe?.close();
-    this.#settings.tls?.close();
+    this.#certificateWatch?.close();
+    this.#admission?.close();
     for (const inbound of [...this.#handshaking, ...this.#inbound.values()])
       inbound.destroy('endpoint closed');
     for (const { client } of [...this.#clients]) client?.close('endpoint closed');
     await stopped;
-  }
-
-  #reportUnusableCertificates({ certificates }: TlsLinks, context: TcpContext): void {
-    certificates.onUnusable = (message) =>
-      context.emit({ kind: 'refused', peer: null, address: this.address, reason: 'not-trusted', message });
   }
 
   #connect(context: TcpContext): void {
@@ -259,26 +266,12 @@ class TcpEndpoint implements TcpTransport {
     for (const piece of frame) link.send(piece, lane);
   }
 
-  #onConnection(socket: Socket, context: TcpContext): void {
-    const { tls } = context.settings;
-    if (tls === null) {
-      this.#accept(socket, context);
-      return;
-    }
-    const { remoteAddress: host = 'unknown', remotePort: port = 0 } = socket;
-    tls.accept(socket, {
-      onReady: (ready) => this.#accept(ready, context),
-      onRefused: (message, plain) => {
-        const refusal = { reason: 'not-trusted', message } as const;
-        context.reportRefusal(null, formatAddress({ host, port }), refusal);
-        plain?.end(encodeFrame(encodeRefusal(refusal)));
-      },
-    });
-  }
-
-  #accept(socket: Socket, context: TcpContext): void {
+  #accept(socket: Socket, context: TcpContext, releaseSlot: () => void): void {
     const inbound = new TcpInbound(context, socket, {
-      onWelcomed: (welcomed) => this.#onWelcomed(welcomed),
+      onWelcomed: (welcomed) => {
+        releaseSlot();
+        this.#onWelcomed(welcomed);
+      },
       clientsFull: () =>
         this.#clients.size < this.#settings.clientConnectionsMax
           ? null
@@ -291,13 +284,6 @@ class TcpEndpoint implements TcpTransport {
       },
     });
     this.#handshaking.add(inbound);
-    if (this.#handshaking.size <= PENDING_HANDSHAKES_MAX) return;
-    // Too many handshakes are in progress, so close the oldest. A real peer finishes its handshake in one
-    // round trip, so the oldest has already had enough time.
-    for (const oldest of this.#handshaking) {
-      oldest.refuse('overloaded', `${PENDING_HANDSHAKES_MAX} handshakes are already in progress`);
-      break;
-    }
   }
 
   #onWelcomed(inbound: TcpInbound): void {
@@ -335,8 +321,6 @@ const RESERVED_CONNECTIONS = 128;
  * connection does not replace the old one.
  */
 const KEEP_ALIVE_AFTER_MS = 60_000;
-/** The limit on accepted connections that have not finished their handshake. */
-const PENDING_HANDSHAKES_MAX = 64;
 
 function listen(server: Server, settings: TcpSettings): Promise<void> {
   return new Promise((resolve, reject) => {

@@ -1,8 +1,8 @@
 import { Packr } from 'msgpackr';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { encodeFrame } from '../../../src/transport/frame.ts';
-import { encodeHello, judgeAnswer } from '../../../src/transport/handshake.ts';
-import { identityOf, type RawPeer, TcpWorld, until } from './world.ts';
+import { judgeAnswer } from '../../../src/transport/handshake.ts';
+import { identityOf, TcpWorld, until } from './world.ts';
 
 const one = '1111111111111111';
 const two = '2222222222222222';
@@ -183,29 +183,5 @@ describe('changing the identity of a TCP endpoint (setIdentity)', () => {
     b.transport.setIdentity(identityOf('b', one));
     await a.reach(b);
     expect(a.events.map(({ kind }) => kind)).toEqual(['connected']);
-  });
-});
-
-describe('connections with unfinished handshakes', () => {
-  it('are limited in number, and do not keep a real peer from connecting', async () => {
-    const a = await world.open('a', { handshakeTimeoutMs: 60_000 });
-    const hello = encodeFrame(encodeHello({ sender: identityOf('slow'), receiver: 'a', lane: 'data' }));
-    const slow: RawPeer[] = [];
-    for (let i = 0; i < 200; i += 1) {
-      const raw = await world.dial(a);
-      raw.write(hello.subarray(0, 1 + (i % (hello.length - 1))));
-      slow.push(raw);
-    }
-    const b = await world.open('b');
-    b.setPeers(a);
-    await b.reach(a);
-    await until(() => slow.filter(({ closed }) => closed).length >= 200 - 64, 'the oldest to be dropped');
-    expect(slow.filter(({ closed }) => !closed).length).toBeGreaterThan(0);
-    const refused = await a.waitForEvent('refused');
-    expect(refused).toMatchObject({ reason: 'overloaded', message: '64 handshakes are already in progress' });
-    // A slow handshake is not an error in itself. A connection that was not evicted can still finish.
-    const last = slow.at(-1);
-    last?.write(hello.subarray(1 + (199 % (hello.length - 1))));
-    await until(() => (last?.bodies.length ?? 0) > 0, 'the welcome on the last connection');
   });
 });

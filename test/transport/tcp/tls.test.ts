@@ -249,7 +249,7 @@ describe('with a pfx file that also holds an authority above `ca`', () => {
     vi.spyOn(clock, 'wall').mockReturnValue(Date.UTC(2500, 0));
     const n1 = await world.open('n1', { tls: tlsOf('n1'), platform: { clock } });
     n1.setPeers(await world.open('n2', { tls: tlsOf('n2') }));
-    expect((await n1.waitForEvent('disconnected')).reason).toContain('NOT_SIGNED_BY_CA');
+    expect((await n1.waitForEvent('disconnected')).reason).toContain('CERT_HAS_EXPIRED');
   });
 
   it('an incoming connection is refused if only the higher authority signed its certificate', async () => {
