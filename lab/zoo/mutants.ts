@@ -4,6 +4,7 @@ import { electionMutants } from './mutants/election.ts';
 import { membershipMutants } from './mutants/membership.ts';
 import { readMutants } from './mutants/reads.ts';
 import { replicationMutants } from './mutants/replication.ts';
+import { restartMutants } from './mutants/restart.ts';
 import { sessionMutants } from './mutants/sessions.ts';
 import { snapshotMutants } from './mutants/snapshots.ts';
 import { storageMutants } from './mutants/storage.ts';
@@ -18,6 +19,7 @@ export const mutants: readonly Mutant[] = [
   ...membershipMutants,
   ...readMutants,
   ...replicationMutants,
+  ...restartMutants,
   ...sessionMutants,
   ...snapshotMutants,
   ...storageMutants,

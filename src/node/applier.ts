@@ -44,6 +44,7 @@ export class Applier<Command, Result> {
   readonly #clock: Pick<Clock, 'now' | 'endOfTurn'>;
   readonly #onApplied: (entry: Entry, result: unknown) => void;
   #appliedIndex: Index = 0;
+  #replayIndex: Index = 0;
   #running: Promise<void> = Promise.resolve();
   /**
    * A promise that pauses the applier: no entry is applied until it resolves. It never rejects. Null while
@@ -87,9 +88,23 @@ export class Applier<Command, Result> {
     return this.#midCommand || this.#isTorn;
   }
 
-  /** The applied index, or null while a command or snapshot is partly applied and the state cannot be read. */
+  /**
+   * The applied index, or null while the state cannot be read: a command or snapshot is partly applied, or
+   * the state is behind one that this replica had before (see `replayTo`).
+   */
   get readableIndex(): Index | null {
-    return this.midCommand ? null : this.#appliedIndex;
+    return this.midCommand || this.#appliedIndex < this.#replayIndex ? null : this.#appliedIndex;
+  }
+
+  /** Describes the replay after a restart, for errors and the status. Null once it has finished. */
+  get unfinishedReplay(): string | null {
+    if (this.#appliedIndex >= this.#replayIndex) return null;
+    return `the replica is replaying its log, and has applied only ${this.#appliedIndex} of the ${this.#replayIndex} entries that it knew to be committed`;
+  }
+
+  /** Makes the state unreadable until `index` is applied, because an earlier run had got that far. */
+  replayTo(index: Index): void {
+    this.#replayIndex = index;
   }
 
   /**
@@ -167,6 +182,8 @@ export class Applier<Command, Result> {
         { reason: 'no-restore-method' },
       );
     }
+    // After a torn restore, the snapshot may be older than a state that reads have already seen.
+    this.#replayIndex = Math.max(this.#replayIndex, this.#appliedIndex);
     this.#midCommand = true;
     this.#isTorn = true;
     let adoptSessions: (() => void) | undefined;

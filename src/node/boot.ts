@@ -104,7 +104,7 @@ export interface BootSettings extends RejoinSettings {
 export async function openBoot(
   storage: Storage,
   settings: BootSettings,
-  applier: Pick<Applier<unknown, unknown>, 'appliedIndex' | 'isTorn' | 'restore'>,
+  applier: Pick<Applier<unknown, unknown>, 'appliedIndex' | 'isTorn' | 'restore' | 'replayTo'>,
   forget: Incarnation | null,
 ): Promise<Boot> {
   const { id, onSpace } = settings;
@@ -127,6 +127,9 @@ export async function openBoot(
     const self = replicaOf(instance.identity);
     refuseBeyondRepair(log.recovered, snapshot, self, settings);
     if (applier.isTorn && snapshot === null) throw unrecoverableRestoreError();
+    // Reads wait for the committed position even if a damaged log lacks it: the cluster has those entries, and
+    // any earlier state would be a step back. A state machine that is already running needs no replay.
+    if (applier.appliedIndex === 0) applier.replayTo(log.recovered.committed?.index ?? 0);
     const isBehind = snapshot !== null && (applier.isTorn || applier.appliedIndex < snapshot.index);
     if (isBehind) {
       await applier.restore(

@@ -1,6 +1,7 @@
 import type { Clock } from '../platform/clock.ts';
 import type { ApplyEffect, Effect, LoadEffect, LoadSnapshotEffect, WriteEffect } from '../raft/effect.ts';
-import type { Entry } from '../raft/log/entry.ts';
+import { positionToSave } from '../raft/log/committed-position.ts';
+import type { Entry, Index } from '../raft/log/entry.ts';
 import type { SnapshotMeta } from '../raft/log/snapshot.ts';
 import type { WriteRequest } from '../storage/contract.ts';
 import { EntriesGone, SnapshotDamaged } from '../storage/errors.ts';
@@ -37,6 +38,8 @@ export class EffectRunner {
   readonly #actions: BootActions;
   readonly #receiver: SnapshotReceiver;
   readonly #watch: StallWatch;
+  /** The index of the committed position that the storage has. */
+  #savedIndex: Index;
 
   constructor(
     boot: Boot,
@@ -60,6 +63,7 @@ export class EffectRunner {
       },
     });
     this.#actions = actions;
+    this.#savedIndex = boot.log.recovered.committed?.index ?? 0;
     this.#receiver = this.#makeReceiver();
   }
 
@@ -84,8 +88,15 @@ export class EffectRunner {
     this.#actions.input((now) => core.snapshotTaken(now, snapshot, this.#taker.keepFrom(snapshot.index)));
   }
 
+  /** Saves the committed position if it has advanced. Called after each batch of the core's effects. */
+  afterDrain(): void {
+    this.#saveCommitted(this.#boot.core.state.durable.index);
+  }
+
   /** Cancels the work in progress. Called when the storage is closed or has failed. */
   end(): void {
+    // The boot may end in the middle of a batch of effects, after some entries were applied.
+    this.afterDrain();
     this.#taker.end();
     this.#watch.stop();
     this.#receiver.stop();
@@ -121,13 +132,36 @@ export class EffectRunner {
     this.#watch.writeBegun();
     this.#boot.log.write(requestOf(effect)).then(
       () => {
-        if (this.#actions.isOver()) return;
+        if (this.#actions.isOver()) {
+          this.#onPersistedWhileClosing(effect);
+          return;
+        }
         this.#watch.writeEnded();
         this.#actions.observe({ kind: 'persisted', writeId: effect.writeId });
         this.#actions.input((now, core) => core.persisted(now, effect.writeId));
       },
       (error: unknown) => this.#actions.storageFailed(error),
     );
+  }
+
+  /**
+   * Handles a write that a closing storage finished. Its entries may have been applied already, because other
+   * replicas can commit them first, so the committed position must include them.
+   */
+  #onPersistedWhileClosing({ writeId }: WriteEffect): void {
+    const write = this.#boot.core.state.writes.find((one) => one.writeId === writeId);
+    if (write !== undefined) this.#saveCommitted(write.endIndex);
+  }
+
+  #saveCommitted(durableIndex: Index): void {
+    const position = positionToSave(this.#boot.core.state, durableIndex, this.#savedIndex);
+    if (position === null) return;
+    this.#savedIndex = position.index;
+    try {
+      this.#boot.log.saveCommitted?.(position);
+    } catch (error) {
+      this.#actions.storageFailed(error);
+    }
   }
 
   #load({ loadId, from, to, bytesMax }: LoadEffect): void {

@@ -81,6 +81,7 @@ export class RunningBoot {
     this.startup.afterDrain();
     this.repair.afterDrain();
     this.forwarding.afterDrain();
+    this.effects.afterDrain();
   }
 
   end(): void {

@@ -3,7 +3,8 @@ import { armElectionTimer, fullHeadStartMs } from './election/election-timer.ts'
 import { noStall } from './election/state.ts';
 import type { ClusterId, GroupId, ReplicaId } from './identity.ts';
 import { InvariantViolation } from './invariant-violation.ts';
-import type { ConfigurationEntry, Index, Term, TermRun } from './log/entry.ts';
+import { commitRecoveredPosition } from './log/committed-position.ts';
+import type { ConfigurationEntry, Index, Position, Term, TermRun } from './log/entry.ts';
 import type { SnapshotMeta } from './log/snapshot.ts';
 import type { Configuration } from './membership/configuration.ts';
 import { emptyConfiguration } from './membership/configuration.ts';
@@ -38,6 +39,8 @@ export interface RaftStart {
      * log, the other recovered fields describe only the prefix before the first missing entry.
      */
     readonly damage?: FoundDamage | null;
+    /** A position that an earlier core knew to be committed; see log/committed-position.ts. */
+    readonly committed?: Position;
   };
   /**
    * The latest durable snapshot. It replaces the log if it is ahead of the log or has a different term at its
@@ -53,8 +56,9 @@ export interface RaftStart {
 }
 
 /**
- * Builds the state of a newly started core. All recovered state is durable. Only the entries that a snapshot
- * covers or that the state machine has applied are known to be committed.
+ * Builds the state of a newly started core. All recovered state is durable. An entry is known to be committed
+ * if a snapshot covers it, the state machine has applied it, or it is at or before the recovered committed
+ * position.
  */
 export function initialState(start: RaftStart, random: RandomSource): RaftState {
   const { self, group, clusterId, options, now, snapshot, appliedIndex } = start;
@@ -94,6 +98,7 @@ export function initialState(start: RaftStart, random: RandomSource): RaftState 
     ],
     commitIndex: appliedIndex,
     settledIndex,
+    recoveredCommit: start.recovered.committed ?? null,
     appliedIndex,
     applyingIndex: appliedIndex,
     snapshot,
@@ -149,6 +154,8 @@ export function initialState(start: RaftStart, random: RandomSource): RaftState 
     const isCommitted = index <= appliedIndex || index <= 1 || position < length - 1;
     return isCommitted && isEstablishedMember(configuration, self);
   });
+  // The event is discarded: the commit index with which a core starts has not advanced.
+  commitRecoveredPosition({ state, random, effects: [] });
   if (mayOweVoteHoldOff(state)) state.silentUntil = now + options.electionTimeoutMinMs;
   armElectionTimer({ state, random, effects: [] });
   return state;
@@ -170,10 +177,11 @@ function hardStateAtStart(found: RaftStart['recovered'], hardState: HardState): 
  * by neither voting nor campaigning for `electionTimeoutMinMs` after it starts.
  *
  * There are two exceptions. A replica in term 0 has never responded to a leader, because a response requires
- * a durable term. A sole voter for which `canLeadAlone` is true has no other leader relying on it.
+ * a durable term. A sole voter for which `canLeadAlone` is true has no other leader relying on it,
+ * unless its disk lost entries, which may have added voters.
  */
 function mayOweVoteHoldOff(state: RaftState): boolean {
-  return state.hardState.term > 0 && !canLeadAlone(state);
+  return state.hardState.term > 0 && (state.lostEntries || !canLeadAlone(state));
 }
 
 /**

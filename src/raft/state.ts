@@ -2,7 +2,7 @@ import type { HardState } from './effect.ts';
 import type { OngoingLeadershipTransfer, StallState } from './election/state.ts';
 import type { DropReason, Role } from './event.ts';
 import type { ClusterId, GroupId, MemberId, ReplicaId, RequestId } from './identity.ts';
-import type { Index } from './log/entry.ts';
+import type { Index, Position } from './log/entry.ts';
 import type { LogState } from './log/log.ts';
 import type { SnapshotMeta } from './log/snapshot.ts';
 import type { ActiveChange, ConfigurationAt, Newcomer } from './membership/state.ts';
@@ -59,6 +59,11 @@ export interface RaftState {
    * committed, but the recovered log may still have older entries at those indexes.
    */
   settledIndex: Index;
+  /**
+   * The committed position that the storage held when the core started, or null if it held none. A damaged
+   * log may lack that entry; see log/committed-position.ts.
+   */
+  readonly recoveredCommit: Position | null;
   /** The index of the last entry that the state machine has applied. */
   appliedIndex: Index;
   /**

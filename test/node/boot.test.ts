@@ -94,6 +94,14 @@ describe('reopening the storage after an incomplete snapshot restore', () => {
     await (await storage.open({ id: 'n1' })).close();
   });
 
+  it('is unreadable after restoring an older snapshot, until it has caught up with its earlier state', async () => {
+    const { applier } = await tornAfter(3);
+    await (await openBoot(await storageWithSnapshotAt(2), settings, applier, null)).instance.close();
+    expect([applier.appliedIndex, applier.readableIndex]).toEqual([2, null]);
+    applier.apply([{ kind: 'noop', index: 3, term: 1 }]);
+    expect(applier.readableIndex).toBe(3);
+  });
+
   it('throws Retired if the storage is being wiped, because the state machine still holds its old state', async () => {
     const { applier } = await tornAfter(0);
     const storage = await storageWithSnapshotAt(3);
@@ -178,6 +186,7 @@ describe('opening a damaged log', () => {
       },
       isTorn: false,
       restore: applier.restore.bind(applier),
+      replayTo: () => {},
     };
     try {
       const boot = await openBoot(storage, { ...settings, ...others }, machine, null);

@@ -56,8 +56,7 @@ export class DamagedStorage implements Storage {
     const end = { index: intact.lastIndex, term: log.termAt(intact.lastIndex) ?? 0 };
     const endIsLost = this.#hidden.at(-1)?.to === Number.POSITIVE_INFINITY;
     return {
-      hardState: intact.hardState,
-      floor: intact.floor,
+      ...intact,
       lastIndex,
       runs: intact.runs.filter(({ firstIndex }) => firstIndex <= lastIndex),
       configurations: intact.configurations.filter(({ index }) => index <= lastIndex),

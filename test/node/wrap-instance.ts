@@ -29,6 +29,7 @@ export function wrapInstance(
         termAt: (index) => log.termAt(index),
         repair: (entries) => log.repair(entries),
         write: (request) => log.write(request),
+        saveCommitted: (position) => log.saveCommitted?.(position),
         ...(await overrides.log?.(log)),
       };
     },

@@ -1,6 +1,7 @@
 import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
 import type { Checker, Violation } from '../../checkers/checker.ts';
 import { CheckerSet } from '../../checkers/checker-set.ts';
+import { RestartReplay } from '../../checkers/durability/restart-replay.ts';
 import { clusterCheckers, replicaCheckers } from '../../checkers/scenario-checkers.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import { type ExternalClient, machineOfClient } from '../../workload/external-clients.ts';
@@ -34,6 +35,7 @@ export interface CheckedGroupOptions<Replicas> {
 }
 
 const TRACE_LINES = 60;
+const LOCAL_READ_TIMEOUT_MS = 1000;
 
 /**
  * A replicated key-value map (one Raft group) with its clients and the checkers that verify each step of its
@@ -78,6 +80,15 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
           cluster.machine(machine).nodeOf(name)?.metrics().raft_requests_pending ?? 0,
         diskBytes: (machine) => cluster.machine(machine).diskBytes,
       }),
+      new RestartReplay((machine) =>
+        cluster.machine(machine).call(async (node) => {
+          await node.read(
+            { kind: 'read', key: '' },
+            { consistency: 'local', timeoutMs: LOCAL_READ_TIMEOUT_MS },
+          );
+          return node.status().appliedIndex;
+        }, name),
+      ),
       ...checkers,
     ]);
   }

@@ -140,7 +140,7 @@ export function statusOf({ replica, applier, sessions, disk, settings }: AnyNode
     peers: state === null ? [] : peersOf(state, state.now),
     damage: running?.repair.damage ?? null,
     disk: disk.last,
-    notReady: whyNotReady(replica, stalenessMs),
+    notReady: whyNotReady(replica, stalenessMs, applier.unfinishedReplay),
     ...(bootstrap === null ? {} : { bootstrap }),
     ...(certificates === undefined ? {} : { certificates }),
   };
@@ -185,7 +185,11 @@ function snapshotOf({ snapshot }: RaftState): NodeStatus['snapshot'] {
  * confirmed by the leader (raft/reads/freshness.ts). A ready majority therefore keeps working when any other
  * replica is closed, and has every command that was acknowledged to a caller.
  */
-function whyNotReady({ running, stopped }: Replica, stalenessMs: number | null): string | null {
+function whyNotReady(
+  { running, stopped }: Replica,
+  stalenessMs: number | null,
+  replay: string | null,
+): string | null {
   if (stopped !== undefined) return 'the replica has stopped';
   if (running === null) return 'the storage is being reopened';
   const { state } = running;
@@ -197,6 +201,7 @@ function whyNotReady({ running, stopped }: Replica, stalenessMs: number | null):
   const isReplacing = members(configuration).some((one) => one.id === self.id && !sameMember(one, self));
   if (isReplacing) return 'the replica has not yet replaced its previous incarnation, whose disk was wiped';
   if (running.repair.damage !== null) return 'the log is being repaired';
+  if (replay !== null) return replay;
   // An idle group that has paused its heartbeats (quiesced), or has just resumed them, has no staleness
   // bound. It still counts as ready, because the other replicas confirmed moments ago that there are no new
   // entries.

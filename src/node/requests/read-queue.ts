@@ -30,7 +30,7 @@ interface ReadQueueParts {
     ReplicaHandle,
     'running' | 'requestRead' | 'cancelRead' | 'staleness' | 'wakeIfQuiescent'
   >;
-  readonly applier: Pick<Applier<unknown, unknown>, 'readableIndex'>;
+  readonly applier: Pick<Applier<unknown, unknown>, 'readableIndex' | 'unfinishedReplay'>;
 }
 
 /** The options of a read that a replica makes for a client. */
@@ -296,7 +296,10 @@ export class ReadQueue<Query, Answer> {
     const { batch } = read;
     const appliedIndex = this.#applier.readableIndex;
     if (batch !== null && batch.index === null) return whyReadsWait(this.#replica.running);
-    if (appliedIndex === null) return 'this replica is still applying a command or restoring a snapshot';
+    if (appliedIndex === null)
+      return (
+        this.#applier.unfinishedReplay ?? 'this replica is still applying a command or restoring a snapshot'
+      );
     return batch === null
       ? whyReadsWait(this.#replica.running)
       : `this replica must first apply entries up to ${batch.index}, and has applied only up to ${appliedIndex}`;

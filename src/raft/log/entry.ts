@@ -66,3 +66,9 @@ export function runsOf(entries: readonly Entry[]): TermRun[] {
   }
   return runs;
 }
+
+/** The index and term of an entry, which together identify it in all logs of a cluster (paper 5.3). */
+export interface Position {
+  readonly index: Index;
+  readonly term: Term;
+}

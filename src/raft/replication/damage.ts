@@ -4,6 +4,7 @@ import type { HardState, MissingEntries } from '../effect.ts';
 import { armElectionTimer } from '../election/election-timer.ts';
 import type { RequestId } from '../identity.ts';
 import { InvariantViolation } from '../invariant-violation.ts';
+import { commitRecoveredPosition } from '../log/committed-position.ts';
 import type { ConfigurationEntry, Index, Term, TermRun } from '../log/entry.ts';
 import { extendUncached, termAt } from '../log/log.ts';
 import { emitConfigurationChanged, setMissing, truncateStorageToLogEnd } from '../log/log-changes.ts';
@@ -138,6 +139,7 @@ export function onRepaired(
   for (const { index, configuration } of later) state.configurations.push({ index, configuration });
   if (later.length > 0) emitConfigurationChanged(context, false);
   emit(context, { kind: 'log-repaired', from: lastIndex + 1, to: recovered.lastIndex });
+  commitRecoveredPosition(context);
 }
 
 /**

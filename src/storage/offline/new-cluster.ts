@@ -131,6 +131,8 @@ export async function writeInitialState(
   for await (const piece of entries(bootstrap)) {
     await log.write({ writeId: nextId(), entries: piece });
     last = piece.at(-1) ?? last;
+    // All entries count as committed (see `writeNewCluster`), so a member that starts alone can replay them.
+    log.saveCommitted?.({ index: last.index, term: last.term });
   }
   return { index: last.index, term: last.term };
 }

@@ -21,6 +21,7 @@ function setUp(pendingMax = 10) {
       clock,
       instruments: new Instruments({ id: 'n1', group: 'default' }, clock),
       applier: {
+        unfinishedReplay: null,
         get readableIndex() {
           return state.index;
         },

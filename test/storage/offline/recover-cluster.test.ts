@@ -139,6 +139,7 @@ describe('recovering a cluster from the directories of its surviving replicas (s
       ]);
       expect(found.recovered).toMatchObject({ hardState: { term: 10, votedFor: null }, floor: { index: 0 } });
       expect(found.recovered.configurations).toHaveLength(1);
+      expect(found.recovered.committed).toEqual({ index: 6, term: 2 });
       expect(found.snapshot).toBeNull();
     }
     expect(configuration.voters).toEqual(cluster.members);
