@@ -1,10 +1,9 @@
 import type { Random } from '../platform/random.ts';
-import type { GroupId } from '../raft/identity.ts';
+import { type GroupId, incarnationIn } from '../raft/identity.ts';
 import type { LogStorage, Storage, StorageInstance, StorageOpenRequest } from '../storage/contract.ts';
 import { StorageFailed, StorageRefused } from '../storage/errors.ts';
 import { type LogRecord, newLogName } from '../storage/log-records.ts';
 import { GroupInstance } from './group-instance.ts';
-import type { GroupRegistry } from './group-registry.ts';
 import { DEFAULT_GROUP, type SharedInstance } from './shared-instance.ts';
 import type { SharedStorage } from './shared-storage.ts';
 
@@ -52,7 +51,7 @@ export class GroupStorage implements Storage {
       const mustWipe = request.forget === (known.incarnation ?? storage.identity.incarnation);
       const before: LogRecord = { ...known, use: 'gone' };
       if (mustWipe) {
-        const created = await this.#newIncarnation(instance.registry, { clusterId: null, before });
+        const created = await this.#newIncarnation(instance, { clusterId: null, before });
         this.#shared.clear(instance, [before]);
         return await this.#openLog(instance, created, { ...request, isNew: true });
       }
@@ -68,7 +67,7 @@ export class GroupStorage implements Storage {
           putAside: { log, why: lostPromises.what },
           before: { ...known, use: 'aside' },
         };
-        const created = await this.#newIncarnation(instance.registry, fields);
+        const created = await this.#newIncarnation(instance, fields);
         return this.#openLog(instance, created, { ...request, isNew: true });
       });
     } catch (error) {
@@ -95,7 +94,8 @@ export class GroupStorage implements Storage {
    * (see `GroupRegistry.forget`). So once a log has been retired on this storage, which shows that groups come
    * and go, new groups get a log name and an incarnation of their own.
    */
-  async #recordIn({ registry, opened }: SharedInstance): Promise<LogRecord> {
+  async #recordIn(instance: SharedInstance): Promise<LogRecord> {
+    const { registry, opened } = instance;
     const group = this.#group;
     const known = registry.find(group);
     if (known !== null) return known;
@@ -103,14 +103,20 @@ export class GroupStorage implements Storage {
     const isFree = !registry.isTaken(group);
     if (registry.mayBeUnregistered(group) || (isFree && opened.has(group))) return plain;
     const isPlain = isFree && (group === DEFAULT_GROUP || !registry.hasRetired);
-    const record = isPlain ? plain : await this.#newIncarnation(registry, { clusterId: null });
+    const record = isPlain ? plain : await this.#newIncarnation(instance, { clusterId: null });
     this.#created = record.log;
     return record;
   }
 
-  async #newIncarnation(registry: GroupRegistry, { before, ...fields }: NewIncarnation): Promise<LogRecord> {
+  async #newIncarnation(
+    { registry, storage }: SharedInstance,
+    { before, ...fields }: NewIncarnation,
+  ): Promise<LogRecord> {
     const group = this.#group;
-    const incarnation = Buffer.from(this.#random.bytes(8)).toString('hex');
+    const incarnation = incarnationIn(
+      storage.identity.incarnation,
+      Buffer.from(this.#random.bytes(8)).toString('hex'),
+    );
     const log = newLogName(group, this.#random);
     const record: LogRecord = { group, log, use: 'live', incarnation, ...fields };
     await registry.append(before === undefined ? [record] : [before, record]);

@@ -27,6 +27,26 @@ export interface ReplicaId extends MemberId {
   readonly boot: number;
 }
 
+/** How many of its last hex digits the incarnation of a hosted replica shares with that of its host's storage. */
+const STORAGE_DIGITS = 6;
+
+/**
+ * Returns an incarnation for a replica that starts afresh in a storage that it shares with other groups.
+ *
+ * @param random - A new random incarnation.
+ */
+export function incarnationIn(storage: Incarnation, random: Incarnation): Incarnation {
+  return `${random.slice(0, -STORAGE_DIGITS)}${storage.slice(-STORAGE_DIGITS)}`;
+}
+
+/**
+ * Whether a replica's incarnation is that of the storage, or was made from it by `incarnationIn`. An endpoint
+ * presents only its storage's incarnation. A wrong match is possible, so use this only to choose an address.
+ */
+export function isStoredIn(replica: Incarnation, storage: Incarnation): boolean {
+  return replica.slice(-STORAGE_DIGITS) === storage.slice(-STORAGE_DIGITS);
+}
+
 export function sameMember(a: MemberId, b: MemberId): boolean {
   return a.id === b.id && a.incarnation === b.incarnation;
 }

@@ -1,4 +1,4 @@
-import type { MemberId, NodeId } from '../raft/identity.ts';
+import { isStoredIn, type MemberId, type NodeId } from '../raft/identity.ts';
 import type { Envelope } from '../raft/message.ts';
 import type { Peer } from './contract.ts';
 
@@ -13,7 +13,7 @@ export function chooseAddress(peer: Peer, identityAt: (address: string) => Membe
   if (otherAddresses.length === 0 || identityAt(address)?.id === id) return address;
   const isThere = (one: string): boolean => {
     const there = identityAt(one);
-    return there?.id === id && (incarnation === null || there.incarnation === incarnation);
+    return there?.id === id && (incarnation === null || isStoredIn(incarnation, there.incarnation));
   };
   return otherAddresses.find(isThere) ?? address;
 }

@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { incarnationIn } from '../../src/raft/identity.ts';
 import { World } from '../../src/transport/conformance/world.ts';
 import type { Transport } from '../../src/transport/contract.ts';
 import { memoryNetwork } from '../../src/transport/memory.ts';
@@ -46,6 +47,13 @@ describe.each(Object.entries(endpointsOf))(
       await b.close();
       const moved = await world.open('b', { at: empty });
       await world.reach(a, moved);
+    });
+
+    it('is reached at a fallback address if it is a hosted replica with an incarnation of its own', async () => {
+      const [a, b] = [await world.open('a'), await world.open('b')];
+      const hosted = { id: b.id, incarnation: incarnationIn(b.incarnation, '0123456789abcdef') };
+      a.transport.setPeers([{ ...hosted, address: await vacatedAddress(), otherAddresses: [b.address] }]);
+      await world.reach(a, b, hosted);
     });
 
     it('is not confused with a different replica at one of its addresses', async () => {

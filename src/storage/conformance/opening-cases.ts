@@ -1,4 +1,5 @@
 import { deepStrictEqual, match, rejects, strictEqual, throws } from 'node:assert/strict';
+import { emptyConfiguration } from '../../raft/membership/configuration.ts';
 import { StorageFailed, StorageRefused } from '../errors.ts';
 import type { InPlace } from './case-context.ts';
 import { commands, contentOf, emptyLog, hardStateWithTerm, sameEntries, Writer } from './requests.ts';
@@ -85,6 +86,29 @@ export function openingCases(it: InPlace): void {
     await other.write({ entries: commands(1, 1, 1) });
     await rejects(instance.openLog('a'));
     strictEqual((await context.reopen()).identity.boot, 3);
+  });
+
+  it('deletes one log and keeps the others, if it implements `deleteLog`', async (context) => {
+    const instance = await context.open({ isShared: true });
+    if (instance.deleteLog === undefined) return;
+    for (const group of ['a', 'b']) {
+      const writer = new Writer(await instance.openLog(group));
+      await writer.write(hardStateWithTerm(1));
+      await writer.write({ entries: commands(1, 3, 1) });
+      await instance.snapshots(group).write({ index: 1, term: 1, configuration: emptyConfiguration }, []);
+    }
+    const erased = new Set<string>();
+    await instance.openLog('unwritten');
+    for (const group of ['a', 'unwritten']) await instance.deleteLog(group, () => erased.add(group));
+    strictEqual(erased.has('unwritten'), true, 'a log that was never written must be erased at once');
+    deepStrictEqual((await instance.openLog('unwritten')).recovered, emptyLog);
+
+    await instance.close();
+    const reopened = await context.open({ isShared: true });
+    strictEqual(reopened.groups?.includes('a') ?? !erased.has('a'), !erased.has('a'));
+    strictEqual(await reopened.snapshots('a').latest(), null);
+    strictEqual((await reopened.snapshots('b').latest())?.index, 1);
+    sameEntries(await contentOf(await reopened.openLog('b'), 3), commands(1, 3, 1));
   });
 
   it('keeps acknowledged writes when closed with writes pending, and rejects writes afterwards', async (context) => {

@@ -1,4 +1,5 @@
 import type { NodeId } from '../../raft/identity.ts';
+import { isStoredIn } from '../../raft/identity.ts';
 import type { Peer } from '../contract.ts';
 import type { TcpContext } from './context.ts';
 import { type LinkTarget, TcpLink } from './link.ts';
@@ -121,7 +122,7 @@ export class TcpLinks {
     return targetsOf(peer).find((target, position) => {
       const answeredBy = this.#links.get(linkKey(target))?.answeredBy ?? null;
       if (answeredBy === null) return false;
-      return position === 0 || peer.incarnation === null || peer.incarnation === answeredBy;
+      return position === 0 || peer.incarnation === null || isStoredIn(peer.incarnation, answeredBy);
     });
   }
 }

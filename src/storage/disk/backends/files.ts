@@ -264,10 +264,10 @@ export class FilesBackend implements Backend {
    * Returns the segment files that cannot be deleted because some groups still need blocks in them, although
    * other groups no longer do. The last two segments are skipped: the last is still being written, and an
    * active group may be about to compact away its blocks in the one before. That one is included if
-   * many dropped groups wait for it.
+   * a dropped group waits for it.
    */
   pinnedFiles(): PinnedFile[] {
-    const isLastButOneDue = this.#segments.at(-2)?.users.isWorthEnding(1) === true;
+    const isLastButOneDue = (this.#segments.at(-2)?.users.dropped.size ?? 0) > 0;
     return this.#segments
       .slice(0, isLastButOneDue ? -1 : -2)
       .filter(({ users, hasStrayDamage }) => users.isPartlyObsolete && !hasStrayDamage)
