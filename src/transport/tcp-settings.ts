@@ -17,7 +17,10 @@ export interface TcpTransportOptions {
    * port on which the endpoint actually listens.
    */
   readonly advertise?: string | undefined;
-  /** The maximum number of bytes queued for one peer. Beyond it, new messages are dropped. Default 16 MiB. */
+  /**
+   * The maximum number of bytes queued for one peer. Beyond it, new messages are dropped, except that a queue
+   * that is at most half full accepts a message of any size. Default 16 MiB.
+   */
   readonly queueBytesMax?: number | undefined;
   /** The size in bytes of the largest message that can be sent or received. Default 64 MiB. */
   readonly frameBytesMax?: number | undefined;

@@ -256,9 +256,11 @@ class TcpEndpoint implements TcpTransport {
   #enqueue(frame: readonly Uint8Array[], link: TcpLink, lane: Lane): void {
     const bytes = lengthOf(frame);
     const queued = link.queuedBytesBefore(lane);
-    // An empty queue accepts any message, since otherwise one larger than the limit could never be sent. On
-    // overflow, drop the newest message, because the peer needs the queued ones first.
-    if (queued > 0 && queued + bytes > this.#settings.queueBytesMax) {
+    const { queueBytesMax } = this.#settings;
+    // A queue that is at most half full accepts any message. Otherwise a steady stream of small messages, such
+    // as those of other groups, could keep a large one out for ever. On overflow, drop the newest message,
+    // because the peer needs the queued ones first.
+    if (queued > queueBytesMax / 2 && queued + bytes > queueBytesMax) {
       this.#counters.droppedQueueFull += 1;
       return;
     }

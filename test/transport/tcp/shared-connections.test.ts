@@ -1,0 +1,194 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { connectPair } from '../../../src/transport/channel-pair.ts';
+import {
+  encodeClientHello,
+  encodeClientWelcome,
+  encodeSharedHello,
+} from '../../../src/transport/client-handshake.ts';
+import { channelsMax } from '../../../src/transport/client-multiplexer.ts';
+import { encodeRecords, recordKinds } from '../../../src/transport/client-records.ts';
+import { encodeRefusal, readPreamble } from '../../../src/transport/handshake.ts';
+import { memoryNetwork } from '../../../src/transport/index.ts';
+import { credentialsKey } from '../../../src/transport/tcp/credentials-key.ts';
+import { ManualClock } from '../../node/manual-clock.ts';
+import { certificateOf } from '../certificates.ts';
+import { dialOf, newWorld, serveEcho, TestChannel } from './client-world.ts';
+import { identityOf, type RawPeer, type TcpReplica, until } from './world.ts';
+
+const open = (...args: ConstructorParameters<typeof TestChannel>): Promise<TestChannel> =>
+  new TestChannel(...args).settled;
+
+function counts({ transport }: TcpReplica): string {
+  const { clients, clientConnections } = transport.stats();
+  return `${clients} on ${clientConnections}`;
+}
+
+const untilCounts = (replica: TcpReplica, expected: string): Promise<void> =>
+  until(() => counts(replica) === expected, `clients and connections to be ${expected}`);
+
+async function expectEcho({ channel, received }: TestChannel): Promise<void> {
+  const before = received.length;
+  channel.send(Uint8Array.of(1));
+  await until(() => received.length > before, 'the echo');
+}
+
+describe('the clients of one process', () => {
+  it('share a connection, on which channels are refused and closed independently', async () => {
+    const a = await newWorld().open('a', { clientConnectionsMax: 1 });
+    serveEcho(a.transport);
+    const served = serveEcho(a.transport, 'h');
+    const [g, h, unknown] = await Promise.all([open(a), open(a, 'h'), open(a, 'unknown')]);
+    expect(counts(a)).toBe('2 on 1');
+    expect([g.welcome?.version, [...served][0]?.version]).toEqual([1002, 1002]);
+    expect(unknown.closeReasons).toEqual([expect.stringContaining('group unknown')]);
+    for (const channel of served) channel.close('the group is closed');
+    await until(() => h.closeReasons.length > 0, 'the channel to close');
+    await expectEcho(g);
+    expect(counts(a)).toBe('1 on 1');
+    g.channel.close('done');
+    await untilCounts(a, '0 on 0');
+  });
+
+  it('are refused beyond clientConnectionsMax, and are accepted once a connection has closed', async () => {
+    const a = await newWorld().open('a', { clientConnectionsMax: 1 });
+    serveEcho(a.transport);
+    const first = await open(a);
+    const ownClock = dialOf({ platform: { clock: new ManualClock() } });
+    expect((await open(a, 'g', ownClock)).closeReasons).toEqual([
+      expect.stringContaining('clientConnectionsMax'),
+    ]);
+    first.channel.close('done');
+    await untilCounts(a, '0 on 0');
+    await expectEcho(await open(a, 'g', ownClock));
+  });
+
+  it('open a second connection when the first has no room for another channel', async () => {
+    const a = await newWorld().open('a');
+    serveEcho(a.transport);
+    const dial = dialOf();
+    await Promise.all(Array.from({ length: channelsMax }, () => open(a, 'g', dial)));
+    expect(counts(a)).toBe(`${channelsMax} on 1`);
+    await open(a);
+    expect(counts(a)).toBe(`${channelsMax + 1} on 2`);
+  });
+
+  it('share a TLS connection only if their credentials are equal', async () => {
+    const n1 = await newWorld().open('n1', { tls: certificateOf('n1') });
+    serveEcho(n1.transport);
+    const withTls = (tls: Parameters<typeof dialOf>[0]) => open(n1, 'g', dialOf(tls));
+    await withTls({ tls: certificateOf('client') });
+    await withTls({ tls: certificateOf('client') });
+    await withTls({ tls: () => certificateOf('client') });
+    expect(counts(n1)).toBe('3 on 1');
+    for (const tls of [undefined, certificateOf('n2'), { ...certificateOf('client'), isOf: () => false }])
+      expect((await withTls({ tls })).welcome).toBeNull();
+    await withTls({ tls: certificateOf('client-renewed') });
+    expect(counts(n1)).toBe('4 on 2');
+  });
+
+  it('differ in their credentials after a change in place, or in an inherited option', () => {
+    const options = certificateOf('client');
+    const key = credentialsKey(options);
+    expect(credentialsKey(Object.create(options))).toBe(key);
+    expect(credentialsKey(Object.create({ ...options, plain: 'dialled' }))).not.toBe(key);
+    (options.key as Buffer).fill(0);
+    expect(credentialsKey(options)).not.toBe(key);
+  });
+});
+
+describe('a client slot', () => {
+  it('is released if the group closes the channel while it accepts it, in both protocol versions', async () => {
+    const world = newWorld();
+    const a = await world.open('a');
+    const served = serveEcho(a.transport, 'g', (channel) => channel.close('the group is closed'));
+    const current = await open(a);
+    const first = await world.dial(a);
+    first.frame(encodeClientHello({ group: 'g' }, 1001));
+    await first.waitForClose();
+    await untilCounts(a, '0 on 0');
+    expect(current.closeReasons).toEqual(['closed by the other side: the group is closed']);
+    expect(served.size).toBe(0);
+  });
+
+  it('is released in memory if the group closes the channel while it accepts it', async () => {
+    const network = memoryNetwork();
+    const transport = network.transport('a');
+    await transport.open({ identity: identityOf('a'), receive: () => {}, observe: () => {} });
+    onTestFinished(() => transport.close());
+    const served = serveEcho(transport, 'g', (channel) => channel.close('the group is closed'));
+    await open({ id: 'a', address: 'a' }, 'g', network.dial);
+    expect(served.size).toBe(0);
+  });
+
+  it('is released if the callback that accepts the client throws', () => {
+    const deliveries: (() => void)[] = [];
+    const later = (deliver: () => void): void => void deliveries.push(deliver);
+    const { closeReasons } = new TestChannel({ id: 'a', address: 'a' }, 'g', (_to, _hello, owner) =>
+      connectPair(owner, { toReplica: later, toClient: later }, () => ({
+        welcome: { id: 'a', clusterId: null, messageBytesMax: 1 },
+        accept: () => {
+          throw new Error('a bug');
+        },
+      })),
+    );
+    expect(deliveries.shift()).toThrow('a bug');
+    for (const deliver of deliveries) deliver();
+    expect(closeReasons).toHaveLength(1);
+  });
+
+  it('is released, with its timers, if the client closes during the handshake', async () => {
+    let accepted: RawPeer | undefined;
+    const silent = await newWorld().serve('a', (raw) => {
+      accepted = raw;
+    });
+    const clock = new ManualClock();
+    const { channel, closeReasons } = new TestChannel(silent, 'g', dialOf({ platform: { clock } }));
+    await until(() => accepted?.bodies.length === 1, 'the hello');
+    channel.close('done');
+    expect([closeReasons, clock.timersSet]).toEqual([['done'], 0]);
+    await accepted?.waitForClose();
+  });
+
+  it('is released if the client opens more channels than a connection may have', async () => {
+    const world = newWorld();
+    const a = await world.open('a');
+    const served = serveEcho(a.transport);
+    const raw = await world.dial(a);
+    raw.frame(encodeSharedHello());
+    const payload = encodeClientHello({ group: 'g' }, 1002);
+    raw.write(
+      encodeRecords(
+        Array.from({ length: channelsMax + 1 }, (_, channel) => ({
+          kind: recordKinds.open,
+          channel,
+          payload,
+        })),
+      ),
+    );
+    expect((await a.waitForEvent('bad-frame')).reason).toContain('at most 1024 channels');
+    expect([counts(a), served.size]).toEqual(['0 on 0', 0]);
+  });
+});
+
+it('a client offers version 1002 to a replica of version 1001 once, and again after that replica has restarted', async () => {
+  const offered: number[] = [];
+  const connections: RawPeer[] = [];
+  const outdated = await newWorld().serve('a', (raw) => {
+    connections.push(raw);
+    raw.onBody = (body) => {
+      raw.onBody = () => {};
+      const { version } = readPreamble(body);
+      offered.push(version);
+      if (version === 1001)
+        raw.frame(encodeClientWelcome({ id: 'a', clusterId: null, messageBytesMax: 1000 }));
+      else raw.frame(encodeRefusal({ reason: 'other-version', message: 'unknown version' }, 1001));
+    };
+  });
+  const channels = [...(await Promise.all([open(outdated), open(outdated)])), await open(outdated)];
+  expect(channels.map(({ welcome }) => welcome?.version)).toEqual([1001, 1001, 1001]);
+  expect(offered.splice(0)).toEqual([1002, 1001, 1001, 1001]);
+  for (const { socket } of connections) socket.destroy();
+  await until(() => channels.every(({ closeReasons }) => closeReasons.length === 1), 'the channels to close');
+  await open(outdated);
+  expect(offered).toEqual([1002, 1001]);
+});
