@@ -10,6 +10,7 @@ import { encodeRecords, recordKinds } from '../../../src/transport/client-record
 import { encodeRefusal, readPreamble } from '../../../src/transport/handshake.ts';
 import { memoryNetwork } from '../../../src/transport/index.ts';
 import { credentialsKey } from '../../../src/transport/tcp/credentials-key.ts';
+import { Certificates, type TlsOptions } from '../../../src/transport/tcp/tls-options.ts';
 import { ManualClock } from '../../node/manual-clock.ts';
 import { certificateOf } from '../certificates.ts';
 import { dialOf, newWorld, serveEcho, TestChannel } from './client-world.ts';
@@ -88,11 +89,12 @@ describe('the clients of one process', () => {
 
   it('differ in their credentials after a change in place, or in an inherited option', () => {
     const options = certificateOf('client');
-    const key = credentialsKey(options);
-    expect(credentialsKey(Object.create(options))).toBe(key);
-    expect(credentialsKey(Object.create({ ...options, plain: 'dialled' }))).not.toBe(key);
-    (options.key as Buffer).fill(0);
-    expect(credentialsKey(options)).not.toBe(key);
+    const keyOf = (given: TlsOptions): string => credentialsKey(new Certificates(() => given).reload());
+    const key = keyOf(options);
+    expect(keyOf(Object.create(options))).toBe(key);
+    expect(keyOf(Object.create({ ...options, plain: 'dialled' }))).not.toBe(key);
+    Object.assign(options, certificateOf('client-renewed'));
+    expect(keyOf(options)).not.toBe(key);
   });
 });
 
