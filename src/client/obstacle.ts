@@ -1,9 +1,10 @@
 import type { UnusableReason } from '../common/error-reasons.ts';
+import type { ClientRefusal } from '../transport/client-channel.ts';
 import { type ClusterIdentity, largestCluster } from './cluster-identity.ts';
 
 /** A connection attempt that failed for a reason that reconnecting does not cure. */
 export type Refusal = { readonly dialledAt: number } & (
-  | { readonly reason: Exclude<UnusableReason, 'cluster-changed'> }
+  | { readonly reason: ClientRefusal }
   /** The replica belongs to the cluster `identity`, which is not the client's. */
   | { readonly reason: 'cluster-changed'; readonly identity: ClusterIdentity }
 );
@@ -48,7 +49,7 @@ export const obstacleTexts: Readonly<Record<UnusableReason, string>> = {
   'cluster-changed':
     "another cluster has replaced the one that this client used, for example after a restore; create a new client, or connect with `whenClusterChanges: 'follow'`",
   'not-trusted': 'every member refuses this client; check the `tls` option on both sides',
-  'not-served': 'every member refuses this client; open the nodes with `serveClients: true`',
+  'not-served': "every member refuses this client; check `group`, and the nodes' `serveClients` option",
   'other-version': 'every member refuses this client; run releases of kontiki with a common protocol version',
   'other-receiver': 'no member answers at its address; check the ids and addresses in `members`',
 };

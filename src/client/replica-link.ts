@@ -10,12 +10,10 @@ import type { Clock, TimerHandle } from '../platform/clock.ts';
 import type { GroupId, NodeId } from '../raft/identity.ts';
 import type { Index } from '../raft/log/entry.ts';
 import { type Backoff, backoffMs } from '../transport/backoff.ts';
-import type { ClientWelcome, Dial, DialledChannel } from '../transport/client-channel.ts';
+import type { ClientRefusal, ClientWelcome, Dial, DialledChannel } from '../transport/client-channel.ts';
 import { AddressHistory } from './address-history.ts';
 import type { ClusterIdentity } from './cluster-identity.ts';
 import type { Refusal } from './obstacle.ts';
-
-type ClientRefusal = Exclude<Refusal['reason'], 'cluster-changed'>;
 
 export interface LinkSettings extends Backoff {
   readonly clock: Clock;
@@ -202,6 +200,7 @@ export class ReplicaLink {
     this.#address = address;
     this.#dialledAt = this.#settings.clock.now();
     const { dial, group } = this.#settings;
+    let refusal: ClientRefusal | null = null;
     this.#channel = dial(
       { id: this.id, address },
       { group },
@@ -210,7 +209,10 @@ export class ReplicaLink {
           this.#welcome = welcome;
         },
         receive: (message) => this.#onMessage(message),
-        closed: (reason, refusal?: ClientRefusal) => this.#onClosed(reason, refusal),
+        refused: (reason) => {
+          refusal = reason;
+        },
+        closed: (reason) => this.#onClosed(reason, refusal),
       },
     );
   }
@@ -232,7 +234,7 @@ export class ReplicaLink {
     handler.onOutcome(answer);
   }
 
-  #onClosed(reason: string, refusal: ClientRefusal | undefined): void {
+  #onClosed(reason: string, refusal: ClientRefusal | null): void {
     this.#channel = null;
     this.#welcome = null;
     this.#report = null;
@@ -248,10 +250,10 @@ export class ReplicaLink {
     this.#owner.onTopologyUpdate();
   }
 
-  #refusalOf(reason: ClientRefusal | undefined): Refusal | null {
+  #refusalOf(reason: ClientRefusal | null): Refusal | null {
     const dialledAt = this.#dialledAt;
     if (this.#rejected !== null) return { reason: 'cluster-changed', identity: this.#rejected, dialledAt };
-    return reason === undefined ? null : { reason, dialledAt };
+    return reason === null ? null : { reason, dialledAt };
   }
 
   #dialAfter(pauseMs: number): void {

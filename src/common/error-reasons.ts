@@ -19,7 +19,7 @@ export type UnusableReason =
   | 'cluster-changed'
   /** The client and the members do not accept each other's certificates, or only one side uses TLS. */
   | 'not-trusted'
-  /** The members run the group without `serveClients`. */
+  /** The members run the group without `serveClients`, or are single nodes of another group. */
   | 'not-served'
   /** The members do not support the client's protocol version. */
   | 'other-version'

@@ -321,9 +321,7 @@ export class MembershipRefused extends KontikiError {
 }
 
 /** A membership change was aborted. The set of voters is the same as before the change. */
-export class MembershipAborted extends ErrorWithReason<
-  InterruptionReason | 'requested' | 'member-unavailable'
-> {
+export class MembershipAborted extends ErrorWithReason<InterruptionReason | 'requested' | 'member-problem'> {
   readonly code = 'KONTIKI_MEMBERSHIP_ABORTED';
   readonly outcomeKnown = true;
 }

@@ -46,6 +46,7 @@ export class SharedEndpoint {
     this.#identity = identity;
     await this.#transport.open({
       identity,
+      mayServeLater: (group) => !this.#groups.has(group),
       observe: (event) => {
         observe(event);
         for (const group of this.#groupsConcernedBy(event)) this.#groups.get(group)?.observe(event);

@@ -52,6 +52,7 @@ export class Lifecycle {
         identity: { ...boot.self, clusterId: boot.instance.identity.clusterId },
         receive: (envelope) => this.#replica.receive(envelope),
         observe: (event) => this.#parts.emit('transport', event),
+        mayServeLater: () => false,
         resting: quiescentReplica(this.#settings.raft, this.#replica),
       });
     } catch (error) {

@@ -67,7 +67,12 @@ export interface DialledReplica {
   readonly address: string;
 }
 
+/** A reason for which a client cannot use a replica, and which reconnecting does not cure. */
+export type ClientRefusal = 'not-trusted' | 'not-served' | 'other-version' | 'other-receiver';
+
 export interface DialOwner extends ChannelOwner {
+  /** Called before `closed`, if the attempt has failed for a reason that only an operator can remove. */
+  refused?(refusal: ClientRefusal): void;
   /** Called when the replica has accepted the client. The client must not send anything before this call. */
   opened(welcome: ClientWelcome): void;
 }

@@ -1,10 +1,11 @@
 import type { GroupId } from '../raft/identity.ts';
-import type { ClientHello, ClientWelcome } from './client-channel.ts';
+import type { ClientHello, ClientRefusal, ClientWelcome } from './client-channel.ts';
 import type { HandshakeRefusal } from './contract.ts';
 import { MalformedFrame } from './errors.ts';
 import {
   checkCount,
   checkEnd,
+  encodeRefusal,
   type OtherVersion,
   type Refusal,
   readPreamble,
@@ -81,7 +82,13 @@ export function encodeClientWelcome({ id, clusterId, messageBytesMax, version }:
  */
 export function decodeClientAnswer(
   body: Uint8Array,
-): ClientWelcome | { readonly refused: string; readonly needsFirstVersion: boolean } {
+):
+  | ClientWelcome
+  | {
+      readonly refused: string;
+      readonly refusal: ClientRefusal | null;
+      readonly needsFirstVersion: boolean;
+    } {
   const { reader, count, version } = readPreamble(body);
   const answer = reader.text('answer');
   if (answer === 'refused') {
@@ -90,7 +97,8 @@ export function decodeClientAnswer(
     checkCount('handshake', count, 5);
     checkEnd(reader, body);
     const needsFirstVersion = version === firstClientProtocolVersion && reason === OTHER_VERSION;
-    return { refused: explainRefusal(version, reason, message), needsFirstVersion };
+    const refusal = needsFirstVersion ? null : lastingRefusal(version, reason);
+    return { refused: explainRefusal(version, reason, message), refusal, needsFirstVersion };
   }
   if (answer !== 'welcome' || version < firstClientProtocolVersion || version > clientProtocolVersion) {
     throw new MalformedFrame(
@@ -106,6 +114,18 @@ export function decodeClientAnswer(
   checkCount('handshake', count, 6);
   checkEnd(reader, body);
   return welcome;
+}
+
+/** Encodes the refusal of one channel on a shared connection. */
+export function encodeChannelRefusal({ reason, message, isTemporary }: Refusal): Uint8Array {
+  return encodeRefusal({ reason: isTemporary ? 'not-open' : reason, message }, clientProtocolVersion);
+}
+
+/** Returns the reason of a refusal if it will not pass by itself, and otherwise null. */
+function lastingRefusal(version: number, reason: string): ClientRefusal | null {
+  if (reason === 'not-trusted' || reason === 'other-version') return reason;
+  // Version 1001 also answers `not-served` for a group that a host is about to open.
+  return reason === 'not-served' && version > firstClientProtocolVersion ? reason : null;
 }
 
 export function otherClientVersion(version: number): Refusal {

@@ -112,6 +112,11 @@ export interface LocalEndpoint {
    * heartbeats while its group is idle (quiescence). Other endpoints ignore it.
    */
   readonly resting?: RestingReplica;
+  /**
+   * Asked about a group that does not serve clients: returns whether it may start to, while this endpoint is
+   * open. If not, the transport tells the group's clients that waiting is useless. Default: it may.
+   */
+  mayServeLater?(group: GroupId): boolean;
 }
 
 /**

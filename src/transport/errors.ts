@@ -23,5 +23,3 @@ export class MalformedFrame extends Error {
     this.reason = reason;
   }
 }
-
-export { messageOf as errorReason } from '../platform/thrown-value.ts';

@@ -23,6 +23,8 @@ export interface Hello {
 export interface Refusal {
   readonly reason: HandshakeRefusal;
   readonly message: string;
+  /** For `not-served`, true if the group may yet be opened on this endpoint. */
+  readonly isTemporary?: boolean;
 }
 
 export interface OtherVersion {
@@ -88,7 +90,10 @@ export function encodeWelcome(local: TransportIdentity): Uint8Array {
   return writer.pack();
 }
 
-export function encodeRefusal({ reason, message }: Refusal, version: number = protocolVersion): Uint8Array {
+export function encodeRefusal(
+  { reason, message }: { readonly reason: string; readonly message: string },
+  version: number = protocolVersion,
+): Uint8Array {
   return writePreamble(version).text('refused').text(reason).text(shortened(message)).pack();
 }
 

@@ -75,9 +75,10 @@ export function memoryNetwork(options: MemoryNetworkOptions = {}): MemoryNetwork
     dial: ({ address }, { group }, owner) =>
       connectPair(owner, { toReplica: fabric.later, toClient: fabric.later }, () => {
         const endpoint = endpoints.get(address);
-        return endpoint === undefined
-          ? `no endpoint is listening at ${address}`
-          : endpoint.connectClient(group);
+        if (endpoint === undefined) return `no endpoint is listening at ${address}`;
+        const reached = endpoint.connectClient(group);
+        if (typeof reached === 'string' && !endpoint.mayServeLater(group)) owner.refused?.('not-served');
+        return reached;
       }),
     cut: (link) => void cuts.add(linkKey(link)),
     heal: (link) => void cuts.delete(linkKey(link)),
@@ -136,6 +137,10 @@ class MemoryTransport implements Transport {
   /** Handles a connection attempt by a client of `group`. */
   connectClient(group: GroupId): ConnectResult {
     return this.#clients.connect(group, { address: this.address, identity: this.#identity });
+  }
+
+  mayServeLater(group: GroupId): boolean {
+    return this.#local?.mayServeLater?.(group) ?? true;
   }
 
   setIdentity(identity: TransportIdentity): void {

@@ -17,6 +17,8 @@ it('a client makes many concurrent proposals and reads over TCP', async () => {
 
 it('a node opened without serveClients refuses clients, and the error names the option', async () => {
   await cluster.openAlone('a', {}, { serveClients: false });
-  const client = cluster.connect({ requestTimeoutMs: 1000 });
-  await expect(client.read('total')).rejects.toThrow(/open its node with `serveClients: true`/);
+  await expect(cluster.connect().read('total')).rejects.toMatchObject({
+    reason: 'not-served',
+    message: expect.stringContaining('open its node with `serveClients: true`'),
+  });
 });

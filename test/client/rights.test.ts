@@ -35,16 +35,29 @@ describe('client authentication over TLS', () => {
     ["with a member's certificate", certificateOf('n2'), /is not a client certificate: it has DNS:n2/],
   ])('refuses a client that connects %s, with an error that says why', async (_, tls, why) => {
     const { node } = await cluster.openAlone('n1', { tls: certificateOf('n1') });
-    const client = cluster.connect({ tls, requestTimeoutMs: 300 });
-    await expect(client.propose(5)).rejects.toThrow(why);
-    await expect(client.read('total')).rejects.toThrow(why);
+    const client = cluster.connect({ tls });
+    const refused = { reason: 'not-trusted', message: expect.stringMatching(why) };
+    await Promise.all(
+      [client.propose(5), client.read('total')].map((call) => expect(call).rejects.toMatchObject(refused)),
+    );
     expect(node.status()).toMatchObject({ sessions: 0, newcomers: [] });
   });
 
   it("a client refuses a replica that presents another replica's certificate", async () => {
     await cluster.openAlone('n1', { tls: certificateOf('n2') });
-    const client = cluster.connect({ tls: certificateOf('client'), requestTimeoutMs: 300 });
-    await expect(client.propose(5)).rejects.toThrow(/the presented certificate does not belong to n1/);
+    const client = cluster.connect({ tls: certificateOf('client'), reconnect: { fromMs: 1, toMs: 5 } });
+    await expect(client.propose(5)).rejects.toMatchObject({
+      reason: 'other-receiver',
+      message: expect.stringContaining('the presented certificate does not belong to n1'),
+    });
+  });
+
+  it('a client refuses a replica whose certificate is from another authority', async () => {
+    await cluster.openAlone('n1', { tls: certificateOf('n1') });
+    const client = cluster.connect({
+      tls: { ...certificateOf('client'), ca: certificateOf('strange-client').ca },
+    });
+    await expect(client.read('total')).rejects.toMatchObject({ reason: 'not-trusted' });
   });
 
   it.each([

@@ -22,3 +22,26 @@ describe('a thrown value', () => {
     expect(messageOf(error)).toMatch(/AggregateError/);
   });
 });
+
+describe('messageOf', () => {
+  it.each([
+    ['the message of an error', new Error('it is gone'), 'it is gone'],
+    [
+      'the distinct inner messages of an AggregateError',
+      new AggregateError([
+        new Error('refused ::1'),
+        new Error('refused 127.0.0.1'),
+        new Error('refused ::1'),
+      ]),
+      'refused ::1; refused 127.0.0.1',
+    ],
+    [
+      'the code of an error without a message',
+      Object.assign(new Error(), { code: 'ECONNRESET' }),
+      'ECONNRESET',
+    ],
+    ['the name of an error without a message or code', new TypeError(), 'TypeError'],
+  ])('returns a readable reason: %s', (_description, error, reason) => {
+    expect(messageOf(error)).toBe(reason);
+  });
+});

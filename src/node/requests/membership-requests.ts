@@ -282,7 +282,7 @@ export class MembershipRequests {
     else
       pending?.fail(
         new MembershipAborted(`the membership is unchanged: ${reason}`, {
-          reason: aborts.length > 0 ? 'requested' : 'member-unavailable',
+          reason: aborts.length > 0 ? 'requested' : 'member-problem',
         }),
       );
     for (const request of aborts) request.succeed(configuration);

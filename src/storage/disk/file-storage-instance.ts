@@ -1,6 +1,7 @@
 import { Histogram } from '../../metrics/histogram.ts';
 import type { Clock } from '../../platform/clock.ts';
 import type { DirectoryLock } from '../../platform/disk.ts';
+import { messageOf } from '../../platform/thrown-value.ts';
 import type { HardState } from '../../raft/effect.ts';
 import type { ClusterId, GroupId } from '../../raft/identity.ts';
 import type { Index } from '../../raft/log/entry.ts';
@@ -246,7 +247,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
   }
 
   #failureOf(what: string, cause: unknown): StorageFailed {
-    const why = cause instanceof Error ? `: ${cause.message}` : '';
+    const why = cause === undefined || cause === null ? '' : `: ${messageOf(cause)}`;
     return new StorageFailed(`${this.#settings.directory}: ${what}${why}`, { cause });
   }
 

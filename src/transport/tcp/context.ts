@@ -37,6 +37,10 @@ export class TcpContext {
     this.#local.receive(envelope);
   }
 
+  mayServeLater(group: GroupId): boolean {
+    return this.#local.mayServeLater?.(group) ?? true;
+  }
+
   /** Emits an event, unless the same event was emitted recently. */
   emit(event: TransportEvent): void {
     if (this.#throttle.shouldEmit(event)) this.#local.observe(event);

@@ -133,6 +133,7 @@ class PooledChannel implements DialledChannel {
     return connection.open(hello, {
       opened: (welcome) => owner.opened(welcome),
       receive: (message) => owner.receive(message),
+      refused: (refusal) => owner.refused?.(refusal),
       closed: (reason) => {
         if (connection.needsFirstVersion && !this.#isClosed) this.#channel = this.#openSole(true);
         else owner.closed(reason);
@@ -149,6 +150,7 @@ class PooledChannel implements DialledChannel {
         owner.opened(welcome);
       },
       receive: (message) => owner.receive(message),
+      refused: (refusal) => owner.refused?.(refusal),
       closed: (reason) => {
         if (outdated.get(key) === this) outdated.delete(key);
         owner.closed(reason);

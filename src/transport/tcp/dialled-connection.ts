@@ -1,7 +1,13 @@
 import type { Clock, TimerHandle } from '../../platform/clock.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { Address } from '../address.ts';
-import type { ClientHello, ClientWelcome, DialledChannel, DialOwner } from '../client-channel.ts';
+import type {
+  ClientHello,
+  ClientRefusal,
+  ClientWelcome,
+  DialledChannel,
+  DialOwner,
+} from '../client-channel.ts';
 import {
   clientProtocolVersion,
   decodeClientAnswer,
@@ -18,7 +24,7 @@ import { FramedSocket } from './framed-socket.ts';
 import { type Activity, KeepAlive, Receipts } from './keep-alive.ts';
 import { openSocket } from './open-socket.ts';
 import { messageHeadBytes, SoleChannel } from './sole-channel.ts';
-import type { TlsLinks } from './tls.ts';
+import { CertificateRefused, type TlsLinks } from './tls.ts';
 import type { LoadedTls } from './tls-options.ts';
 
 export interface TcpDialSettings {
@@ -57,6 +63,9 @@ abstract class DialledConnection {
     const sendHello = (): void => this.socket.write(encodeFrame(hello));
     const { socket, explain } = openSocket(address, id, tls, sendHello, credentials);
     socket.setKeepAlive(true, KEEP_ALIVE_AFTER_MS);
+    socket.once('error', (error) => {
+      if (error instanceof CertificateRefused) this.onRefused(error.refusal);
+    });
     this.socket = new FramedSocket(socket, newCounters(), {
       onFrame: (body) => this.#onFrame(body),
       onBytes: () => this.onBytes(),
@@ -76,6 +85,7 @@ abstract class DialledConnection {
 
   protected abstract onWelcome(welcome: ClientWelcome): void;
   protected abstract onBody(body: Uint8Array): void;
+  protected abstract onRefused(refusal: ClientRefusal): void;
   protected abstract onClosed(reason: string): void;
   protected onDrain(): void {}
 
@@ -97,8 +107,10 @@ abstract class DialledConnection {
     const answer = decodeClientAnswer(body);
     if ('refused' in answer) {
       this.needsFirstVersion = answer.needsFirstVersion;
+      if (answer.refusal !== null) this.onRefused(answer.refusal);
       this.socket.destroy(answer.refused);
     } else if (answer.id !== this.#id) {
+      this.onRefused('other-receiver');
       this.socket.destroy(`expected ${this.#id} at this address, but ${answer.id} answered`);
     } else {
       this.isWelcomed = true;
@@ -163,6 +175,10 @@ export class SharedConnection extends DialledConnection {
     this.#multiplexer.flush();
   }
 
+  protected onRefused(refusal: ClientRefusal): void {
+    for (const owner of this.#owners.values()) owner.refused?.(refusal);
+  }
+
   protected onClosed(reason: string): void {
     this.#onClosed();
     this.#multiplexer.end(reason);
@@ -173,8 +189,10 @@ export class SharedConnection extends DialledConnection {
     const answer = decodeClientAnswer(payload);
     const channel = this.#multiplexer.channel(id);
     if (channel === undefined) return;
-    if ('refused' in answer) isolate(() => this.#multiplexer.drop(channel, answer.refused));
-    else {
+    if ('refused' in answer) {
+      if (answer.refusal !== null) this.#owners.get(channel)?.refused?.(answer.refusal);
+      isolate(() => this.#multiplexer.drop(channel, answer.refused));
+    } else {
       channel.receiveBytesMax = Math.max(answer.messageBytesMax, defaultFrameBytesMax);
       isolate(() => this.#owners.get(channel)?.opened(answer));
     }
@@ -210,6 +228,10 @@ export class SoleConnection extends DialledConnection {
 
   protected onBody(body: Uint8Array): void {
     this.channel.receive(body);
+  }
+
+  protected onRefused(refusal: ClientRefusal): void {
+    this.#owner.refused?.(refusal);
   }
 
   protected onClosed(reason: string): void {

@@ -1,7 +1,8 @@
 import type { Socket } from 'node:net';
 import type { Clock } from '../../platform/clock.ts';
+import { messageOf } from '../../platform/thrown-value.ts';
 import type { Counters } from '../counters.ts';
-import { errorReason, MalformedFrame } from '../errors.ts';
+import { MalformedFrame } from '../errors.ts';
 import { FrameReader } from '../frame.ts';
 import { handshakeBytesMax } from '../handshake.ts';
 import { paceMinorGc } from './gc-pacing.ts';
@@ -43,7 +44,7 @@ export class FramedSocket {
     this.#owner = owner;
     socket.on('data', (chunk: Uint8Array) => this.#read(chunk));
     socket.on('error', (error) => {
-      this.#closeReason = errorReason(error);
+      this.#closeReason = messageOf(error);
     });
     socket.on('close', () => this.#finish());
     socket.on('drain', () => {

@@ -192,6 +192,7 @@ export class TcpInbound {
     return (
       servedGroups.get(group) ?? {
         reason: 'not-served',
+        isTemporary: this.#context.mayServeLater(group),
         message: `${identity.id} does not accept clients for group ${group}: open its node with \`serveClients: true\``,
       }
     );

@@ -5,6 +5,7 @@ import type { AcceptClient } from '../client-channel.ts';
 import {
   clientProtocolVersion,
   decodeChannelHello,
+  encodeChannelRefusal,
   encodeClientWelcome,
   firstClientProtocolVersion,
 } from '../client-handshake.ts';
@@ -12,7 +13,7 @@ import { channelsMax, isolate, Multiplexer } from '../client-multiplexer.ts';
 import { type ChannelRecord, recordFrameBytesMax, recordKinds } from '../client-records.ts';
 import { MalformedFrame } from '../errors.ts';
 import { defaultFrameBytesMax, encodeFrame } from '../frame.ts';
-import { encodeRefusal, type Refusal } from '../handshake.ts';
+import type { Refusal } from '../handshake.ts';
 import type { TcpContext } from './context.ts';
 import type { FramedSocket } from './framed-socket.ts';
 import { messageHeadBytes, SoleChannel } from './sole-channel.ts';
@@ -127,7 +128,7 @@ export class ServedConnection {
     const admitted = this.#owner.admit(group);
     const channel = this.#multiplexer.add(id, null);
     if (typeof admitted !== 'function') {
-      channel.enqueue(recordKinds.answer, encodeRefusal(admitted, clientProtocolVersion));
+      channel.enqueue(recordKinds.answer, encodeChannelRefusal(admitted));
       channel.end(admitted.message);
       this.#owner.onRefused(admitted);
       return;

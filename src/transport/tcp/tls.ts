@@ -4,6 +4,7 @@ import type { Clock } from '../../platform/clock.ts';
 import { codeOf, messageOf } from '../../platform/thrown-value.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { Address } from '../address.ts';
+import type { ClientRefusal } from '../client-channel.ts';
 import { HandshakePacer } from './handshake-pacer.ts';
 import type { Credentials } from './tls-credentials.ts';
 import type { Certificates, LoadedTls } from './tls-options.ts';
@@ -70,10 +71,10 @@ export class TlsLinks {
     socket.once('error', explain).once('secureConnect', () => {
       socket.off('error', explain);
       const certificate = socket.getPeerCertificate();
-      const problem =
-        trustProblem(socket, credentials.authorities, 'serverAuth', this.#clock.wall()) ??
-        memberProblem(policy, certificate, receiver, this.knownIds());
-      if (problem !== null) socket.destroy(new Error(problem));
+      const distrust = trustProblem(socket, credentials.authorities, 'serverAuth', this.#clock.wall());
+      const problem = distrust ?? memberProblem(policy, certificate, receiver, this.knownIds());
+      if (problem !== null)
+        socket.destroy(new CertificateRefused(problem, distrust === null ? 'other-receiver' : 'not-trusted'));
     });
     return socket.setNoDelay(true).setKeepAlive(true);
   }
@@ -203,4 +204,13 @@ export function handshakeFailure(error: Error): string {
   const { reason } = error as { readonly reason?: unknown };
   if (typeof reason !== 'string') return messageOf(error);
   return `the TLS handshake failed: ${reason}`;
+}
+
+/** The error of a dialled socket whose peer presented a certificate that is untrusted, or not the receiver's. */
+export class CertificateRefused extends Error {
+  readonly refusal: ClientRefusal;
+  constructor(message: string, refusal: ClientRefusal) {
+    super(message);
+    this.refusal = refusal;
+  }
 }

@@ -1,4 +1,5 @@
 import { createServer, type Server, type Socket } from 'node:net';
+import { messageOf } from '../../platform/thrown-value.ts';
 import type { GroupId } from '../../raft/identity.ts';
 import type { Envelope } from '../../raft/message.ts';
 import { formatAddress, isWildcard } from '../address.ts';
@@ -12,7 +13,7 @@ import type {
   TransportStats,
 } from '../contract.ts';
 import { newCounters } from '../counters.ts';
-import { errorReason, MalformedFrame, TransportFailed } from '../errors.ts';
+import { MalformedFrame, TransportFailed } from '../errors.ts';
 import { frameHeadBytes, sealFrame } from '../frame.ts';
 import { type Lane, laneOf } from '../lane.ts';
 import { PeerTable } from '../peer-table.ts';
@@ -125,7 +126,7 @@ class TcpEndpoint implements TcpTransport {
     await listen(server, this.#settings);
     // Once listening, a server emits errors only when an accept fails (no file descriptors left, for
     // example), and it keeps running.
-    server.on('error', (error) => reportOverloaded(`cannot accept a connection: ${errorReason(error)}`));
+    server.on('error', (error) => reportOverloaded(`cannot accept a connection: ${messageOf(error)}`));
     if (this.#state !== 'opening') {
       server.close();
       throw new TransportFailed('this transport was closed while it was opening', { reason: 'closed' });
@@ -344,7 +345,7 @@ function listenFailed(settings: TcpSettings, cause: NodeJS.ErrnoException): Tran
     ENOTFOUND: `the host name ${host} does not resolve: check its spelling, or use an IP address`,
     EAI_AGAIN: `the host name ${host} cannot be resolved at the moment: check the name server, or use an IP address`,
   };
-  const why = advice[cause.code ?? ''] ?? errorReason(cause);
+  const why = advice[cause.code ?? ''] ?? messageOf(cause);
   return new TransportFailed(`cannot listen on ${formatAddress(settings.listen)}: ${why}`, {
     reason: 'cannot-listen',
     cause,

@@ -1,6 +1,5 @@
 import { describe, expect, it } from 'vitest';
 import type { TransportEvent } from '../../../src/transport/contract.ts';
-import { errorReason } from '../../../src/transport/errors.ts';
 import { EventThrottle } from '../../../src/transport/tcp/event-throttle.ts';
 import { ManualClock } from '../../node/manual-clock.ts';
 
@@ -45,28 +44,5 @@ describe('the filter that suppresses repeated transport events', () => {
     for (let i = 0; i < 257; i += 1) throttle.shouldEmit(refused(1, `stranger ${i}`));
     expect(throttle.shouldEmit(refused(1, 'stranger 1'))).toBe(false);
     expect(throttle.shouldEmit(refused(1, 'stranger 0'))).toBe(true);
-  });
-});
-
-describe('describing a connection error (errorReason)', () => {
-  it.each([
-    ['the message of an error', new Error('it is gone'), 'it is gone'],
-    [
-      'the distinct inner messages of an AggregateError',
-      new AggregateError([
-        new Error('refused ::1'),
-        new Error('refused 127.0.0.1'),
-        new Error('refused ::1'),
-      ]),
-      'refused ::1; refused 127.0.0.1',
-    ],
-    [
-      'the code of an error without a message',
-      Object.assign(new Error(), { code: 'ECONNRESET' }),
-      'ECONNRESET',
-    ],
-    ['the name of an error without a message or code', new TypeError(), 'TypeError'],
-  ])('returns a readable reason: %s', (_description, error, reason) => {
-    expect(errorReason(error)).toBe(reason);
   });
 });

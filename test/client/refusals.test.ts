@@ -1,0 +1,140 @@
+import { describe, expect, it, onTestFinished } from 'vitest';
+import { connect } from '../../src/client/index.ts';
+import { encodeClientAnswer, failed } from '../../src/common/client-protocol/client-answer.ts';
+import { decodeClientRequest } from '../../src/common/client-protocol/client-request.ts';
+import { Overloaded, RaftHost } from '../../src/index.ts';
+import { memoryStorage } from '../../src/storage/index.ts';
+import type { ClientRefusal, Dial } from '../../src/transport/client-channel.ts';
+import { decodeClientAnswer, otherClientVersion } from '../../src/transport/client-handshake.ts';
+import { encodeRefusal } from '../../src/transport/handshake.ts';
+import { tcpTransport } from '../../src/transport/index.ts';
+import { eventually, Total, truth } from '../node/nodes.ts';
+import { VirtualCluster } from '../node/virtual-cluster.ts';
+import { VirtualClient } from './virtual-client.ts';
+
+const ids = ['a', 'b', 'c'];
+
+function play(script: (cluster: VirtualCluster) => Promise<void>): Promise<void> {
+  const cluster = new VirtualCluster();
+  return cluster.play(() => script(cluster));
+}
+
+/** Returns a `Dial` that refuses a connection whenever `refusalOf` returns a reason. */
+function refusing(cluster: VirtualCluster, refusalOf: (id: string) => ClientRefusal | null): Dial {
+  const { clock, dial } = cluster.clientPlatform;
+  return (to, hello, owner) => {
+    const refusal = refusalOf(to.id);
+    if (refusal === null) return dial(to, hello, owner);
+    clock.setTimer(1, () => {
+      owner.refused?.(refusal);
+      owner.closed(`refused: ${refusal}`);
+    });
+    return { queuedBytes: 0, send: () => {}, close: () => {} };
+  };
+}
+
+describe('a client that members refuse', () => {
+  it.each(['not-trusted', 'not-served', 'other-version', 'other-receiver'] as const)(
+    'fails its calls with %s if every member does, and works again as soon as that is corrected',
+    (reason) =>
+      play(async (cluster) => {
+        await cluster.bootstrap(['a'], { serveClients: true });
+        let refusal: ClientRefusal | null = reason;
+        const { client } = new VirtualClient(cluster, ids, {
+          platform: { dial: refusing(cluster, () => refusal) },
+        });
+        await expect(client.propose(1)).rejects.toMatchObject({ code: 'KONTIKI_PROPOSAL_DROPPED', reason });
+        await expect(client.read('total')).rejects.toMatchObject({ code: 'KONTIKI_READ_FAILED', reason });
+        refusal = null;
+        expect(await client.propose(1)).toBe(1);
+      }),
+  );
+
+  it('keeps waiting while one member is down, because that one may come back and accept it', () =>
+    play(async (cluster) => {
+      const dial = refusing(cluster, (id) => (id === 'a' ? null : 'not-trusted'));
+      const remote = new VirtualClient(cluster, ids, { platform: { dial } });
+      const proposed = remote.client.propose(1);
+      await cluster.until(() => remote.dials > 5 * ids.length);
+      await cluster.bootstrap(['a'], { serveClients: true });
+      expect(await proposed).toBe(1);
+    }));
+
+  it('keeps trying an address at which other replicas sometimes answer, as behind a load balancer', () =>
+    play(async (cluster) => {
+      await cluster.bootstrap(['a'], { serveClients: true });
+      let attempts = 0;
+      const dial = refusing(cluster, () => (attempts++ < 4 ? 'other-receiver' : null));
+      expect(await new VirtualClient(cluster, ['a'], { platform: { dial } }).client.propose(1)).toBe(1);
+    }));
+
+  it.each([
+    ['have no serveClients option', {}, {}],
+    ['serve another group', { serveClients: true }, { group: 'other' }],
+  ])('fails with not-served if the nodes %s', (_name, nodeOptions, clientOptions) =>
+    play(async (cluster) => {
+      await cluster.bootstrap(['a'], nodeOptions);
+      const { client } = new VirtualClient(cluster, ['a'], clientOptions);
+      await expect(client.waitForLeader()).rejects.toMatchObject({ reason: 'not-served' });
+    }),
+  );
+
+  it.each([
+    ['a release without clients', encodeRefusal(otherClientVersion(1002), 2), 'other-version'],
+    ['a release that knows only version 1001', encodeRefusal(otherClientVersion(1002), 1001), null],
+    ['not-served in version 1001', encodeRefusal({ reason: 'not-served', message: '' }, 1001), null],
+    ['overloaded', encodeRefusal({ reason: 'overloaded', message: '' }, 1002), null],
+  ])('takes a refusal as final only if it cannot pass: %s', (_name, bytes, refusal) => {
+    expect(decodeClientAnswer(bytes)).toMatchObject({ refusal });
+  });
+});
+
+it.each([
+  ['disk-nearly-full', { code: 'KONTIKI_OVERLOADED', reason: 'disk-nearly-full' }],
+  ['pending-requests', { code: 'KONTIKI_PROPOSAL_DROPPED', reason: 'timed-out' }],
+] as const)('a proposal reports why its session could not be opened: %s', (reason, expected) =>
+  play(async (cluster) => {
+    await cluster.bootstrap(['a'], { serveClients: true });
+    const { clock, dial: reach } = cluster.clientPlatform;
+    const dial: Dial = (to, hello, owner) => {
+      const channel = reach(to, hello, owner);
+      channel.send = (message) => {
+        const { id } = decodeClientRequest(message).head;
+        const answer = encodeClientAnswer({ id, ...failed(new Overloaded(reason, 'the real cause')) });
+        clock.setTimer(1, () => owner.receive(answer));
+      };
+      return channel;
+    };
+    const { client } = new VirtualClient(cluster, ['a'], { platform: { dial }, requestTimeoutMs: 500 });
+    await expect(client.propose(1)).rejects.toMatchObject({
+      ...expected,
+      message: expect.stringContaining('the real cause'),
+    });
+  }),
+);
+
+it("a host's client waits for a group to open, but not for one that refuses clients or was created anew", async () => {
+  const transport = tcpTransport({ listen: '127.0.0.1:0', reconnect: { fromMs: 1, toMs: 5 } });
+  const host = await RaftHost.open({ id: 'a', storage: memoryStorage(), transport });
+  onTestFinished(() => host.close());
+  const members = [{ id: 'a', address: transport.address }];
+  const raft = { electionTimeoutMinMs: 50, electionTimeoutMaxMs: 100, heartbeatIntervalMs: 10 };
+  const open = (group: string, serveClients: boolean) =>
+    host.open(group, { bootstrap: { members }, stateMachine: new Total(), serveClients, raft });
+  const clientOf = (group: string) => connect({ members, group, reconnect: { fromMs: 1, toMs: 10 } });
+
+  await using early = clientOf('late');
+  const proposed = early.propose(1);
+  await eventually(() => truth(transport.stats().refusedHandshakes >= 3));
+  const late = await open('late', true);
+  expect(await proposed).toBe(1);
+
+  await open('private', false);
+  await using unwanted = clientOf('private');
+  await expect(unwanted.propose(1)).rejects.toMatchObject({ reason: 'not-served' });
+
+  await late.close();
+  await host.remove('late');
+  await open('late', true);
+  await expect(early.read(null)).rejects.toMatchObject({ reason: 'cluster-changed' });
+});
