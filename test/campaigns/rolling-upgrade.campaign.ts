@@ -4,19 +4,23 @@ import { join } from 'node:path';
 import { expect, it } from 'vitest';
 import { eventually, KvCluster } from '../examples/kv-cluster.ts';
 import { KvWriter } from '../examples/kv-writer.ts';
-import { firstRelease, noHistory } from '../promises/first-release.ts';
+import { builtRelease, noHistory, releaseNames } from '../promises/releases.ts';
 import { seeded } from '../raft/seeded.ts';
 
 const ROUNDS = Number(process.env.KONTIKI_UPGRADES ?? 5);
 const seed = Number(process.env.KONTIKI_SEED ?? 1);
 const CLIENTS = 8;
 
-it.each(['files', 'level'] as const)(
-  `${ROUNDS} rolling downgrades to the first release and upgrades back, under load, lose no acknowledged write: %s`,
-  async (backend) => {
-    const release = await firstRelease();
+const cases = releaseNames.flatMap((name) =>
+  (['files', 'level'] as const).map((backend) => [name, backend] as const),
+);
+
+it.each(cases)(
+  `${ROUNDS} rolling downgrades to the %s release and upgrades back, under load, lose no acknowledged write: %s`,
+  async (name, backend) => {
+    const release = await builtRelease(name);
     if (release === null) throw new Error(noHistory);
-    const first = join(release, 'dist', 'examples', 'kv', 'server.js');
+    const released = join(release, 'dist', 'examples', 'kv', 'server.js');
     const { integer } = seeded(seed);
     const directory = mkdtempSync(join(tmpdir(), 'kontiki-upgrades-'));
     const cluster = await KvCluster.start(directory, backend, ['--snapshot-entries', '500']);
@@ -33,8 +37,8 @@ it.each(['files', 'level'] as const)(
       const writing = Promise.all(writers.map((writer) => writer.run()));
       await waitForWrites('at the start');
       for (let round = 0; round < ROUNDS; round += 1) {
-        for (const server of [first, undefined]) {
-          const release = server === undefined ? 'this release' : 'the first release';
+        for (const server of [released, undefined]) {
+          const release = server === undefined ? 'this release' : `the ${name} release`;
           for (const { id } of cluster.members) {
             // Stop the replica gracefully or kill it, at random.
             await cluster.kill(id, integer(0, 2) === 0 ? 'SIGTERM' : 'SIGKILL');
@@ -57,7 +61,7 @@ it.each(['files', 'level'] as const)(
       expect(refused, 'connections or frames that one release refused from the other').toEqual([]);
       const gap = Math.max(...writers.map((writer) => writer.longestGapMs));
       console.log(
-        `${backend}, seed ${seed}: ${acknowledged()} writes acknowledged through ${6 * ROUNDS} release changes, ` +
+        `${name} release, ${backend}, seed ${seed}: ${acknowledged()} writes acknowledged through ${6 * ROUNDS} release changes, ` +
           `longest gap ${Math.round(gap)} ms`,
       );
     } finally {

@@ -6,12 +6,14 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
 /** The commits of the releases with which the current code stays compatible (docs/promises.md). */
-export const releases = {
+const releases = {
   first: 'fe5a80743b67b0ce26755e26cffa323abc7d3a3e',
   second: '0c3e1e1d03ffde7c6e6a0600477957044f091116',
 } as const;
 
 export type ReleaseName = keyof typeof releases;
+
+export const releaseNames = Object.keys(releases) as readonly ReleaseName[];
 
 export const noHistory =
   'not run: releases are built from the history of this repository, which this copy does not have ' +
