@@ -70,8 +70,8 @@ export interface RaftNodeOptions<Command, Result, Query, Answer> extends Session
    */
   readonly snapshots?: SnapshotPolicy | undefined;
   /**
-   * Encodes commands for the log. Default: `msgpackCodec`, which refuses values that it cannot decode
-   * unchanged.
+   * Encodes commands for the log. Default: `msgpackCodec`, which refuses values that would visibly lose
+   * data, and decodes class instances to plain data.
    */
   readonly codec?: CommandCodec<Command> | undefined;
   /**
