@@ -6,6 +6,7 @@ import { benchClient } from './client.ts';
 import { benchCore } from './core.ts';
 import { benchGroups } from './groups.ts';
 import { benchGrowth } from './growth.ts';
+import { benchManyGroups } from './many-groups.ts';
 import { benchMemory } from './memory.ts';
 import { benchOpening } from './opening.ts';
 import { benchOverload } from './overload.ts';
@@ -31,7 +32,10 @@ const sections: Readonly<Record<string, (size?: number) => void | Promise<void>>
   peers: (rounds = 3) => benchPeers(scratch, rounds),
   reads: () => benchReads(scratch),
   client: (rounds = 11) => benchClient(scratch, rounds),
-  groups: (idle = 1000) => benchGroups(scratch, idle),
+  groups: async (count) => {
+    await benchGroups(scratch, count ?? 1000);
+    for (const each of count === undefined ? [1000, 10_000] : [count]) await benchManyGroups(each);
+  },
   growth: (behind = 1_000_000) => benchGrowth(scratch, behind),
   opening: (entriesMax = 10_000_000) => benchOpening(scratch, entriesMax),
   overload: (seconds = 6) => benchOverload(scratch, seconds),

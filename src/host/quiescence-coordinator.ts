@@ -5,8 +5,8 @@ import { type IdleState, isSameIdleState } from '../raft/quiescence.ts';
 import type { RestingReplica } from '../transport/contract.ts';
 import {
   type HostHeartbeatBody,
+  IncomingHeartbeat,
   OutgoingHeartbeats,
-  parseHostHeartbeat,
   type QuiescentGroups,
 } from './host-heartbeat.ts';
 
@@ -25,10 +25,10 @@ interface FollowedGroup {
   readonly still: IdleState;
 }
 
-interface ReceivedHeartbeat extends HostHeartbeatBody {
+interface ReceivedHeartbeat {
   readonly from: ReplicaId;
   readonly sequence: number;
-  readonly body: Uint8Array;
+  readonly lists: IncomingHeartbeat;
   readonly atTick: number;
 }
 
@@ -138,26 +138,11 @@ export class QuiescenceCoordinator {
       const isOld = last.from.boot === from.boot ? sequence <= last.sequence : from.boot < last.from.boot;
       if (isOld) return;
     }
-    const isSame = last !== undefined && Buffer.compare(last.body, body) === 0;
-    const heartbeat = isSame ? last : parseHostHeartbeat(body);
-    if (heartbeat === null) return;
-    const { led, followed } = heartbeat;
-    if (last !== undefined && !isSame) {
-      this.#checkUnlisted(last.led, led);
-      this.#checkUnlisted(last.followed, followed);
-    }
-    // Copy the heartbeat's body before storing it. The received bytes are a view into a larger buffer, which
-    // the view would keep alive.
-    const kept = isSame ? last.body : Uint8Array.from(body);
-    this.#received.set(from.id, { led, followed, from, sequence, body: kept, atTick: this.#ticks });
-  }
-
-  /** Marks for checking the groups that a host no longer lists, or now lists at another log position. */
-  #checkUnlisted(before: QuiescentGroups, now: QuiescentGroups): void {
-    for (const [group, still] of before) {
-      if (!isSameIdleState(now.get(group), still) && this.#replicas.has(group))
-        this.#groupsToCheck.add(group);
-    }
+    const lists = last?.lists ?? new IncomingHeartbeat();
+    const unlisted = lists.update(body);
+    if (unlisted === null) return;
+    for (const group of unlisted) if (this.#replicas.has(group)) this.#groupsToCheck.add(group);
+    this.#received.set(from.id, { from, sequence, lists, atTick: this.#ticks });
   }
 
   #tick(intervalMs: number): void {
@@ -246,7 +231,8 @@ export class QuiescenceCoordinator {
   }
 
   #takeOffers(): void {
-    for (const [leader, { led, atTick }] of this.#received) {
+    for (const [leader, { lists, atTick }] of this.#received) {
+      const { led } = lists;
       // A leader's host lists idle groups in its heartbeat to ask their followers to stop expecting Raft
       // heartbeats. Act on that list only if it arrived since the previous tick: the last heartbeat of a
       // failed host stays in `#received`, and must not make its groups quiescent again.
@@ -277,7 +263,9 @@ export class QuiescenceCoordinator {
    * heartbeat, or undefined if none has arrived within `timeoutTicks`.
    */
   #listedBy(field: keyof HostHeartbeatBody, host: NodeId, timeoutTicks: number): QuiescentGroups | undefined {
-    return this.#ticksSinceHeartbeat(host) <= timeoutTicks ? this.#received.get(host)?.[field] : undefined;
+    return this.#ticksSinceHeartbeat(host) <= timeoutTicks
+      ? this.#received.get(host)?.lists[field]
+      : undefined;
   }
 
   #ticksSinceHeartbeat(host: NodeId): number {
@@ -296,9 +284,9 @@ export class QuiescenceCoordinator {
     // other host still lists groups but this host has none left to list for it, send an empty heartbeat. The
     // other host then sees that its groups are no longer listed, and wakes them without waiting for a
     // timeout.
-    for (const [host, { led, followed }] of this.#received) {
+    for (const [host, { lists }] of this.#received) {
       const dependsOnThisHost =
-        led.size + followed.size > 0 && this.#ticksSinceHeartbeat(host) <= UNRESPONSIVE_TICKS;
+        lists.led.size + lists.followed.size > 0 && this.#ticksSinceHeartbeat(host) <= UNRESPONSIVE_TICKS;
       if (dependsOnThisHost && !this.#outgoing.has(host))
         this.#send(host, { kind: 'HostWord', sequence: this.#ticks, body: this.#outgoing.bodyFor(host) });
     }

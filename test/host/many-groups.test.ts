@@ -1,11 +1,11 @@
 import { describe, expect, it, vi } from 'vitest';
-import { encodeHostHeartbeat } from '../../src/host/host-heartbeat.ts';
 import { QuiescenceCoordinator } from '../../src/host/quiescence-coordinator.ts';
 import { SharedPeers } from '../../src/host/shared-peers.ts';
 import { RaftNode } from '../../src/index.ts';
 import type { RestingReplica } from '../../src/transport/contract.ts';
 import { ManualClock } from '../node/manual-clock.ts';
 import { Total } from '../node/nodes.ts';
+import { plainHeartbeatBody } from './heartbeat-body.ts';
 import { HostWorld } from './world.ts';
 
 describe('host.nodes', () => {
@@ -83,7 +83,7 @@ describe('the work of a host with 200 quiescent groups', () => {
     let sequence = 0;
     const ticks = (count: number): void => {
       const from = { id: 'leader', incarnation: '0'.repeat(16), boot: 1 };
-      const body = encodeHostHeartbeat({ led, followed: new Map() });
+      const body = plainHeartbeatBody({ led, followed: new Map() });
       for (let tick = 0; tick < count; tick += 1) {
         coordinator.onHeartbeat(from, { kind: 'HostWord', sequence: ++sequence, body });
         clock.advance(100);

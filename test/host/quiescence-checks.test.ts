@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
-import { encodeHostHeartbeat } from '../../src/host/host-heartbeat.ts';
 import { QuiescenceCoordinator } from '../../src/host/quiescence-coordinator.ts';
+import { plainHeartbeatBody } from './heartbeat-body.ts';
 
 /**
  * Sets up two quiescent groups that follow the host `leader`, and that tolerate missing heartbeats for 5 and
@@ -38,7 +38,7 @@ function quiescentGroups() {
   for (const [group, replica] of replicas) coordinator.watch(group, replica);
   let sequence = 0;
   const ticks = (count: number, led: string[] | null = [...replicas.keys()]) => {
-    const body = encodeHostHeartbeat({
+    const body = plainHeartbeatBody({
       led: new Map(led?.map((group) => [group, { term: 1, index: 1 }])),
       followed: new Map(),
     });
