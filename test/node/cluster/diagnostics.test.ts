@@ -270,6 +270,7 @@ describe('the replicas name what blocks a bootstrap, and their advice ends it, w
     await servers.startAll(['n2', 'n3']);
     await servers.start('n1', { group: 'defualt' });
     expect(await servers.why('n1')).toMatch(/n2 serves group default, but this replica serves defualt/);
+    expect(servers.node('n1').status().clusterId).toBeNull();
     expect(await servers.why('n2')).toMatch(
       /^n1 serves group defualt, .*: give all members the same `group`/,
     );

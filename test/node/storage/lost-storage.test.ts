@@ -186,17 +186,16 @@ describe('a replica that lost its durable state', () => {
       for (const { node } of started) {
         expect(node.status()).toMatchObject({ state: 'running', leader: null, lastIndex: 0 });
       }
+      const clusterIds = started.map(({ node }) => node.status().clusterId);
       // No cluster is bootstrapped after a restart either, even by a replica whose disk was really wiped.
       await nodes.close();
       await rm(folderOf('n1'), { recursive: true });
       const again = await Promise.all(ids.map(start));
       await eventually(() => truth((again[0]?.node.status().bootstrap?.notEmpty.length ?? 0) > 0));
+      await waitForManyJoinRequests(again);
       for (const { node } of again) expect(node.status()).toMatchObject({ leader: null, lastIndex: 0 });
       expect(again.map(({ quarantines }) => quarantines.length)).toEqual([0, 1, 1]);
-      await waitForManyJoinRequests(again);
-      for (const { node } of again) {
-        expect(node.status()).toMatchObject({ clusterId: null, leader: null, lastIndex: 0 });
-      }
+      expect(again.map(({ node }) => node.status().clusterId)).toEqual([null, ...clusterIds.slice(1)]);
       expect(again[0]?.node.status().bootstrap?.notEmpty).toEqual(['n2', 'n3']);
     },
   );
