@@ -94,13 +94,7 @@ export function encodeRefusal(
   { reason, message }: { readonly reason: string; readonly message: string },
   version: number = protocolVersion,
 ): Uint8Array {
-  return writePreamble(version).text('refused').text(reason).text(shortened(message)).pack();
-}
-
-/** Shortens a message to fit in a handshake frame. The other side would reject a larger frame unread. */
-function shortened(message: string): string {
-  const { read } = new TextEncoder().encodeInto(message, new Uint8Array(handshakeBytesMax - 64));
-  return read === message.length ? message : `${message.slice(0, read)}...`;
+  return writePreamble(version).text('refused').text(reason).text(message).pack();
 }
 
 /**

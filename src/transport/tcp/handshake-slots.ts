@@ -5,8 +5,8 @@
  * evicted before it finishes, and its retry evicts another. If the newest is always refused, idle connections
  * keep the members out. So half of the slots follow each rule:
  *
- * - A *protected* slot is kept until the handshake ends or times out. A storm of any size drains through
- *   these slots.
+ * - A *protected* slot is kept until the handshake ends or times out. A storm drains through these slots,
+ *   because it cannot evict them.
  * - When those are taken, a connection gets an *evictable* slot. A new connection always gets one, and evicts
  *   the oldest handshake of the host that holds the most. A flood from one host therefore evicts only its own
  *   connections, and even a member on that host has until the flood has filled all evictable slots again.

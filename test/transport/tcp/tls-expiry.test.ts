@@ -187,10 +187,10 @@ describe('an expiring certificate', () => {
     expect(warnings).toEqual([expect.stringMatching(/n1 has a certificate problem: .* expires at/)]);
   });
 
-  it('causes one process warning for all clients that use it', () => {
-    const members = [{ id: 'n1', address: 'n1' }];
+  it('causes one process warning for all clients that use it', async () => {
+    await cluster.openAlone('n1', { tls: tlsOf('n1', {}) });
     const own = tlsOf('web', endsIn(1));
-    for (const group of ['a', 'b']) cluster.connect({ members, group, tls: own });
+    for (const group of ['a', 'b']) cluster.connect({ group, tls: own });
     expect(warnings).toEqual([
       expect.stringMatching(/^a client has a certificate problem: .*CN=web.* expires at/),
     ]);

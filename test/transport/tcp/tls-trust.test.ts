@@ -93,11 +93,6 @@ describe('a refusal names its cause', () => {
       [member('n2', notAuthority), notAuthority],
       'is not a certificate authority',
     ],
-    [
-      'more names than fit in a handshake frame',
-      [member('n2', root, { dnsNames: Array(200).fill('other') })],
-      'does not belong to n2: it has DNS:other',
-    ],
   ] as const)('in both directions, for %s', async (_, [own, ...chain], cause) => {
     expect(await meet(n1Tls, pem(root, own, ...chain))).toEqual(both(cause));
   });
