@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { FORMAT_VERSION } from '../../src/storage/disk/metadata/identity-file.ts';
+import { fileStorage } from '../../src/storage/index.ts';
 import { contentOf, writeReplicaContent } from '../fixtures/replica-content.ts';
 
 const fixtures = fileURLToPath(new URL('../fixtures', import.meta.url));
@@ -82,4 +83,13 @@ describe.each(formats)('the checked-in sample (golden) directory of %s', (format
       expect(reopened).toEqual({ ...(expected as object), boot: (expected as { boot: number }).boot + 1 });
     },
   );
+});
+
+it.each(backends)('the checked-in directory with a committed position returns it (%s)', async (backend) => {
+  const directory = await copyOf(join(fixtures, 'committed-position', backend));
+  onTestFinished(() => rm(join(directory, '..'), { recursive: true }));
+  const instance = await fileStorage({ directory, backend }).open({ id: 'n1' });
+  const { recovered } = await instance.openLog('default');
+  await instance.close();
+  expect(recovered).toMatchObject({ lastIndex: 3, damage: null, committed: { index: 2, term: 2 } });
 });

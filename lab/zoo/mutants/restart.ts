@@ -21,6 +21,7 @@ export const restartMutants: readonly Mutant[] = [
     description:
       'A restarted replica replays to the saved index, although its damaged log has another term there.',
     source: 'paper 5.3',
+    testOnly: true,
     file: 'src/raft/log/committed-position.js',
     edits: [
       {

@@ -76,6 +76,13 @@ const scenarioCases: readonly ScenarioCase[] = [
     message: /by counting the replicas of an entry from an older term$/,
   },
   {
+    mutant: 'committed-position-term-unchecked',
+    scenario: scenarios.overwriteRots,
+    seeds: 40,
+    checker: 'commit-quorum',
+    message: /as committed, but the committed entry at that index has term \d+$/,
+  },
+  {
     mutant: 'evicted-session-taken-for-new',
     scenario: scenarios.fewSessions,
     seeds: 10,
@@ -95,6 +102,13 @@ const scenarioCases: readonly ScenarioCase[] = [
     seeds: 12,
     checker: 'commit-quorum',
     message: /of 3 voters only n\d held it durably$/,
+  },
+  {
+    mutant: 'local-read-before-the-replay',
+    scenario: scenarios.restarts,
+    seeds: 3,
+    checker: 'restart-replay',
+    message: /answered a local read when it had applied only \d+ entries$/,
   },
   {
     mutant: 'nobody-campaigns',

@@ -127,3 +127,19 @@ timeline:
   - {at: 1s, for: 1s, crash: leader}
   - {at: 5s, for: 1s, crash: leader}
 `;
+
+/**
+ * A deposed leader's uncommitted entries are overwritten. Bit rot may then destroy the overwriting block, so
+ * that the old entries come back at the restart.
+ */
+export const overwriteRots = `
+name: planted
+network: {latency: 10ms}
+duration: 3500ms
+workload: {clients: 1, operations-per-second: 5, quiet: {at: 300ms, for: 3s}}
+timeline:
+  - {at: 500ms, for: 1500ms, burst: 4, partition: {on: n1}}
+  - {at: 1900ms, when: log-truncated, for: 1s, partition: {on: it}}
+  - {at: 2500ms, for: 200ms, crash: n1}
+  - {at: 2600ms, disk: {on: n1, rot: blocks}}
+`;
