@@ -28,8 +28,8 @@ export class GroupStorage implements Storage {
   readonly #shared: SharedStorage;
   readonly #group: GroupId;
   readonly #random: Random;
-  /** The log that `open` created for a group that the storage did not know, or null if there is none. */
-  #created: GroupId | null = null;
+  /** Whether `open` found that the storage did not know the group. */
+  #isNew = false;
 
   constructor(shared: SharedStorage, group: GroupId, random: Random) {
     this.#shared = shared;
@@ -83,7 +83,7 @@ export class GroupStorage implements Storage {
    * its data. Never rejects.
    */
   async discard(): Promise<void> {
-    if (this.#created !== null) await this.#shared.discard(this.#group, this.#created).catch(() => {});
+    if (this.#isNew) await this.#shared.discard(this.#group).catch(() => {});
   }
 
   /**
@@ -103,9 +103,8 @@ export class GroupStorage implements Storage {
     const isFree = !registry.isTaken(group);
     if (registry.mayBeUnregistered(group) || (isFree && opened.has(group))) return plain;
     const isPlain = isFree && (group === DEFAULT_GROUP || !registry.hasRetired);
-    const record = isPlain ? plain : await this.#newIncarnation(instance, { clusterId: null });
-    this.#created = record.log;
-    return record;
+    this.#isNew = true;
+    return isPlain ? plain : this.#newIncarnation(instance, { clusterId: null });
   }
 
   async #newIncarnation(

@@ -77,13 +77,13 @@ export class SharedStorage {
   }
 
   /** Deletes the log that was created for a group whose node then failed to open, unless it is in use. */
-  async discard(group: GroupId, log: GroupId): Promise<void> {
+  async discard(group: GroupId): Promise<void> {
     const instance = await this.open();
-    const record = instance.registry.find(group);
-    if (record?.log === log && record.clusterId === null) await this.#retire(instance, [record]);
+    const { registry, storage, opened } = instance;
+    const record = registry.find(group);
+    if (record?.clusterId === null) await this.#retire(instance, [record]);
     // A log without a record has never been written, so it is erased at once and its name can be used again.
-    else if (!instance.registry.isTaken(log))
-      await instance.storage.deleteLog?.(log, () => instance.opened.delete(log));
+    else if (!registry.isTaken(group)) await storage.deleteLog?.(group, () => opened.delete(group));
   }
 
   /**

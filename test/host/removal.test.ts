@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import type { Disk } from '../../src/platform/disk.ts';
 import { fileStorage, memoryStorage, type StoragePlatform } from '../../src/storage/index.ts';
 import { Total } from '../node/nodes.ts';
 import { noHistory } from '../promises/releases.ts';
@@ -129,7 +130,13 @@ it('removing a group also deletes its quarantined log', async () => {
 
 it('a group whose open fails leaves no record, and one that existed keeps its data', async () => {
   const world = new HostWorld();
-  const host = await world.host('n1');
+  const platform = world.machine('n1').platform();
+  const disk: Disk = {
+    ...platform.disk,
+    open: (path, options) =>
+      path.includes('floor-failed') ? Promise.reject(new Error('EIO')) : platform.disk.open(path, options),
+  };
+  const host = await world.host('n1', { storage: present.storage({ ...platform, disk }, 'files') });
   const [kept] = await world.bootstrap('kept', [host]);
   await world.settle(kept?.propose(5) ?? Promise.reject());
   await world.settle(kept?.snapshot() ?? Promise.reject());
@@ -139,15 +146,11 @@ it('a group whose open fails leaves no record, and one that existed keeps its da
   const bootstrap = { members: [{ id: 'n1', address: 'n1' }] };
   const stateMachine = Object.assign(new Total(), { restore: () => Promise.reject(new Error('no')) });
   await expect(world.settle(host.open('kept', { stateMachine, bootstrap }))).rejects.toThrow(/no/);
-  // The first read of a new group is that of its floor file, after its record was written.
-  const disarm = world.machine('n1').device.failNext('read', 1000);
   await expect(world.settle(host.open('failed', { stateMachine, bootstrap }))).rejects.toThrow(/EIO/);
-  disarm();
   const again: Node = await world.settle(host.open('kept', { stateMachine: new Total(), bootstrap }));
   await world.settle(again.waitForLeader());
   expect(await world.settle(again.read('total'))).toBe(5);
   await world.settle(host.close());
-  const platform = world.machine('n1').platform();
   const groups = StoredGroups.on(present.storage(platform, 'files'), platform);
   expect((await world.settle(groups.shared.open())).registry.find('failed')).toBeNull();
 });
