@@ -15,7 +15,9 @@ export function builtModules(): Plugin {
     name: 'built-modules',
     enforce: 'pre',
     apply: () => process.env.KONTIKI_BUILT === '1',
-    config: () => ({ test: { server: { deps: { external: [/\/dist\/(src|lab|bench|examples)\//] } } } }),
+    config: () => ({
+      test: { server: { deps: { external: [/\/dist\/(src|lab|bench|examples|tools)\//] } } },
+    }),
     async resolveId(specifier, importer, options) {
       const source = await this.resolve(specifier, importer, options);
       if (source === null || !source.id.endsWith('.ts')) return source;

@@ -1,0 +1,26 @@
+import { Session } from 'node:inspector/promises';
+import type { CandidateOutcome, CandidateRequest } from '../../lab/fuzz/run-candidate.ts';
+import { serveRequests } from '../../lab/worker-threads.ts';
+import type { BlockCoverage } from './covered-pool.ts';
+
+// This file is the entry point of a fuzzer thread that records V8's block coverage. V8 counts blocks only in
+// code that it compiles after coverage has started, so the simulator is imported late.
+const session = new Session();
+session.connect();
+await session.post('Profiler.enable');
+await session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: true });
+const { runCandidate } = await import('../../lab/fuzz/run-candidate.ts');
+const build = new URL('../../', import.meta.url).href;
+
+/** Runs a scenario. Without one, returns the coverage of `src` since the last such request. */
+export async function serve(request: CandidateRequest | null): Promise<CandidateOutcome | BlockCoverage> {
+  if (request !== null) return runCandidate(request);
+  const { result } = await session.post('Profiler.takePreciseCoverage');
+  return new Map(
+    result
+      .filter(({ url }) => url.startsWith(`${build}src/`))
+      .map(({ url, functions }) => [url.slice(build.length).replace(/\.js$/, '.ts'), functions]),
+  );
+}
+
+serveRequests(serve);
