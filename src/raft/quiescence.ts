@@ -6,6 +6,7 @@ import type { Index, Term } from './log/entry.ts';
 import { isJoint, isMember, membersWithId } from './membership/configuration.ts';
 import { currentConfiguration } from './membership/membership.ts';
 import { isQuorum } from './membership/quorum.ts';
+import { updateQuorumTimer } from './replication/peers.ts';
 import type { Progress } from './replication/progress.ts';
 import type { RaftState } from './state.ts';
 
@@ -155,7 +156,7 @@ export function wake(context: Context, noContactMs: number): void {
   state.wokeAt = now;
   if (state.role === 'leader') {
     timers.heartbeat = now;
-    if (options.checkQuorum) timers.quorum = now + options.electionTimeoutMinMs;
+    updateQuorumTimer(state);
     return;
   }
   armElectionTimer(context);

@@ -49,7 +49,7 @@ export function syncPeersWithConfiguration(context: Context): void {
  * Starts or stops the CheckQuorum timer. A sole voter needs none. A leader that is no longer the sole voter
  * gets `electionTimeoutMinMs` to reach a quorum.
  */
-function updateQuorumTimer(state: RaftState): void {
+export function updateQuorumTimer(state: RaftState): void {
   const { options, timers } = state;
   if (!options.checkQuorum || selfIsSoleVoter(state)) timers.quorum = null;
   else timers.quorum ??= state.now + options.electionTimeoutMinMs;
