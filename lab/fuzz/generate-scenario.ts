@@ -2,6 +2,7 @@ import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import type { ScenarioDocument, Settings, StepDocument } from './candidate.ts';
 import { type Family, families, pick, themes, timingFaults } from './families.ts';
 import { driftPercent, restrictToFaultModel } from './fault-model.ts';
+import { withHosts } from './generate-hosts.ts';
 import { generateStep, generateSteps, type StepLimits } from './generate-steps.ts';
 
 /**
@@ -30,7 +31,7 @@ export function generateScenario(random: SimulatedRandom): ScenarioDocument {
   const duration = random.integer(profile.hasFewFaults ? 5 : 4, 9);
   const limits = { replicas, duration, families: enabled, electionMs: isFast ? 300 : 1_000 };
   const timeline = enabled.length === 0 ? [] : generateTimeline(random, limits, profile);
-  return restrictToFaultModel({
+  const document: ScenarioDocument = {
     name: 'found-by-chance',
     cluster: {
       replicas,
@@ -43,7 +44,8 @@ export function generateScenario(random: SimulatedRandom): ScenarioDocument {
     duration,
     timeline,
     expect: {},
-  });
+  };
+  return restrictToFaultModel(withHosts(random, document));
 }
 
 /**
