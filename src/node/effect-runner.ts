@@ -96,7 +96,7 @@ export class EffectRunner {
   /** Cancels the work in progress. Called when the storage is closed or has failed. */
   end(): void {
     // The boot may end in the middle of a batch of effects, after some entries were applied.
-    this.afterDrain();
+    this.#saveApplied(this.#boot.core.state.durable.index);
     this.#taker.end();
     this.#watch.stop();
     this.#receiver.stop();
@@ -150,7 +150,15 @@ export class EffectRunner {
    */
   #onPersistedWhileClosing({ writeId }: WriteEffect): void {
     const write = this.#boot.core.state.writes.find((one) => one.writeId === writeId);
-    if (write !== undefined) this.#saveCommitted(write.endIndex);
+    if (write !== undefined) this.#saveApplied(write.endIndex);
+  }
+
+  /**
+   * Saves the position as the boot ends, up to the entries that were passed to the state machine. The core may
+   * have committed more since its last effects were executed, but no read or observer has seen that.
+   */
+  #saveApplied(durableIndex: Index): void {
+    this.#saveCommitted(Math.min(durableIndex, this.#boot.core.state.applyingIndex));
   }
 
   #saveCommitted(durableIndex: Index): void {

@@ -129,6 +129,42 @@ describe('the saved position', () => {
     });
   });
 
+  it('includes the entry during whose application the node was closed', () => {
+    const saved: LogPosition[] = [];
+    const storage = recording(memoryStorage(), saved);
+    return withCluster(storage, async (cluster, n3) => {
+      await n3.close();
+      const apply = (amount: number) => {
+        if (amount === 7) restarted.close();
+        return amount;
+      };
+      const restarted = await restart(cluster, { storage, stateMachine: { apply, query: () => 0 } });
+      await restarted.ready();
+      await cluster.leader.propose(7);
+      await cluster.until(() => restarted.status().state === 'stopped');
+      expect(saved.at(-1)?.index).toBe(6);
+    });
+  });
+
+  it('excludes an entry that the core committed just before the node was closed, and never applied', () => {
+    const saved: LogPosition[] = [];
+    const storage = recording(memoryStorage(), saved);
+    return withCluster(storage, async (cluster, n3) => {
+      await n3.close();
+      const closeIfCommitted = (): void => {
+        if (restarted.status().commitIndex === 6) restarted.close();
+      };
+      const observer: Options['observer'] = ({ kind }) => {
+        if (kind === 'received') queueMicrotask(closeIfCommitted);
+      };
+      const restarted = await restart(cluster, { storage, observer });
+      await restarted.ready();
+      await cluster.leader.propose(7);
+      await cluster.until(() => restarted.status().state === 'stopped');
+      expect([restarted.status().appliedIndex, saved.at(-1)?.index]).toEqual([5, 5]);
+    });
+  });
+
   it('does not hold back the reads of a state machine that kept running while the storage was reopened', () => {
     const [memory, disk] = [memoryStorage(), { isFailing: false }];
     const storage: Storage = {

@@ -225,7 +225,7 @@ const certificationCases: readonly CertificationCase[] = [
 const reportMutant = 'commit-without-a-quorum';
 
 it.each(scenarioCases)('the $checker checker detects the deliberately inserted bug $mutant', async (row) => {
-  const run = await firstViolation(await mutatedBuild(row.mutant), row.scenario, row.seeds);
+  const run = await firstViolation(await mutatedBuild(row.mutant), row.scenario, row.seeds, row.checker);
   expect(run?.violation).toMatchObject({ checker: row.checker, message: expect.stringMatching(row.message) });
   expect(run?.trace.length).toBeGreaterThan(10);
 });

@@ -118,14 +118,14 @@ timeline:
   - {at: 2s, for: 20s, crash: leader}
 `;
 
-/** Leaders crash under external clients, whose local reads then go to followers that are slightly behind. */
+/** The leader crashes under external clients, whose local reads then go to followers that apply slowly. */
 export const localReadsFailOver = `
 name: planted
-duration: 8s
+duration: 4s
 workload: {clients: 6, operations-per-second: 100, keys: 1, outside: all, local-reads: true}
 timeline:
-  - {at: 1s, for: 1s, crash: leader}
-  - {at: 5s, for: 1s, crash: leader}
+  - {at: 100ms, for: 3s, state-machine: {on: [n2, n3], latency: 50ms..100ms}}
+  - {at: 1s, for: 1s, crash: n1}
 `;
 
 /**
