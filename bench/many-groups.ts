@@ -13,8 +13,8 @@ const MEMBERS = ['n1', 'n2', 'n3'].map((id) => ({ id, address: id }));
 /** The number of groups that are opened, or given a session, at a time. */
 const BATCH = 100;
 const WINDOW_MS = 5000;
-/** The time that is allowed for groups to become quiescent. */
-const SETTLE_MS = 3000;
+/** The time before each measurement, in which groups become quiescent and their last timers run out. */
+const SETTLE_MS = 50_000;
 const LOOKUPS = 100;
 
 /** Runs the part of the `groups` benchmark that opens, idles and closes `count` groups. */

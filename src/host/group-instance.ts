@@ -37,6 +37,7 @@ export class GroupInstance implements StorageInstance {
    */
   readonly #boot: number;
   readonly #statsBefore: StorageStats;
+  readonly #stopWatchingLog: () => void;
   #closing: Promise<void> | null = null;
 
   constructor(shared: SharedInstance, record: LogRecord, log: LogStorage, actions: GroupInstanceActions) {
@@ -46,7 +47,7 @@ export class GroupInstance implements StorageInstance {
     this.#actions = actions;
     this.#boot = shared.storage.identity.boot;
     this.#statsBefore = shared.storage.stats();
-    log.failed?.then(this.#resolveFailed);
+    this.#stopWatchingLog = watchFailure(log, this.#resolveFailed);
     if (shared.failure === null) shared.failureListeners.add(this.#resolveFailed);
     else this.#resolveFailed(shared.failure);
   }
@@ -109,7 +110,19 @@ export class GroupInstance implements StorageInstance {
 
   async #close(): Promise<void> {
     this.#actions.closed();
+    this.#stopWatchingLog();
     this.#shared.failureListeners.delete(this.#resolveFailed);
     if (this.#shared.failure === null) await this.#shared.storage.closeLog?.(this.#record.log);
   }
+}
+
+/**
+ * Calls `listener` if the log fails, until the returned function is called. A storage may keep a closed log,
+ * whose promise must then no longer refer to the node and its state machine.
+ */
+function watchFailure(log: LogStorage, listener: ((failure: StorageFailed) => void) | null): () => void {
+  log.failed?.then((failure) => listener?.(failure));
+  return () => {
+    listener = null;
+  };
 }

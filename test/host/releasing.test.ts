@@ -69,6 +69,24 @@ describe('a host that keeps running', () => {
     },
   );
 
+  it('holds no state machine of a closed group whose log stays on disk', async () => {
+    const world = new HostWorld();
+    const host = await world.host('a');
+    const openAndClose = async (): Promise<WeakRef<Total>> => {
+      const stateMachine = new Total();
+      const [node] = (await world.bootstrap('orders', [host], { stateMachine })) as [Node];
+      await world.settle(node.propose(1));
+      await world.settle(node.close());
+      return new WeakRef(stateMachine);
+    };
+    const held = await openAndClose();
+    // The simulator keeps cleared timers until they would have been due.
+    await world.advance(30_000);
+    await new Promise(setImmediate);
+    collectGarbage();
+    expect([held.deref(), host.nodes.size]).toEqual([undefined, 0]);
+  });
+
   it('serves the clients of a group only while the group is open', async () => {
     const transport = memoryNetwork().transport('a');
     const calls: string[] = [];
@@ -120,13 +138,15 @@ describe('closing a host', () => {
     expect([...outcomes]).toEqual(['KONTIKI_CLOSED', 'opened']);
   });
 
-  it('lets a removal in progress finish', async () => {
-    const world = new HostWorld();
-    const host = await world.host('a');
-    const [node] = (await world.bootstrap('orders', [host])) as [Node];
-    await world.settle(node.propose(5));
-    await world.settle(Promise.all([host.remove('orders'), host.close()]));
-    const again = await world.settle((await world.host('a')).open('orders', options()));
-    expect(again.status().lastIndex).toBe(0);
+  it('lets a removal in progress delete the log', async () => {
+    const storage = memoryStorage();
+    const host = await RaftHost.open({ id: 'a', storage, transport: memoryNetwork().transport('a') });
+    const node = await host.open('orders', { ...options(), raft });
+    await node.propose(5, { whenNoLeader: 'wait' });
+    await node.close();
+    await Promise.all([host.remove('orders'), host.close()]);
+    const instance = await storage.open({ id: 'a', isShared: true });
+    expect(instance.groups).not.toContain('orders');
+    await instance.close();
   });
 });
