@@ -5,6 +5,7 @@ import { type Allocate, ByteWriter, type SizeTags } from '../../transport/wire/b
 import { ValueRefused } from '../errors.ts';
 import { hasCircularReference } from './circular-reference.ts';
 import { type InstanceKind, instanceKind, isBuiltIn, isThenable, kindWithoutJson } from './instance-kind.ts';
+import { regExpRefusal } from './regexp-refusal.ts';
 
 /**
  * Encodes a value as MessagePack with msgpackr's extensions, or refuses it. It accepts only values whose data
@@ -173,6 +174,8 @@ export class ValuePacker {
   }
 
   #instanceOfKind(value: object, depth: number, type: string, kind: InstanceKind): void {
+    // A library's class can have the name of a built-in one, as `Map` has in Immutable.js.
+    this.lostClass ||= kind === 'json' || (kind === 'fields' && type !== 'Object');
     if (kind === 'fields') this.#properties(value, depth);
     else if (kind === 'json') this.#json(value, depth, type);
     else if (kind === 'date') this.#date(value as Date);
@@ -221,19 +224,10 @@ export class ValuePacker {
     this.#array(members, depth);
   }
 
-  #regExp({ source, flags }: RegExp, depth: number): void {
-    if (NEWER_SYNTAX.test(source)) {
-      this.#refuse(
-        depth,
-        'is a regular expression that older Node versions cannot parse',
-        'Pass its source as a string',
-      );
-    }
-    if (!source.isWellFormed()) {
-      // Replacing the lone surrogate with U+FFFD would change what the pattern matches, or make it invalid
-      // and stop every replica that decodes it.
-      this.#refuse(depth, 'is a regular expression with a lone surrogate', 'Escape it, as in /\\uD800/');
-    }
+  #regExp(value: RegExp, depth: number): void {
+    const { source, flags } = value;
+    const refusal = regExpRefusal(value);
+    if (refusal !== null) this.#refuse(depth, `is a regular expression ${refusal.problem}`, refusal.advice);
     this.#typePrefix(0x78);
     this.#array([source, flags], depth);
   }
@@ -370,11 +364,6 @@ const EXTENSION_HEADER_LENGTHS: ReadonlyMap<number, number> = new Map([
   [EXTENSION.in16, 3],
   [EXTENSION.in32, 5],
 ]);
-/**
- * Matches RegExp syntax that the oldest supported Node version lacks: modifiers such as `(?i:x)`, and
- * duplicate group names.
- */
-const NEWER_SYNTAX = /(?<!\\)\(\?(?!:)[ims]*-?[ims]*:|\(\?<([^<=!>]+)>[\s\S]*\(\?<\1>/;
 /** The payload lengths that have a MessagePack fixext tag, in tag order from 0xd4. */
 const FIXED_LENGTHS = [1, 2, 4, 8, 16];
 const BINARY_TYPES: ReadonlyMap<string, number> = new Map([
