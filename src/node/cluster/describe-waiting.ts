@@ -70,6 +70,16 @@ export function obstaclesOf(peers: PeerReports, ids: readonly NodeId[]): Obstacl
   return ids.flatMap((id) => peers.obstacleOf(id) ?? []);
 }
 
+/**
+ * Returns what keeps these members out of the bootstrap that `first` coordinates. A member that has no list, or
+ * that waits for `first`, is willing to take part, so its notice is not an obstacle.
+ */
+export function obstaclesToBootstrap(peers: PeerReports, ids: readonly NodeId[], first: NodeId): Obstacle[] {
+  const isWilling = ({ id, reason }: Obstacle): boolean =>
+    reason === 'unconfigured' || (reason === 'awaiting-bootstrap' && peers.noticeOf(id)?.ids[0] === first);
+  return obstaclesOf(peers, ids).filter((obstacle) => !isWilling(obstacle));
+}
+
 function whyNotInGroup(situation: Situation): string {
   const { clusterId, invitedForMs, isQuarantined, bootstrapNode, waiting, peers } = situation;
   const decision = peers.joinAnswer;
@@ -117,10 +127,7 @@ function whyNoBootstrapBy(first: NodeId, { id: self, peers }: Situation): string
   if (obstacle === null) return [];
   if (obstacle.reason !== 'bootstrapping') return withBootstrapAdvice([obstacle]);
   const blockers = (peers.noticeOf(first)?.ids ?? []).filter((id) => id !== self);
-  // A member that merely waits for the same bootstrap node is in the way for a reason that only that node sees.
-  const seenHere = obstaclesOf(peers, blockers).filter(
-    ({ id, reason }) => reason !== 'awaiting-bootstrap' || peers.noticeOf(id)?.ids[0] !== first,
-  );
+  const seenHere = obstaclesToBootstrap(peers, blockers, first);
   return [`${obstacle.message} (see the status of ${first})`, ...withBootstrapAdvice(seenHere)];
 }
 

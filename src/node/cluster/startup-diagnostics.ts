@@ -7,7 +7,7 @@ import type { Transport } from '../../transport/contract.ts';
 import type { Boot, BootActions } from '../boot.ts';
 import type { BootstrapWaiting } from './bootstrap-coordinator.ts';
 import type { Bootstrapping } from './bootstrapping.ts';
-import { obstaclesOf, whyNotAdmitted } from './describe-waiting.ts';
+import { obstaclesOf, obstaclesToBootstrap, whyNotAdmitted } from './describe-waiting.ts';
 import type { Joining } from './joining.ts';
 import { isStartupRequest, type Notice, type NoticeSender } from './notices.ts';
 import type { OwnAddress } from './own-address.ts';
@@ -57,7 +57,8 @@ export class StartupDiagnostics {
   get waiting(): BootstrapWaiting | null {
     const { waiting } = this.#parts.bootstrapping;
     if (waiting === null) return null;
-    const obstacles = obstaclesOf(this.peers, [...waiting.unanswered, ...waiting.notEmpty]);
+    const awaited = [...waiting.unanswered, ...waiting.notEmpty];
+    const obstacles = obstaclesToBootstrap(this.peers, awaited, this.#boot.self.id);
     return obstacles.length === 0 ? waiting : { ...waiting, obstacles };
   }
 

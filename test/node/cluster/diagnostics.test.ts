@@ -302,6 +302,32 @@ describe('the replicas name what blocks a bootstrap, and their advice ends it, w
   });
 });
 
+describe('the bootstrap node does not blame a member that', () => {
+  story('has neither option, and still waits for an existing cluster to contact it', async (servers) => {
+    const obstacles: unknown[] = [];
+    (await servers.start('n1')).on('bootstrap-waiting', (event) =>
+      obstacles.push(...(event.obstacles ?? [])),
+    );
+    await servers.start('n2');
+    await servers.pass(5000);
+    const transport = servers.network.transport('n3');
+    Object.defineProperty(transport, 'callsAgainWithinMs', { value: 5000 });
+    await servers.start('n3', { ...neither, transport });
+    expect(await servers.why('n2')).toMatch(/because of n3 \(see the status of n1\)$/);
+    await servers.formed();
+    expect(obstacles).toEqual([]);
+  });
+
+  story('has the same list, but whose answers are lost', async (servers) => {
+    const transport = servers.network.transport('n2');
+    const send = transport.send.bind(transport);
+    transport.send = (envelope) => void (envelope.message.kind === 'BootstrapAnswer' || send(envelope));
+    await servers.start('n2', { transport });
+    await servers.startAll(['n1', 'n3']);
+    expect(await servers.why('n1')).toBe('cluster not bootstrapped yet: no response yet from n2');
+  });
+});
+
 describe('a replica says why it is not admitted when', () => {
   story('its seeds have no cluster or are down, with at most one notice per request', async (servers) => {
     await servers.start('n5', neither);
