@@ -47,6 +47,7 @@ export function changedAddressCheck(
     listed.some((member) => member.address === address) ? null : mistakeForAny(transport, address, listed);
 }
 
+/** Members may share an address: behind a load balancer, a peer redials until the right one answers. */
 function bootstrapProblems(
   list: readonly BootstrapMember[],
   transport: AddressRules,
@@ -54,10 +55,7 @@ function bootstrapProblems(
 ): string[] {
   const others = list.filter(({ id }) => id !== self.id);
   const problems = list.flatMap(({ id, address }, position) => {
-    const twin = list.slice(0, position).find((one) => one.address === address);
-    const mistake =
-      mistakeForAny(transport, address, id === self.id ? others : []) ??
-      (twin === undefined ? null : `${JSON.stringify(address)} is also the address of ${twin.id}`);
+    const mistake = mistakeForAny(transport, address, id === self.id ? others : []);
     return mistake === null ? [] : `bootstrap.members[${position}].address: ${mistake}`;
   });
   return problems.length > 0

@@ -1,5 +1,6 @@
+import { isIP } from 'node:net';
 import { isRemoteIp } from '../../platform/node-interfaces.ts';
-import { isLoopback, isWildcard, parseAddress } from '../address.ts';
+import { type Address, isLoopback, isWildcard, parseAddress } from '../address.ts';
 
 /**
  * Returns why no TCP connection can reach a replica at `text`, or null if one might.
@@ -13,6 +14,15 @@ export function tcpAddressMistake(text: string, from?: string): string | null {
   if (address.port === 0) return `${JSON.stringify(text)} has port 0, to which no peer can connect`;
   if (from === undefined || !isWildcard(address)) return null;
   const peer = parseAddress(from);
-  if (typeof peer === 'string' || isWildcard(peer) || isLoopback(peer) || !isRemoteIp(peer.host)) return null;
+  if (typeof peer === 'string' || !isOnAnotherMachine(peer, address.port)) return null;
   return `${JSON.stringify(text)} is a wildcard, which would lead the peer at ${from} to its own machine; use a host name or IP address`;
+}
+
+/**
+ * Whether `peer` is known to run on another machine than the replica that listens on `port`. A host name or a
+ * wildcard could stand for this machine, but not with the port that this replica occupies.
+ */
+function isOnAnotherMachine(peer: Address, port: number): boolean {
+  if (isLoopback(peer)) return false;
+  return isWildcard(peer) || isIP(peer.host) === 0 ? peer.port === port : isRemoteIp(peer.host);
 }
