@@ -56,7 +56,9 @@ export class Credentials {
       // The caller refuses untrusted certificates. If Node refused them, neither side would learn the reason.
       rejectUnauthorized: false,
       // A resumed session skips verification, so it would outlive the certificate that it began with.
-      secureOptions: constants.SSL_OP_NO_TICKET,
+      // In TLS 1.2, a renegotiation could replace the certificate between its verification and the check of
+      // its names.
+      secureOptions: constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION,
       // The caller limits the time, on the platform's clock.
       handshakeTimeout: 2 ** 31 - 1,
     });

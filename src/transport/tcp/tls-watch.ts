@@ -133,9 +133,14 @@ function connectToSelf(credentials: Credentials, onDone: (outcome: SelfConnectio
     checkServerIdentity: () => undefined,
     rejectUnauthorized: false,
   }).on('error', finish);
+  // The dialling end finishes first in TLS 1.3, and last in TLS 1.2.
+  const dialledIsSecure = new Promise((resolve) => dialled.once('secureConnect', resolve));
   credentials
     .createServer()
-    .on('secureConnection', (accepted) => finish({ dialled, accepted: accepted.on('error', finish) }))
+    .on('secureConnection', (accepted) => {
+      accepted.on('error', finish);
+      dialledIsSecure.then(() => finish({ dialled, accepted }));
+    })
     .on('tlsClientError', finish)
     .emit('connection', far);
 }

@@ -1,3 +1,4 @@
+import nodeTls from 'node:tls';
 import { pino } from 'pino';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { RaftHost } from '../../../src/index.ts';
@@ -134,6 +135,14 @@ describe('an endpoint', () => {
   ])('opens with a certificate that is %s, and has reported it by then', async (reason, period) => {
     const n1 = await world.open('n1', { tls: tlsOf('n1', period) });
     expect(n1.events).toMatchObject([{ kind: 'certificate', peer: null, address: n1.address, reason }]);
+  });
+
+  it('finds the real flaw of its certificate in a process that is limited to TLS 1.2', async () => {
+    const { DEFAULT_MAX_VERSION } = nodeTls;
+    onTestFinished(() => void Object.assign(nodeTls, { DEFAULT_MAX_VERSION }));
+    nodeTls.DEFAULT_MAX_VERSION = 'TLSv1.2';
+    const n1 = await world.open('n1', { tls: tlsOf('n2', {}) });
+    expect((await n1.waitForEvent('certificate')).message).toContain('does not belong to n1');
   });
 
   it.each([

@@ -278,6 +278,12 @@ describe('the TLS server', () => {
     expect((await dial(n1, { session })).isSessionReused()).toBe(false);
   });
 
+  it('does not renegotiate, which could replace a certificate after it was verified', async () => {
+    const socket = await dial(await world.open('n1', { tls: n1Tls }), { maxVersion: 'TLSv1.2' });
+    const outcome = await new Promise((resolve) => socket.once('error', resolve).renegotiate({}, resolve));
+    expect(outcome).toMatchObject({ code: 'ERR_SSL_NO_RENEGOTIATION' });
+  });
+
   it('does not begin a handshake that the other side has abandoned', async () => {
     const tls = vi.fn(() => n1Tls);
     const n1 = await world.open('n1', { tls });
