@@ -24,7 +24,7 @@ import type { ServingNode } from './serving-node.ts';
 const REQUESTS_MAX = 8192;
 /**
  * The maximum total size of the in-flight requests of all clients. A request of any size is accepted if it is
- * the only one.
+ * the only one. The requests of a client whose answers are waiting count only for that client.
  */
 const REQUEST_BYTES_MAX = 64 * 1024 * 1024;
 /**
@@ -54,6 +54,10 @@ export class ServedClient implements ChannelOwner {
   readonly #deferred: DeferredCommand[] = [];
   #isDisconnected = false;
   #inFlight = 0;
+  /** The total size of this client's in-flight requests. */
+  #requestBytes = 0;
+  /** The part of `#requestBytes` that is included in the node's `requestBytes`. */
+  #sharedBytes = 0;
 
   constructor(node: ServingNode, channel: ClientChannel) {
     this.#node = node;
@@ -84,7 +88,7 @@ export class ServedClient implements ChannelOwner {
       return;
     }
     this.#inFlight += 1;
-    this.#node.requestBytes += message.length;
+    this.#countRequestBytes(message.length);
     // Always let this replica forward the client's command to the leader. A client contacts the leader
     // directly if it can, so it uses a follower only when it cannot reach the leader.
     const options = {
@@ -109,7 +113,7 @@ export class ServedClient implements ChannelOwner {
   /** Sends the outcome of a request to the client. Must be called exactly once per accepted request. */
   finish({ id, bytes }: AcceptedRequest, outcome: RequestOutcome): void {
     this.#inFlight -= 1;
-    this.#node.requestBytes -= bytes;
+    this.#countRequestBytes(-bytes);
     if (!this.#isDisconnected) this.#sendOutcome(id, outcome);
   }
 
@@ -131,11 +135,23 @@ export class ServedClient implements ChannelOwner {
     this.#disconnect.abort(reason);
     this.#node.channels.delete(this.#channel);
     this.#answers.close();
-    for (const { accepted } of this.#deferred.splice(0)) this.#node.requestBytes -= accepted.bytes;
+    for (const { accepted } of this.#deferred.splice(0)) this.#countRequestBytes(-accepted.bytes);
     this.#node.reads.resumeHeld();
   }
 
+  /**
+   * Adds to the size of the in-flight requests. They can wait for as long as the client is slow to read, and
+   * must not use up the limit of the other clients meanwhile. Also call this when congestion may have changed.
+   */
+  #countRequestBytes(change = 0): void {
+    this.#requestBytes += change;
+    const shared = this.#answers.isCongested ? 0 : this.#requestBytes;
+    this.#node.requestBytes += shared - this.#sharedBytes;
+    this.#sharedBytes = shared;
+  }
+
   #onDrained(): void {
+    this.#countRequestBytes();
     this.pacer.reset();
     this.#node.reads.resumeHeld();
     const now = this.#node.clock.now();
@@ -150,7 +166,7 @@ export class ServedClient implements ChannelOwner {
   }
 
   #overload(bytes: number): Overloaded | null {
-    const { requestBytes } = this.#node;
+    const requestBytes = this.#node.requestBytes - this.#sharedBytes + this.#requestBytes;
     if (this.#inFlight + this.#answers.length >= REQUESTS_MAX) {
       return new Overloaded('pending-requests', `this client already has ${REQUESTS_MAX} requests in flight`);
     }
@@ -217,6 +233,7 @@ export class ServedClient implements ChannelOwner {
   #sendOutcome(id: number, outcome: RequestOutcome): void {
     const index = isExtendedVersion(this.#channel.version) ? this.#node.answeredIndex : undefined;
     this.#answers.push(id, outcome, index);
+    this.#countRequestBytes();
   }
 }
 

@@ -20,7 +20,7 @@ export class ServingNode {
   readonly queries: CommandCodec<unknown>;
   readonly answers: CommandCodec<unknown>;
   readonly channels = new Set<ClientChannel>();
-  /** The total size of the in-flight requests of all clients. */
+  /** The total size of the in-flight requests of all clients, except those whose answers are waiting. */
   requestBytes = 0;
   readonly #parts: AnyNodeParts;
   readonly #commands: CommandCodec<unknown>;

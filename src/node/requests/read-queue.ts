@@ -88,6 +88,11 @@ export class ReadQueue<Query, Answer> {
   readonly #due: QueuedRead<Query, Answer>[] = [];
   /** The reads that were ready while their recipient was busy. */
   readonly #held: QueuedRead<Query, Answer>[] = [];
+  /**
+   * The unsettled reads that were held and have not run since. Their recipient limits their number. If they
+   * counted against `pendingMax`, one slow client would make the reads of all others fail.
+   */
+  readonly #delayed = new RenewedSet<QueuedRead<Query, Answer>>();
   #isContinuationScheduled = false;
   #unsettled = 0;
   #highestQueried: Index = 0;
@@ -238,8 +243,10 @@ export class ReadQueue<Query, Answer> {
     for (const read of this.#due) {
       if (answered > 0 && this.#clock.now() - beganAt >= ANSWER_SLICE_MS) break;
       answered += 1;
-      if (read.recipient?.isBusy === true && !read.request.settled) this.#held.push(read);
-      else if (read.batch === null) this.#answerLocally(read);
+      if (read.recipient?.isBusy === true && !read.request.settled) {
+        this.#held.push(read);
+        this.#delayed.add(read);
+      } else if (read.batch === null) this.#answerLocally(read);
       else this.#answer(read);
     }
     this.#due.splice(0, answered);
@@ -306,7 +313,7 @@ export class ReadQueue<Query, Answer> {
   }
 
   #overload(): Overloaded | null {
-    if (this.#unsettled < this.#limits.pendingMax) return null;
+    if (this.#unsettled - this.#delayed.size < this.#limits.pendingMax) return null;
     return new Overloaded(
       'pending-requests',
       `${this.#unsettled} reads are pending; wait for some to finish, then retry`,
@@ -333,6 +340,7 @@ export class ReadQueue<Query, Answer> {
   #remove(read: QueuedRead<Query, Answer>): void {
     this.#local.delete(read);
     if (this.#answering.size > 0) this.#answering.delete(read);
+    if (this.#delayed.size > 0) this.#delayed.delete(read);
     const { batch } = read;
     if (batch === null) return;
     batch.unsettled -= 1;
@@ -373,6 +381,7 @@ export class ReadQueue<Query, Answer> {
       const answer = context.runInAsyncScope(() => this.#stateMachine.query(query));
       if (isPromiseLike(answer)) {
         this.#answering.add(read);
+        this.#delayed.delete(read);
         read.recipient?.onPending();
         answer.then(
           (value) => request.succeed(value),

@@ -12,7 +12,7 @@ import { memoryNetwork } from '../../../src/transport/index.ts';
 import { ManualClock } from '../manual-clock.ts';
 
 const MiB = 1024 * 1024;
-const codec = msgpackCodec<number>();
+const codec = msgpackCodec<number | Buffer>();
 const zeros = Buffer.alloc(5 * MiB);
 
 /** A client whose answers stay in its channel until the test reads them. */
@@ -44,7 +44,8 @@ class ManualClient implements ClientChannel {
     this.#owner.receive(encodeClientRequest({ id: this.#lastId, timeoutMs }, request));
   }
 
-  query(bytes: number, timeoutMs?: number): void {
+  /** @param bytes - The size of the answer. A query that is itself a buffer gets an empty answer. */
+  query(bytes: number | Buffer, timeoutMs?: number): void {
     const query = codec.encode(bytes);
     this.request({ kind: 'read', consistency: null, maxStalenessMs: null, query }, timeoutMs);
   }
@@ -62,17 +63,17 @@ let close: () => Promise<void>;
 afterEach(() => close());
 
 /** Opens a node whose commands and queries return as many bytes as they ask for. */
-async function openNode(answer: (value: Buffer) => unknown = (value) => value) {
+async function openNode(answer: (value: Buffer) => unknown = (value) => value, pendingRequestsMax?: number) {
   const clock = new ManualClock();
   const calls = { apply: 0, query: 0 };
-  const stateMachine: StateMachine<number, unknown, number, unknown> = {
+  const stateMachine: StateMachine<number, unknown, number | Buffer, unknown> = {
     apply: (bytes) => {
       calls.apply += 1;
       return zeros.subarray(0, bytes);
     },
     query: (bytes) => {
       calls.query += 1;
-      return answer(zeros.subarray(0, bytes));
+      return answer(zeros.subarray(0, typeof bytes === 'number' ? bytes : 0));
     },
   };
   const transport = memoryNetwork().transport('a');
@@ -94,6 +95,7 @@ async function openNode(answer: (value: Buffer) => unknown = (value) => value) {
     stateMachine,
     bootstrap: { members: [{ id: 'a', address: 'a' }] },
     serveClients: true,
+    pendingRequestsMax,
     platform: { clock, random: nodeRandom() },
   });
   close = async () => {
@@ -143,6 +145,39 @@ it('a client that is not reading does not delay the queries of another client', 
   const [slow, other] = [connect(), connect()];
   for (const client of [slow, slow, slow, other]) client.query(5 * MiB);
   expect(kindsOf(await readAll(other))).toEqual(['answered']);
+});
+
+it('the requests that wait for a slow client count against its own byte limit, and not that of others', async () => {
+  const { run, connect, readAll } = await openNode();
+  const [slow, other] = [connect(), connect()];
+  const fill = (client: ManualClient): void => {
+    for (let i = 0; i < 13; i += 1) client.query(zeros);
+  };
+  const filled = ['failed', ...Array(12).fill('answered')];
+  slow.query(5 * MiB);
+  await run();
+  fill(slow);
+  other.query(zeros);
+  expect(kindsOf(await readAll(other))).toEqual(['answered']);
+  expect(kindsOf(await readAll(slow))).toEqual(['answered', ...filled]);
+  fill(other);
+  slow.query(zeros);
+  expect(kindsOf(await readAll(slow))).toEqual(['failed']);
+});
+
+it('the reads that wait for a slow client do not count against `pendingRequestsMax`', async () => {
+  const { run, connect, readAll } = await openNode(undefined, 4);
+  const [slow, other] = [connect(), connect()];
+  const readFive = async () => {
+    for (let i = 0; i < 5; i += 1) other.query(1);
+    return kindsOf(await readAll(other)).sort();
+  };
+  const expected = [...Array(4).fill('answered'), 'failed'];
+  for (const timeoutMs of [undefined, undefined, undefined, 1000]) slow.query(5 * MiB, timeoutMs);
+  await run();
+  expect(await readFive()).toEqual(expected);
+  expect(kindsOf(await readAll(slow))).toEqual(['answered', 'failed', 'answered', 'answered']);
+  expect(await readFive()).toEqual(expected);
 });
 
 it('queries whose promises stay pending do not keep later queries from running', async () => {
