@@ -30,8 +30,8 @@ interface Parameter {
 
 /**
  * The unvalidated arguments of a command, derived from its definition. For example, `<files...>` becomes
- * `files: readonly string[]`, `--seed <n>` becomes `seed?: string`, and `--no-shrink` becomes
- * `shrink?: boolean`.
+ * `files: readonly string[]`, `--seed <n>` becomes `seed?: string`, `--no-shrink` becomes `shrink?: boolean`,
+ * and `--fail-fast` becomes `failFast?: boolean`.
  */
 export type ArgumentsOf<Definition extends CommandDefinition, P = Definition['parameters']> = {
   readonly [S in keyof P as NameOf<S>]?: ValueOf<S, P[S]> | undefined;
@@ -41,15 +41,21 @@ type AlwaysSet =
   | [`<${string}>` | `[${string}...]`, unknown]
   | [unknown, { default: string } | { required: true }];
 
-type NameOf<Syntax> = Syntax extends `${'--no-' | '<' | '['}${infer Rest}`
-  ? NameOf<Rest>
+type NameOf<Syntax> = Syntax extends `--no-${infer Rest}`
+  ? CamelCase<NameOf<Rest>>
   : Syntax extends `--${infer Rest}`
-    ? NameOf<Rest>
-    : Syntax extends `${infer Name} ${string}`
-      ? Name
-      : Syntax extends `${infer Rest}${'>' | ']' | '...'}`
-        ? NameOf<Rest>
-        : Syntax;
+    ? CamelCase<NameOf<Rest>>
+    : Syntax extends `${'<' | '['}${infer Rest}`
+      ? NameOf<Rest>
+      : Syntax extends `${infer Name} ${string}`
+        ? Name
+        : Syntax extends `${infer Rest}${'>' | ']' | '...'}`
+          ? NameOf<Rest>
+          : Syntax;
+
+type CamelCase<Name> = Name extends `${infer First}-${infer Rest}`
+  ? `${First}${Capitalize<CamelCase<Rest> & string>}`
+  : Name;
 
 type ValueOf<Syntax, P> = [Syntax, P] extends
   | [`${string}...${string}`, unknown]

@@ -25,9 +25,10 @@ export interface CliEnvironment {
   /**
    * Returns the contents of a text file.
    *
+   * @param format - The format that error messages ask for. Default: a scenario in YAML.
    * @throws FileRefused if the file cannot be read.
    */
-  readText(path: string): string;
+  readText(path: string, format?: 'yaml' | 'json'): string;
   /**
    * Checks that a file can be written, so that a command can fail early, before the work that produces the
    * file's contents. An existing file is unchanged until `commit` is called on the returned object.

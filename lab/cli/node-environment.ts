@@ -60,29 +60,32 @@ export function supportsColour(
   return isTerminal && env.TERM !== 'dumb';
 }
 
-function readText(path: string): string {
+function readText(path: string, format: 'yaml' | 'json' = 'yaml'): string {
   let bytes: Uint8Array;
   try {
     bytes = readFileSync(path);
   } catch (error) {
-    throw new FileRefused(`${path}: ${describeReadError(error)}`, { cause: error });
+    throw new FileRefused(`${path}: ${describeReadError(error, format)}`, { cause: error });
   }
   try {
     return new TextDecoder('utf-8', { fatal: true }).decode(bytes);
   } catch (error) {
-    throw new FileRefused(`${path}: found invalid UTF-8, expected a scenario in YAML`, {
-      cause: error,
-    });
+    throw new FileRefused(
+      `${path}: found invalid UTF-8, expected ${format === 'yaml' ? 'a scenario in YAML' : 'JSON'}`,
+      {
+        cause: error,
+      },
+    );
   }
 }
 
-function describeReadError(error: unknown): string {
+function describeReadError(error: unknown, extension: string): string {
   switch (codeOf(error)) {
     case 'ENOENT':
     case 'ENOTDIR':
       return 'no such file';
     case 'EISDIR':
-      return 'found a directory, expected a file; name the files in it, for example with *.yaml';
+      return `found a directory, expected a file; name the files in it, for example with *.${extension}`;
     case 'EACCES':
       return 'no permission to read the file';
     default:

@@ -4,7 +4,7 @@ import { SandboxUnavailable } from '../world/processes/sandbox-unavailable.ts';
 import { type ArgumentsOf, addCommand, type CommandDefinition } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
-import { fuzz, soak, zoo } from './fuzzing/commands.ts';
+import { fuzz, merge, soak, zoo } from './fuzzing/commands.ts';
 import { adopt, inspect, recover, restore, verify } from './offline/commands.ts';
 import { list, parity, replay, run, schema } from './scenarios/commands.ts';
 import type { Runner } from './scenarios/world.ts';
@@ -60,6 +60,7 @@ export async function runProgram(
       ? (await import('./fuzzing/fuzz.ts')).fuzzCommand
       : (await import('./fuzzing/fuzz-machine.ts')).fuzzMachineCommand,
   );
+  add(merge, async () => (await import('./fuzzing/merge.ts')).mergeCommand);
   add(zoo, async () => (await import('./fuzzing/zoo.ts')).zooCommand);
   program.commandsGroup('Testing with real processes and networks:');
   add(parity, async () => (await import('./scenarios/parity.ts')).parityCommand);

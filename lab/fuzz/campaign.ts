@@ -18,7 +18,9 @@ export interface CampaignOptions {
   readonly guided?: boolean;
   /** The maximum number of runs. Default: no limit. */
   readonly runsMax?: number;
-  /** Called before each batch of runs. Fuzzing ends when it returns true. */
+  /** Whether to stop at the first violation. Default: false. */
+  readonly failFast?: boolean;
+  /** Called before and after runs. Once it returns true, the runs in progress finish and fuzzing ends. */
   readonly shouldStop: (progress: Progress) => boolean;
   readonly onRound?: (progress: Progress) => void;
 }
@@ -72,11 +74,17 @@ export async function runCampaign(options: CampaignOptions): Promise<Progress> {
   const findings = new Map<string, Finding>();
   const corpus: Candidate[] = [];
   const progress = { runs: 0, virtualMs: 0, signatures: 0, injected, findings };
-  while (progress.runs < runsMax && !shouldStop(progress)) {
+  const endsCampaign = ({ violation }: CandidateOutcome): boolean =>
+    options.failFast === true && violation !== null;
+  let hasFailed = false;
+  while (progress.runs < runsMax && !hasFailed && !shouldStop(progress)) {
     const round = Array.from({ length: Math.min(RUNS_PER_ROUND, runsMax - progress.runs) }, (_, at) =>
       generateRun(random.stream(`run ${progress.runs + at}`), guided ? corpus : []),
     );
-    const outcomes = await pool.runAll(round.map(({ request }) => request));
+    const outcomes = await pool.runAll(
+      round.map(({ request }) => request),
+      (outcome) => endsCampaign(outcome) || shouldStop(progress),
+    );
     for (const [at, outcome] of outcomes.entries()) {
       const candidate = round[at]?.candidate;
       if (candidate === undefined) continue;
@@ -85,6 +93,9 @@ export async function runCampaign(options: CampaignOptions): Promise<Progress> {
       for (const kind of outcome.injected) injected.set(kind, (injected.get(kind) ?? 0) + 1);
       if (addsCoverage(outcome, signatures)) corpus.push(candidate);
       if (outcome.violation !== null) recordFinding(findings, candidate, outcome.violation, progress.runs);
+      // How many later runs have finished depends on the number of threads, which must not affect the result.
+      hasFailed = endsCampaign(outcome);
+      if (hasFailed) break;
     }
     corpus.splice(0, corpus.length - CORPUS_MAX);
     progress.signatures = signatures.size;
@@ -131,4 +142,5 @@ function recordFinding(
   }
 }
 
-const sizeOf = ({ document }: Candidate): number => document.timeline.length * 100 + document.duration;
+/** Orders failing scenarios: the one with the lower value is easier to understand. */
+export const sizeOf = ({ document }: Candidate): number => document.timeline.length * 100 + document.duration;

@@ -1,4 +1,6 @@
+import { eventsAtMost } from '../world/expectations.ts';
 import { toYaml } from './candidate.ts';
+import { EVENTS_PER_RUN_MAX } from './run-candidate.ts';
 import type { Shrunk } from './shrink.ts';
 
 /** How often a scenario fails: it was run with the seeds 1 to `seeds`, and `failed` of those runs failed. */
@@ -25,7 +27,7 @@ export interface CounterexampleFileOptions {
  * how to reproduce it.
  */
 export function counterexampleFile(
-  { candidate, violation }: Shrunk,
+  { candidate, violation }: Omit<Shrunk, 'runs'>,
   { name, schema, failureRate }: CounterexampleFileOptions,
 ): string {
   const { document, seed } = candidate;
@@ -38,7 +40,9 @@ export function counterexampleFile(
     ...commentLines(violation.message.split('\n')[0] ?? ''),
     `# To reproduce: \`kontiki run <this file> --seed ${seed}\`${failureRate === null ? '' : `; fails with ${failureRate.failed} of seeds 1 to ${failureRate.seeds}`}`,
   ];
-  return `${header.join('\n')}\n${toYaml({ ...document, name })}`;
+  // Without the fuzzer's step budget, the saved scenario would hang instead of failing.
+  const budget = violation.checker === eventsAtMost ? { [eventsAtMost]: EVENTS_PER_RUN_MAX } : {};
+  return `${header.join('\n')}\n${toYaml({ ...document, name, expect: { ...budget, ...document.expect } })}`;
 }
 
 /** Wraps `text` into YAML comment lines. */

@@ -18,17 +18,27 @@ export interface CandidateOutcome {
   readonly injected: readonly string[];
 }
 
+/**
+ * The step budget: the number of simulator events after which a run counts as a livelock, unless its scenario
+ * sets `events-at-most`. A typical run has a few thousand events, and the budget must stay far above the largest.
+ */
+export const EVENTS_PER_RUN_MAX = 500_000;
+
 export async function runCandidate({ scenario, seed }: CandidateRequest): Promise<CandidateOutcome> {
   const signatures = new CoverageSignatures();
   const { stackTraceLimit } = Error;
   // Disable stack traces for speed. Replicas reject thousands of client requests in a run, and the traces of
   // those errors are never read.
   Error.stackTraceLimit = 0;
-  const result = await runScenario(scenario, {
-    seed,
-    tellsSteps: false,
-    observe: (observation) => signatures.observe(observation),
-  }).finally(() => {
+  const expect = { eventsAtMost: EVENTS_PER_RUN_MAX, ...scenario.expect };
+  const result = await runScenario(
+    { ...scenario, expect },
+    {
+      seed,
+      tellsSteps: false,
+      observe: (observation) => signatures.observe(observation),
+    },
+  ).finally(() => {
     Error.stackTraceLimit = stackTraceLimit;
   });
   const { violation, virtualMs, injections } = result;

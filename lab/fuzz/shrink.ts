@@ -93,7 +93,8 @@ class Attempts {
     const requests = untried.map((seed) => ({ scenario, seed }));
     // Stop at the first seed that reproduces the failure, and ignore the outcomes of later seeds. How many of
     // those were run depends on the number of worker threads, which must not affect the shrunk scenario.
-    for (const [at, outcome] of (await this.#pool.runAll(requests, isSameFailure)).entries()) {
+    const outcomes = await this.#pool.runAll(requests, (one) => isSameFailure(one) || !this.#isTimeLeft());
+    for (const [at, outcome] of outcomes.entries()) {
       const { violation } = outcome;
       const seed = untried[at];
       if (seed === undefined) continue;

@@ -1,4 +1,4 @@
-import { WorkerThreads } from '../worker-threads.ts';
+import { ThreadLimitExceeded, WorkerThreads, type WorkerThreadsOptions } from '../worker-threads.ts';
 import { type CandidateOutcome, type CandidateRequest, runCandidate } from './run-candidate.ts';
 
 /** Runs fuzzer inputs. Outcomes are returned in request order, regardless of the number of workers. */
@@ -25,12 +25,43 @@ export const inlinePool: WorkerPool = {
   close: () => Promise.resolve(),
 };
 
-/** Runs requests on `jobs` worker threads, or in the current thread if `jobs` is 1. */
-export function workerPool(jobs: number): WorkerPool {
-  if (jobs === 1) return inlinePool;
-  const threads = new WorkerThreads<typeof runCandidate>(new URL('./worker.js', import.meta.url), jobs);
+/** The name of the violation of a run whose thread was terminated, because the run did not end. */
+export const watchdogChecker = 'watchdog';
+
+/**
+ * The limits of one run. They end the loops that the step budget cannot count: those inside one event, whether
+ * synchronous or made of microtasks. A run that uses up its step budget must stay well below them.
+ */
+export const RUN_LIMITS: WorkerThreadsOptions = { cpuMsMax: 60_000, heapMiBMax: 2_048 };
+
+/**
+ * Runs requests on `jobs` worker threads, under a watchdog. Even one job gets a thread, because an endless loop
+ * in the current thread could not be stopped.
+ *
+ * @param signal - Makes `runAll` return at once, with the outcomes that precede the first unfinished run.
+ */
+export function workerPool(jobs: number, signal?: AbortSignal): WorkerPool {
+  // A thread can load only compiled code, and tests may run this module from its source.
+  if (jobs === 1 && import.meta.url.endsWith('.ts')) return inlinePool;
+  const threads = new WorkerThreads(new URL('./worker.js', import.meta.url), jobs, RUN_LIMITS);
+  return poolOf(threads, jobs, signal);
+}
+
+/** Returns a pool that uses the given threads, which must answer requests as `runCandidate` does. */
+export function poolOf(
+  threads: Pick<WorkerThreads<typeof runCandidate>, 'run' | 'close'>,
+  jobs: number,
+  signal?: AbortSignal,
+): WorkerPool {
+  const runOne: typeof runCandidate = (request) =>
+    threads.run(request).catch((error: unknown) => {
+      if (!(error instanceof ThreadLimitExceeded)) throw error;
+      const message = `livelock: the run was terminated, because ${error.message}`;
+      const violation = { checker: watchdogChecker, message, atMs: request.scenario.durationMs };
+      return { signatures: [], violation, virtualMs: 0, injected: [] };
+    });
   return {
-    runAll: (requests, shouldStop) => distribute(jobs, (one) => threads.run(one), requests, shouldStop),
+    runAll: (requests, shouldStop) => distribute(jobs, runOne, requests, shouldStop, signal),
     close: () => threads.close(),
   };
 }
@@ -43,12 +74,13 @@ async function distribute(
   runOne: typeof runCandidate,
   requests: readonly CandidateRequest[],
   shouldStop: (outcome: CandidateOutcome) => boolean = () => false,
+  signal?: AbortSignal,
 ): Promise<CandidateOutcome[]> {
   const outcomes: CandidateOutcome[] = [];
   const waiting = requests.entries();
   let isStopped = false;
   const work = async (): Promise<void> => {
-    while (!isStopped) {
+    while (!isStopped && signal?.aborted !== true) {
       const { value, done } = waiting.next();
       if (done) return;
       const [at, request] = value;
@@ -57,6 +89,13 @@ async function distribute(
       isStopped ||= shouldStop(outcome);
     }
   };
-  await Promise.all(Array.from({ length: jobs }, work));
-  return outcomes;
+  await new Promise((resolve, reject) => {
+    signal?.addEventListener('abort', resolve);
+    Promise.all(Array.from({ length: jobs }, work))
+      .then(resolve, reject)
+      .finally(() => signal?.removeEventListener('abort', resolve));
+  });
+  // biome-ignore lint/complexity/useIndexOf: `indexOf` skips the holes of an array.
+  const unfinished = outcomes.findIndex((outcome) => outcome === undefined);
+  return outcomes.slice(0, unfinished < 0 ? outcomes.length : unfinished);
 }

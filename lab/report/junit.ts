@@ -1,16 +1,75 @@
 import type { RunResult } from '../world/results/run-result.ts';
 import { rerunCommand } from './replay.ts';
 
-/** Formats results as JUnit XML for CI servers, with a test suite per scenario and a test case per seed. */
+export interface JunitSuite {
+  readonly name: string;
+  readonly cases: readonly JunitCase[];
+}
+
+export interface JunitCase {
+  readonly name: string;
+  readonly wallMs: number;
+  /** Null if the case passed. */
+  readonly failure: { readonly type: string; readonly message: string; readonly details: string } | null;
+}
+
+/**
+ * Formats results as JUnit XML for CI servers, with a test suite per scenario file and a test case per seed. A
+ * suite is named after its scenario, and also after its file if another file has a scenario of the same name.
+ */
 export function formatResultsJunit(results: readonly RunResult[]): string {
-  const suites = new Map<string, RunResult[]>();
-  for (const run of results) suites.set(run.file, [...(suites.get(run.file) ?? []), run]);
+  const files = new Map<string, { scenario: string; cases: JunitCase[] }>();
+  for (const run of results) {
+    const suite = files.get(run.file) ?? { scenario: run.scenario, cases: [] };
+    suite.cases.push(caseOf(run));
+    files.set(run.file, suite);
+  }
+  const names = [...files.values()].map(({ scenario }) => scenario);
+  return formatJunit(
+    [...files].map(([file, { scenario, cases }]) => ({
+      name: names.indexOf(scenario) === names.lastIndexOf(scenario) ? scenario : `${scenario} (${file})`,
+      cases,
+    })),
+  );
+}
+
+function caseOf(run: RunResult): JunitCase {
+  const { violation, trace, seed, wallMs } = run;
+  const failure = violation && {
+    type: violation.checker,
+    message: violation.message,
+    details: [violation.message, ...trace, `To reproduce: ${rerunCommand(run)}`].join('\n'),
+  };
+  return { name: `seed ${seed}`, wallMs, failure };
+}
+
+/**
+ * Formats test suites as JUnit XML. A case whose suite name and name are already taken gets a number, because
+ * GitLab keeps only the first of such cases, and would hide the failure of a later one.
+ */
+export function formatJunit(suites: readonly JunitSuite[]): string {
+  const taken = new Set<string>();
+  const formatCase = (suite: string, one: JunitCase): string[] => {
+    const namesWith = (suffix: string): string =>
+      `classname="${escapeXml(suite)}" name="${escapeXml(one.name)}${suffix}"`;
+    let names = namesWith('');
+    for (let number = 2; taken.has(names); number += 1) names = namesWith(` (${number})`);
+    taken.add(names);
+    const head = `    <testcase ${names} time="${secondsOf([one])}"`;
+    if (one.failure === null) return [`${head}/>`];
+    const { type, message, details } = one.failure;
+    return [
+      `${head}>`,
+      `      <failure type="${escapeXml(type)}" message="${escapeXml(message)}">${escapeXml(details)}</failure>`,
+      '    </testcase>',
+    ];
+  };
   return [
     '<?xml version="1.0" encoding="UTF-8"?>',
-    `<testsuites ${totalsOf(results)}>`,
-    ...[...suites.values()].flatMap((runs) => [
-      `  <testsuite name="${escapeXml(runs[0]?.scenario ?? '')}" ${totalsOf(runs)}>`,
-      ...runs.flatMap(caseOf),
+    `<testsuites ${totalsOf(suites.flatMap(({ cases }) => cases))}>`,
+    ...suites.flatMap(({ name, cases }) => [
+      `  <testsuite name="${escapeXml(name)}" ${totalsOf(cases)}>`,
+      ...cases.flatMap((one) => formatCase(name, one)),
       '  </testsuite>',
     ]),
     '</testsuites>',
@@ -18,25 +77,13 @@ export function formatResultsJunit(results: readonly RunResult[]): string {
   ].join('\n');
 }
 
-function totalsOf(runs: readonly RunResult[]): string {
-  const failures = runs.filter(({ violation }) => violation !== null).length;
-  return `tests="${runs.length}" failures="${failures}" time="${secondsOf(runs)}"`;
+function totalsOf(cases: readonly JunitCase[]): string {
+  const failures = cases.filter(({ failure }) => failure !== null).length;
+  return `tests="${cases.length}" failures="${failures}" time="${secondsOf(cases)}"`;
 }
 
-function caseOf(run: RunResult): string[] {
-  const { violation, trace, seed, scenario } = run;
-  const head = `    <testcase classname="${escapeXml(scenario)}" name="seed ${seed}" time="${secondsOf([run])}"`;
-  if (violation === null) return [`${head}/>`];
-  const details = [violation.message, ...trace, `To reproduce: ${rerunCommand(run)}`].join('\n');
-  return [
-    `${head}>`,
-    `      <failure type="${escapeXml(violation.checker)}" message="${escapeXml(violation.message)}">${escapeXml(details)}</failure>`,
-    '    </testcase>',
-  ];
-}
-
-function secondsOf(runs: readonly RunResult[]): string {
-  return (runs.reduce((sum, { wallMs }) => sum + wallMs, 0) / 1000).toFixed(3);
+function secondsOf(cases: readonly JunitCase[]): string {
+  return (cases.reduce((sum, { wallMs }) => sum + wallMs, 0) / 1000).toFixed(3);
 }
 
 const entities: Readonly<Record<string, string>> = {

@@ -429,6 +429,8 @@ export interface Expectations {
    * The maximum number of entries in each replica's log, checked after every event that the replica handles.
    */
   readonly logAtMost: number | null;
+  /** The number of simulator events after which the run fails as a livelock. Default: no limit. */
+  readonly eventsAtMost?: number;
   /** The maximum number of bytes on each replica's disk. */
   readonly diskAtMostBytes: number | null;
 }

@@ -378,6 +378,11 @@ export const sections = {
     'log-at-most': integer(1, 1_000_000_000)
       .optional()
       .describe("The maximum number of entries in each replica's log, at any time."),
+    'events-at-most': integer(1, 1_000_000_000)
+      .optional()
+      .describe(
+        'The number of simulator events after which the run fails as a livelock. It has no effect on real processes.',
+      ),
     'disk-at-most': size()
       .optional()
       .describe('The maximum disk use of each replica, checked when its log is compacted.'),
@@ -397,6 +402,7 @@ export const sections = {
       overloadRefused: expect['overload-refused'],
       membershipWithinMs: expect['membership-within'] ?? null,
       logAtMost: expect['log-at-most'] ?? null,
+      ...(expect['events-at-most'] === undefined ? {} : { eventsAtMost: expect['events-at-most'] }),
       diskAtMostBytes: expect['disk-at-most'] ?? null,
     }))
     .prefault({})

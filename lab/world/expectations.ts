@@ -7,6 +7,7 @@ import type { Fault, Scenario } from '../scenario/scenario.ts';
 import { Cluster } from './cluster.ts';
 
 export const staleRead = 'stale-read';
+export const eventsAtMost = 'events-at-most';
 
 /**
  * Lists the names and descriptions of the properties that the scenario runner verifies itself for this
@@ -41,6 +42,8 @@ export function expectationsOf({ expect, timeline }: Scenario): { name: string; 
     [overloadRefused]:
       expect.overloadRefused &&
       'Under overload, some requests are refused immediately as overloaded and the rest are served.',
+    [eventsAtMost]:
+      expect.eventsAtMost !== undefined && `A simulated run ends within ${expect.eventsAtMost} events.`,
     'unavailable-at-most':
       expect.unavailableAtMostMs !== null &&
       `Clients never wait longer than ${expect.unavailableAtMostMs} ms with nothing acknowledged.`,

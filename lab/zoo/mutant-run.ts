@@ -49,17 +49,14 @@ async function fuzzAndShrink(
 ): Promise<Detection> {
   const startedAt = now();
   const { findings, runs } = await runCampaign({
-    // The fuzzer runs scenarios in batches. One violation is enough to detect the deliberate bug, so skip the
-    // rest of the batch after the first.
-    pool: {
-      runAll: (requests) => pool.runAll(requests, ({ violation }) => violation !== null),
-    },
+    pool,
     seed,
     guided,
-    shouldStop: ({ findings }) => findings.size > 0 || now() - startedAt > timeMs,
+    failFast: true,
+    shouldStop: () => now() - startedAt > timeMs,
   });
   const wallMs = Math.round(now() - startedAt);
-  const [first] = [...findings.values()].sort((a, b) => a.afterRuns - b.afterRuns);
+  const [first] = findings.values();
   if (first === undefined) return { runs, wallMs, checker: null, message: '', faults: null };
   const deadline = now() + shrinkMs;
   const { candidate, violation } = shrinkMs === 0 ? first : await shrink(pool, first, () => now() < deadline);

@@ -7,7 +7,7 @@ import { runCampaign } from '../../lab/fuzz/campaign.ts';
 import { formatCount, formatCounted } from '../../lab/report/quantities.ts';
 import { readBuiltFiles } from '../built-files.ts';
 import { refuseInput, runTool } from '../tool.ts';
-import { CoveredPool } from './covered-pool.ts';
+import { coveredPool } from './covered-pool.ts';
 import { fileCoverage, filesUnder, folderTable, leastCoveredFiles } from './line-coverage.ts';
 
 const definition = {
@@ -53,7 +53,7 @@ async function measureCoverage(args: ArgumentsOf<typeof definition>, env: CliEnv
   }
   if (problems.length > 0) return refuseInput(env, definition, problems);
 
-  const pool = new CoveredPool(jobs);
+  const pool = coveredPool(jobs);
   return interruptible(env, async (signal) => {
     const progressLine = new ProgressLine(env);
     progressLine.begin(`measuring the coverage of ${formatCounted(runsMax, 'run')}, seed ${seed}`);

@@ -13,6 +13,9 @@ export const fuzz = {
     '--runs <n>': 'stop after this many runs, unless --time expires first',
     '--shard <i/n>': 'run part i of a campaign split across n machines, such as 1/4',
     '--out <dir>': { help: 'directory for failing scenarios', default: 'scenarios/found' },
+    '--json <file>': 'also write the result as JSON, for `kontiki merge`',
+    '--fail-fast': 'stop at the first violation',
+    '--no-shrink': 'save failing scenarios as they were generated',
     '--machine <file>':
       'fuzz your own state machine: a module whose default export is the options of `underFaults`',
     '--no-guided': 'generate every scenario from scratch instead of mutating those that reached new states',
@@ -22,7 +25,7 @@ Generates clusters of 1 to 5 replicas with random clients and faults of every
 kind, and runs them in the simulator. Scenarios that reach new states are kept
 and mutated into further scenarios. Each kind of violation is reported once,
 with its scenario shrunk as far as possible. Ctrl-C stops fuzzing and saves the
-failures found so far.
+failures found so far. A run that does not end is reported as a livelock.
 
   kontiki fuzz --time 10m
   kontiki fuzz --time 8m --shard 2/4 --seed 7
@@ -34,6 +37,29 @@ Exit codes:
   2    invalid input
   3    the lab itself failed
   130  interrupted`,
+} as const satisfies CommandDefinition;
+
+export const merge = {
+  name: 'merge',
+  description: 'Combine the results of the shards of a fuzzing campaign.',
+  parameters: {
+    '<results...>': 'the files that `kontiki fuzz --shard <i/n> --json <file>` wrote, one for each shard',
+    '--out <dir>': { help: 'directory for failing scenarios', default: 'scenarios/found' },
+    '--junit <file>': 'also write the result as JUnit XML, for CI servers',
+  },
+  help: `
+Checks that the files are all the shards of one campaign, adds up their runs,
+and reports each kind of violation once, with its smallest scenario.
+
+  kontiki fuzz --seed 7 --shard 1/2 --json shard-1.json
+  kontiki fuzz --seed 7 --shard 2/2 --json shard-2.json
+  kontiki merge shard-*.json --junit fuzz.xml
+
+Exit codes:
+  0    every shard finished, and none found a violation
+  1    violation found
+  2    invalid input, or a shard is missing or was interrupted
+  3    a file could not be written`,
 } as const satisfies CommandDefinition;
 
 export const zoo = {

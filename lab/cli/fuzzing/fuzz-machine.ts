@@ -27,6 +27,8 @@ export async function fuzzMachineCommand(args: FuzzArguments, env: CliEnvironmen
       `--${option}: cannot be combined with --machine, which runs in one thread; start several processes with different --seed values instead`,
     );
   }
+  if (args.json !== undefined) problems.push('--json: cannot be combined with --machine');
+  if (args.shrink === false) problems.push('--no-shrink: cannot be combined with --machine');
   if (typeof options === 'string' || problems.length > 0) return refuse(env, 'fuzz', problems);
   const { timeMs, runs } = request;
   const seed = args.seed === undefined ? (options.seed ?? request.seed) : request.seed;

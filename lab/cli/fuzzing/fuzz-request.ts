@@ -13,6 +13,8 @@ export interface FuzzRequest {
   /** The maximum number of runs, or null to run until the time is up. */
   readonly runs: number | null;
   readonly shard: { readonly part: number; readonly of: number };
+  readonly guided: boolean;
+  readonly failFast: boolean;
 }
 
 /**
@@ -29,8 +31,17 @@ export function readFuzzRequest(args: FuzzArguments, env: CliEnvironment, proble
   const jobs = integerOption('--jobs', args.jobs ?? String(cores), 1, JOBS_MAX, problems);
   const runs =
     args.runs === undefined ? null : integerOption('--runs', args.runs, 1, 1_000_000_000, problems);
-  const [, part = 0, of = 0] = (/^(\d{1,6})\/(\d{1,6})$/.exec(args.shard ?? '1/1') ?? []).map(Number);
-  if (part < 1 || part > of)
-    problems.push(invalidOption('--shard', args.shard, '<part>/<total>, such as 1/4'));
-  return { timeMs, seed, jobs, runs, shard: { part, of } };
+  const shard = shardOption(args.shard, problems);
+  if (shard.of > 1 && args.json !== undefined && args.seed === undefined)
+    problems.push(
+      '--seed: required with --shard and --json, because only shards with the same seed can be merged',
+    );
+  return { timeMs, seed, jobs, runs, shard, guided: args.guided ?? true, failFast: args.failFast ?? false };
+}
+
+/** Parses `--shard`, and appends an error to `problems` if it is invalid. */
+export function shardOption(text: string | undefined, problems: string[]): FuzzRequest['shard'] {
+  const [, part = 0, of = 0] = (/^(\d{1,6})\/(\d{1,6})$/.exec(text ?? '1/1') ?? []).map(Number);
+  if (part < 1 || part > of) problems.push(invalidOption('--shard', text, '<part>/<total>, such as 1/4'));
+  return { part, of };
 }

@@ -1,16 +1,15 @@
-import { existsSync, mkdirSync } from 'node:fs';
-import { join, relative } from 'node:path';
-import { type Progress, runCampaign } from '../../fuzz/campaign.ts';
-import { readDocument, toYaml } from '../../fuzz/candidate.ts';
-import { counterexampleFile } from '../../fuzz/counterexample-file.ts';
+import { buildDigest } from '../../fuzz/build-digest.ts';
+import { type Finding, type Progress, runCampaign } from '../../fuzz/campaign.ts';
+import { readDocument } from '../../fuzz/candidate.ts';
+import type { FailureRate } from '../../fuzz/counterexample-file.ts';
+import { type Counterexample, formatShardResult } from '../../fuzz/shard-result.ts';
 import { type Shrunk, shrink } from '../../fuzz/shrink.ts';
-import { type WorkerPool, workerPool } from '../../fuzz/worker-pool.ts';
-import { packageFolder } from '../../package.ts';
+import { type WorkerPool, watchdogChecker, workerPool } from '../../fuzz/worker-pool.ts';
 import { formatCount, formatCounted, formatMoment } from '../../report/quantities.ts';
-import { replayCommand } from '../../report/replay.ts';
-import { type CliEnvironment, FileRefused, interruptible, refuse } from '../environment.ts';
+import { type CliEnvironment, interruptible, refuse } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
 import { ProgressLine } from '../progress-line.ts';
+import { formatInjected, prepareOutput, printViolation, saveCounterexample } from './fuzz-output.ts';
 import { type FuzzArguments, type FuzzRequest, readFuzzRequest } from './fuzz-request.ts';
 
 /**
@@ -20,19 +19,42 @@ import { type FuzzArguments, type FuzzRequest, readFuzzRequest } from './fuzz-re
 const SHRINK_SHARE = 0.5;
 const SHRINK_MIN_MS = 10_000;
 const REPEATED_SEEDS = 20;
+/** The time after which no more of those seeds are started. Runs that livelock take long. */
+const REPEAT_MS_MAX = 30_000;
 
 /** `kontiki fuzz`: runs random scenarios until the time is up, then shrinks and saves the failing ones. */
 export async function fuzzCommand(args: FuzzArguments, env: CliEnvironment): Promise<ExitCode> {
   const problems: string[] = [];
   const request = readFuzzRequest(args, env, problems);
-  if (problems.length > 0) return refuse(env, 'fuzz', problems);
-  const pool = workerPool(request.jobs);
+  const json = prepareOutput('--json', args.json, env, problems);
+  if (problems.length > 0) {
+    json?.abandon();
+    return refuse(env, 'fuzz', problems);
+  }
+  const build = json === null ? '' : buildDigest();
   return interruptible(env, async (signal) => {
-    const { findings } = await fuzz(request, args.guided ?? true, { pool, env, signal });
-    if (findings.size === 0) return signal.aborted ? exitCode.interrupted : exitCode.ok;
-    await shrinkAndSave(findings, request, args.out, { pool, env, signal });
-    return exitCode.violation;
-  }).finally(() => pool.close());
+    const context = { pool: workerPool(request.jobs, signal), env, signal };
+    try {
+      const beganAt = env.now();
+      const { runs, virtualMs, injected, findings } = await fuzz(request, context);
+      const ending = { wallMs: Math.round(env.now() - beganAt), interrupted: signal.aborted };
+      const shrinkMs = Math.max(SHRINK_MIN_MS, (request.timeMs * SHRINK_SHARE) / findings.size);
+      const counterexamples: Counterexample[] = [];
+      for (const [kind, finding] of findings) {
+        const found = await report(finding, args.shrink === false ? 0 : shrinkMs, args.out, context);
+        counterexamples.push({ kind, times: finding.times, ...found });
+      }
+      const { seed, guided, shard } = request;
+      const totals = { runs, virtualMs, injected: Object.fromEntries(injected), counterexamples };
+      const isWritten = json?.write(formatShardResult({ build, seed, guided, shard, ...ending, ...totals }));
+      if (findings.size > 0) return exitCode.violation;
+      if (isWritten === false) return exitCode.labFailed;
+      return ending.interrupted ? exitCode.interrupted : exitCode.ok;
+    } finally {
+      json?.abandon();
+      await context.pool.close();
+    }
+  });
 }
 
 interface FuzzContext {
@@ -42,8 +64,7 @@ interface FuzzContext {
 }
 
 async function fuzz(
-  { timeMs, seed, runs, shard, jobs }: FuzzRequest,
-  guided: boolean,
+  { timeMs, seed, runs, shard, jobs, guided, failFast }: FuzzRequest,
   { pool, env, signal }: FuzzContext,
 ): Promise<Progress> {
   const progressLine = new ProgressLine(env);
@@ -51,10 +72,11 @@ async function fuzz(
   progressLine.begin(`fuzzing random scenarios for ${formatMoment(timeMs)}, seed ${seed}${part}`);
   const beganAt = env.now();
   const progress = await runCampaign({
-    pool: { runAll: (requests) => pool.runAll(requests, () => signal.aborted) },
+    pool,
     // When `--shard` splits the fuzzing across several machines, give each machine a different seed.
     seed: seed * shard.of + shard.part - 1,
     guided,
+    failFast,
     ...(runs === null ? {} : { runsMax: runs }),
     shouldStop: () => signal.aborted || env.now() - beganAt >= timeMs,
     onRound: (now) => progressLine.update(() => formatProgress(now, env.now() - beganAt)),
@@ -72,68 +94,58 @@ function formatProgress(
   { runs, virtualMs, signatures, injected, findings }: Progress,
   wallMs: number,
 ): string {
-  const kinds = [...injected]
-    .sort((a, b) => b[1] - a[1])
-    .map(([kind, times]) => `${formatCount(times)} ${kind}`);
   const perMinute = Math.round(signatures / Math.max(wallMs / 60_000, 1 / 60));
   return (
     `${formatCounted(runs, 'run')}, ${formatMoment(virtualMs)} of virtual time, ${formatCounted(signatures, 'coverage signature')} ` +
-    `(${formatCount(perMinute)} per minute), ${formatCounted(findings.size, 'kind')} of violation; faults injected: ${kinds.join(', ') || 'none'}`
+    `(${formatCount(perMinute)} per minute), ${formatCounted(findings.size, 'kind')} of violation; ${formatInjected(injected)}`
   );
 }
 
-async function shrinkAndSave(
-  found: Progress['findings'],
-  { timeMs }: FuzzRequest,
+/** Prints a violation, shrinks its scenario for up to `shrinkMs`, and saves the scenario in `folder`. */
+async function report(
+  finding: Finding,
+  shrinkMs: number,
   folder: string,
-  { pool, env, signal }: FuzzContext,
-): Promise<void> {
-  const progressLine = new ProgressLine(env);
-  const eachMs = Math.max(SHRINK_MIN_MS, (timeMs * SHRINK_SHARE) / found.size);
-  for (const one of found.values()) {
-    const { checker, message } = one.violation;
-    env.print(
-      `\nVIOLATION ${checker}, first seen after ${formatCounted(one.afterRuns, 'run')}, ${formatCounted(one.times, 'time')} in total\n`,
-    );
-    env.print(`  ${message.split('\n')[0]}\n`);
-    progressLine.begin('shrinking the scenario; press Ctrl-C to save it as it is');
-    const until = env.now() + eachMs;
-    const smallest = await shrink(pool, one, () => !signal.aborted && env.now() < until);
-    const failed = signal.aborted ? null : await countFailures(pool, smallest);
-    progressLine.clear();
-    const { candidate, runs } = smallest;
-    const name = unusedName(folder, `${checker}-${candidate.seed}`);
-    const file = join(folder, `${name}.yaml`);
-    const shrunk = `shrunk to ${formatCounted(candidate.document.timeline.length, 'fault')} in ${formatCounted(runs, 'run')}`;
-    try {
-      mkdirSync(folder, { recursive: true });
-      const schema = relative(folder, join(packageFolder, 'schema', 'scenario.schema.json'));
-      env.prepareFile(file).commit(counterexampleFile(smallest, { name, schema, failureRate: failed }));
-      env.print(`  ${shrunk}: ${replayCommand({ file, seed: candidate.seed })}\n`);
-    } catch (error) {
-      const reason = error instanceof FileRefused ? error.message : `${folder}: ${String(error)}`;
-      env.printError(`${reason}; the scenario is:\n${toYaml(candidate.document)}`);
-    }
+  context: FuzzContext,
+): Promise<Pick<Counterexample, 'candidate' | 'violation' | 'failureRate'>> {
+  const { pool, env, signal } = context;
+  const { candidate, violation, afterRuns, times } = finding;
+  printViolation(
+    violation,
+    `first seen after ${formatCounted(afterRuns, 'run')}, ${formatCounted(times, 'time')} in total`,
+    env,
+  );
+  // Every attempt that reproduced a violation of the watchdog would take as long as its limit.
+  if (shrinkMs === 0 || violation.checker === watchdogChecker) {
+    const found = { candidate, violation, failureRate: null };
+    saveCounterexample(found, 'not shrunk', folder, env);
+    return found;
   }
-}
-
-/**
- * Returns `wanted`, with a number appended if the folder already has a scenario file of that name. This keeps
- * the failing scenarios saved by earlier fuzzing, which the user may have edited, from being overwritten.
- */
-function unusedName(folder: string, wanted: string): string {
-  let name = wanted;
-  for (let count = 2; existsSync(join(folder, `${name}.yaml`)); count += 1) name = `${wanted}-${count}`;
-  return name;
+  const progressLine = new ProgressLine(env);
+  progressLine.begin('shrinking the scenario; press Ctrl-C to save it as it is');
+  const until = env.now() + shrinkMs;
+  const { runs, ...smallest } = await shrink(
+    pool,
+    { candidate, violation },
+    () => !signal.aborted && env.now() < until,
+  );
+  const found = { ...smallest, failureRate: await countFailures(smallest, context) };
+  progressLine.clear();
+  const faults = formatCounted(smallest.candidate.document.timeline.length, 'fault');
+  saveCounterexample(found, `shrunk to ${faults} in ${formatCounted(runs, 'run')}`, folder, env);
+  return found;
 }
 
 async function countFailures(
-  pool: WorkerPool,
-  { candidate }: Shrunk,
-): Promise<{ failed: number; seeds: number }> {
+  { candidate }: Pick<Shrunk, 'candidate'>,
+  { pool, env, signal }: FuzzContext,
+): Promise<FailureRate | null> {
+  if (signal.aborted) return null;
   const scenario = readDocument(candidate.document);
   if (scenario === null) throw new Error('the shrunk scenario is invalid, although it has already been run');
-  const seeds = Array.from({ length: REPEATED_SEEDS }, (_, at) => at + 1);
-  const outcomes = await pool.runAll(seeds.map((seed) => ({ scenario, seed })));
-  return { failed: outcomes.filter(({ violation }) => violation !== null).length, seeds: seeds.length };
+  const requests = Array.from({ length: REPEATED_SEEDS }, (_, at) => ({ scenario, seed: at + 1 }));
+  const until = env.now() + REPEAT_MS_MAX;
+  const outcomes = await pool.runAll(requests, () => env.now() >= until);
+  const failed = outcomes.filter(({ violation }) => violation !== null).length;
+  return outcomes.length === 0 ? null : { failed, seeds: outcomes.length };
 }

@@ -9,6 +9,7 @@ import type { KvResult } from '../../workload/history.ts';
 import type { KvCommand, KvQuery } from '../../workload/kv.ts';
 import type { KvClients } from '../../workload/kv-clients.ts';
 import type { ServingCluster } from '../client-target.ts';
+import { eventsAtMost } from '../expectations.ts';
 import type { ObservedReplicas, Stage } from '../stage.ts';
 import { CheckedGroup, type KvCluster } from './checked-group.ts';
 import { SimulatedCluster } from './cluster.ts';
@@ -40,6 +41,7 @@ export class CheckedCluster implements Stage {
   readonly #first: CheckedGroup<KvCluster>;
   readonly #observer: ((observation: WorldObservation) => void) | null;
   readonly #endsAtMs: number;
+  readonly #eventsMax: number;
   #violation: Violation | null = null;
   #foundAtMs: number | null = null;
   #foundIn: GroupId = firstGroup;
@@ -48,6 +50,7 @@ export class CheckedCluster implements Stage {
   constructor({ scenario, seed, checkers = [], endsAtMs, observe }: CheckedClusterOptions) {
     this.#observer = observe ?? null;
     this.#endsAtMs = endsAtMs ?? Number.POSITIVE_INFINITY;
+    this.#eventsMax = scenario.expect.eventsAtMost ?? Number.POSITIVE_INFINITY;
     const simulation = new Simulation({ seed });
     this.simulation = simulation;
     const others = Array.from({ length: (scenario.cluster.groups ?? 1) - 1 }, (_, at) => `g${at + 2}`);
@@ -157,7 +160,11 @@ export class CheckedCluster implements Stage {
     while (!isOver() && this.simulation.nowUs < atUs && !when()) {
       const sliceEndUs = Math.min(atUs, this.simulation.nowUs + SLICE_US);
       try {
-        await this.simulation.run({ atUs: sliceEndUs, when: isOver });
+        const eventsMax = this.#eventsMax + 1 - this.simulation.events;
+        if ((await this.simulation.run({ atUs: sliceEndUs, when: isOver, eventsMax })) === 'events') {
+          const message = `livelock: the run did not end within ${this.#eventsMax} events`;
+          this.found({ checker: eventsAtMost, message, atMs: this.nowMs });
+        }
       } catch (error) {
         if (!(error instanceof SimulationFailed)) throw error;
         this.found({ checker: 'no-failure', message: error.message, atMs: error.atUs / 1000 });
