@@ -6,6 +6,7 @@ import { formatValue, isOptions, platformKey, unknownOptions } from '../raft/opt
 import { type Address, parseAddress } from './address.ts';
 import { TransportFailed } from './errors.ts';
 import { defaultFrameBytesMax } from './frame.ts';
+import type { Net } from './tcp/open-socket.ts';
 import { TlsLinks } from './tcp/tls.ts';
 import { certificatesOf, type TlsOptions } from './tcp/tls-options.ts';
 
@@ -73,6 +74,8 @@ export interface TcpSettings {
   readonly tls: TlsLinks | null;
   readonly clock: Clock;
   readonly random: Random;
+  /** Default: `node:net`. */
+  readonly net?: Net;
 }
 
 /** @throws TransportFailed if the options are invalid. The message lists every problem. */

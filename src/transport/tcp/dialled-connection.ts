@@ -22,7 +22,7 @@ import { MalformedFrame } from '../errors.ts';
 import { defaultFrameBytesMax, encodeFrame } from '../frame.ts';
 import { FramedSocket } from './framed-socket.ts';
 import { type Activity, KeepAlive, Receipts } from './keep-alive.ts';
-import { openSocket } from './open-socket.ts';
+import { type Net, openSocket } from './open-socket.ts';
 import { messageHeadBytes, SoleChannel } from './sole-channel.ts';
 import { CertificateRefused, type TlsLinks } from './tls.ts';
 import type { LoadedTls } from './tls-options.ts';
@@ -33,6 +33,8 @@ export interface TcpDialSettings {
   readonly tls: TlsLinks | null;
   readonly handshakeTimeoutMs: number;
   readonly keepAliveMs: number;
+  /** Default: `node:net`. Dials with the same clock share connections, so they must have the same `net`. */
+  readonly net?: Net;
 }
 
 /** The replica to connect to, and how. */
@@ -57,11 +59,11 @@ abstract class DialledConnection {
   readonly #timer: TimerHandle;
 
   constructor({ id, address, settings, credentials, activity }: DialTarget, hello: Uint8Array) {
-    const { clock, tls, handshakeTimeoutMs } = settings;
+    const { clock, handshakeTimeoutMs } = settings;
     this.#id = id;
     this.#clock = clock;
     const sendHello = (): void => this.socket.write(encodeFrame(hello));
-    const { socket, explain } = openSocket(address, id, tls, sendHello, credentials);
+    const { socket, explain } = openSocket(address, id, settings, sendHello, credentials);
     socket.setKeepAlive(true, KEEP_ALIVE_AFTER_MS);
     socket.once('error', (error) => {
       if (error instanceof CertificateRefused) this.onRefused(error.refusal);

@@ -1,10 +1,16 @@
-import { connect, type Socket } from 'node:net';
+import { connect, type Server, type ServerOpts, type Socket, type TcpNetConnectOpts } from 'node:net';
 import { TLSSocket } from 'node:tls';
 import { nodeResolver } from '../../platform/node-resolver.ts';
 import type { NodeId } from '../../raft/identity.ts';
 import type { Address } from '../address.ts';
 import type { TlsLinks } from './tls.ts';
 import type { LoadedTls } from './tls-options.ts';
+
+/** The functions of `node:net` that create sockets. The simulator replaces them, and users cannot. */
+export interface Net {
+  connect(options: TcpNetConnectOpts): Socket;
+  createServer(options: ServerOpts, onConnection: (socket: Socket) => void): Server;
+}
 
 export interface OpeningSocket {
   readonly socket: Socket;
@@ -22,13 +28,15 @@ export interface OpeningSocket {
 export function openSocket(
   address: Address,
   id: NodeId,
-  tls: TlsLinks | null,
+  { tls, net }: { readonly tls: TlsLinks | null; readonly net?: Net },
   onConnected: () => void,
   credentials?: LoadedTls,
 ): OpeningSocket {
   const { lookup, problem, release } = nodeResolver.resolution();
   const target = { ...address, lookup };
-  const socket = tls?.dial(target, id, credentials) ?? connect({ ...target, noDelay: true, keepAlive: true });
+  const socket =
+    tls?.dial(target, id, credentials) ??
+    (net?.connect ?? connect)({ ...target, noDelay: true, keepAlive: true });
   let isConnected = false;
   socket.once('close', release).once(socket instanceof TLSSocket ? 'secureConnect' : 'connect', () => {
     isConnected = true;

@@ -66,8 +66,9 @@ export class TcpOutbound {
     this.#context = context;
     this.#request = request;
     this.#owner = owner;
-    const { tls } = context.settings;
-    const { socket, explain } = openSocket(request.address, request.receiver, tls, () => this.#sendHello());
+    const { socket, explain } = openSocket(request.address, request.receiver, context.settings, () =>
+      this.#sendHello(),
+    );
     this.#socket = new FramedSocket(socket, context.counters, {
       onFrame: (body) => this.#onFrame(body),
       onMalformed: (reason) => this.#onMalformed(reason),

@@ -49,7 +49,7 @@ export function tcpTransport(options: TcpTransportOptions): TcpTransport {
   return new TcpEndpoint(tcpSettings(options));
 }
 
-class TcpEndpoint implements TcpTransport {
+export class TcpEndpoint implements TcpTransport {
   readonly #settings: TcpSettings;
   readonly #counters = newCounters();
   #state: 'new' | 'opening' | 'open' | 'closed' = 'new';
@@ -110,7 +110,7 @@ class TcpEndpoint implements TcpTransport {
     this.#context = context;
     const admission = new TcpAdmission(context);
     this.#admission = admission;
-    const server = createServer(
+    const server = (this.#settings.net?.createServer ?? createServer)(
       { noDelay: true, keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_AFTER_MS },
       (socket) => admission.admit(socket, (ready, release) => this.#accept(ready, context, release)),
     );
