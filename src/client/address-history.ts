@@ -7,6 +7,8 @@ export class AddressHistory {
   /** The address at which the replica was last reached, or null if it never was. */
   #proven: string | null = null;
   readonly #failures = new Map<string, FailedAttempt>();
+  /** How many attempts have reached a wrong replica since the failures were last forgotten. */
+  #otherReceivers = 0;
 
   get addresses(): readonly string[] {
     return this.#addresses;
@@ -35,11 +37,18 @@ export class AddressHistory {
 
   onFailed(address: string, why: string, refusal: Refusal | null): void {
     const last = this.#failures.get(address);
+    if (refusal?.reason === 'other-receiver') this.#otherReceivers += 1;
     this.#failures.set(address, { why, refusal, repeats: last?.why === why ? last.repeats + 1 : 1 });
   }
 
   forgetFailures(): void {
     this.#failures.clear();
+    this.#otherReceivers = 0;
+  }
+
+  /** Whether wrong replicas have answered too few times to show that the addresses are wrong. */
+  get mayBeBalanced(): boolean {
+    return this.#otherReceivers < OTHER_RECEIVER_REPEATS * this.#addresses.length;
   }
 
   /**
@@ -69,6 +78,7 @@ interface FailedAttempt {
 
 /**
  * How often in a row the same wrong replica must answer before the address counts as wrong. Behind a load
- * balancer or a DNS name with several addresses, another attempt can reach the right one.
+ * balancer or a DNS name with several addresses, another attempt can reach the right one. With two replicas
+ * behind the address, chosen at random, one client in a million still gives up by mistake.
  */
-const OTHER_RECEIVER_REPEATS = 5;
+const OTHER_RECEIVER_REPEATS = 20;

@@ -246,7 +246,8 @@ export class ReplicaLink {
     this.abandonRequests(`the connection to ${this.id} ended: ${reason}`);
     if (this.#closed) return;
     this.#dialAfter(backoffMs(this.#settings, this.#failures));
-    this.#failures += 1;
+    // Backing off would make it take too long to tell a load balancer from a wrong address.
+    if (refusal !== 'other-receiver' || !this.#history.mayBeBalanced) this.#failures += 1;
     this.#owner.onTopologyUpdate();
   }
 

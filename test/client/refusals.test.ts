@@ -64,8 +64,18 @@ describe('a client that members refuse', () => {
     play(async (cluster) => {
       await cluster.bootstrap(['a'], { serveClients: true });
       let attempts = 0;
-      const dial = refusing(cluster, () => (attempts++ < 4 ? 'other-receiver' : null));
+      // With two replicas behind the address, one client in 32,768 is this unlucky.
+      const dial = refusing(cluster, () => (attempts++ < 15 ? 'other-receiver' : null));
       expect(await new VirtualClient(cluster, ['a'], { platform: { dial } }).client.propose(1)).toBe(1);
+    }));
+
+  it('backs off from an address at which other replicas keep answering', () =>
+    play(async (cluster) => {
+      const { clock } = cluster.clientPlatform;
+      const dial = refusing(cluster, () => 'other-receiver');
+      const remote = new VirtualClient(cluster, ['a'], { platform: { dial } });
+      await cluster.until(() => clock.now() > 20_000);
+      expect(remote.dials).toBeLessThan(50);
     }));
 
   it.each([
