@@ -61,7 +61,7 @@ export type ReadFailedReason =
   | 'query-failed'
   /** The answer exceeds the replica's frame size. */
   | 'too-large'
-  /** The replica has not applied everything that this client has already seen. */
+  /** The replica has not applied everything that this client has already seen, or is replaying its log. */
   | 'behind'
   /** The replica cannot catch up, because its disk is nearly full. */
   | 'disk-nearly-full'

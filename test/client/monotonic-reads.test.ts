@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { memoryStorage } from '../../src/storage/index.ts';
+import { memoryStorage, type Storage } from '../../src/storage/index.ts';
 import type { Node } from '../node/nodes.ts';
 import { VirtualCluster } from '../node/virtual-cluster.ts';
 import { VirtualClient } from './virtual-client.ts';
@@ -53,6 +53,24 @@ describe("a client's local reads", () => {
       await fresh.read('total');
       remote.reachOnly([stale.id, fresh.id]);
       expect(await remote.client.read('total', local)).toBe(11);
+    });
+  });
+
+  it('move on to another replica if the first one is replaying its log', async () => {
+    const cluster = new VirtualCluster();
+    await cluster.play(async () => {
+      const storages = new Map(ids.map((id) => [id, memoryStorage()]));
+      const optionsOf = (id: string) => ({ serveClients: true, storage: storages.get(id) as Storage });
+      const { leader } = await cluster.bootstrap(ids, optionsOf);
+      await leader.propose(42);
+      await Promise.all(cluster.nodes.map((node) => node.read('total')));
+      await cluster.close();
+      const slow = { apply: () => new Promise<number>(() => {}), query: () => 0 };
+      const replaying = await cluster.open('a', { ...optionsOf('a'), stateMachine: slow });
+      cluster.nodes.push(replaying, await cluster.open('b', optionsOf('b')));
+      cluster.partition([replaying]);
+      const { client } = new VirtualClient(cluster, ['a', 'b']);
+      expect(await client.read('total', local)).toBe(42);
     });
   });
 

@@ -141,7 +141,8 @@ export class ReadQueue<Query, Answer> {
     const refused =
       refusalOf(options, notStartedError) ??
       validateMaxStaleness(consistency, options.maxStalenessMs) ??
-      this.#overload();
+      this.#overload() ??
+      this.#refuseDuringReplay(consistency, options);
     if (refused !== null) {
       this.#instruments.requestRefused('read', refused);
       return Promise.reject(refused);
@@ -310,6 +311,16 @@ export class ReadQueue<Query, Answer> {
     return batch === null
       ? whyReadsWait(this.#replica.running)
       : `this replica must first apply entries up to ${batch.index}, and has applied only up to ${appliedIndex}`;
+  }
+
+  /**
+   * Refuses a client's `local` read while the log is being replayed, which can take long, so that the client
+   * tries another replica. Other callers do not send `appliedIndexMin` and would not retry, so they wait.
+   */
+  #refuseDuringReplay(consistency: ReadConsistency, options: ServedReadOptions): ReadFailed | null {
+    if (consistency !== 'local' || options.appliedIndexMin === undefined) return null;
+    const why = this.#applier.unfinishedReplay;
+    return why === null ? null : new ReadFailed(why, { reason: 'behind' });
   }
 
   #overload(): Overloaded | null {
