@@ -177,13 +177,16 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
   ): Promise<RaftNode<Command, Result, Query, Answer>> {
     // A node can stop by itself before `RaftNode.open` has resolved, and must not be listed afterwards.
     let phase = 'running' as 'running' | 'stopping' | 'stopped';
-    // A node closes its transport as soon as it begins to shut down.
-    const transport = this.#endpoint.forGroup(group, () => {
+    const onClosing = (): void => {
+      if (phase !== 'running') return;
       phase = 'stopping';
       this.#running.delete(group);
-    });
+    };
+    // A node that stops by itself closes its transport first.
+    const transport = this.#endpoint.forGroup(group, onClosing);
     const hosting: Hosting = {
       hasCustomPlatform: this.#hasCustomPlatform,
+      onClosing,
       onStopped: ({ leftBehind }) => {
         phase = 'stopped';
         this.#nodes.delete(group);

@@ -10,6 +10,8 @@ export interface Hosting {
    * the host always supplies a platform.
    */
   readonly hasCustomPlatform: boolean;
+  /** Called each time the program closes the node. A leader then still has to transfer its leadership. */
+  onClosing(): void;
   /** Called when the node has stopped, before the program's listeners. */
   onStopped(event: RaftNodeEvents['stopped'][0]): void;
 }

@@ -316,6 +316,7 @@ export class RaftNode<Command, Result, Query, Answer>
    * the `stopped` event lists it in `leftBehind` (see docs/errors.md).
    */
   close(): Promise<void> {
+    hostingOf(this.#options)?.onClosing();
     this.#parts.sessions.stamps.catchUp();
     return this.#parts.lifecycle.close();
   }

@@ -58,6 +58,20 @@ describe('several Raft groups that share three multi-group hosts', () => {
     await world.settle(Promise.all(hosts.map((one) => one.close())));
   });
 
+  it('can be opened again while their closing leader is still transferring its leadership', async () => {
+    const world = new HostWorld();
+    const hosts = await three(world);
+    const leader = leaderOf(await world.bootstrap('orders', hosts));
+    const host = hosts.find(({ id }) => id === leader.id) as RaftHost;
+    await world.settle(leader.propose(5));
+    void leader.close();
+    const again: Node = await world.settle(host.open('orders', options()));
+    await leader.close();
+    expect(host.nodes.get('orders')).toBe(again);
+    expect(await world.settle(again.read('total'))).toBe(5);
+    await world.settle(Promise.all(hosts.map((one) => one.close())));
+  });
+
   it('all survive a power loss on every host', async () => {
     const world = new HostWorld();
     const hosts = await three(world);
