@@ -1,5 +1,6 @@
 import type { Random } from '../../src/platform/random.ts';
 import type { ActiveFault, InjectableFault, Targets } from './active-fault.ts';
+import { injectGroupFault } from './group.ts';
 import { injectClockFault, injectDiskFault, injectStateMachineFault } from './machine.ts';
 import { injectNetworkFault, injectPartition } from './network.ts';
 import { injectClose, injectCrash, injectPause, injectSuspend, injectWipe } from './process.ts';
@@ -48,6 +49,8 @@ export function injectFault(
       return injectWipe(fault, on, world);
     case 'state-machine':
       return injectStateMachineFault(fault, on, world);
+    case 'group':
+      return injectGroupFault(fault, on, world);
     case 'hand-over':
       for (const id of on) world.transferLeadership(id);
       return { what: `hand-over: to ${on.join(', ')}`, heal: () => {} };

@@ -1,6 +1,6 @@
-import type { NodeId } from '../../src/raft/identity.ts';
+import type { GroupId, NodeId } from '../../src/raft/identity.ts';
 import type { Metadata } from '../../src/raft/membership/configuration.ts';
-import type { DiskOperation, DurationRange, RotTarget } from '../scenario/scenario.ts';
+import type { DiskOperation, DurationRange, GroupAction, RotTarget } from '../scenario/scenario.ts';
 
 /** The effect of a network fault on a link. A null field leaves that property unchanged. */
 export interface LinkDegradation {
@@ -70,6 +70,8 @@ export interface World {
    * then calls `onDone`. Only one change may be in progress at a time.
    */
   changeMembership(change: ResolvedChange, onDone: () => void): void;
+  /** Injects a fault into one group of these hosts, until the returned function is called. */
+  disruptGroup?(group: GroupId, action: GroupAction, on: readonly NodeId[]): () => void;
 }
 
 /**

@@ -105,6 +105,8 @@ function withOneLoss(timeline: Timeline, replicas: number): Timeline {
   // Check whether the scenario has a membership change that is not random. An explicit removal or demotion
   // may leave only two voters, and a cluster of two cannot tolerate losing a server's disk.
   const shrinks = changes.some(({ fault: { membership } }) => !has(membership, 'any'));
+  // A group cannot be bootstrapped while one of its members is not at the address that the others were given.
+  const recreates = timeline.some(({ fault }) => isGroupFault(fault, 'recreate'));
   let mayLose = replicas >= 3 && !shrinks;
   const hasLateMessages = timeline.some(
     ({ fault }) => has(fault.network, 'latency') && isLate(fault.network),
@@ -112,9 +114,12 @@ function withOneLoss(timeline: Timeline, replicas: number): Timeline {
   return timeline.filter(({ fault }) => {
     if (!losesServer(fault)) return true;
     const isMove = has(fault.crash, 'moves');
-    const isWipe = 'wipe' in fault;
+    const isWipe = 'wipe' in fault || isGroupFault(fault, 'remove');
     const isTolerated =
-      mayLose && !('every' in fault) && !(isMove && changes.length > 0) && !(isWipe && hasLateMessages);
+      mayLose &&
+      !('every' in fault) &&
+      !(isMove && (changes.length > 0 || recreates)) &&
+      !(isWipe && hasLateMessages);
     if (isTolerated) mayLose = false;
     return isTolerated;
   });
@@ -122,11 +127,15 @@ function withOneLoss(timeline: Timeline, replicas: number): Timeline {
 
 /**
  * Whether a fault makes the cluster lose a server, rather than just interrupting it: its disk is wiped or
- * corrupted, or it restarts at an address that its peers do not know.
+ * corrupted, a group is removed from it, or it restarts at an address that its peers do not know.
  */
 export function losesServer(fault: Settings): boolean {
-  return 'wipe' in fault || has(fault.disk, 'rot') || has(fault.crash, 'moves');
+  return (
+    'wipe' in fault || has(fault.disk, 'rot') || has(fault.crash, 'moves') || isGroupFault(fault, 'remove')
+  );
 }
+
+const isGroupFault = ({ group }: Settings, action: string): boolean => Object(group).do === action;
 
 /**
  * With a network latency above this, a message sent before a server's disk was wiped could arrive after that

@@ -1,30 +1,76 @@
+import type { GroupAction } from '../scenario/scenario.ts';
 import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
-import type { ScenarioDocument } from './candidate.ts';
-import { pick } from './families.ts';
+import type { ScenarioDocument, Settings, StepDocument } from './candidate.ts';
+import { type Family, pick } from './families.ts';
+import { generateStep } from './generate-steps.ts';
 
 /** The share of scenarios without membership changes, in thousandths, that run several groups per process. */
 const HOSTED_PER_MILLE = 200;
 /** Two groups may be busy, and each costs as much to simulate as a whole scenario with one group. */
-const OPERATIONS_PER_SECOND_MAX = 20;
+const OPERATIONS_PER_SECOND_MAX = 10;
 
 /**
  * Turns a share of the generated scenarios into ones in which every process is a `RaftHost` with several
- * groups. Scenarios with membership changes are left alone, because those need a single group.
+ * groups, and adds faults of single groups. Scenarios with membership changes are left alone, because those
+ * need a single group.
  */
 export function withHosts(parent: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
   // The stream depends on the scenario, because callers may generate many scenarios from one parent stream.
   const random = parent.stream(`hosts of ${JSON.stringify(document)}`);
   if ('spares' in document.cluster || !random.chance(HOSTED_PER_MILLE)) return document;
   const { cluster, workload } = document;
+  const groups = pick(random, [2, 2, 3, 3, 3, 4]);
   const rate = Math.min(Number(workload['operations-per-second']), OPERATIONS_PER_SECOND_MAX);
+  // Often keep few of the other faults or none, because they would excuse one group's effect on another, and
+  // keep idle groups from becoming quiescent.
+  const others = document.timeline.slice(0, pick(random, [0, 2, Infinity, Infinity]));
+  const ofGroups = Array.from({ length: pick(random, [0, 1, 2, 3, 5]) }, () =>
+    generateGroupSteps(random, document, groups),
+  );
   return {
     ...document,
-    cluster: {
-      ...cluster,
-      groups: pick(random, [2, 2, 3, 3, 4]),
-      ...(random.chance(200) ? { shards: 2 } : {}),
-      ...(random.chance(300) ? { segment: '64KiB' } : {}),
-    },
+    cluster: { ...cluster, groups, ...generateHostSettings(random, cluster) },
     workload: { ...workload, 'operations-per-second': rate },
+    timeline: [...ofGroups.flat(), ...others],
   };
+}
+
+function generateHostSettings(random: SimulatedRandom, { sessions }: Settings): Settings {
+  return {
+    ...(random.chance(200) ? { shards: 2 } : {}),
+    ...(random.chance(300) ? { segment: '64KiB' } : {}),
+    // With a short timeout, sessions expire while their group is quiescent.
+    ...(random.chance(800) ? { sessions: { ...Object(sessions), timeout: pick(random, ['2s', '8s']) } } : {}),
+  };
+}
+
+/** Generates a fault of one group. Sometimes the group then fails to open when that fault ends. */
+function generateGroupSteps(
+  random: SimulatedRandom,
+  { cluster: { replicas }, duration }: ScenarioDocument,
+  groups: number,
+): StepDocument[] {
+  // Prefer the third group, because it is busy and has snapshots.
+  const name = `g${random.chance(500) ? Math.min(groups, 3) : random.integer(2, groups + 1)}`;
+  const family = (action: GroupAction, targets: readonly string[]): Family => ({
+    name: 'group',
+    longestMs: 2_000,
+    replicasMin: 1,
+    generate: () => ({ name, do: action, ...(targets.length === 0 ? {} : { on: pick(random, targets) }) }),
+  });
+  const anywhere = ['1 random', '1 random', 'majority', 'all'];
+  const failSnapshots = family('fail-snapshots', anywhere);
+  const recreate = family('recreate', []);
+  const families = [
+    family('close', anywhere),
+    family('remove', ['1 random']),
+    recreate,
+    recreate,
+    failSnapshots,
+  ];
+  const step = generateStep(random, { replicas, duration, families });
+  const leftMs = duration * 1_000 - step.at;
+  if (!random.chance(250)) return [step];
+  const forMs = Math.min(leftMs, (step.for ?? 0) + random.integer(100, 2_000));
+  return [step, { at: step.at, for: forMs, fault: { group: failSnapshots.generate(random, replicas) } }];
 }

@@ -1,7 +1,7 @@
 import type { ScenarioDocument, Settings } from './candidate.ts';
 
 /**
- * Yields simpler variants of a scenario for the shrinker, biggest reductions first: fewer replicas, a shorter
+ * Yields simpler variants of a scenario for the shrinker, biggest reductions first: fewer replicas and groups, a shorter
  * duration, faults without repetition or triggers, default settings, and a smaller workload.
  */
 export function* simplifications(document: ScenarioDocument): Generator<ScenarioDocument> {
@@ -10,6 +10,8 @@ export function* simplifications(document: ScenarioDocument): Generator<Scenario
     if (replicas >= 1 && replicas < cluster.replicas)
       yield { ...document, cluster: { ...cluster, replicas } };
   }
+  if (Number(cluster.groups) > 2)
+    yield { ...document, cluster: { ...cluster, groups: Number(cluster.groups) - 1 } };
   const last = Math.max(0, ...timeline.map(({ at, for: durationMs = 0 }) => at + durationMs));
   for (const shorter of [Math.ceil((last + 1) / 1000), duration - 1]) {
     if (shorter >= 1 && shorter < duration) yield { ...document, duration: shorter };

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { disk } from './disk-settings.ts';
+import { group } from './group-settings.ts';
 import type { Fault, PartitionShape, Selector, TriggerName } from './scenario.ts';
 import {
   duration,
@@ -248,6 +249,7 @@ export const faultKeys = [
   'state-machine',
   'transfer-leadership',
   'membership',
+  'group',
 ] as const;
 
 /** `faultKeys`, plus `hand-over`, the deprecated name of `transfer-leadership`. */
@@ -305,6 +307,7 @@ export const step = section({
     .optional()
     .meta({ deprecated: true, description: 'Deprecated: use `transfer-leadership`.' }),
   membership: membership.optional(),
+  group: group.optional(),
 })
   .refine(
     (item) => acceptedFaultKeys.filter((key) => item[key] !== undefined).length === 1,

@@ -279,6 +279,8 @@ export type Fault =
     }
   /** A fault of the selected replicas' state machines. */
   | ({ readonly kind: 'state-machine'; readonly on: Selector } & StateMachineFaultSpec)
+  /** A fault of one group's replicas on the selected hosts. */
+  | { readonly kind: 'group'; readonly on: Selector; readonly group: string; readonly action: GroupAction }
   /** Asks the leader to transfer leadership to the selected replica. */
   | { readonly kind: 'hand-over'; readonly on: Selector }
   /** Requests a membership change. Changes run one at a time. */
@@ -299,6 +301,9 @@ export type PartitionShape =
   | { readonly shape: 'bridge'; readonly on: Selector }
   /** Each replica reaches only its two neighbours in a ring. */
   | { readonly shape: 'ring'; readonly on: Selector };
+
+/** What a `group` fault does to one of the groups of a host. */
+export type GroupAction = 'close' | 'remove' | 'recreate' | 'fail-snapshots';
 
 export type StateMachineFaultSpec =
   /** A fault that makes the state machine hang: no command finishes applying until the fault ends. */

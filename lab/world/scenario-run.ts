@@ -173,8 +173,10 @@ export class ScenarioRun<AnyStage extends Stage> {
    * so little load that they would otherwise not show their recovery within the time limit.
    */
   #probeOtherGroups(forMs: number): void {
-    for (const { clients, replicas } of this.stage.otherGroups) {
-      const probe = (): void => clients.burst(1, replicas.leader() ?? replicas.machineIds[0] ?? '');
+    for (const group of this.stage.otherGroups) {
+      // A group that is recreated gets new clients and replicas, so they are looked up for each write.
+      const probe = (): void =>
+        group.clients.burst(1, group.replicas.leader() ?? group.replicas.machineIds[0] ?? '');
       for (let atMs = 0; atMs < forMs; atMs += PROBE_INTERVAL_MS) {
         this.stage.schedule(atMs, 'a group is asked', probe);
       }
@@ -213,6 +215,7 @@ export class ScenarioRun<AnyStage extends Stage> {
       nowMs: this.#nowMs,
     };
     for (const monitor of this.#monitors) monitor.runFinalChecks(evidence);
+    await stage.checkHostsAtRest?.();
     const vacuous = this.#findVacuousRun();
     if (vacuous !== null) stage.found(vacuous);
   }

@@ -59,6 +59,8 @@ export interface Stage {
    * if any.
    */
   finish(): Violation | null | Promise<Violation | null>;
+  /** Keeps the cluster running after the clients have stopped, and checks that its hosts come to rest. */
+  checkHostsAtRest?(): Promise<void>;
   readonly results: readonly CheckerResult[];
 }
 

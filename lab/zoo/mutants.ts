@@ -1,6 +1,7 @@
 import type { Mutant } from './mutant.ts';
 import { clientMutants } from './mutants/clients.ts';
 import { electionMutants } from './mutants/election.ts';
+import { hostMutants } from './mutants/hosts.ts';
 import { livelockMutants } from './mutants/livelocks.ts';
 import { membershipMutants } from './mutants/membership.ts';
 import { readMutants } from './mutants/reads.ts';
@@ -17,6 +18,7 @@ import { transportMutants } from './mutants/transport.ts';
 export const mutants: readonly Mutant[] = [
   ...clientMutants,
   ...electionMutants,
+  ...hostMutants,
   ...livelockMutants,
   ...membershipMutants,
   ...readMutants,

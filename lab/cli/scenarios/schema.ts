@@ -45,6 +45,7 @@ const faultExamples: Readonly<Record<(typeof faultKeys)[number], string>> = {
   'state-machine': '{on: leader, latency: 50ms}',
   'transfer-leadership': 'one follower',
   membership: '{add: n4, remove: leader}',
+  group: '{name: g2, do: close, on: n1}',
 };
 
 /** Renders the Markdown reference of all scenario settings from the schema that validates scenario files. */

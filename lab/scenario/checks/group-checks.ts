@@ -2,11 +2,20 @@ import type { Contradiction, PartialScenario } from './partial-scenario.ts';
 
 /**
  * Rejects settings, such as spares and membership changes, that a scenario with several Raft groups does not
- * support. In such a scenario every machine is a member of every group for the whole run.
+ * support. In such a scenario every machine is a member of every group for the whole run. Also rejects faults
+ * of groups that do not exist.
  */
 export function checkGroups({ groups, spares, timeline, expect }: PartialScenario): Contradiction[] {
-  if (groups === null || groups === 1) return [];
+  if (groups === null) return [];
   const found: Contradiction[] = [];
+  for (const { faultPath, step } of timeline) {
+    if (step.fault.kind !== 'group' || Number(step.fault.group.slice(1)) <= groups) continue;
+    found.push({
+      path: [...faultPath, 'name'],
+      expected: `a group that exists: \`cluster.groups\` is ${groups}`,
+    });
+  }
+  if (groups === 1) return found;
   if (spares !== null && spares > 0) {
     found.push({
       path: ['cluster', 'spares'],

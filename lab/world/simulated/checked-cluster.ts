@@ -1,12 +1,11 @@
 import type { Observation } from '../../../src/node/observing/observation.ts';
 import type { Random } from '../../../src/platform/random.ts';
 import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
-import { type Checker, endsProcess, type Violation, type WorldObservation } from '../../checkers/checker.ts';
+import type { Checker, Violation, WorldObservation } from '../../checkers/checker.ts';
 import type { CheckerResult } from '../../checkers/checker-set.ts';
+import { hostsAtRest } from '../../checkers/hosts/hosts-at-rest.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
-import { scenarioOfGroup } from '../../workload/group-scenario.ts';
-import type { KvResult } from '../../workload/history.ts';
-import type { KvCommand, KvQuery } from '../../workload/kv.ts';
+import { groupName, scenarioOfGroup } from '../../workload/group-scenario.ts';
 import type { KvClients } from '../../workload/kv-clients.ts';
 import type { ServingCluster } from '../client-target.ts';
 import { eventsAtMost } from '../expectations.ts';
@@ -14,7 +13,8 @@ import type { ObservedReplicas, Stage } from '../stage.ts';
 import { CheckedGroup, type KvCluster } from './checked-group.ts';
 import { SimulatedCluster } from './cluster.ts';
 import { Simulation, SimulationFailed } from './engine/simulation.ts';
-import { HostedGroup } from './hosted-group.ts';
+import { HostChecks } from './host-checks.ts';
+import { OtherGroup } from './other-group.ts';
 import { firstGroup } from './program.ts';
 
 export interface CheckedClusterOptions {
@@ -29,8 +29,6 @@ export interface CheckedClusterOptions {
   readonly observe?: (observation: WorldObservation) => void;
 }
 
-type OtherGroup = CheckedGroup<HostedGroup<KvCommand, KvResult, KvQuery, KvResult>>;
-
 const SLICE_US = 50_000;
 
 /** A simulated cluster with its clients and checkers, running in virtual time. */
@@ -39,9 +37,13 @@ export class CheckedCluster implements Stage {
   readonly cluster: KvCluster;
   readonly otherGroups: readonly OtherGroup[];
   readonly #first: CheckedGroup<KvCluster>;
+  /** Null if each process runs a single group. */
+  readonly #hosts: HostChecks | null;
   readonly #observer: ((observation: WorldObservation) => void) | null;
   readonly #endsAtMs: number;
   readonly #eventsMax: number;
+  /** When every group first had a leader. Null until then, and if there is only one group. */
+  #formedAtMs: number | null = null;
   #violation: Violation | null = null;
   #foundAtMs: number | null = null;
   #foundIn: GroupId = firstGroup;
@@ -53,14 +55,17 @@ export class CheckedCluster implements Stage {
     this.#eventsMax = scenario.expect.eventsAtMost ?? Number.POSITIVE_INFINITY;
     const simulation = new Simulation({ seed });
     this.simulation = simulation;
-    const others = Array.from({ length: (scenario.cluster.groups ?? 1) - 1 }, (_, at) => `g${at + 2}`);
+    const others = Array.from({ length: (scenario.cluster.groups ?? 1) - 1 }, (_, at) => groupName(at + 1));
     this.cluster = new SimulatedCluster({
       simulation,
       scenario,
       stateMachine: (machine) => this.#first.newStateMachine(machine),
       groups: others.map((name, at) => ({
         name,
-        stateMachine: (machine) => this.#otherGroup(at).newStateMachine(machine),
+        stateMachine: (machine) => this.#otherGroup(at).current.newStateMachine(machine),
+        isRecreated: () => this.#otherGroup(at).generation > 0,
+        hasCommitted: () => this.#otherGroup(at).replicas.hasCommitted,
+        disrupt: (action, on) => this.#otherGroup(at).disrupt(action, on),
         observe: (machine, observation) =>
           this.#observeOtherGroup(this.#otherGroup(at), machine, observation),
       })),
@@ -70,15 +75,30 @@ export class CheckedCluster implements Stage {
     const { cluster } = this;
     const found = (violation: Violation, group: GroupId): void => this.#recordViolation(violation, group);
     const shared = { simulation, cluster, found };
-    this.#first = new CheckedGroup({ ...shared, name: firstGroup, scenario, replicas: cluster, checkers });
+    const hosts =
+      others.length === 0
+        ? null
+        : new HostChecks({
+            scenario,
+            cluster,
+            formedAtMs: () => this.#formedAtMs,
+            found: (violation, group = firstGroup) => this.#group(group).found(violation),
+          });
+    this.#hosts = hosts;
+    this.#first = new CheckedGroup({
+      ...shared,
+      name: firstGroup,
+      scenario,
+      replicas: cluster,
+      checkers: [...checkers, ...(hosts?.checkersOf(firstGroup) ?? [])],
+    });
     this.otherGroups = others.map(
       (name, at) =>
-        new CheckedGroup({
+        new OtherGroup({
           ...shared,
           name,
           scenario: scenarioOfGroup(scenario, at + 1),
-          replicas: new HostedGroup(name, cluster),
-          checkers: [],
+          checkers: hosts?.checkersOf(name) ?? [],
         }),
     );
   }
@@ -128,7 +148,10 @@ export class CheckedCluster implements Stage {
     const [first, ...others] = this.#groups.map(({ checkers }) => checkers.results());
     const hasPassed = (name: string): boolean =>
       others.every((results) => results.every((one) => one.name !== name || one.passed));
-    return (first ?? []).map((one) => ({ ...one, passed: one.passed && hasPassed(one.name) }));
+    const all = [...(first ?? []), ...(this.#hosts === null ? [] : [{ ...hostsAtRest, passed: true }])];
+    // Some checks of hosts report their violations directly, not through a group's checkers.
+    const reported = this.#hosts === null ? undefined : this.#violation?.checker;
+    return all.map((one) => ({ ...one, passed: one.passed && hasPassed(one.name) && one.name !== reported }));
   }
 
   schedule(delayMs: number, label: string, callback: () => void): void {
@@ -169,6 +192,7 @@ export class CheckedCluster implements Stage {
         if (!(error instanceof SimulationFailed)) throw error;
         this.found({ checker: 'no-failure', message: error.message, atMs: error.atUs / 1000 });
       }
+      this.#sampleHosts();
       onSlice();
     }
   }
@@ -178,19 +202,27 @@ export class CheckedCluster implements Stage {
    * group, if any; violations in the other groups are recorded instead of returned.
    */
   finish(): Violation | null {
-    for (const group of this.otherGroups) {
-      const violation = group.checkers.finish(this.nowMs);
-      if (violation !== null) group.found(violation);
-    }
+    for (const group of this.otherGroups) group.finish();
     return this.#first.checkers.finish(this.nowMs);
   }
 
+  async checkHostsAtRest(): Promise<void> {
+    if (this.#violation === null) await this.#hosts?.checkAtRest((atMs, when) => this.runUntil(atMs, when));
+  }
+
+  #sampleHosts(): void {
+    if (this.#hosts === null) return;
+    if (this.#formedAtMs === null && this.#groups.every(({ replicas }) => replicas.leader() !== null))
+      this.#formedAtMs = this.nowMs;
+    this.#hosts.sample();
+  }
+
   get #groups(): readonly CheckedGroup<ObservedReplicas & ServingCluster>[] {
-    return [this.#first, ...this.otherGroups];
+    return [this.#first, ...this.otherGroups.map(({ current }) => current)];
   }
 
   #group(name: GroupId): CheckedGroup<ObservedReplicas & ServingCluster> {
-    return this.otherGroups.find((group) => group.name === name) ?? this.#first;
+    return this.otherGroups.find((group) => group.name === name)?.current ?? this.#first;
   }
 
   #recordViolation(violation: Violation, group: GroupId): void {
@@ -208,20 +240,8 @@ export class CheckedCluster implements Stage {
     const violation = this.#first.checkers.observe(observation);
     if (violation !== null) this.found(violation);
     if (observation.kind === 'replica') this.#checkForStop(observation.replica, observation.observation);
-    else this.#notifyOtherGroups(observation);
-  }
-
-  /**
-   * Passes a machine event, such as a crash, to the checkers of the additional Raft groups, because it
-   * affects every group's replica on that machine.
-   */
-  #notifyOtherGroups(event: WorldObservation): void {
-    for (const group of this.otherGroups) {
-      group.trace.observe(event);
-      if (endsProcess(event)) group.replicas.ended(event.replica);
-      const violation = group.checkers.observe(event);
-      if (violation !== null) group.found(violation);
-    }
+    // A machine event, such as a crash, affects every group's replica on that machine.
+    else for (const group of this.otherGroups) group.observe(observation);
   }
 
   #otherGroup(at: number): OtherGroup {
@@ -231,13 +251,10 @@ export class CheckedCluster implements Stage {
   }
 
   #observeOtherGroup(group: OtherGroup, machine: NodeId, observation: Observation): void {
-    const seen = { atMs: this.nowMs, replica: machine, kind: 'replica', observation } as const;
-    group.replicas.observe(machine, observation);
-    group.trace.observe(seen);
-    if (this.#violation !== null) return;
-    const violation = group.checkers.observe(seen);
-    if (violation !== null) group.found(violation);
-    this.#checkForStop(machine, observation);
+    group.observe({ atMs: this.nowMs, replica: machine, kind: 'replica', observation });
+    const isClosed = observation.kind === 'stopped' && observation.error === null;
+    if (!(isClosed && this.cluster.machine(machine).hasClosed(group.name)))
+      this.#checkForStop(machine, observation);
   }
 
   #checkForStop(machine: NodeId, observation: Observation): void {

@@ -61,9 +61,11 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
     const clients = this.#withGroupPrefix('clients');
     const process = new SimulatedProcess(simulation, clients);
     this.clients = new KvClients({
-      // Start the clients' clock at zero, like the simulation's virtual time, because operation times are
+      // Start the clients' clock at the simulation's virtual time, because operation times are
       // compared with fault times.
-      clock: new SimulatedClock({ simulation, name: clients, originUs: 0 }).forProcess(process),
+      clock: new SimulatedClock({ simulation, name: clients, originUs: simulation.nowUs }).forProcess(
+        process,
+      ),
       random: simulation.random.stream(clients),
       spec: scenario.workload,
       target: clientTarget(replicas, scenario.workload.reads),

@@ -1,13 +1,13 @@
 import type { CommandCodec } from '../../../src/common/codec/command-codec.ts';
 import { Removed, Retired } from '../../../src/common/errors.ts';
 import type { StateMachine } from '../../../src/node/state-machine.ts';
-import type { NodeId } from '../../../src/raft/identity.ts';
+import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
 import type { Envelope } from '../../../src/raft/message.ts';
 import { StorageRefused } from '../../../src/storage/errors.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../src/transport/wire.ts';
 import type { Violation, WorldObservation } from '../../checkers/checker.ts';
 import type { LinkDegradation } from '../../faults/world.ts';
-import type { RotTarget, Scenario } from '../../scenario/scenario.ts';
+import type { GroupAction, RotTarget, Scenario } from '../../scenario/scenario.ts';
 import { hasExternalClients } from '../../workload/external-clients.ts';
 import { Cluster, type Links } from '../cluster.ts';
 import type { MachineHooks, StartupFlags } from '../machine.ts';
@@ -23,13 +23,20 @@ export interface SimulatedClusterOptions<Command, Result, Query, Answer> {
   /** The codec that converts commands to bytes and back. Default: the default codec of `RaftNode`. */
   readonly codec?: CommandCodec<Command> | undefined;
   /** Additional Raft groups on the same machines. Default: none. */
-  readonly groups?: readonly GroupOnMachines<Command, Result, Query, Answer>[];
+  readonly groups?: readonly GroupOfCluster<Command, Result, Query, Answer>[];
   readonly observe: (observation: WorldObservation) => void;
   /**
    * Called when the cluster detects a violation: a membership change or a replica's `close()` took too long,
    * or a replica responded incorrectly to a membership change request.
    */
   readonly found: (violation: Violation) => void;
+}
+
+/** An additional Raft group, with the faults that affect all its replicas. */
+interface GroupOfCluster<Command, Result, Query, Answer>
+  extends GroupOnMachines<Command, Result, Query, Answer> {
+  readonly hasCommitted: () => boolean;
+  readonly disrupt: (action: GroupAction, on: readonly NodeId[]) => () => void;
 }
 
 type Build<Command, Result, Query, Answer> = (
@@ -51,7 +58,7 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
   readonly #build: Build<Command, Result, Query, Answer>;
   readonly #duplicates = new Map<NodeId, SimulatedMachine<Command, Result, Query, Answer>>();
   readonly #simulation: Simulation;
-  readonly #isHost: boolean;
+  readonly #groups: readonly GroupOfCluster<Command, Result, Query, Answer>[];
   readonly #rotted = new Set<NodeId>();
   /** Machines whose disk has ever been rolled back. */
   readonly #rolledBack = new Set<NodeId>();
@@ -88,7 +95,7 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
     });
     this.network = network;
     this.#simulation = simulation;
-    this.#isHost = groups !== undefined && groups.length > 0;
+    this.#groups = groups ?? [];
     this.#observe = observe;
     this.#build = build;
   }
@@ -97,14 +104,22 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
     return this.#duplicates.get(id) ?? super.machine(id);
   }
 
+  disruptGroup(group: GroupId, action: GroupAction, on: readonly NodeId[]): () => void {
+    const found = this.#groups.find(({ name }) => name === group);
+    if (found === undefined) throw new RangeError(`there is no group ${group}`);
+    return found.disrupt(action, on);
+  }
+
+  /** Does nothing until every group has committed an entry, for the same reason as with a single group. */
   override rotDisk(replica: NodeId, what: RotTarget, places: number | 'all'): void {
+    if (!this.#groups.every((group) => group.hasCommitted())) return;
     super.rotDisk(replica, what, places);
     this.#rotted.add(replica);
   }
 
   #needsWipe(replica: NodeId, error: unknown): boolean {
     const isDamaged = error instanceof StorageRefused && error.reason === 'damaged';
-    return isDamaged && this.#isHost && this.#rotted.has(replica);
+    return isDamaged && this.#groups.length > 0 && this.#rotted.has(replica);
   }
 
   /**

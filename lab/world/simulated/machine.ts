@@ -1,12 +1,16 @@
 import type { CommandCodec } from '../../../src/common/codec/command-codec.ts';
 import { OutcomeUnknown } from '../../../src/common/errors.ts';
 import type { GroupOptions, RaftHostOptions } from '../../../src/host/host-options.ts';
-import type { Observation, Observer } from '../../../src/node/observing/observation.ts';
+import type { Observation } from '../../../src/node/observing/observation.ts';
 import type { RaftNode } from '../../../src/node/raft-node.ts';
 import type { StateMachine } from '../../../src/node/state-machine.ts';
 import type { GroupId, Incarnation, NodeId } from '../../../src/raft/identity.ts';
+import { StorageRefused } from '../../../src/storage/errors.ts';
 import { fileStorage } from '../../../src/storage/index.ts';
+import type { HostUsage } from '../../checkers/hosts/hosts-at-rest.ts';
+import { groupOfLog, logOfPath } from '../../checkers/hosts/log-files.ts';
 import { healAll } from '../../faults/active-fault.ts';
+import { idsUpTo } from '../../scenario/checks/membership-checks.ts';
 import type {
   ClusterSpec,
   DiskOperation,
@@ -27,9 +31,10 @@ import { SimulatedProcess } from './engine/process.ts';
 import type { RangeUs, SimulatedRandom } from './engine/random.ts';
 import type { Simulation } from './engine/simulation.ts';
 import { simulatedWork } from './engine/work.ts';
+import { GroupFaults, withGroupFaults } from './group-faults.ts';
 import type { SimulatedNetwork } from './network/network.ts';
 import { simulatedTransport } from './network/transport.ts';
-import { firstGroup, Program } from './program.ts';
+import { firstGroup, Program, type ProgramGroup } from './program.ts';
 import { StateMachineFaults } from './state-machine-faults.ts';
 
 export interface MachineOptions<Command, Result, Query, Answer> extends MachineHooks {
@@ -62,6 +67,8 @@ export interface GroupOnMachines<Command, Result, Query, Answer> {
   /** Creates a new state machine each time the group's replica on a machine is opened. */
   readonly stateMachine: (machine: NodeId) => StateMachine<Command, Result, Query, Answer>;
   readonly observe: (machine: NodeId, observation: Observation) => void;
+  /** Whether the group was created after the start of the run. All its members then bootstrap it. */
+  readonly isRecreated: () => boolean;
 }
 
 /** A point-in-time copy of a machine's disk. */
@@ -94,6 +101,12 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
   readonly #rotRandom: SimulatedRandom;
   readonly #disk: SimulatedDisk;
   readonly #databases: SimulatedDatabases;
+  readonly #groupFaults: ReadonlyMap<GroupId, GroupFaults>;
+  /** The logs that had a snapshot folder when the removal of their group was requested. */
+  readonly #removedLogs = new Set<string>();
+  /** The number of disk operations that had failed when the current process started. */
+  #failedBeforeStart = 0;
+  #hasClockJumped = false;
   #process: SimulatedProcess | null = null;
   #program: Program<Command, Result, Query, Answer> | null = null;
   #starts = 0;
@@ -138,6 +151,8 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
     });
     this.#disk = new SimulatedDisk(this.device);
     this.#databases = new SimulatedDatabases(this.device, this.#disk);
+    const groups = [firstGroup, ...(options.groups ?? []).map((group) => group.name)];
+    this.#groupFaults = new Map(groups.map((group) => [group, new GroupFaults()]));
   }
 
   /** The running replica. Null while the process is down or its storage is being opened. */
@@ -147,6 +162,56 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
 
   nodeOf(group: GroupId): RaftNode<Command, Result, Query, Answer> | null {
     return this.#program?.node(group) ?? null;
+  }
+
+  groupFaults(group: GroupId): GroupFaults {
+    const faults = this.#groupFaults.get(group);
+    if (faults === undefined) throw new RangeError(`there is no group ${group}`);
+    return faults;
+  }
+
+  /** Asks the machine's program to remove a group from its host, and calls `onRemoved` once it has. */
+  removeGroup(group: GroupId, onRemoved: () => void): void {
+    for (const log of this.#paths.flatMap((path) => logOfPath(path) ?? []))
+      if (groupOfLog(log) === group) this.#removedLogs.add(log);
+    this.groupFaults(group).remove(onRemoved);
+  }
+
+  /** Whether the program has closed this group's replica while it keeps the others running. */
+  hasClosed(group: GroupId): boolean {
+    return this.#program?.hasClosed(group) === true;
+  }
+
+  /**
+   * Whether the disk has bit rot, or a fault has failed an operation of the current process on the disk or on
+   * this group's files.
+   */
+  hadStorageFault(group: GroupId): boolean {
+    const ownFailures = this.#groupFaults.get(group)?.failedOperations ?? 0;
+    return this.hasRotted || this.device.failedOperations > this.#failedBeforeStart || ownFailures > 0;
+  }
+
+  get hasRotted(): boolean {
+    return this.#rots > 0;
+  }
+
+  /** Whether the machine's timers are certain to fire on time. */
+  get keepsTime(): boolean {
+    return this.clock.runsAtTrueRate && !this.#hasClockJumped;
+  }
+
+  get hostUsage(): HostUsage {
+    return {
+      groups: [...(this.#program?.host?.nodes.keys() ?? [])],
+      timers: this.#process === null ? 0 : this.clock.timersOf(this.#process),
+      paths: this.#paths,
+      removedLogs: this.#removedLogs,
+    };
+  }
+
+  get #paths(): string[] {
+    const { folders, files } = this.#disk.copy();
+    return [...folders, ...files.map(([path]) => path)];
   }
 
   get running(): boolean {
@@ -164,7 +229,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
   healthyIncarnationIn(group: GroupId): string | null {
     const isHealthy =
       this.running && this.device.isHealthy && this.clock.runsAtTrueRate && this.stateMachineFaults.isHealthy;
-    if (!isHealthy) return null;
+    if (!isHealthy || !this.groupFaults(group).isHealthy) return null;
     const known = this.#intactIncarnations.get(group);
     if (known !== undefined) return known;
     const status = this.nodeOf(group)?.status();
@@ -197,9 +262,17 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
     const process = new SimulatedProcess(simulation, `${this.name}#${this.#starts}`);
     this.#process = process;
     const failuresBefore = this.#injectedFailures;
+    this.#failedBeforeStart = this.device.failedOperations;
+    for (const [group, faults] of this.#groupFaults) {
+      faults.failedOperations = 0;
+      faults.onChange = () =>
+        process.deliver(`${process.name} manages ${group}`, 'input', () => this.#program?.reconcile(group));
+    }
     this.#program = new Program({
       shared: this.#sharedOptions(process),
       groups: this.#groupOptions(process),
+      mayRetry: (group, error) =>
+        group !== firstGroup && !(error instanceof StorageRefused) && this.hadStorageFault(group),
       failed: (error) => {
         // Ignore a replica's failure to open if its process has already ended. With several Raft groups in
         // one process, another group's replica may have failed to open first and ended the process.
@@ -268,6 +341,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
    */
   wipeDisk(): void {
     this.#disk.wipe();
+    this.#removedLogs.clear();
     this.#databases.wipe();
   }
 
@@ -347,6 +421,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
   }
 
   jumpClock(byMs: number): void {
+    this.#hasClockJumped = true;
     this.clock.jump(byMs * 1000);
   }
 
@@ -383,14 +458,16 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
    */
   #startupOptions(
     bootstrapPosition: number,
+    isRecreated: boolean,
   ): Pick<GroupOptions<Command, Result, Query, Answer>, 'bootstrap' | 'join'> {
     this.#flags ??= this.#getFlags();
     const at = (id: NodeId): { id: NodeId; address: string } => ({
       id,
       address: id === this.id ? this.address : id,
     });
-    if (!('members' in this.#flags)) return { join: { seeds: this.#flags.seeds.map(at) } };
-    const members = this.#flags.members.map(at);
+    const flags = isRecreated ? { members: idsUpTo(this.#options.cluster.replicas) } : this.#flags;
+    if (!('members' in flags)) return { join: { seeds: flags.seeds.map(at) } };
+    const members = flags.members.map(at);
     const first = bootstrapPosition % members.length;
     return { bootstrap: { members: [...members.slice(first), ...members.slice(0, first)] } };
   }
@@ -399,6 +476,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
     const { simulation, network, id, cluster } = this.#options;
     const random = simulation.random.stream(process.name);
     const clock = this.clock.forProcess(process);
+    const disk = this.#disk.forProcess(process);
     return {
       id,
       platform: { clock, random: random.stream('node') },
@@ -408,7 +486,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
         platform: {
           clock,
           random: random.stream('storage'),
-          disk: this.#disk.forProcess(process),
+          disk: this.#groupFaults.size > 1 ? withGroupFaults(disk, process, this.#groupFaults) : disk,
           work: simulatedWork(process, random.stream('work')),
           openDatabase: this.#databases.forProcess(process),
         },
@@ -423,32 +501,31 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
    */
   #groupOptions(
     process: SimulatedProcess,
-  ): ReadonlyMap<GroupId, () => GroupOptions<Command, Result, Query, Answer>> {
+  ): ReadonlyMap<GroupId, ProgramGroup<Command, Result, Query, Answer>> {
     const { cluster, codec, servesClients, stateMachine, observe, groups = [] } = this.#options;
-    const optionsOf =
-      (name: GroupId, bootstrapPosition: number, make: typeof stateMachine, observer: Observer) =>
-      (): GroupOptions<Command, Result, Query, Answer> => ({
-        stateMachine: this.stateMachineFaults.wrap(make(this.name), process),
-        codec,
-        ...this.#startupOptions(bootstrapPosition),
-        serveClients: servesClients,
-        ...nodeSettings(cluster),
-        observer: (observation) => {
-          if (!process.alive) return;
-          if (ENDS_BOOT.has(observation.kind)) this.#intactIncarnations.delete(name);
-          observer(observation);
-        },
-      });
-    return new Map([
-      [firstGroup, optionsOf(firstGroup, 0, stateMachine, observe)],
-      ...groups.map(
-        (group, at) =>
-          [
-            group.name,
-            optionsOf(group.name, at + 1, group.stateMachine, (seen) => group.observe(this.name, seen)),
-          ] as const,
-      ),
-    ]);
+    const first: GroupOnMachines<Command, Result, Query, Answer> = {
+      name: firstGroup,
+      stateMachine,
+      observe: (_, observation) => observe(observation),
+      isRecreated: () => false,
+    };
+    return new Map(
+      [first, ...groups].map((group, position) => {
+        const options = (): GroupOptions<Command, Result, Query, Answer> => ({
+          stateMachine: this.stateMachineFaults.wrap(group.stateMachine(this.name), process),
+          codec,
+          ...this.#startupOptions(position, group.isRecreated()),
+          serveClients: servesClients,
+          ...nodeSettings(cluster),
+          observer: (observation) => {
+            if (!process.alive) return;
+            if (ENDS_BOOT.has(observation.kind)) this.#intactIncarnations.delete(group.name);
+            group.observe(this.name, observation);
+          },
+        });
+        return [group.name, { options, faults: this.groupFaults(group.name) }];
+      }),
+    );
   }
 }
 

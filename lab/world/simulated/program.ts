@@ -3,19 +3,33 @@ import { RaftHost } from '../../../src/host/raft-host.ts';
 import type { Observer } from '../../../src/node/observing/observation.ts';
 import { RaftNode } from '../../../src/node/raft-node.ts';
 import type { GroupId } from '../../../src/raft/identity.ts';
+import type { GroupFaults } from './group-faults.ts';
 
 /** The id of the default Raft group, which is used when a replica is opened without a group id. */
 export const firstGroup: GroupId = 'default';
 
+export interface ProgramGroup<Command, Result, Query, Answer> {
+  /** Returns the options for the group's replica. It is called each time that replica is opened. */
+  readonly options: () => GroupOptions<Command, Result, Query, Answer>;
+  readonly faults: GroupFaults;
+}
+
 export interface ProgramOptions<Command, Result, Query, Answer> {
   readonly shared: RaftHostOptions;
-  /**
-   * For each Raft group, a function that returns the options for its replica. It is called each time that
-   * replica is opened.
-   */
-  readonly groups: ReadonlyMap<GroupId, () => GroupOptions<Command, Result, Query, Answer>>;
+  readonly groups: ReadonlyMap<GroupId, ProgramGroup<Command, Result, Query, Answer>>;
+  /** Called when the program cannot go on, because something failed to open. */
   readonly failed: (error: unknown) => void;
+  /** Whether the program keeps running and tries again after it failed to open or remove this group. */
+  readonly mayRetry: (group: GroupId, error: unknown) => boolean;
 }
+
+/**
+ * In a process with several Raft groups, the delay before a replica that stopped with an error is reopened.
+ * The replicas of the other groups keep running.
+ */
+const REOPEN_DELAY_MS = 1_000;
+/** The delay before a failed `host.open` or `host.remove` is repeated. */
+const RETRY_DELAY_MS = 200;
 
 /**
  * The program that one simulated process runs: a standalone `RaftNode`, or a `RaftHost` with one node for
@@ -24,6 +38,10 @@ export interface ProgramOptions<Command, Result, Query, Answer> {
 export class Program<Command, Result, Query, Answer> {
   readonly #options: ProgramOptions<Command, Result, Query, Answer>;
   readonly #nodes = new Map<GroupId, RaftNode<Command, Result, Query, Answer>>();
+  /** The groups that are being opened or removed, or are waiting for the next attempt at that. */
+  readonly #busy = new Set<GroupId>();
+  /** The groups that this program has closed or removed, and has not finished opening again. */
+  readonly #closed = new Set<GroupId>();
   #host: RaftHost | null = null;
   #isClosing = false;
 
@@ -32,18 +50,31 @@ export class Program<Command, Result, Query, Answer> {
     const { shared, groups, failed } = options;
     const onlyGroup = groups.size === 1 ? groups.get(firstGroup) : undefined;
     if (onlyGroup !== undefined) {
-      RaftNode.open({ ...onlyGroup(), ...shared }).then((node) => this.#nodes.set(firstGroup, node), failed);
+      RaftNode.open({ ...onlyGroup.options(), ...shared }).then(
+        (node) => this.#nodes.set(firstGroup, node),
+        failed,
+      );
       return;
     }
     RaftHost.open(shared).then((host) => {
       this.#host = host;
-      for (const [group, optionsOf] of groups) this.#open(host, group, optionsOf);
+      for (const group of groups.keys()) this.reconcile(group);
     }, failed);
   }
 
-  /** Returns the group's node, or null while its storage is being opened. */
+  /** The host, or null if the program runs a standalone node or is still opening its storage. */
+  get host(): RaftHost | null {
+    return this.#host;
+  }
+
+  /** Returns the group's node, or null while it is closed or its storage is being opened. */
   node(group: GroupId): RaftNode<Command, Result, Query, Answer> | null {
     return this.#nodes.get(group) ?? null;
+  }
+
+  /** Whether the program has closed this group's replica while it keeps the others running. */
+  hasClosed(group: GroupId): boolean {
+    return this.#closed.has(group);
   }
 
   async close(): Promise<void> {
@@ -51,23 +82,62 @@ export class Program<Command, Result, Query, Answer> {
     await (this.#host ?? this.#nodes.get(firstGroup))?.close();
   }
 
-  #open(host: RaftHost, group: GroupId, optionsOf: () => GroupOptions<Command, Result, Query, Answer>): void {
-    const { failed, shared } = this.#options;
-    const options = optionsOf();
+  /** Removes, closes or opens a group's replica, as the group's faults require. */
+  reconcile(group: GroupId): void {
+    const host = this.#host;
+    const given = this.#options.groups.get(group);
+    if (host === null || given === undefined || this.#isClosing || this.#busy.has(group)) return;
+    const { faults } = given;
+    const node = this.#nodes.get(group);
+    if (faults.isRemovalDue || faults.isKeptClosed) {
+      this.#nodes.delete(group);
+      this.#closed.add(group);
+    }
+    if (faults.isRemovalDue)
+      this.#await(
+        group,
+        host.remove(group).then(() => faults.removed()),
+      );
+    // The program does not wait for the node to close, so the host may be asked to open it in the meantime.
+    else if (faults.isKeptClosed) void node?.close();
+    else if (node === undefined) this.#await(group, this.#open(host, group, given.options()));
+  }
+
+  async #open(
+    host: RaftHost,
+    group: GroupId,
+    options: GroupOptions<Command, Result, Query, Answer>,
+  ): Promise<void> {
+    let node: RaftNode<Command, Result, Query, Answer> | undefined;
     const reopen = (): void => {
-      if (!this.#isClosing) this.#open(host, group, optionsOf);
+      if (this.#nodes.get(group) === node) this.#nodes.delete(group);
+      this.reconcile(group);
     };
     const observer: Observer = (observation) => {
       options.observer?.(observation);
-      if (observation.kind === 'stopped' && observation.error !== null)
-        shared.platform?.clock.setTimer(REOPEN_DELAY_MS, reopen);
+      if (observation.kind === 'stopped' && observation.error !== null) this.#after(REOPEN_DELAY_MS, reopen);
     };
-    host.open(group, { ...options, observer }).then((node) => this.#nodes.set(group, node), failed);
+    node = await host.open(group, { ...options, observer });
+    this.#nodes.set(group, node);
+    this.#closed.delete(group);
+  }
+
+  /** Leaves the group alone until `task` has settled, and then reconciles it again. */
+  #await(group: GroupId, task: Promise<void>): void {
+    const { failed, mayRetry } = this.#options;
+    const next = (): void => {
+      this.#busy.delete(group);
+      this.reconcile(group);
+    };
+    this.#busy.add(group);
+    task.then(next, (error: unknown) => {
+      if (this.#isClosing) return;
+      if (mayRetry(group, error)) this.#after(RETRY_DELAY_MS, next);
+      else failed(error);
+    });
+  }
+
+  #after(delayMs: number, callback: () => void): void {
+    this.#options.shared.platform?.clock.setTimer(delayMs, callback);
   }
 }
-
-/**
- * In a process with several Raft groups, the delay before a replica that stopped with an error is reopened.
- * The replicas of the other groups keep running.
- */
-const REOPEN_DELAY_MS = 1_000;

@@ -104,7 +104,9 @@ describe('the command line', () => {
 
   it('lists the built-in scenarios, one per line', async () => {
     const { out } = await kontiki('list');
-    const shipped = readdirSync(new URL('../../../scenarios', import.meta.url));
+    const shipped = readdirSync(new URL('../../../scenarios', import.meta.url)).filter(
+      (name) => name !== 'found',
+    );
     const names = out
       .trimEnd()
       .split('\n')

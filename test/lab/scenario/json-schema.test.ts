@@ -106,7 +106,7 @@ describe('the JSON Schema of scenario files', () => {
       timeline({ at: '5s', pause: 'n1', unknown: 1 }),
     ];
     const scenarios = new URL('../../../scenarios/', import.meta.url);
-    for (const name of readdirSync(scenarios))
+    for (const name of readdirSync(scenarios).filter((file) => file.endsWith('.yaml')))
       valid.push(parse(readFileSync(new URL(name, scenarios), 'utf8')));
     for (const value of valid) expect(schema.safeParse(value).success, JSON.stringify(value)).toBe(true);
     for (const value of invalid) expect(schema.safeParse(value).success, JSON.stringify(value)).toBe(false);

@@ -63,3 +63,54 @@ describe('a scenario with several Raft groups', () => {
     expect(killed.length).toBeLessThan(5);
   });
 });
+
+describe('a fault of one group', () => {
+  const withFaults = (...steps: string[]): string =>
+    'duration: 3s\ncluster: {groups: 3, election-timeout: 150ms..300ms, heartbeat: 50ms, snapshots: {entries: 5}}\n' +
+    `workload: {operations-per-second: 10, timeout: 300ms}\ntimeline: [${steps.join(', ')}]`;
+  const statusesOf = ({ cluster }: CheckedCluster, group: string) =>
+    cluster.machineIds.map((id) => cluster.machine(id).nodeOf(group)?.status());
+
+  it('closes only the selected replica, which returns as the same server', async () => {
+    const { run, stage, killed } = await play(
+      withFaults('{at: 1s, for: 1s, group: {name: g3, do: close, on: n3}}'),
+    );
+    expect([run.outcome.violation, killed]).toEqual([null, []]);
+    const [first, third] = [statusesOf(stage, 'default'), statusesOf(stage, 'g3')];
+    expect(third.map((one) => one?.boot)).toEqual([1, 1, 2]);
+    expect(third.map((one) => one?.incarnation)).toEqual(first.map((one) => one?.incarnation));
+  });
+
+  it('removes the selected replica, which rejoins as a new server', async () => {
+    const { run, stage } = await play(withFaults('{at: 1s, for: 1s, group: {name: g3, do: remove, on: n1}}'));
+    expect(run.outcome.violation).toBeNull();
+    const first = statusesOf(stage, 'default');
+    const isSame = statusesOf(stage, 'g3').map((one, at) => one?.incarnation === first[at]?.incarnation);
+    expect(isSame).toEqual([false, true, true]);
+  });
+
+  it('recreates a group only after a crashed host has removed it too, and retries the opens that fail', async () => {
+    const { run, stage, groups } = await play(
+      withFaults(
+        '{at: 400ms, for: 1s, crash: n2}',
+        '{at: 500ms, for: 100ms, group: {name: g3, do: recreate}}',
+        '{at: 500ms, for: 2s, group: {name: g3, do: fail-snapshots, on: n1}}',
+      ),
+    );
+    expect(run.outcome.violation).toBeNull();
+    expect(groups.map(({ generation }) => generation)).toEqual([0, 1]);
+    expect(groups[1]?.clients.history.operations[0]?.calledAtMs).toBeGreaterThan(
+      run.outcome.injections[0]?.healedAtMs ?? Number.NaN,
+    );
+    expect(stage.cluster.machine('n1').groupFaults('g3').failedOperations).toBeGreaterThan(2);
+  });
+
+  it.each([
+    ['{name: g4, do: close}', /a group that exists/],
+    ['{name: default, do: close}', /a group after the first/],
+    ['{name: g2, do: recreate, on: n1}', /recreated on all hosts/],
+  ])('is refused if it is %s', (fault, message) => {
+    const text = withFaults(`{at: 1s, group: ${fault}}`);
+    expect(() => parseScenario({ text, file: 'bad.yaml' })).toThrow(message);
+  });
+});

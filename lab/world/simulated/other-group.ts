@@ -1,0 +1,131 @@
+import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
+import { endsProcess, type Violation, type WorldObservation } from '../../checkers/checker.ts';
+import { healAll } from '../../faults/active-fault.ts';
+import type { GroupAction, Scenario } from '../../scenario/scenario.ts';
+import { messageDelayMaxMs } from '../../workload/group-scenario.ts';
+import type { KvResult } from '../../workload/history.ts';
+import type { KvCommand, KvQuery } from '../../workload/kv.ts';
+import type { KvClients } from '../../workload/kv-clients.ts';
+import { Holds } from '../holds.ts';
+import type { GroupUnderTest } from '../stage.ts';
+import { CheckedGroup, type CheckedGroupOptions } from './checked-group.ts';
+import type { GroupFaults } from './group-faults.ts';
+import { HostedGroup } from './hosted-group.ts';
+
+type Replicas = HostedGroup<KvCommand, KvResult, KvQuery, KvResult>;
+
+/** The additional `checkers` follow the group through all its generations. */
+export type OtherGroupOptions = Omit<CheckedGroupOptions<Replicas>, 'replicas'>;
+
+/**
+ * A Raft group after the first, with the faults that affect it alone. A fault can remove the group from all
+ * hosts and create it again. Each such *generation* is a new cluster, with its own clients, history and
+ * checkers.
+ */
+export class OtherGroup implements GroupUnderTest {
+  readonly name: GroupId;
+  readonly scenario: Scenario;
+  readonly #options: OtherGroupOptions;
+  #current: CheckedGroup<Replicas>;
+  #generation = 0;
+  /** What the next generation is waiting for: the end of the faults, the removals and the old clients. */
+  readonly #recreation = new Holds(() => this.#beginGeneration());
+  /** Lets the hosts open the group again. Null unless the group is being recreated. */
+  #reopen: (() => void) | null = null;
+
+  constructor(options: OtherGroupOptions) {
+    this.#options = options;
+    this.name = options.name;
+    this.scenario = options.scenario;
+    this.#current = this.#newGeneration();
+  }
+
+  get current(): CheckedGroup<Replicas> {
+    return this.#current;
+  }
+
+  /** The number of times that the group has been recreated. */
+  get generation(): number {
+    return this.#generation;
+  }
+
+  get replicas(): Replicas {
+    return this.#current.replicas;
+  }
+
+  get clients(): KvClients {
+    return this.#current.clients;
+  }
+
+  found(violation: Violation): void {
+    this.#current.found(violation);
+  }
+
+  /** Passes an event of one of the group's replicas, or of its machine, to the group's checkers. */
+  observe(event: WorldObservation): void {
+    const { replicas, trace, checkers } = this.#current;
+    if (event.kind === 'replica') replicas.observe(event.replica, event.observation);
+    else if (endsProcess(event)) replicas.ended(event.replica);
+    trace.observe(event);
+    const violation = checkers.observe(event);
+    if (violation !== null) this.found(violation);
+  }
+
+  /** Runs the checks that need the complete history of the current generation. */
+  finish(): void {
+    const violation = this.#current.checkers.finish(this.#options.cluster.nowMs);
+    if (violation !== null) this.found(violation);
+  }
+
+  /** Injects a fault into the group's replicas on these machines, until the returned function is called. */
+  disrupt(action: GroupAction, on: readonly NodeId[]): () => void {
+    if (action === 'recreate') return this.#recreate();
+    const faults = on.map((id) => this.#faultsOn(id));
+    if (action === 'fail-snapshots') return healAll(faults.map((one) => one.failSnapshots()));
+    if (action === 'remove') for (const id of on) this.#remove(id, () => {});
+    return healAll(faults.map((one) => one.keepClosed()));
+  }
+
+  #recreate(): () => void {
+    const heal = this.#recreation.take();
+    if (this.#reopen !== null) return heal;
+    const { cluster, simulation } = this.#options;
+    void this.clients.stop().then(this.#recreation.take());
+    for (const id of cluster.machineIds) {
+      const release = this.#recreation.take();
+      // A replica that receives a message of the old cluster while it bootstraps must assume that this cluster
+      // still exists (docs/decisions/0015), so the operator waits until none can be in flight.
+      const delayUs = messageDelayMaxMs(this.scenario) * 1000;
+      this.#remove(id, () => simulation.schedule(delayUs, `${this.name} has left ${id}`, release));
+    }
+    this.#reopen = healAll(cluster.machineIds.map((id) => this.#faultsOn(id).keepClosed()));
+    return heal;
+  }
+
+  #remove(id: NodeId, onRemoved: () => void): void {
+    const { cluster } = this.#options;
+    cluster.machine(id).removeGroup(this.name, () => {
+      // To the group's checkers, a removed replica is one whose disk was wiped.
+      this.observe({ atMs: cluster.nowMs, replica: id, kind: 'wiped' });
+      onRemoved();
+    });
+  }
+
+  #beginGeneration(): void {
+    this.finish();
+    this.#generation += 1;
+    this.#current = this.#newGeneration();
+    this.clients.start();
+    this.#reopen?.();
+    this.#reopen = null;
+  }
+
+  #newGeneration(): CheckedGroup<Replicas> {
+    const { name, cluster } = this.#options;
+    return new CheckedGroup({ ...this.#options, replicas: new HostedGroup(name, cluster) });
+  }
+
+  #faultsOn(id: NodeId): GroupFaults {
+    return this.#options.cluster.machine(id).groupFaults(this.name);
+  }
+}
