@@ -18,6 +18,7 @@ import type { Activity } from './keep-alive.ts';
 export function tcpDial(settings: TcpDialSettings): Dial {
   const pool = pools.get(settings.clock) ?? new ConnectionPool(settings.clock);
   pools.set(settings.clock, pool);
+  const timeouts = new Map<string, number>();
   return ({ id, address: text }, hello, owner) => {
     const address = parseAddress(text);
     if (typeof address === 'string') {
@@ -28,8 +29,13 @@ export function tcpDial(settings: TcpDialSettings): Dial {
     const credentials = settings.tls?.certificates.reload();
     const { handshakeTimeoutMs, keepAliveMs } = settings;
     const key = [id, text, handshakeTimeoutMs, keepAliveMs, credentials && credentialsKey(credentials)];
-    const target = { id, address, settings, credentials, activity: pool.activity };
-    return new PooledChannel(pool, { key: key.join(' '), target, hello, owner });
+    const timeoutsInARow = timeouts.get(text) ?? 0;
+    timeouts.delete(text);
+    const target = { id, address, settings, credentials, activity: pool.activity, timeoutsInARow };
+    const noteTimeouts = (count: number): void => {
+      if (count > 0) timeouts.set(text, count);
+    };
+    return new PooledChannel(pool, { key: key.join(' '), target, hello, owner, noteTimeouts });
   };
 }
 
@@ -41,6 +47,8 @@ interface DialRequest {
   readonly target: DialTarget;
   readonly hello: ClientHello;
   readonly owner: DialOwner;
+  /** Passes the `timeoutsInARow` of a connection that has ended on to the client's next one. */
+  noteTimeouts(count: number): void;
 }
 
 /** The connections of all clients that use one clock. */
@@ -126,7 +134,7 @@ class PooledChannel implements DialledChannel {
   }
 
   #openShared(): DialledChannel {
-    const { hello, owner } = this.#request;
+    const { hello, owner, noteTimeouts } = this.#request;
     const connection = this.#pool.connectionFor(this.#request);
     // An idle connection may be dead. Opening a channel has no timeout, so the keep-alive check must run.
     this.expectNews();
@@ -135,6 +143,7 @@ class PooledChannel implements DialledChannel {
       receive: (message) => owner.receive(message),
       refused: (refusal) => owner.refused?.(refusal),
       closed: (reason) => {
+        noteTimeouts(connection.timeoutsInARow);
         if (connection.needsFirstVersion && !this.#isClosed) this.#channel = this.#openSole(true);
         else owner.closed(reason);
       },
@@ -142,9 +151,9 @@ class PooledChannel implements DialledChannel {
   }
 
   #openSole(followsRefusal: boolean): DialledChannel {
-    const { key, target, hello, owner } = this.#request;
+    const { key, target, hello, owner, noteTimeouts } = this.#request;
     const { outdated } = this.#pool;
-    return new SoleConnection(target, hello, {
+    const connection: SoleConnection = new SoleConnection(target, hello, {
       opened: (welcome) => {
         if (followsRefusal) outdated.set(key, this);
         owner.opened(welcome);
@@ -152,9 +161,11 @@ class PooledChannel implements DialledChannel {
       receive: (message) => owner.receive(message),
       refused: (refusal) => owner.refused?.(refusal),
       closed: (reason) => {
+        noteTimeouts(connection.timeoutsInARow);
         if (outdated.get(key) === this) outdated.delete(key);
         owner.closed(reason);
       },
-    }).channel;
+    });
+    return connection.channel;
   }
 }

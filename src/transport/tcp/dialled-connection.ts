@@ -45,20 +45,30 @@ export interface DialTarget {
   /** The TLS options to connect with. Undefined if connections are not encrypted. */
   readonly credentials: LoadedTls | undefined;
   readonly activity: Activity;
+  /** The `timeoutsInARow` of the client's previous connection to this address. */
+  readonly timeoutsInARow: number;
 }
 
 /** A client's connection to a replica: the handshake and the keep-alive check of every protocol version. */
 abstract class DialledConnection {
   /** Whether the replica refused the connection because it speaks only protocol version 1001. */
   needsFirstVersion = false;
+  /**
+   * How many handshakes have timed out on an established TCP connection, counting this connection and those
+   * before it. Zero unless this connection has timed out.
+   */
+  timeoutsInARow = 0;
   protected isWelcomed = false;
   protected readonly socket: FramedSocket;
   readonly #id: NodeId;
   readonly #clock: Clock;
   readonly #keepAlive: KeepAlive;
-  readonly #timer: TimerHandle;
+  #timer: TimerHandle;
 
-  constructor({ id, address, settings, credentials, activity }: DialTarget, hello: Uint8Array) {
+  constructor(
+    { id, address, settings, credentials, activity, timeoutsInARow }: DialTarget,
+    hello: Uint8Array,
+  ) {
     const { clock, handshakeTimeoutMs } = settings;
     this.#id = id;
     this.#clock = clock;
@@ -80,8 +90,17 @@ abstract class DialledConnection {
       },
     });
     this.#keepAlive = new KeepAlive(this.socket, settings, activity);
+    // Node accepts one connection per event-loop turn, so at a busy replica a reconnect storm can wait in the
+    // kernel's queue for longer than the timeout. If every client then gave up and queued again, the replica would
+    // accept only abandoned connections for ever. So each timeout doubles the wait for an established connection.
+    const establishedMs = handshakeTimeoutMs * 2 ** Math.min(timeoutsInARow, DOUBLINGS_MAX);
+    const giveUp = (afterMs: number): void => {
+      this.timeoutsInARow = timeoutsInARow + (socket.connecting ? 0 : 1);
+      this.socket.destroy(`no response within ${afterMs} ms`);
+    };
     this.#timer = clock.setTimer(handshakeTimeoutMs, () => {
-      this.socket.destroy(`no response within ${handshakeTimeoutMs} ms`);
+      if (socket.connecting || timeoutsInARow === 0) giveUp(handshakeTimeoutMs);
+      else this.#timer = clock.setTimer(establishedMs - handshakeTimeoutMs, () => giveUp(establishedMs));
     });
   }
 
@@ -242,6 +261,7 @@ export class SoleConnection extends DialledConnection {
 }
 
 const progressFrame = encodeRecords([{ kind: recordKinds.progress, channel: 0, payload: new Uint8Array(0) }]);
+const DOUBLINGS_MAX = 3;
 const CHANNEL_ID_MAX = 2 ** 32 - 1;
 /**
  * The idle time before TCP keep-alive probes start, so that a NAT or firewall does not drop an unused

@@ -4,9 +4,10 @@ import type { Clock } from '../../platform/clock.ts';
 export const STARTS_PER_TURN_MAX = 8;
 
 /**
- * Starts TLS handshakes a few at a time, on the side that accepts them and in a process of many clients. If all connections of a reconnect storm started at once, they would
- * block the event loop for seconds, and advance in step until all of them time out. With pacing, heartbeats
- * and the handshakes that have started run between the new ones.
+ * Starts TLS handshakes a few at a time, on the side that accepts them and in a process of many clients. If all
+ * connections of a reconnect storm started at once, they would block the event loop for seconds, and advance in
+ * step until all of them time out. With pacing, heartbeats and the handshakes that have started run between the
+ * new ones.
  *
  * Hosts take turns, so that a flood from one cannot delay the others. Within a host the newest connection goes
  * first, because under overload the oldest would time out before its handshake finishes.

@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { type AddressInfo, createServer } from 'node:net';
+import { type AddressInfo, createServer, type Socket } from 'node:net';
 import { expect, it, onTestFinished } from 'vitest';
 import { nodeClock } from '../../../src/platform/node-clock.ts';
 import type { ClientChannel } from '../../../src/transport/client-channel.ts';
@@ -7,6 +7,8 @@ import { encodeClientWelcome } from '../../../src/transport/client-handshake.ts'
 import { encodeRecords, recordKinds } from '../../../src/transport/client-records.ts';
 import { encodeFrame } from '../../../src/transport/frame.ts';
 import { tcpDial } from '../../../src/transport/tcp/dial.ts';
+import { ManualClock } from '../../node/manual-clock.ts';
+import { TestChannel } from './client-world.ts';
 
 /** Starts a server that welcomes clients and then never sends anything. */
 async function openUnresponsive(id: string) {
@@ -43,4 +45,30 @@ it('a client that sends to only one replica pings all its connections, and so de
   await expect.poll(() => opened.length).toBe(2);
   opened[0]?.send(new Uint8Array([1]));
   expect(await Promise.all(ended)).toEqual(Array(2).fill('no keep-alive reply for 60 ms'));
+});
+
+it('a client waits longer after each timeout at a replica that is too busy to accept its connection', async () => {
+  const server = createServer().listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  onTestFinished(() => void server.close());
+  const replica = { id: 'a', address: `127.0.0.1:${(server.address() as AddressInfo).port}` };
+  const clock = new ManualClock();
+  const dial = tcpDial({ clock, tls: null, handshakeTimeoutMs: 5000, keepAliveMs: 2000 });
+  const attempt = async (onHello: (socket: Socket) => void): Promise<string | undefined> => {
+    const channel = new TestChannel(replica, 'g', dial);
+    const [socket] = (await once(server, 'connection')) as [Socket];
+    await once(socket, 'data');
+    onHello(socket.on('error', () => {}));
+    return (await channel.settled).closeReasons[0];
+  };
+  const ignore = (): void => clock.advance(3_600_000);
+  for (const ms of [5000, 10_000, 20_000, 40_000, 40_000])
+    expect(await attempt(ignore)).toBe(`no response within ${ms} ms`);
+  await attempt((socket) => socket.destroy());
+  expect(await attempt(ignore)).toBe('no response within 5000 ms');
+
+  // An address that does not complete the TCP handshake has no queue in which to wait.
+  const unconnected = new TestChannel(replica, 'g', dial);
+  ignore();
+  expect(unconnected.closeReasons).toEqual(['no response within 5000 ms']);
 });
