@@ -45,6 +45,8 @@ export class GroupRegistry {
   readonly #snapshots: SnapshotStorage;
   /** The registry's latest snapshot, or null if there is none. */
   #snapshot: SnapshotMeta | null;
+  /** Lets the storage delete the snapshot before the latest one. */
+  #releasePrevious: () => void = () => {};
   #hasChangedSinceSnapshot = false;
   /** The snapshot that is being written, or null if there is none. */
   #snapshotting: Promise<void> | null = null;
@@ -265,8 +267,19 @@ export class GroupRegistry {
     const content = Buffer.from(JSON.stringify(this.#records.all));
     this.#hasChangedSinceSnapshot = false;
     await this.#lastWrite;
-    this.#snapshot = await this.#snapshots.write(at, [content]);
-    if (before === null || before.index <= this.#log.recovered.floor.index) return;
+    // Without the hold, the storage would delete the previous snapshot as soon as the new one is written. If the
+    // previous one is lost already, the log must not be compacted up to it.
+    const release = before && (await this.#snapshots.hold(before).catch(() => null));
+    try {
+      this.#snapshot = await this.#snapshots.write(at, [content]);
+    } catch (error) {
+      release?.();
+      throw error;
+    }
+    if (before === null || release === null) return;
+    this.#releasePrevious();
+    this.#releasePrevious = release;
+    if (before.index <= this.#log.recovered.floor.index) return;
     const { index, term, configuration } = before;
     await this.#write({ entries: [], floor: { index, term, configuration } });
     this.#forgotten = this.#forgotten.filter((one) => one.index > index);
