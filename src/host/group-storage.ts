@@ -92,19 +92,20 @@ export class GroupStorage implements Storage {
    * A new group's log is named after the group and has the storage's incarnation, as a standalone node's does,
    * and its record exists only in memory until the group has a cluster id. Such a record can never be dropped
    * (see `GroupRegistry.forget`). So once a log has been retired on this storage, which shows that groups come
-   * and go, new groups get a log name and an incarnation of their own.
+   * and go, new groups get a log name and an incarnation of their own. Without `deleteLog` no record can be
+   * dropped, so such a storage gains nothing from that.
    */
   async #recordIn(instance: SharedInstance): Promise<LogRecord> {
-    const { registry, opened } = instance;
+    const { registry, opened, storage } = instance;
     const group = this.#group;
     const known = registry.find(group);
     if (known !== null) return known;
     const plain: LogRecord = { group, log: group, use: 'live', incarnation: null, clusterId: null };
     const isFree = !registry.isTaken(group);
     if (registry.mayBeUnregistered(group) || (isFree && opened.has(group))) return plain;
-    const isPlain = isFree && (group === DEFAULT_GROUP || !registry.hasRetired);
+    const needsOwnName = registry.hasRetired && storage.deleteLog !== undefined && group !== DEFAULT_GROUP;
     this.#isNew = true;
-    return isPlain ? plain : this.#newIncarnation(instance, { clusterId: null });
+    return isFree && !needsOwnName ? plain : this.#newIncarnation(instance, { clusterId: null });
   }
 
   async #newIncarnation(

@@ -58,7 +58,7 @@ export function assertValidHostOptions(options: RaftHostOptions): void {
 }
 
 /**
- * Checks that the group name is not reserved and that no host-level option is given. The node validates the
+ * Checks that the group name is given and not reserved, and that no host-level option is given. The node validates the
  * other options.
  *
  * @throws InvalidOptions
@@ -67,6 +67,8 @@ export function assertValidGroup(group: GroupId, options: object = {}): void {
   const problems = Object.keys(options)
     .filter((name) => name === 'group' || Object.hasOwn(KNOWN, name))
     .map((name) => `${name}: this option is shared by all groups of a host; pass it to RaftHost.open`);
+  // The node would take a missing name for `default`.
+  if (group === undefined) problems.push('group: expected the name of a group, found undefined');
   if (group === REGISTRY) problems.push(`group: ${REGISTRY} is reserved for the host's registry of groups`);
   if (problems.length > 0) throw new InvalidOptions(problems);
 }

@@ -148,6 +148,8 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
    * Closes this process's replica of a group if it is open, and permanently deletes its log, snapshots and
    * identity. Remove the replica from the group with `changeMembership` first; otherwise the others see it as
    * a member that is down. It can rejoin later as a new server.
+   *
+   * @throws StorageFailed if the disk fails. Call it again to finish the removal.
    */
   async remove(group: GroupId): Promise<void> {
     assertValidGroup(group);
@@ -224,10 +226,15 @@ export class RaftHost extends EventEmitter<RaftHostEvents> implements AsyncDispo
     // If closing the nodes already timed out on the shared storage or transport, that component is unlikely
     // to respond now either, so wait only briefly for it to close.
     const withinMs = this.#isResponsive ? CLOSE_WITHIN_MS : CLOSE_UNRESPONSIVE_WITHIN_MS;
-    await unsettledAfter(this.#platform.clock, withinMs, {
+    const { clock } = this.#platform;
+    // Removals get half of the time to delete their data. The next start deletes the rest, so that even a long
+    // queue of them does not keep the storage locked after `close` has resolved.
+    const removals = unsettledAfter(clock, withinMs / 2, {
+      all: Promise.allSettled(this.#removing.values()),
+    });
+    await unsettledAfter(clock, withinMs, {
       transport: this.#endpoint.close(),
-      // Let removals finish first, or their groups would keep their data.
-      storage: Promise.allSettled(this.#removing.values()).then(() => this.#storage.close()),
+      storage: removals.then(() => this.#storage.close()),
       opening: Promise.allSettled(this.#opening.values()),
     });
   }

@@ -1,6 +1,7 @@
 import type { GroupId } from '../raft/identity.ts';
 import type { StorageIdentity, StorageInstance } from '../storage/contract.ts';
 import type { StorageFailed } from '../storage/errors.ts';
+import type { LogRecord } from '../storage/log-records.ts';
 import type { GroupRegistry } from './group-registry.ts';
 
 /**
@@ -19,6 +20,8 @@ export class SharedInstance {
   readonly registry: GroupRegistry;
   /** The names of the logs that have been opened, and not deleted, since the storage was last opened. */
   readonly opened = new Set<GroupId>();
+  /** The logs that could not be deleted, each with the error. */
+  readonly undeleted = new Map<LogRecord, unknown>();
   /** The failure that requires every group to reopen the storage, or null if there has been none. */
   failure: StorageFailed | null = null;
   /** The open groups' callbacks for that failure. A promise would keep those of closed groups too. */

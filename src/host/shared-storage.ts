@@ -1,4 +1,5 @@
 import type { Clock } from '../platform/clock.ts';
+import { messageOf } from '../platform/thrown-value.ts';
 import type { GroupId, NodeId } from '../raft/identity.ts';
 import { emptyConfiguration } from '../raft/membership/configuration.ts';
 import type { Storage, StorageIdentity, StorageSpace } from '../storage/contract.ts';
@@ -62,7 +63,11 @@ export class SharedStorage {
     this.#onIdentity(identity);
   }
 
-  /** Deletes a group's data from this storage. The group's replica must not be open. */
+  /**
+   * Deletes a group's data from this storage. The group's replica must not be open.
+   *
+   * @throws StorageFailed if some of the data could not be deleted. Another call then tries again.
+   */
   async remove(group: GroupId): Promise<void> {
     const instance = await this.open();
     const { registry, storage } = instance;
@@ -73,7 +78,17 @@ export class SharedStorage {
       (group !== DEFAULT_GROUP && instance.opened.has(group) && !registry.isTaken(group));
     const unregistered: LogRecord = { group, log: group, use: 'live', incarnation: null, clusterId: null };
     const live = registry.find(group) ?? (hasUnregisteredLog ? unregistered : null);
+    const undeleted = (): LogRecord[] => [...instance.undeleted.keys()].filter((one) => one.group === group);
+    const retried = undeleted();
     await this.#retire(instance, [...(live === null ? [] : [live]), ...registry.quarantinedOf(group)]);
+    if (retried.length > 0) await this.clear(instance, retried);
+    const [left] = undeleted();
+    if (left === undefined) return;
+    const cause = instance.undeleted.get(left);
+    throw new StorageFailed(
+      `group ${group} is removed, but some of its data is left: ${messageOf(cause)}. To delete it, remove the group again.`,
+      { cause },
+    );
   }
 
   /** Deletes the log that was created for a group whose node then failed to open, unless it is in use. */
@@ -88,13 +103,17 @@ export class SharedStorage {
 
   /**
    * Deletes logs whose records durably say that they are no longer needed. A log that cannot be deleted now is
-   * tried again when the storage is reopened. Never rejects, and callers need not await the result.
+   * tried again by `remove`, or when the storage is reopened. Never rejects, and callers need not await the result.
    */
   clear(instance: SharedInstance, records: readonly LogRecord[]): Promise<void> {
     this.#clearing = this.#clearing.then(async () => {
       for (const record of records) {
         if (this.#isClosed || instance.failure !== null) return;
-        await clearLog(instance, record).catch(() => {});
+        instance.undeleted.delete(record);
+        await clearLog(instance, record).catch((error: unknown) => {
+          // A storage without `deleteLog` may be unable to empty a log at all, for example a damaged one.
+          if (instance.storage.deleteLog !== undefined) instance.undeleted.set(record, error);
+        });
       }
     });
     return this.#clearing;

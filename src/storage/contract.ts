@@ -86,8 +86,8 @@ export interface StorageInstance {
   openLog(group: GroupId, options?: OpenLogOptions): Promise<LogStorage>;
   /**
    * Releases a group's log that is no longer in use. Once its pending writes have settled, `openLog` can open
-   * it again, which counts as a restart and increments `identity.boot`. If this method is absent, each log
-   * can be opened only once per instance.
+   * it again, which counts as a restart: `identity.boot` must then be higher than it was when the log was
+   * closed. If this method is absent, each log can be opened only once per instance.
    */
   closeLog?(group: GroupId): Promise<void>;
   /**
@@ -98,6 +98,7 @@ export interface StorageInstance {
    * files that other logs share. `onErased` is called when nothing of the log remains and no crash can bring
    * any of it back; for a log that was never written, that is before the promise resolves. Until then the log
    * must not be opened, and `groups` must still list it after a restart, so that the caller can repeat the call.
+   * A log that was never written may be opened again even if the call failed.
    */
   deleteLog?(group: GroupId, onErased: () => void): Promise<void>;
   snapshots(group: GroupId): SnapshotStorage;

@@ -128,7 +128,9 @@ describe('the other groups of a host keep their storage when one group', () => {
     besideHealthyGroup(async ({ groups, breakDisk, settle }) => {
       const struck = await compacted(groups);
       breakDisk('remove', part);
-      await groups.remove('struck', struck);
+      const removal = groups.remove('struck', struck);
+      // The floor file is deleted later, in the background.
+      await (part === 'floor-struck' ? removal : expect(removal).rejects.toThrow(/EIO/));
       const other = await groups.create('other');
       for (let i = 0; i < 3; i += 1) await other.append('other', 4096);
       await settle();

@@ -48,8 +48,8 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
   /** The logs that are open, being opened or being deleted. */
   readonly #opened = new Set<GroupId>();
   readonly #logs = new Map<GroupId, GroupLog>();
-  /** Logs that were opened and then closed again by this instance. */
-  readonly #closedLogs = new Map<GroupId, GroupLog>();
+  /** Logs that were opened and then closed again by this instance, each with the boot number at the time. */
+  readonly #closedLogs = new Map<GroupId, ClosedLog>();
   #identityWriting: Promise<void> | null = null;
   readonly #scrub: Scrub;
   readonly #snapshots = new Map<GroupId, SnapshotFiles>();
@@ -162,7 +162,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     await log.idle();
     if (this.#logs.get(group) !== log) return;
     this.#logs.delete(group);
-    this.#closedLogs.set(group, log);
+    this.#closedLogs.set(group, { log, boot: this.#identity.boot });
     this.#opened.delete(group);
   }
 
@@ -180,19 +180,24 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
       marks.find(group).durableNumber > 0 ||
       found.of(group).length > 0;
     found.release(group);
-    let onGone = (): void => {};
-    const blocksGone = new Promise<void>((resolve) => {
-      onGone = resolve;
-    });
-    if (mayHaveBlocks) await shard.dropLog(group, onGone);
-    await this.#removeSnapshots(group);
     const erase = (): Promise<void> =>
       eraser.erase(group, () => {
         this.#opened.delete(group);
         onErased();
       });
-    if (mayHaveBlocks) blocksGone.then(erase);
-    else await erase();
+    if (!mayHaveBlocks) {
+      // A log that was never written cannot be left half deleted, so a failure must not block its name.
+      return this.#removeSnapshots(group)
+        .then(erase)
+        .finally(() => this.#opened.delete(group));
+    }
+    let onGone = (): void => {};
+    const blocksGone = new Promise<void>((resolve) => {
+      onGone = resolve;
+    });
+    await shard.dropLog(group, onGone);
+    await this.#removeSnapshots(group);
+    blocksGone.then(erase);
   }
 
   /** Starts reporting free disk space to the callback. Call it at most once. */
@@ -300,7 +305,7 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
   }
 
   logOf(group: GroupId): GroupLog | null {
-    return this.#logs.get(group) ?? this.#closedLogs.get(group) ?? null;
+    return this.#logs.get(group) ?? this.#closedLogs.get(group)?.log ?? null;
   }
 
   deadBelow(group: GroupId): number {
@@ -309,17 +314,23 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
 
   // ---- opening
 
-  async #reopenLog(log: GroupLog, { snapshot }: OpenLogOptions): Promise<GroupLog> {
+  async #reopenLog({ log, boot }: ClosedLog, { snapshot }: OpenLogOptions): Promise<GroupLog> {
     const { group } = log;
     // Before reopening a closed log, wait for its pending work, such as background copying of its entries out
     // of old segment files. Failing the old object keeps more such work from starting.
     log.failWith(new StorageFailed(`the log of group ${group} is closed`));
     await log.idle();
-    await this.#changeIdentity('the new boot number', (identity) => ({
-      ...identity,
-      boot: identity.boot + 1,
-    }));
+    await this.#raiseBootAbove(boot);
     return reopenGroupLog(this.#files().logs.shardOf(group).shard, log, snapshot);
+  }
+
+  /** Resolves once the durable boot number exceeds `boot`. One write serves all logs that were closed before it. */
+  async #raiseBootAbove(boot: number): Promise<void> {
+    while (this.#identity.boot <= boot) {
+      if (this.#failure !== null) throw this.#failure;
+      if (this.#identityWriting !== null) await this.#identityWriting.catch(() => {});
+      else await this.#changeIdentity('the new boot number', (identity) => ({ ...identity, boot: boot + 1 }));
+    }
   }
 
   /**
@@ -435,6 +446,11 @@ export class FileStorageInstance implements StorageInstance, ShardHost {
     if (this.#open === null) throw new Error('the storage is not open yet');
     return this.#open;
   }
+}
+
+interface ClosedLog {
+  readonly log: GroupLog;
+  readonly boot: number;
 }
 
 interface OpenFiles {
