@@ -74,6 +74,7 @@ test('the standard checkers have unique kebab-case names', () => {
     decodeResult: null,
     digestOf: () => null,
   }).map(({ name }) => name);
-  expect(new Set(names).size).toBe(14);
+  expect(names.length).toBeGreaterThan(0);
+  expect(new Set(names).size).toBe(names.length);
   for (const name of names) expect(name).toMatch(/^[a-z]+(-[a-z]+)*$/);
 });

@@ -155,7 +155,7 @@ describe('kontiki adopt', () => {
     expect(readdirSync(made)).toEqual(['m2']);
     const { out: all } = await kontiki('inspect', data);
     expect(all).toContain('group users (storage shard 0): clean');
-    expect(all).toContain('group orders, in log orders.2 (storage shard 0): clean');
+    expect(all).toMatch(/group orders, in log orders\.[0-9a-f]{16} \(storage shard 0\): clean/);
     expect(all).toContain('log orders (storage shard 0): leftover of the removed group orders');
     const { out: one } = await kontiki('inspect', data, '--group', 'users');
     expect(one).toContain('group users');
