@@ -146,8 +146,7 @@ export class FrameReader {
     const length = readUint32(bytes, 0);
     if (length > this.bodyBytesMax) {
       // The first record of a TLS connection starts with these two bytes.
-      const hint =
-        length >>> 16 === 0x1603 ? '; the other side may use TLS, so set the `tls` option on both sides' : '';
+      const hint = length >>> 16 === 0x1603 ? tlsHint : '';
       throw new MalformedFrame(`frame of ${length} bytes exceeds the limit of ${this.bodyBytesMax}${hint}`);
     }
     return frameHeadBytes + length;
@@ -196,3 +195,6 @@ function checksum(bodyLength: number, body: Uint8Array): number {
 }
 
 const lengthBytes = new Uint8Array(4);
+
+/** Ends the reason of a malformed frame that looks like the start of a TLS connection. */
+export const tlsHint = '; the other side may use TLS, so set the `tls` option on both sides';

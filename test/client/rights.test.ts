@@ -43,6 +43,15 @@ describe('client authentication over TLS', () => {
     expect(node.status()).toMatchObject({ sessions: 0, newcomers: [] });
   });
 
+  it('a client with a certificate fails early if the replica does not use TLS', async () => {
+    await cluster.openAlone('n1');
+    const client = cluster.connect({ tls: certificateOf('client'), requestTimeoutMs: 3000 });
+    await expect(client.propose(5)).rejects.toMatchObject({
+      reason: 'not-trusted',
+      message: expect.stringContaining('set the `tls` option on both sides'),
+    });
+  });
+
   it("a client refuses a replica that presents another replica's certificate", async () => {
     await cluster.openAlone('n1', { tls: certificateOf('n2') });
     const client = cluster.connect({ tls: certificateOf('client'), reconnect: { fromMs: 1, toMs: 5 } });

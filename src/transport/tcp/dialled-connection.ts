@@ -24,7 +24,7 @@ import { FramedSocket } from './framed-socket.ts';
 import { type Activity, KeepAlive, Receipts } from './keep-alive.ts';
 import { type Net, openSocket } from './open-socket.ts';
 import { messageHeadBytes, SoleChannel } from './sole-channel.ts';
-import { CertificateRefused, type TlsLinks } from './tls.ts';
+import { CertificateRefused, isPlaintextPeer, type TlsLinks } from './tls.ts';
 import type { LoadedTls } from './tls-options.ts';
 
 export interface TcpDialSettings {
@@ -77,6 +77,7 @@ abstract class DialledConnection {
     socket.setKeepAlive(true, KEEP_ALIVE_AFTER_MS);
     socket.once('error', (error) => {
       if (error instanceof CertificateRefused) this.onRefused(error.refusal);
+      else if (!this.isWelcomed && isPlaintextPeer(error)) this.onRefused('not-trusted');
     });
     this.socket = new FramedSocket(socket, newCounters(), {
       onFrame: (body) => this.#onFrame(body),

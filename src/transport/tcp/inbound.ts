@@ -11,7 +11,7 @@ import {
 } from '../client-handshake.ts';
 import type { HandshakeRefusal, TransportIdentity } from '../contract.ts';
 import { MalformedFrame } from '../errors.ts';
-import { encodeFrame } from '../frame.ts';
+import { encodeFrame, tlsHint } from '../frame.ts';
 import {
   checkHello,
   decodeHello,
@@ -248,7 +248,11 @@ export class TcpInbound {
 
   #onMalformed(reason: string): void {
     if (!this.#isWelcomed) {
-      this.refuse('not-kontiki', `not a Kontiki handshake: ${reason}`);
+      const refusal = { reason: 'not-kontiki', message: `not a Kontiki handshake: ${reason}` } as const;
+      // A TLS dialler cannot read the refusal, but plaintext shows it the cause, and a hang-up would not.
+      if (reason.endsWith(tlsHint) && !this.#refused)
+        this.#sendRefusal(null, refusal, encodeRefusal(refusal));
+      else this.refuse(refusal.reason, refusal.message);
       return;
     }
     this.#reportBadFrame(reason);

@@ -195,11 +195,16 @@ const CLOSED_BY_DIALLER =
 
 const isHangUp = (error: Error): boolean => ['ECONNRESET', 'EPIPE'].includes(codeOf(error) ?? '');
 
+/** Whether a TLS handshake failed because the other side's bytes are not TLS records. */
+export const isPlaintextPeer = (error: Error): boolean =>
+  ['ERR_SSL_WRONG_VERSION_NUMBER', 'ERR_SSL_PACKET_LENGTH_TOO_LONG'].includes(codeOf(error) ?? '');
+
 /** Explains an error that occurred before the TLS handshake finished. */
 export function handshakeFailure(error: Error): string {
   if (isHangUp(error)) {
     return 'the other side closed the connection during the TLS handshake: it may not have the `tls` option, or be overloaded';
   }
+  if (isPlaintextPeer(error)) return 'the other side does not use TLS: set the `tls` option on both sides';
   // The message of an OpenSSL error includes addresses and source files, but its `reason` is readable.
   const { reason } = error as { readonly reason?: unknown };
   if (typeof reason !== 'string') return messageOf(error);

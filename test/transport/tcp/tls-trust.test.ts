@@ -106,7 +106,7 @@ describe('a refusal names its cause', () => {
 
   it('on both ends, when a replica with TLS dials one without', async () => {
     const [n1, n2] = [await world.open('n1', { tls: n1Tls }), await world.open('n2')];
-    expect(await outcomeOf(n1, n2)).toContain('it may not have the `tls` option');
+    expect(await outcomeOf(n1, n2)).toContain('the other side does not use TLS');
     expect((await n2.waitForEvent('refused')).message).toContain('the other side may use TLS');
   });
 
