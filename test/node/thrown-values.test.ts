@@ -1,6 +1,7 @@
 import { pino } from 'pino';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { connect } from '../../src/client/index.ts';
+import { Closed, NotLeader, OutcomeUnknown, Overloaded, ReadFailed } from '../../src/index.ts';
 import { onUnhandledEvent } from '../../src/node/observing/unhandled-events.ts';
 import { thrownValues } from '../platform/thrown-values.ts';
 import { Nodes, next, type Options, Total } from './nodes.ts';
@@ -49,7 +50,10 @@ describe.each(thrownValues)('user code throws %s', (_name, create, text) => {
     });
     const failure = await client.read(null).then(null, (error: Error) => [error.name, error.message]);
     expect(failure).toEqual(['ReadFailed', expect.stringMatching(text)]);
-    await expect(client.propose(1)).rejects.toMatchObject({ reason: 'result-dropped' });
+    await expect(client.propose(1)).rejects.toMatchObject({
+      reason: 'result-dropped',
+      message: expect.stringMatching(/its result cannot be encoded: \S/),
+    });
     expect(await node.snapshot().then(null, () => 'rejected')).toBe('rejected');
     expect(await node.propose(1)).toBe(2);
     expect(lines.map((line) => JSON.parse(line).msg)).toEqual([
@@ -66,3 +70,34 @@ describe.each(thrownValues)('user code throws %s', (_name, create, text) => {
     emitWarning.mockRestore();
   });
 });
+
+describe.each([
+  ['throws', raise],
+  ['rejects with', (error: Error) => Promise.reject(error) as never],
+])("a query that calls another group %s that group's error", (_name, fail) => {
+  it.each([
+    [new Closed(), 'query-failed'],
+    [new NotLeader(null), 'query-failed'],
+    [new OutcomeUnknown('no answer'), 'query-failed'],
+    [new ReadFailed('too old', { reason: 'behind' }), 'query-failed'],
+    [new ReadFailed('restored', { reason: 'cluster-changed' }), 'query-failed'],
+    [new Overloaded('pending-requests', 'busy'), 'pending-requests'],
+  ])('%s: the query runs once, and the client gets the reason %s', async (error, reason) => {
+    const query = vi.fn(() => fail(error));
+    await open({ query });
+    await using client = connect({
+      members: [{ id: 'a', address: 'a' }],
+      platform: { dial: nodes.network.dial },
+      requestTimeoutMs: 2000,
+    });
+    await expect(client.read(null)).rejects.toMatchObject({
+      reason,
+      message: expect.stringContaining(error.message),
+    });
+    expect(query).toHaveBeenCalledOnce();
+  });
+});
+
+function raise(error: Error): never {
+  throw error;
+}

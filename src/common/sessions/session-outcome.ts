@@ -19,6 +19,8 @@ export type SessionOutcome =
        * exactly.
        */
       readonly isLoose?: boolean;
+      /** The codec's error message, if it could not encode the result. */
+      readonly whyNotEncoded?: string | undefined;
       /** True if the result contains a class instance, which `result` holds as plain data. */
       readonly lostClass?: boolean;
       readonly answer: ApplyOutcome;

@@ -5,7 +5,14 @@ import {
 } from '../../common/client-protocol/client-answer.ts';
 import { isSerializableError } from '../../common/client-protocol/client-failure.ts';
 import { type ClientRequest, decodeClientRequest } from '../../common/client-protocol/client-request.ts';
-import { NotLeader, Overloaded, ProposalDropped, ReadFailed } from '../../common/errors.ts';
+import {
+  InvalidOptions,
+  NotLeader,
+  Overloaded,
+  ProposalDropped,
+  ReadFailed,
+  TooStale,
+} from '../../common/errors.ts';
 import { SignalWatchers } from '../../common/requests/abort-signal.ts';
 import { AwaitingCaller, type Caller } from '../../common/requests/caller.ts';
 import type { ProposeOptions } from '../../common/requests/request.ts';
@@ -127,7 +134,7 @@ export class ServedClient implements ChannelOwner {
     try {
       return { kind: 'answered', payload: this.#node.answers.encode(answer) };
     } catch (error) {
-      return readFailure(error);
+      return queryFailure(error);
     }
   }
 
@@ -195,20 +202,20 @@ export class ServedClient implements ChannelOwner {
     accepted: AcceptedRequest,
   ): void {
     const { consistency, maxStalenessMs, query } = request;
+    const recipient = new ServedRead(this, accepted);
     const options = {
       timeoutMs,
       signal,
       appliedIndexMin,
       consistency: consistency ?? undefined,
       maxStalenessMs: maxStalenessMs ?? undefined,
-      recipient: new ServedRead(this, accepted),
+      recipient,
     };
-    const onFailed = (error: unknown): void => this.finish(accepted, readFailure(error));
     try {
       const { api, queries } = this.#node;
-      api.read(queries.decode(query), options).catch(onFailed);
+      api.read(queries.decode(query), options).catch((error: unknown) => recipient.onFailed(error));
     } catch (error) {
-      onFailed(error);
+      this.finish(accepted, queryFailure(error));
     }
   }
 
@@ -243,9 +250,13 @@ const tooLarge = ({ kind }: RequestOutcome, why: string): RequestOutcome =>
     ? { kind: 'refused', reason: 'result-dropped', why }
     : failed(new ReadFailed(why, { reason: 'too-large' }));
 
-const readFailure = (error: unknown): RequestOutcome =>
+/**
+ * Converts what `query` or a codec threw. That can be the error of another node or client, which the client
+ * must not take for this replica's: it would retry after `Closed`, or report `cluster-changed`.
+ */
+const queryFailure = (error: unknown): RequestOutcome =>
   failed(
-    isSerializableError(error)
+    isInstance(error, Overloaded) || isInstance(error, TooStale) || isInstance(error, InvalidOptions)
       ? error
       : new ReadFailed(`the query failed: ${messageOf(error)}`, { reason: 'query-failed' }),
   );
@@ -268,6 +279,7 @@ interface DeferredCommand {
 class ServedRead implements ReadRecipient {
   readonly #client: ServedClient;
   readonly #accepted: AcceptedRequest;
+  #hasQueryThrown = false;
 
   constructor(client: ServedClient, accepted: AcceptedRequest) {
     this.#client = client;
@@ -280,6 +292,15 @@ class ServedRead implements ReadRecipient {
 
   onPending(): void {
     this.#client.pacer.onStarted();
+  }
+
+  onQueryThrew(): void {
+    this.#hasQueryThrown = true;
+  }
+
+  onFailed(error: unknown): void {
+    const isReplicaError = !this.#hasQueryThrown && isSerializableError(error);
+    this.#client.finish(this.#accepted, isReplicaError ? failed(error) : queryFailure(error));
   }
 
   onAnswer(answer: unknown): void {
@@ -328,8 +349,14 @@ class ServedCommand implements Caller<SessionOutcome> {
 function outcomeOf(outcome: SessionOutcome): RequestOutcome {
   switch (outcome.kind) {
     case 'executed': {
-      const { result, answer, isLoose = false } = outcome;
-      if (result === null || isLoose) return resultDropped;
+      const { result, answer, whyNotEncoded } = outcome;
+      if (whyNotEncoded !== undefined)
+        return {
+          kind: 'refused',
+          reason: 'result-dropped',
+          why: `its result cannot be encoded: ${whyNotEncoded}`,
+        };
+      if (result === null) return resultDropped;
       return { kind: 'applied', isRefusal: answer.kind === 'refusal', payload: result };
     }
     case 'repeated':

@@ -43,6 +43,8 @@ export interface ReadRecipient {
   readonly isBusy: boolean;
   /** Called when the query has returned a promise. */
   onPending(): void;
+  /** Called before the read fails with what the query threw or rejected with. */
+  onQueryThrew(): void;
   /** Called as soon as the answer exists, before the next query runs. Must not throw. */
   onAnswer(answer: unknown): void;
 }
@@ -87,6 +89,12 @@ export class QueuedRead<Query, Answer> implements RequestOwner<Answer> {
 
   giveUp(_inLog: boolean, why: string, interruption: Interruption): ReadFailed {
     return new ReadFailed(`the read did not finish: ${why}; ${this.#owner.whyWaiting(this)}`, interruption);
+  }
+
+  /** Fails the read with what its query threw or rejected with. */
+  failInQuery(error: unknown): void {
+    if (!this.request.settled) this.recipient?.onQueryThrew();
+    this.request.fail(error);
   }
 
   onSucceeded(answer: Answer): void {

@@ -396,13 +396,13 @@ export class ReadQueue<Query, Answer> {
         read.recipient?.onPending();
         answer.then(
           (value) => request.succeed(value),
-          (error: unknown) => request.fail(error),
+          (error: unknown) => read.failInQuery(error),
         );
       } else {
         request.succeed(answer);
       }
     } catch (error) {
-      request.fail(error);
+      read.failInQuery(error);
     }
   }
 }

@@ -4,7 +4,7 @@ import { encodeBareRefusal, encodeRefusal } from '../../common/sessions/kept-ref
 import type { SessionOutcome } from '../../common/sessions/session-outcome.ts';
 import { parseSessionRecord } from '../../common/sessions/session-record.ts';
 import { isPromiseLike } from '../../platform/promise-like.ts';
-import { asError } from '../../platform/thrown-value.ts';
+import { asError, messageOf } from '../../platform/thrown-value.ts';
 import type { Index, SessionEntry } from '../../raft/log/entry.ts';
 import type { SnapshotContent } from '../snapshots/snapshot-content.ts';
 import type { ChunkReader } from './chunk-reader.ts';
@@ -76,14 +76,18 @@ export class AppliedSessions {
     const kept = this.#encode(index, answer);
     verdict.keep(kept);
     const lostClass = answer.kind === 'result' && this.#results.lostClass?.() === true;
-    return { kind: 'executed', result: kept.bytes, isLoose: kept.isLoose, lostClass, answer };
+    const { bytes: result, isLoose, whyNotEncoded } = kept;
+    return { kind: 'executed', result, isLoose, whyNotEncoded, lostClass, answer };
   }
 
   /**
    * Encodes a command's result for retries. The command has already been applied, so an encoding failure is
    * not fatal: the original caller still gets the result, and only retries are affected.
    */
-  #encode(index: Index, answer: ApplyOutcome): KeptAnswer & { readonly isLoose: boolean } {
+  #encode(
+    index: Index,
+    answer: ApplyOutcome,
+  ): KeptAnswer & { readonly isLoose: boolean; readonly whyNotEncoded?: string } {
     const isRefusal = answer.kind === 'refusal';
     try {
       const bytes = isRefusal ? encodeRefusal(answer.error) : this.#results.encode(answer.value);
@@ -92,7 +96,12 @@ export class AppliedSessions {
       if (!this.#notKeptReported) this.#notKept(index, asError(error));
       this.#notKeptReported = true;
       if (isRefusal) return { bytes: encodeBareRefusal(answer.error), isRefusal, isLoose: false };
-      return { bytes: this.#lossyBytes(answer.value), isRefusal, isLoose: true };
+      return {
+        bytes: this.#lossyBytes(answer.value),
+        isRefusal,
+        isLoose: true,
+        whyNotEncoded: messageOf(error),
+      };
     }
   }
 
