@@ -7,8 +7,8 @@ import type { StateMachine } from '../../../src/node/state-machine.ts';
 import type { GroupId, Incarnation, NodeId } from '../../../src/raft/identity.ts';
 import { StorageRefused } from '../../../src/storage/errors.ts';
 import { fileStorage } from '../../../src/storage/index.ts';
+import { REGISTRY } from '../../../src/storage/log-records.ts';
 import type { HostUsage } from '../../checkers/hosts/hosts-at-rest.ts';
-import { groupOfLog, logOfPath } from '../../checkers/hosts/log-files.ts';
 import { healAll } from '../../faults/active-fault.ts';
 import { idsUpTo } from '../../scenario/checks/membership-checks.ts';
 import type {
@@ -31,10 +31,11 @@ import { SimulatedProcess } from './engine/process.ts';
 import type { RangeUs, SimulatedRandom } from './engine/random.ts';
 import type { Simulation } from './engine/simulation.ts';
 import { simulatedWork } from './engine/work.ts';
-import { GroupFaults, withGroupFaults } from './group-faults.ts';
+import { MachineGroups } from './machine-groups.ts';
 import type { SimulatedNetwork } from './network/network.ts';
 import { simulatedTransport } from './network/transport.ts';
 import { firstGroup, Program, type ProgramGroup } from './program.ts';
+import { startupOptions } from './startup-options.ts';
 import { StateMachineFaults } from './state-machine-faults.ts';
 
 export interface MachineOptions<Command, Result, Query, Answer> extends MachineHooks {
@@ -97,13 +98,11 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
   readonly clock: SimulatedClock;
   readonly device: SimulatedDevice;
   readonly stateMachineFaults: StateMachineFaults;
+  readonly groups: MachineGroups;
   readonly #options: MachineOptions<Command, Result, Query, Answer>;
   readonly #rotRandom: SimulatedRandom;
   readonly #disk: SimulatedDisk;
   readonly #databases: SimulatedDatabases;
-  readonly #groupFaults: ReadonlyMap<GroupId, GroupFaults>;
-  /** The logs that had a snapshot folder when the removal of their group was requested. */
-  readonly #removedLogs = new Set<string>();
   /** The number of disk operations that had failed when the current process started. */
   #failedBeforeStart = 0;
   #hasClockJumped = false;
@@ -151,8 +150,8 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
     });
     this.#disk = new SimulatedDisk(this.device);
     this.#databases = new SimulatedDatabases(this.device, this.#disk);
-    const groups = [firstGroup, ...(options.groups ?? []).map((group) => group.name)];
-    this.#groupFaults = new Map(groups.map((group) => [group, new GroupFaults()]));
+    const others = (options.groups ?? []).map((group) => group.name);
+    this.groups = new MachineGroups([firstGroup, ...others], this.#disk);
   }
 
   /** The running replica. Null while the process is down or its storage is being opened. */
@@ -162,19 +161,6 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
 
   nodeOf(group: GroupId): RaftNode<Command, Result, Query, Answer> | null {
     return this.#program?.node(group) ?? null;
-  }
-
-  groupFaults(group: GroupId): GroupFaults {
-    const faults = this.#groupFaults.get(group);
-    if (faults === undefined) throw new RangeError(`there is no group ${group}`);
-    return faults;
-  }
-
-  /** Asks the machine's program to remove a group from its host, and calls `onRemoved` once it has. */
-  removeGroup(group: GroupId, onRemoved: () => void): void {
-    for (const log of this.#paths.flatMap((path) => logOfPath(path) ?? []))
-      if (groupOfLog(log) === group) this.#removedLogs.add(log);
-    this.groupFaults(group).remove(onRemoved);
   }
 
   /** Whether the program has closed this group's replica while it keeps the others running. */
@@ -187,7 +173,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
    * this group's files.
    */
   hadStorageFault(group: GroupId): boolean {
-    const ownFailures = this.#groupFaults.get(group)?.failedOperations ?? 0;
+    const ownFailures = group === REGISTRY ? 0 : this.groups.faultsOf(group).failedOperations;
     return this.hasRotted || this.device.failedOperations > this.#failedBeforeStart || ownFailures > 0;
   }
 
@@ -204,14 +190,9 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
     return {
       groups: [...(this.#program?.host?.nodes.keys() ?? [])],
       timers: this.#process === null ? 0 : this.clock.timersOf(this.#process),
-      paths: this.#paths,
-      removedLogs: this.#removedLogs,
+      paths: this.groups.paths,
+      removedLogs: this.groups.removedLogs,
     };
-  }
-
-  get #paths(): string[] {
-    const { folders, files } = this.#disk.copy();
-    return [...folders, ...files.map(([path]) => path)];
   }
 
   get running(): boolean {
@@ -229,7 +210,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
   healthyIncarnationIn(group: GroupId): string | null {
     const isHealthy =
       this.running && this.device.isHealthy && this.clock.runsAtTrueRate && this.stateMachineFaults.isHealthy;
-    if (!isHealthy || !this.groupFaults(group).isHealthy) return null;
+    if (!isHealthy || !this.groups.faultsOf(group).isHealthy) return null;
     const known = this.#intactIncarnations.get(group);
     if (known !== undefined) return known;
     const status = this.nodeOf(group)?.status();
@@ -263,11 +244,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
     this.#process = process;
     const failuresBefore = this.#injectedFailures;
     this.#failedBeforeStart = this.device.failedOperations;
-    for (const [group, faults] of this.#groupFaults) {
-      faults.failedOperations = 0;
-      faults.onChange = () =>
-        process.deliver(`${process.name} manages ${group}`, 'input', () => this.#program?.reconcile(group));
-    }
+    this.groups.attach(process, (group) => this.#program?.reconcile(group));
     this.#program = new Program({
       shared: this.#sharedOptions(process),
       groups: this.#groupOptions(process),
@@ -341,7 +318,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
    */
   wipeDisk(): void {
     this.#disk.wipe();
-    this.#removedLogs.clear();
+    this.groups.removedLogs.clear();
     this.#databases.wipe();
   }
 
@@ -450,33 +427,15 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
     });
   }
 
-  /**
-   * Returns the `bootstrap` or `join` option for one Raft group's replica on this machine.
-   *
-   * @param bootstrapPosition - The index, among the initial members, of the one that creates the group. The
-   *   other members wait for it.
-   */
-  #startupOptions(
-    bootstrapPosition: number,
-    isRecreated: boolean,
-  ): Pick<GroupOptions<Command, Result, Query, Answer>, 'bootstrap' | 'join'> {
+  #flagsOf(group: GroupOnMachines<Command, Result, Query, Answer>): StartupFlags {
     this.#flags ??= this.#getFlags();
-    const at = (id: NodeId): { id: NodeId; address: string } => ({
-      id,
-      address: id === this.id ? this.address : id,
-    });
-    const flags = isRecreated ? { members: idsUpTo(this.#options.cluster.replicas) } : this.#flags;
-    if (!('members' in flags)) return { join: { seeds: flags.seeds.map(at) } };
-    const members = flags.members.map(at);
-    const first = bootstrapPosition % members.length;
-    return { bootstrap: { members: [...members.slice(first), ...members.slice(0, first)] } };
+    return group.isRecreated() ? { members: idsUpTo(this.#options.cluster.replicas) } : this.#flags;
   }
 
   #sharedOptions(process: SimulatedProcess): RaftHostOptions {
     const { simulation, network, id, cluster } = this.#options;
     const random = simulation.random.stream(process.name);
     const clock = this.clock.forProcess(process);
-    const disk = this.#disk.forProcess(process);
     return {
       id,
       platform: { clock, random: random.stream('node') },
@@ -486,7 +445,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
         platform: {
           clock,
           random: random.stream('storage'),
-          disk: this.#groupFaults.size > 1 ? withGroupFaults(disk, process, this.#groupFaults) : disk,
+          disk: this.groups.diskFor(process),
           work: simulatedWork(process, random.stream('work')),
           openDatabase: this.#databases.forProcess(process),
         },
@@ -514,7 +473,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
         const options = (): GroupOptions<Command, Result, Query, Answer> => ({
           stateMachine: this.stateMachineFaults.wrap(group.stateMachine(this.name), process),
           codec,
-          ...this.#startupOptions(position, group.isRecreated()),
+          ...startupOptions(this, this.#flagsOf(group), position),
           serveClients: servesClients,
           ...nodeSettings(cluster),
           observer: (observation) => {
@@ -523,7 +482,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
             group.observe(this.name, observation);
           },
         });
-        return [group.name, { options, faults: this.groupFaults(group.name) }];
+        return [group.name, { options, faults: this.groups.faultsOf(group.name) }];
       }),
     );
   }

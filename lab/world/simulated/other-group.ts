@@ -104,7 +104,7 @@ export class OtherGroup implements GroupUnderTest {
 
   #remove(id: NodeId, onRemoved: () => void): void {
     const { cluster } = this.#options;
-    cluster.machine(id).removeGroup(this.name, () => {
+    cluster.machine(id).groups.remove(this.name, () => {
       // To the group's checkers, a removed replica is one whose disk was wiped.
       this.observe({ atMs: cluster.nowMs, replica: id, kind: 'wiped' });
       onRemoved();
@@ -126,6 +126,6 @@ export class OtherGroup implements GroupUnderTest {
   }
 
   #faultsOn(id: NodeId): GroupFaults {
-    return this.#options.cluster.machine(id).groupFaults(this.name);
+    return this.#options.cluster.machine(id).groups.faultsOf(this.name);
   }
 }

@@ -102,7 +102,7 @@ describe('a fault of one group', () => {
     expect(groups[1]?.clients.history.operations[0]?.calledAtMs).toBeGreaterThan(
       run.outcome.injections[0]?.healedAtMs ?? Number.NaN,
     );
-    expect(stage.cluster.machine('n1').groupFaults('g3').failedOperations).toBeGreaterThan(2);
+    expect(stage.cluster.machine('n1').groups.faultsOf('g3').failedOperations).toBeGreaterThan(2);
   });
 
   it.each([
