@@ -54,11 +54,13 @@ export function isSerializableError(error: unknown): error is KontikiError {
  */
 export function failureOf(error: unknown): Failure {
   const isKnown = isSerializableError(error);
+  // A query can throw a `TooStale` of its own, with a bound that the protocol cannot encode.
+  const provenMs = isInstance(error, TooStale) ? error.provenMs : null;
   return {
     code: isKnown ? error.code : new OutcomeUnknown('').code,
     message: messageOf(error),
     reason: isKnown && 'reason' in error && typeof error.reason === 'string' ? error.reason : '',
-    provenMs: isInstance(error, TooStale) ? error.provenMs : null,
+    provenMs: provenMs !== null && Number.isFinite(provenMs) && provenMs >= 0 ? provenMs : null,
   };
 }
 

@@ -132,3 +132,11 @@ it.each([
   expect(arrived).toBeInstanceOf(KontikiError);
   expect(arrived).toMatchObject({ name: error.name, code: error.code, message: error.message, ...fields });
 });
+
+it.each([Number.NaN, -1, Number.POSITIVE_INFINITY])(
+  'a TooStale bound of %d is sent as unknown',
+  (provenMs) => {
+    const answer = { kind: 'failed', id: 1, failure: failureOf(new TooStale(1, provenMs)) } as const;
+    expect(decodeClientAnswer(encodeClientAnswer(answer))).toMatchObject({ failure: { provenMs: null } });
+  },
+);
