@@ -6,6 +6,7 @@ import { hasExternalClients } from '../workload/external-clients.ts';
 import type { History } from '../workload/history.ts';
 import type { KvCommand } from '../workload/kv.ts';
 import type { Checker } from './checker.ts';
+import { MonotonicReads } from './history/monotonic-reads.ts';
 import { LogBounded } from './liveness/log-bounded.ts';
 import { MemoryBounded } from './liveness/memory-bounded.ts';
 import { CoreInvariants } from './raft/core-invariants.ts';
@@ -20,13 +21,15 @@ const codec = msgpackCodec<KvCommand>();
 
 /** Creates the checkers for a scenario that need the observations from all machines of the cluster. */
 export function clusterCheckers(
-  { cluster, timeline, workload }: Scenario,
+  { cluster, network, timeline, workload }: Scenario,
   history: History,
   digestOf: (machine: NodeId) => StateDigest | null,
 ): Checker[] {
   const { clockDriftPerMille } = cluster;
   const hasSessions = workload.sessions || hasExternalClients(workload);
   const isDriftWithinBound = clockDriftPerMille !== null && staysWithinDrift(timeline, clockDriftPerMille);
+  // Protocol version 1001 cannot tell a replica what the client has seen, so local reads may go backwards.
+  const hasOldClients = (network.tcp?.oldClientsPerMille ?? 0) > 0;
   return [
     // The check that only one cluster is bootstrapped comes first, so that its violation is the one
     // reported: if two clusters exist, any other violation is only a consequence of that.
@@ -36,7 +39,7 @@ export function clusterCheckers(
       decodeCommand: (payload) => codec.decode(payload),
       decodeResult: hasSessions ? (result) => codec.decode(result) : null,
       digestOf,
-    }),
+    }).filter((checker) => !(hasOldClients && checker instanceof MonotonicReads)),
     new DeposedLeaders(),
     ...(isDriftWithinBound ? [new LeaseExclusive()] : []),
   ];

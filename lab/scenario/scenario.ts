@@ -1,4 +1,5 @@
 import type { NodeId } from '../../src/raft/identity.ts';
+import type { TcpSpec } from './tcp-spec.ts';
 
 /** A validated scenario with its defaults filled in. Times are in milliseconds. */
 export interface Scenario {
@@ -101,6 +102,8 @@ export interface NetworkSpec {
   readonly duplicatePerMille: number;
   /** The bandwidth of each link. Null or undefined means no limit. */
   readonly bytesPerSecond?: number | null;
+  /** If set, the simulator runs the production TCP transport. */
+  readonly tcp?: TcpSpec;
 }
 
 export interface DiskSpec {

@@ -1,6 +1,7 @@
 import { z } from 'zod';
 import { step } from './fault-settings.ts';
 import { duration, durationRange, flag, integer, keyword, percentage, section, size } from './settings.ts';
+import { tcp } from './tcp-settings.ts';
 
 export const clusterSettings = {
   replicas: integer(1, 15)
@@ -131,6 +132,7 @@ export const networkSettings = {
   loss: percentage().prefault('0%').describe('The percentage of messages that are dropped.'),
   duplicate: percentage().prefault('0%').describe('The percentage of messages that are duplicated.'),
   bandwidth: size('1B').optional().describe('The bandwidth of each link, per second. Default: no limit.'),
+  tcp,
 };
 
 export const workloadSettings = {
@@ -208,7 +210,8 @@ export const sections = {
     .describe('The replicas and their configuration.'),
 
   network: section(networkSettings)
-    .transform(({ latency, loss, duplicate, bandwidth }) => ({
+    .transform(({ latency, loss, duplicate, bandwidth, tcp }) => ({
+      ...(tcp && { tcp }),
       latency,
       lossPerMille: loss,
       duplicatePerMille: duplicate,

@@ -7,7 +7,7 @@ import type { Scenario } from '../scenario/scenario.ts';
  */
 const OPERATION_INTERVAL_TIMEOUTS = 6;
 const OPERATION_INTERVAL_MIN_MS = 1_500;
-/** The time allowed for the queue of a link with limited bandwidth to drain. */
+/** The time allowed for the queue of a link with limited bandwidth to drain, or for TCP to retransmit. */
 const QUEUE_DELAY_MS = 3_000;
 
 /** Returns the name of one of the Raft groups after the first. Groups are numbered from 0. */
@@ -49,7 +49,8 @@ function withoutBoundsOnOutages(scenario: Scenario): Scenario {
 /** Returns the longest time for which a message can be in flight during the scenario. */
 export function messageDelayMaxMs({ network, timeline }: Scenario): number {
   const links = [network, ...timeline.flatMap(({ fault }) => (fault.kind === 'network' ? [fault] : []))];
-  const isLimited = links.some(({ bytesPerSecond }) => (bytesPerSecond ?? null) !== null);
+  const isLimited =
+    network.tcp !== undefined || links.some(({ bytesPerSecond }) => (bytesPerSecond ?? null) !== null);
   return Math.max(...links.map(({ latency }) => latency?.toMs ?? 0)) + (isLimited ? QUEUE_DELAY_MS : 0);
 }
 
@@ -61,6 +62,7 @@ export function isBaselineCalm({ cluster, network, disk, workload }: Scenario): 
   const { fromMs } = cluster.electionTimeout;
   return (
     network.lossPerMille === 0 &&
+    (network.tcp?.resetsPerMille ?? 0) === 0 &&
     (network.bytesPerSecond ?? null) === null &&
     2 * (cluster.heartbeatMs + network.latency.toMs) < fromMs &&
     disk.latency.toMs * 10 <= fromMs &&

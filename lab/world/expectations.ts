@@ -7,13 +7,19 @@ import type { Fault, Scenario } from '../scenario/scenario.ts';
 import { Cluster } from './cluster.ts';
 
 export const staleRead = 'stale-read';
+export const connectionsBounded = 'connections-bounded';
+export const framesIntact = 'frames-intact';
 export const eventsAtMost = 'events-at-most';
 
 /**
  * Lists the names and descriptions of the properties that the scenario runner verifies itself for this
  * scenario, such as recovery time. The `Checker` objects list theirs separately.
  */
-export function expectationsOf({ expect, timeline }: Scenario): { name: string; property: string }[] {
+export function expectationsOf({
+  expect,
+  network,
+  timeline,
+}: Scenario): { name: string; property: string }[] {
   const has = (kind: Fault['kind']): boolean => timeline.some(({ fault }) => fault.kind === kind);
   // Maps each property's name to its description, or to false if this scenario does not check it.
   const properties: Record<string, string | false> = {
@@ -42,6 +48,11 @@ export function expectationsOf({ expect, timeline }: Scenario): { name: string; 
     [overloadRefused]:
       expect.overloadRefused &&
       'Under overload, some requests are refused immediately as overloaded and the rest are served.',
+    [connectionsBounded]:
+      network.tcp !== undefined &&
+      'Once the faults and the load have ended, no client holds a slot, and no connection is left over.',
+    [framesIntact]:
+      network.tcp !== undefined && 'No replica rejects a frame, however its bytes are split or joined.',
     [eventsAtMost]:
       expect.eventsAtMost !== undefined && `A simulated run ends within ${expect.eventsAtMost} events.`,
     'unavailable-at-most':

@@ -217,6 +217,7 @@ export class ScenarioRun<AnyStage extends Stage> {
     for (const monitor of this.#monitors) monitor.runFinalChecks(evidence);
     await stage.checkHostsAtRest?.();
     const vacuous = this.#findVacuousRun();
+    await stage.checkConnections?.();
     if (vacuous !== null) stage.found(vacuous);
   }
 

@@ -61,6 +61,8 @@ export interface Stage {
   finish(): Violation | null | Promise<Violation | null>;
   /** Keeps the cluster running after the clients have stopped, and checks that its hosts come to rest. */
   checkHostsAtRest?(): Promise<void>;
+  /** Runs on after the final checks, to check the frames and connections of the TCP transport. */
+  checkConnections?(): Promise<void>;
   readonly results: readonly CheckerResult[];
 }
 

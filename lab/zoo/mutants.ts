@@ -1,5 +1,6 @@
 import type { Mutant } from './mutant.ts';
 import { clientMutants } from './mutants/clients.ts';
+import { connectionMutants } from './mutants/connections.ts';
 import { electionMutants } from './mutants/election.ts';
 import { hostMutants } from './mutants/hosts.ts';
 import { livelockMutants } from './mutants/livelocks.ts';
@@ -17,6 +18,7 @@ import { transportMutants } from './mutants/transport.ts';
  */
 export const mutants: readonly Mutant[] = [
   ...clientMutants,
+  ...connectionMutants,
   ...electionMutants,
   ...hostMutants,
   ...livelockMutants,

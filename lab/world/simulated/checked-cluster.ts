@@ -8,12 +8,14 @@ import type { Scenario } from '../../scenario/scenario.ts';
 import { groupName, scenarioOfGroup } from '../../workload/group-scenario.ts';
 import type { KvClients } from '../../workload/kv-clients.ts';
 import type { ServingCluster } from '../client-target.ts';
-import { eventsAtMost } from '../expectations.ts';
+import { connectionsBounded, eventsAtMost, framesIntact } from '../expectations.ts';
 import type { ObservedReplicas, Stage } from '../stage.ts';
 import { CheckedGroup, type KvCluster } from './checked-group.ts';
 import { SimulatedCluster } from './cluster.ts';
 import { Simulation, SimulationFailed } from './engine/simulation.ts';
 import { HostChecks } from './host-checks.ts';
+import { findExcessConnections } from './network/tcp/connection-bounds.ts';
+import { startStalledClients } from './network/tcp/stalled-client.ts';
 import { OtherGroup } from './other-group.ts';
 import { firstGroup } from './program.ts';
 
@@ -73,6 +75,7 @@ export class CheckedCluster implements Stage {
       found: (violation) => this.found(violation),
     });
     const { cluster } = this;
+    if (cluster.tcp !== undefined) startStalledClients(cluster.tcp, scenario, cluster.machineIds);
     const found = (violation: Violation, group: GroupId): void => this.#recordViolation(violation, group);
     const shared = { simulation, cluster, found };
     const hosts =
@@ -215,6 +218,17 @@ export class CheckedCluster implements Stage {
     if (this.#formedAtMs === null && this.#groups.every(({ replicas }) => replicas.leader() !== null))
       this.#formedAtMs = this.nowMs;
     this.#hosts.sample();
+  }
+
+  async checkConnections(): Promise<void> {
+    const { tcp } = this.cluster;
+    if (tcp === undefined) return;
+    const bad = tcp.findBadFrames();
+    if (bad !== null) this.found({ checker: framesIntact, message: bad, atMs: this.nowMs });
+    const message = await findExcessConnections(tcp, (forMs, when) =>
+      this.runUntil(this.nowMs + forMs, when),
+    );
+    if (message !== null) this.found({ checker: connectionsBounded, message, atMs: this.nowMs });
   }
 
   get #groups(): readonly CheckedGroup<ObservedReplicas & ServingCluster>[] {

@@ -17,6 +17,7 @@ import { SimulatedClock } from './engine/clock.ts';
 import { SimulatedProcess } from './engine/process.ts';
 import type { Simulation } from './engine/simulation.ts';
 import { simulatedDial } from './network/dial.ts';
+import { tcpAddress } from './network/tcp/tcp-network.ts';
 import { firstGroup } from './program.ts';
 
 export type KvCluster = SimulatedCluster<KvCommand, KvResult, KvQuery, KvResult>;
@@ -120,6 +121,19 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
     const { simulation, scenario, cluster } = this.#options;
     const { network, machineIds } = cluster;
     const name = this.#withGroupPrefix(`client ${client}`);
+    if (cluster.tcp !== undefined) {
+      // The clients of all groups that have this number run in one process, and share its connections.
+      const { clock, dial } = cluster.tcp.client(`client ${client}`, {
+        machine: machineOfClient(client, machineIds),
+        resetsPerMille: Math.max(cluster.tcp.spec.resetsPerMille, scenario.workload.lostAnswersPerMille),
+      });
+      return externalClient(
+        scenario,
+        tcpAddress,
+        { clock, random: simulation.random.stream(name), dial },
+        this.name,
+      );
+    }
     const process = new SimulatedProcess(simulation, name);
     const clock = new SimulatedClock({ simulation, name }).forProcess(process);
     const random = simulation.random.stream(name);

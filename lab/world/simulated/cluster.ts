@@ -14,6 +14,7 @@ import type { MachineHooks, StartupFlags } from '../machine.ts';
 import type { Simulation } from './engine/simulation.ts';
 import { type DiskCopy, type GroupOnMachines, rangeUs, SimulatedMachine } from './machine.ts';
 import { type EnvelopeCodec, type LinkQuality, SimulatedNetwork, wireCodec } from './network/network.ts';
+import { TcpNetwork } from './network/tcp/tcp-network.ts';
 
 export interface SimulatedClusterOptions<Command, Result, Query, Answer> {
   readonly simulation: Simulation;
@@ -54,6 +55,8 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
   SimulatedMachine<Command, Result, Query, Answer>
 > {
   readonly network: SimulatedNetwork;
+  /** Undefined unless the scenario selects the production TCP transport. */
+  readonly tcp: TcpNetwork | undefined;
   readonly #observe: (observation: WorldObservation) => void;
   readonly #build: Build<Command, Result, Query, Answer>;
   readonly #duplicates = new Map<NodeId, SimulatedMachine<Command, Result, Query, Answer>>();
@@ -66,17 +69,19 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
   constructor(options: SimulatedClusterOptions<Command, Result, Query, Answer>) {
     const { simulation, scenario, stateMachine, codec, groups, observe, found } = options;
     const network = networkOf(simulation, scenario);
+    const tcp = scenario.network.tcp && new TcpNetwork(network, scenario.network.tcp);
     const nowMs = (): number => simulation.nowUs / 1000;
     const build: Build<Command, Result, Query, Answer> = (identity, hooks) =>
       new SimulatedMachine({
         simulation,
         network,
+        tcp,
         cluster: scenario.cluster,
         disk: scenario.disk,
         stateMachine,
         codec,
         groups,
-        servesClients: hasExternalClients(scenario.workload),
+        servesClients: tcp !== undefined || hasExternalClients(scenario.workload),
         ...identity,
         ...hooks,
       });
@@ -94,6 +99,7 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
       failed: (error, what) => simulation.fail(error, what),
     });
     this.network = network;
+    this.tcp = tcp;
     this.#simulation = simulation;
     this.#groups = groups ?? [];
     this.#observe = observe;

@@ -33,6 +33,7 @@ import type { Simulation } from './engine/simulation.ts';
 import { simulatedWork } from './engine/work.ts';
 import { MachineGroups } from './machine-groups.ts';
 import type { SimulatedNetwork } from './network/network.ts';
+import { type TcpNetwork, tcpAddress } from './network/tcp/tcp-network.ts';
 import { simulatedTransport } from './network/transport.ts';
 import { firstGroup, Program, type ProgramGroup } from './program.ts';
 import { startupOptions } from './startup-options.ts';
@@ -41,6 +42,8 @@ import { StateMachineFaults } from './state-machine-faults.ts';
 export interface MachineOptions<Command, Result, Query, Answer> extends MachineHooks {
   readonly simulation: Simulation;
   readonly network: SimulatedNetwork;
+  /** If set, the replica uses the production TCP transport. */
+  readonly tcp?: TcpNetwork | undefined;
   /** The id of the replica. */
   readonly id: NodeId;
   /** The name of the machine, which is also its address. Default: the replica's id. */
@@ -278,7 +281,11 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
   }
 
   get address(): string {
-    return this.#moves === 0 ? this.name : `${this.name}.${this.#moves}`;
+    return this.#addressOf(this.#moves === 0 ? this.name : `${this.name}.${this.#moves}`);
+  }
+
+  #addressOf(host: string): string {
+    return this.#options.tcp === undefined ? host : tcpAddress(host);
   }
 
   async close(): Promise<void> {
@@ -450,7 +457,9 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
           openDatabase: this.#databases.forProcess(process),
         },
       }),
-      transport: simulatedTransport(network, process, this.name, this.address),
+      transport:
+        this.#options.tcp?.transport(process, clock, this.name, this.address) ??
+        simulatedTransport(network, process, this.name, this.address),
     };
   }
 

@@ -166,15 +166,27 @@ export class SimulatedNetwork {
     });
   }
 
+  /**
+   * Counts the link as unhealthy until the returned function is called, because a TCP connection on it waits
+   * for a retransmission timeout. That wait can outlast the fault that caused it.
+   */
+  noteStall(link: Link): () => void {
+    const state = this.#link(link);
+    state.stalls += 1;
+    return once(() => {
+      state.stalls -= 1;
+    });
+  }
+
   isCut(link: Link): boolean {
     return this.#link(link).cuts > 0;
   }
 
   /** Whether the link delivers nearly all messages, within the given latency. */
   isHealthy(link: Link, latencyMaxUs: number): boolean {
-    const { cuts, flaps, quality } = this.#link(link);
+    const { cuts, flaps, stalls, quality } = this.#link(link);
     const { latency, lossPerMille, bytesPerSecond = null } = quality;
-    const isUnrestricted = cuts === 0 && flaps === 0 && bytesPerSecond === null;
+    const isUnrestricted = cuts === 0 && flaps === 0 && stalls === 0 && bytesPerSecond === null;
     return isUnrestricted && lossPerMille <= LOSS_PER_MILLE_MAX && latency.toUs <= latencyMaxUs;
   }
 
@@ -296,6 +308,7 @@ export class SimulatedNetwork {
         label: `${from} -> ${to}`,
         cuts: 0,
         flaps: 0,
+        stalls: 0,
         overrides: [],
         quality: this.#quality,
         freeAtUs: { data: 0, urgent: 0 },
@@ -319,6 +332,8 @@ interface LinkState {
   cuts: number;
   /** The number of active faults that make this link flap (alternate between partitioned and healed). */
   flaps: number;
+  /** The number of TCP connections that wait for a retransmission timeout on this link. */
+  stalls: number;
   overrides: Override[];
   quality: LinkQuality;
   /**

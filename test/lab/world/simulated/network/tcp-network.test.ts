@@ -1,0 +1,38 @@
+import { describe, expect, it } from 'vitest';
+import { parseScenario } from '../../../../../lab/scenario/parse.ts';
+import { CheckedCluster } from '../../../../../lab/world/simulated/checked-cluster.ts';
+import { runScenario } from '../../../../../lab/world/simulated/run-scenario.ts';
+
+const parse = (text: string) => parseScenario({ text, file: 'tcp.yaml' });
+
+describe('a scenario with `network.tcp`', () => {
+  it('is the same run each time, even if two runs overlap in one process', async () => {
+    const scenario = parse(`
+      duration: 2s
+      network: {loss: 2%, tcp: {buffer: 2KiB, resets: 0.5%, old-clients: 50%}}
+      workload: {operations-per-second: 20, outside: all}
+      timeline: [{at: 1s, for: 300ms, crash: {on: leader, power: true}}]
+      expect: {recovery-within: 20s}`);
+    const [first, second] = await Promise.all([1, 1].map((seed) => runScenario(scenario, { seed })));
+    expect(first?.violation).toBeNull();
+    expect(first?.checkers).toContainEqual(expect.objectContaining({ name: 'connections-bounded' }));
+    expect(second?.digest).toBe(first?.digest);
+  });
+
+  it.each([
+    ['0%', 1],
+    ['100%', 2],
+  ])('with %s old clients, a process reaches two groups over %i connection(s)', async (old, connections) => {
+    const scenario = parse(`
+      duration: 1s
+      cluster: {replicas: 1, groups: 2}
+      network: {tcp: {old-clients: ${old}}}
+      workload: {clients: 1, operations-per-second: 10, outside: all}`);
+    const stage = new CheckedCluster({ scenario, seed: 1 });
+    stage.cluster.start();
+    for (const { clients } of [stage, ...stage.otherGroups]) clients.start();
+    await stage.runUntil(30_000, () => stage.otherGroups[0]?.clients.history.counts().acknowledged === 1);
+    const [server] = stage.cluster.tcp?.servers ?? [];
+    expect(server?.transport.stats()).toMatchObject({ clients: 2, clientConnections: connections });
+  });
+});

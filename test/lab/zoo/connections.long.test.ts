@@ -1,0 +1,20 @@
+import { expect, it } from 'vitest';
+import { firstViolation } from './first-violation.ts';
+import { mutatedBuild } from './mutated-build.ts';
+
+const scenario = `
+duration: 2s
+network: {tcp: {stalled-clients: 1}}
+workload: {clients: 2, operations-per-second: 20, outside: half}
+expect: {recovery-within: 30s}
+`;
+
+it.each([
+  ['client-slot-leaked', 'connections-bounded', /counts 0 clients on \d+ connections/],
+  ['stalled-client-kept', 'connections-bounded', /still holds \d+ bytes for stalled client 0/],
+  ['shared-connection-left-open', 'connections-bounded', /client 0 has closed, but still has a connection/],
+  ['split-header-misread', 'frames-intact', /rejected \d+ of its frames/],
+])('the mutant %s violates %s', async (name, checker, message) => {
+  const result = await firstViolation(await mutatedBuild(name), scenario, 3, checker);
+  expect(result?.violation?.message).toMatch(message);
+});
