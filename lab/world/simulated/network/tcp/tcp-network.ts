@@ -110,7 +110,7 @@ function firstVersionDial(settings: TcpDialSettings): Dial {
   return ({ id, address: text }, hello, owner) => {
     const address = parseAddress(text);
     if (typeof address === 'string') throw new Error(address);
-    const target = { id, address, settings, credentials: undefined, activity };
+    const target = { id, address, settings, credentials: undefined, activity, timeoutsInARow: 0 };
     const { channel } = new SoleConnection(target, hello, owner);
     const noteUse = (): void => {
       activity.sends += 1;
