@@ -39,11 +39,20 @@ const TIMERS_PER_GROUP = 1;
 /** A log keeps its newest snapshot, the one at its compaction point, and the one that was read last. */
 const SNAPSHOTS_PER_LOG = 3;
 
-/** Describes what a host at rest has too much of, or returns null if it is within its bounds. */
-export function findExcess(id: NodeId, groups: readonly GroupId[], usage: HostUsage): string | null {
+/**
+ * Describes what a host at rest has too much of, or returns null if it is within its bounds.
+ *
+ * @param connections - The number of TCP connections that the host dials. Each has a keep-alive timer.
+ */
+export function findExcess(
+  id: NodeId,
+  groups: readonly GroupId[],
+  usage: HostUsage,
+  connections = 0,
+): string | null {
   if (usage.groups.toSorted().join() !== groups.toSorted().join())
     return `${id} lists the nodes of ${usage.groups.join(', ')}, but runs ${groups.join(', ')}`;
-  const timersMax = TIMERS_PER_HOST + TIMERS_PER_GROUP * groups.length;
+  const timersMax = TIMERS_PER_HOST + TIMERS_PER_GROUP * groups.length + connections;
   return usage.timers > timersMax
     ? `${id} has ${usage.timers} timers; at most ${timersMax} were allowed`
     : null;

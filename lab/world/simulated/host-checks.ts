@@ -130,10 +130,13 @@ export class HostChecks {
 
   #findExcess(): string | null {
     const groups = [...this.#groups.keys()];
-    for (const machine of this.#options.cluster.machines.values()) {
+    const { tcp, machines } = this.#options.cluster;
+    const connections = tcp === undefined ? 0 : 2 * (machines.size - 1);
+    for (const machine of machines.values()) {
       const { id, hostUsage } = machine;
       const hadFault = (group: GroupId): boolean => machine.hadStorageFault(group);
-      const message = findExcess(id, groups, hostUsage) ?? findLeftovers(id, hostUsage, hadFault);
+      const message =
+        findExcess(id, groups, hostUsage, connections) ?? findLeftovers(id, hostUsage, hadFault);
       if (message !== null) return message;
     }
     return null;

@@ -482,7 +482,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
         const options = (): GroupOptions<Command, Result, Query, Answer> => ({
           stateMachine: this.stateMachineFaults.wrap(group.stateMachine(this.name), process),
           codec,
-          ...startupOptions(this, this.#flagsOf(group), position),
+          ...startupOptions(this, (host) => this.#addressOf(host), this.#flagsOf(group), position),
           serveClients: servesClients,
           ...nodeSettings(cluster),
           observer: (observation) => {

@@ -75,6 +75,10 @@ export class SimulatedSocket extends EventEmitter {
     return this.#options.peer();
   }
 
+  get connecting(): boolean {
+    return this.#state === 'connecting';
+  }
+
   get isAccepted(): boolean {
     return this.#listener !== null;
   }
