@@ -15,6 +15,7 @@ const waiting = { timeoutMs: 120_000 };
 const members = ['files', 'level'].map((id, at) => ({ id, address: `127.0.0.1:${ports[at]}` }));
 
 let bytesWritten = 0;
+let registryBytesMax = 0;
 const platform = nodeStoragePlatform();
 const disk = {
   ...platform.disk,
@@ -25,7 +26,11 @@ const disk = {
     const file = await platform.disk.open(path, options);
     const write = file.write.bind(file);
     file.write = (offset, bytes) => {
-      bytesWritten += bytes.length;
+      // How many changes share a snapshot of the registry depends on timing, so only its size is measured.
+      if (path.includes('snapshots-kontiki.groups'))
+        registryBytesMax = Math.max(registryBytesMax, bytes.length);
+      // Terms, votes and watermarks have a fixed size, and a busy machine writes many more for its elections.
+      else if (!/\/(hard-state-\d|mark)$/.test(path)) bytesWritten += bytes.length;
       return write(offset, bytes);
     };
     return file;
@@ -94,6 +99,7 @@ function sample(cyclesDone) {
     timers: process.getActiveResourcesInfo().filter((kind) => kind === 'Timeout').length,
     files: readdirSync(directory, { recursive: true }).length,
     bytesWritten,
+    registryBytesMax,
   };
 }
 

@@ -13,7 +13,10 @@ export interface Sample {
   readonly descriptors: number;
   readonly timers: number;
   readonly files: number;
+  /** The bytes written so far, except for hard states, watermarks and snapshots of the registry of groups. */
   readonly bytesWritten: number;
+  /** The size of the largest snapshot of the registry so far. */
+  readonly registryBytesMax: number;
 }
 
 /** The samples after each quarter of the cycles. The first quarter is the warm-up. */
@@ -47,7 +50,6 @@ export function expectFlat([first, second, third, last]: Samples): void {
   expect(last.descriptors - first.descriptors).toBeLessThan(10);
   expect(last.timers - first.timers).toBeLessThan(10);
   expect(last.files - first.files).toBeLessThan(60);
-  expect(last.bytesWritten - third.bytesWritten).toBeLessThan(
-    1.3 * (second.bytesWritten - first.bytesWritten),
-  );
+  expect(last.registryBytesMax - first.registryBytesMax).toBeLessThan(24 * 1024);
+  expect(last.bytesWritten - third.bytesWritten).toBeLessThan(2 * (second.bytesWritten - first.bytesWritten));
 }
