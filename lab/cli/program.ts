@@ -4,6 +4,7 @@ import { SandboxUnavailable } from '../world/processes/sandbox-unavailable.ts';
 import { type ArgumentsOf, addCommand, type CommandDefinition } from './command.ts';
 import type { CliEnvironment } from './environment.ts';
 import { type ExitCode, exitCode } from './exit-code.ts';
+import { explore } from './exploring/commands.ts';
 import { fuzz, merge, soak, zoo } from './fuzzing/commands.ts';
 import { adopt, inspect, recover, restore, verify } from './offline/commands.ts';
 import { list, parity, replay, run, schema } from './scenarios/commands.ts';
@@ -62,6 +63,7 @@ export async function runProgram(
   );
   add(merge, async () => (await import('./fuzzing/merge.ts')).mergeCommand);
   add(zoo, async () => (await import('./fuzzing/zoo.ts')).zooCommand);
+  add(explore, async () => (await import('./exploring/explore.ts')).exploreCommand);
   program.commandsGroup('Testing with real processes and networks:');
   add(parity, async () => (await import('./scenarios/parity.ts')).parityCommand);
   add(soak, async () => (await import('./fuzzing/soak.ts')).soakCommand);

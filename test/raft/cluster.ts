@@ -1,3 +1,15 @@
+import type { FakeDisk, StoredSnapshot } from '../../lab/explore/fake-disk.ts';
+import {
+  fakeDisk,
+  foundDamage,
+  latestSnapshot,
+  restoredFrom,
+  snapshotOf,
+  snapshotOn,
+  storeSnapshot,
+  writeChunk,
+  writeOldest,
+} from '../../lab/explore/fake-disk.ts';
 import type {
   ApplyEffect,
   Effect,
@@ -16,18 +28,6 @@ import type { Envelope, Message } from '../../src/raft/message.ts';
 import type { RaftOptions, RandomSource } from '../../src/raft/options.ts';
 import { defaultRaftOptions } from '../../src/raft/options.ts';
 import { Raft, type RaftStart } from '../../src/raft/raft.ts';
-import type { FakeDisk, StoredSnapshot } from './fake-disk.ts';
-import {
-  fakeDisk,
-  foundDamage,
-  latestSnapshot,
-  restoredFrom,
-  snapshotOf,
-  snapshotOn,
-  storeSnapshot,
-  writeChunk,
-  writeOldest,
-} from './fake-disk.ts';
 import { clusterId, configurationEntry, group, replica, runsOf, votersOf } from './sample-log.ts';
 import { seeded } from './seeded.ts';
 

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
+import { canonical } from '../../lab/explore/canonical.ts';
 import { describeEffect, describeMessage, describeState } from '../../src/raft/describe.ts';
 import type { Effect } from '../../src/raft/effect.ts';
 import type { Message } from '../../src/raft/message.ts';
-import { canonical } from './canonical.ts';
 import { clusterId, command, logOf, replica, votersOf } from './sample-log.ts';
 import { Single } from './single.ts';
 

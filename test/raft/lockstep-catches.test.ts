@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest';
+import { snapshotOf, storeSnapshot } from '../../lab/explore/fake-disk.ts';
 import type { Entry } from '../../src/raft/log/entry.ts';
 import type { Configuration } from '../../src/raft/membership/configuration.ts';
 import { isJoint } from '../../src/raft/membership/configuration.ts';
@@ -8,7 +9,6 @@ import type { RaftOptions } from '../../src/raft/options.ts';
 import type { Progress } from '../../src/raft/replication/progress.ts';
 import type { RaftState } from '../../src/raft/state.ts';
 import { Cluster } from './cluster.ts';
-import { snapshotOf, storeSnapshot } from './fake-disk.ts';
 import { Lockstep } from './models/lockstep.ts';
 import { Divergence, type Rule, rules } from './models/rules.ts';
 import type { Observed } from './models/server.ts';

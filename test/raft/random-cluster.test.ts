@@ -1,8 +1,8 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { canonical } from '../../lab/explore/canonical.ts';
 import { describeEnvelope, describeState } from '../../src/raft/describe.ts';
 import { runs } from '../runs.ts';
-import { canonical } from './canonical.ts';
 import { Chaos, drive } from './models/chaos.ts';
 import { profiles } from './models/chaos-profiles.ts';
 

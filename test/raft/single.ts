@@ -1,3 +1,4 @@
+import { noFloor } from '../../lab/explore/fake-disk.ts';
 import type {
   AbandonSnapshotEffect,
   ApplyEffect,
@@ -19,7 +20,6 @@ import type { Envelope, Message } from '../../src/raft/message.ts';
 import type { RaftOptions } from '../../src/raft/options.ts';
 import { defaultRaftOptions } from '../../src/raft/options.ts';
 import { Raft } from '../../src/raft/raft.ts';
-import { noFloor } from './fake-disk.ts';
 import { clusterId, configurationEntry, group, replica, runsOf, votersOf } from './sample-log.ts';
 import { seeded } from './seeded.ts';
 

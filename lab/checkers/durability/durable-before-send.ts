@@ -25,6 +25,11 @@ export class DurableBeforeSend extends ShadowStateChecker implements Checker {
   readonly watches = ['opened', 'sent', 'step'] as const;
   readonly #leading = new Map<NodeId, Term>();
 
+  /** The state on which later verdicts depend, for `kontiki explore`. */
+  get memory(): unknown {
+    return this.#leading;
+  }
+
   observe(world: WorldObservation): string | null {
     const { replica } = world;
     if (endsProcess(world)) this.#leading.delete(replica);

@@ -27,6 +27,11 @@ export class CommitQuorum extends ShadowStateChecker implements Checker {
   readonly #committed = new LogTerms();
   readonly #previous = new Map<NodeId, PreviousStep>();
 
+  /** The state on which later verdicts depend, for `kontiki explore`. */
+  get memory(): unknown {
+    return [this.#committed, this.#previous];
+  }
+
   observe(world: WorldObservation): string | null {
     const { replica } = world;
     if (endsProcess(world)) this.#previous.delete(replica);

@@ -55,6 +55,11 @@ export class ConfigurationLog {
     return this.#entries.at(-1)?.configuration ?? this.#floor;
   }
 
+  /** The complete record, for `kontiki explore`. */
+  get memory(): unknown {
+    return [this.#floor, this.#entries, this.#missing];
+  }
+
   /** Returns the configurations with an index greater than `from` and at most `through`. */
   between(from: Index, through: Index): LoggedConfiguration[] {
     return this.#entries.filter(({ index }) => index > from && index <= through);

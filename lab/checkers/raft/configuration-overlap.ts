@@ -51,6 +51,13 @@ export class ConfigurationOverlap extends ShadowStateChecker implements Checker 
   readonly #votes = new Map<string, Set<string>>();
   readonly #seen = new Map<NodeId, LastStep>();
 
+  /** The state on which later verdicts depend, for `kontiki explore`. */
+  get memory(): unknown {
+    const logs = new Map([...this.#logs].map(([id, log]) => [id, log.memory]));
+    const committed = [this.#committed, this.#committedIndex, this.#committedTerm];
+    return [logs, committed, this.#retired, this.#votes, this.#seen];
+  }
+
   observe(world: WorldObservation): string | null {
     const { replica } = world;
     if (endsProcess(world)) this.#seen.delete(replica);

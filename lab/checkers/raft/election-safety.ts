@@ -15,6 +15,11 @@ export class ElectionSafety implements Checker {
   readonly #leaders = new Map<Term, { readonly leader: ReplicaId; readonly sinceMs: number }>();
   readonly #running = new Map<NodeId, ReplicaId>();
 
+  /** The state on which later verdicts depend, for `kontiki explore`. */
+  get memory(): unknown {
+    return [this.#leaders, this.#running];
+  }
+
   observe(world: WorldObservation): string | null {
     if (world.kind !== 'replica') return null;
     const { observation, replica, atMs } = world;

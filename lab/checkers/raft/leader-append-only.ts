@@ -18,6 +18,11 @@ export class LeaderAppendOnly extends ShadowStateChecker implements Checker {
   readonly watches = ['opened', 'write', 'step'] as const;
   readonly #leading = new Map<NodeId, { readonly term: Term; cutFrom: Index | null }>();
 
+  /** The state on which later verdicts depend, for `kontiki explore`. */
+  get memory(): unknown {
+    return this.#leading;
+  }
+
   observe(world: WorldObservation): string | null {
     const { replica } = world;
     if (endsProcess(world)) this.#leading.delete(replica);

@@ -25,6 +25,11 @@ export class LeaderCompleteness extends ShadowStateChecker implements Checker {
   readonly #commitTerms: { readonly term: Term; through: Index }[] = [];
   readonly #leaders = new Map<NodeId, Term>();
 
+  /** The state on which later verdicts depend, for `kontiki explore`. */
+  get memory(): unknown {
+    return [this.#committed, this.#commitTerms, this.#leaders];
+  }
+
   observe(world: WorldObservation): string | null {
     const { replica } = world;
     if (endsProcess(world)) this.#leaders.delete(replica);

@@ -43,6 +43,15 @@ export class LogMatching extends ShadowStateChecker implements Checker {
    */
   readonly #replaced = new Map<NodeId, LogTerms>();
 
+  /** The state on which later verdicts depend, for `kontiki explore`. */
+  get memory(): unknown {
+    // The first writer of an entry that is kept appears only in messages.
+    const known = this.#known.map(
+      (at) => new Set(at.map((one) => (one.isKept ? { ...one, firstWriter: '' } : one))),
+    );
+    return [known, this.#replaced];
+  }
+
   observe(world: WorldObservation): string | null {
     if (world.kind === 'wiped' || world.kind === 'rolled-back') {
       const issued = this.shadows.of(world.replica)?.issued;

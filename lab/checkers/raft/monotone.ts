@@ -56,6 +56,11 @@ export class Monotone implements Checker {
    */
   readonly #votes = new Map<string, Map<Term, MemberId>>();
 
+  /** The state on which later verdicts depend, for `kontiki explore`. */
+  get memory(): unknown {
+    return [this.#reached, this.#sentStates, this.#votes];
+  }
+
   observe(world: WorldObservation): string | null {
     const { replica } = world;
     if (endsProcess(world)) this.#reached.delete(replica);

@@ -30,6 +30,11 @@ export class StateMachineSafety implements Checker {
    */
   readonly #last = new Map<NodeId, Index>();
 
+  /** The state on which later verdicts depend, for `kontiki explore`. */
+  get memory(): unknown {
+    return [this.#applied.map(({ term, digest }) => [term, digest]), this.#last];
+  }
+
   observe(world: WorldObservation): string | null {
     const { replica, atMs } = world;
     if (endsProcess(world)) this.#last.delete(replica);

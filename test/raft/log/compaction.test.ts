@@ -1,9 +1,9 @@
 import { describe, expect, test } from 'vitest';
+import { entryOn, latestSnapshot } from '../../../lab/explore/fake-disk.ts';
 import type { Index } from '../../../src/raft/log/entry.ts';
 import type { SnapshotMeta } from '../../../src/raft/log/snapshot.ts';
 import { InvariantViolation } from '../../../src/raft/raft.ts';
 import { Cluster } from '../cluster.ts';
-import { entryOn, latestSnapshot } from '../fake-disk.ts';
 import { logOf, votersOf } from '../sample-log.ts';
 import { Single } from '../single.ts';
 

@@ -1,11 +1,11 @@
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { latestSnapshot, writeOldest } from '../../../lab/explore/fake-disk.ts';
 import type { Entry, Term } from '../../../src/raft/log/entry.ts';
 import { termAt } from '../../../src/raft/log/log.ts';
 import { type Configuration, isJoint, isVoter, members } from '../../../src/raft/membership/configuration.ts';
 import type { Envelope } from '../../../src/raft/message.ts';
 import { Cluster, type FakeReplica } from '../cluster.ts';
-import { latestSnapshot, writeOldest } from '../fake-disk.ts';
 import { ReadOracle } from '../models/read-oracle.ts';
 import { group, memberOf } from '../sample-log.ts';
 import { seeded } from '../seeded.ts';

@@ -1,8 +1,8 @@
+import { latestSnapshot, storeSnapshot, writeChunk, writeOldest } from '../../../lab/explore/fake-disk.ts';
 import type { Term } from '../../../src/raft/log/entry.ts';
 import type { Envelope } from '../../../src/raft/message.ts';
 import type { Raft } from '../../../src/raft/raft.ts';
 import { Cluster, type FakeReplica } from '../cluster.ts';
-import { latestSnapshot, storeSnapshot, writeChunk, writeOldest } from '../fake-disk.ts';
 import { seeded } from '../seeded.ts';
 import type { Profile, Weights } from './chaos-profiles.ts';
 import { ReadOracle } from './read-oracle.ts';

@@ -1,8 +1,8 @@
+import { latestSnapshot, writeOldest } from '../../../lab/explore/fake-disk.ts';
 import { isJoint } from '../../../src/raft/membership/configuration.ts';
 import type { Envelope } from '../../../src/raft/message.ts';
 import type { RaftOptions } from '../../../src/raft/options.ts';
 import { Cluster, type FakeReplica } from '../cluster.ts';
-import { latestSnapshot, writeOldest } from '../fake-disk.ts';
 import { group, memberOf, replica } from '../sample-log.ts';
 import { seeded } from '../seeded.ts';
 import { Lockstep } from './lockstep.ts';

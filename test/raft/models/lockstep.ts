@@ -1,3 +1,5 @@
+import type { FakeDisk } from '../../../lab/explore/fake-disk.ts';
+import { latestSnapshot } from '../../../lab/explore/fake-disk.ts';
 import { describeEnvelope } from '../../../src/raft/describe.ts';
 import type { Entry, Index } from '../../../src/raft/log/entry.ts';
 import { termAt as coreTermAt } from '../../../src/raft/log/log.ts';
@@ -5,8 +7,6 @@ import type { SnapshotMeta } from '../../../src/raft/log/snapshot.ts';
 import type { Envelope } from '../../../src/raft/message.ts';
 import type { Raft } from '../../../src/raft/raft.ts';
 import type { Cluster, FakeReplica } from '../cluster.ts';
-import type { FakeDisk } from '../fake-disk.ts';
-import { latestSnapshot } from '../fake-disk.ts';
 import type { AbstractLog } from './abstract-log.ts';
 import { entryAt, replacedBy, termAt } from './abstract-log.ts';
 import { identityKey } from './naive-quorum.ts';

@@ -1,8 +1,8 @@
+import { entryOn, type FakeDisk, latestSnapshot } from '../../../lab/explore/fake-disk.ts';
 import type { Entry, Index, Term } from '../../../src/raft/log/entry.ts';
 import { termAt } from '../../../src/raft/log/log.ts';
 import type { Envelope } from '../../../src/raft/message.ts';
 import type { Cluster, FakeReplica } from '../cluster.ts';
-import { entryOn, type FakeDisk, latestSnapshot } from '../fake-disk.ts';
 
 /** Checks every step and every sent message against Raft's safety properties (paper, figure 3). */
 export class SafetyOracle {

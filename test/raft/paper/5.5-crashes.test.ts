@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest';
-import { canonical } from '../canonical.ts';
+import { canonical } from '../../../lab/explore/canonical.ts';
 import { Cluster } from '../cluster.ts';
 import { command } from '../sample-log.ts';
 import { Single } from '../single.ts';

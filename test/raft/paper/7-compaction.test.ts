@@ -1,6 +1,6 @@
 import { describe, expect, test } from 'vitest';
+import { snapshotOf } from '../../../lab/explore/fake-disk.ts';
 import { Cluster } from '../cluster.ts';
-import { snapshotOf } from '../fake-disk.ts';
 import { command, votersOf } from '../sample-log.ts';
 import { Single } from '../single.ts';
 

@@ -1,3 +1,4 @@
+import type { FakeDisk } from '../../../lab/explore/fake-disk.ts';
 import { describeEnvelope } from '../../../src/raft/describe.ts';
 import type { Index, Term } from '../../../src/raft/log/entry.ts';
 import type { Member } from '../../../src/raft/membership/configuration.ts';
@@ -5,7 +6,6 @@ import type { Envelope } from '../../../src/raft/message.ts';
 import type { RaftOptions } from '../../../src/raft/options.ts';
 import type { FakeReplica } from '../cluster.ts';
 import { Cluster } from '../cluster.ts';
-import type { FakeDisk } from '../fake-disk.ts';
 import { clusterId, group, logOf, replica, votersOf } from '../sample-log.ts';
 import type { Link } from './arguments.ts';
 

@@ -1,0 +1,20 @@
+import { getHeapStatistics, setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
+
+/** The part of V8's heap limit that is reserved for new objects, and so cannot hold the states of a search. */
+const YOUNG_BYTES = 48 * 2 ** 20;
+
+/** Returns whether a search must stop growing, because Node aborts the process when its heap is full. */
+export function isHeapNearlyFull(): boolean {
+  if (usedShare() < 0.8) return false;
+  // Much of the heap may be garbage, such as the states of an earlier search. The second threshold is lower, so
+  // that a search that goes on does not need another collection at once.
+  setFlagsFromString('--expose-gc');
+  runInNewContext('gc()');
+  return usedShare() > 0.7;
+}
+
+function usedShare(): number {
+  const heap = getHeapStatistics();
+  return heap.used_heap_size / (heap.heap_size_limit - YOUNG_BYTES);
+}

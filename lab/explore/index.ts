@@ -1,0 +1,3 @@
+/** The parts of the explorer that run Raft cores. `kontiki explore` can also load them from a mutated build. */
+export { Search } from './search.ts';
+export { replay } from './trace.ts';

@@ -1,0 +1,157 @@
+import type { MemberId } from '../../src/raft/identity.ts';
+import type { Index } from '../../src/raft/log/entry.ts';
+import type { Configuration } from '../../src/raft/membership/configuration.ts';
+import type { RaftState } from '../../src/raft/state.ts';
+import type { WorldObservation } from '../checkers/checker.ts';
+import { CheckerSet } from '../checkers/checker-set.ts';
+import { DurableBeforeSend } from '../checkers/durability/durable-before-send.ts';
+import { configurationDigest } from '../checkers/entry-digest.ts';
+import { LogTerms } from '../checkers/log-terms.ts';
+import { CommitQuorum } from '../checkers/raft/commit-quorum.ts';
+import { ConfigurationOverlap } from '../checkers/raft/configuration-overlap.ts';
+import { ElectionSafety } from '../checkers/raft/election-safety.ts';
+import { LeaderAppendOnly } from '../checkers/raft/leader-append-only.ts';
+import { LeaderCompleteness } from '../checkers/raft/leader-completeness.ts';
+import { LogMatching } from '../checkers/raft/log-matching.ts';
+import { Monotone } from '../checkers/raft/monotone.ts';
+import { StateMachineSafety } from '../checkers/raft/state-machine-safety.ts';
+import type { Machine } from './automaton.ts';
+
+/** One event that the checkers see. `read` names a linearizable read. */
+export type Fact =
+  | WorldObservation
+  | { readonly kind: 'read-requested'; readonly read: string }
+  | { readonly kind: 'read-granted'; readonly read: string; readonly index: Index };
+
+/** A property that was violated. */
+export interface Failure {
+  readonly checker: string;
+  readonly message: string;
+}
+
+/**
+ * Judges an execution with the simulator's checkers of Raft's safety properties, and checks that no read is
+ * stale. What the checkers remember is part of the explored state: two executions that leave the replicas in
+ * the same state are merged only if the checkers would also judge all their continuations alike.
+ */
+export class Monitor implements Machine<readonly Fact[], Failure | null> {
+  readonly #checkers = [
+    new DurableBeforeSend(),
+    new Monotone(),
+    new ElectionSafety(),
+    new LeaderAppendOnly(),
+    new LogMatching(),
+    new CommitQuorum(),
+    new ConfigurationOverlap(),
+    new LeaderCompleteness(),
+    new StateMachineSafety(),
+  ] as const;
+  readonly #set = new CheckerSet(this.#checkers);
+  /** Every server that has opened a disk, by incarnation. */
+  readonly #members = new Map<string, MemberId>();
+  #commitIndex: Index = 0;
+  /** For each pending read, the highest index that was committed anywhere when it was requested. */
+  readonly #reads = new Map<string, Index>();
+
+  step(facts: readonly Fact[]): Failure | null {
+    for (const fact of facts) {
+      const failure = this.#observe(fact);
+      if (failure !== null) return failure;
+    }
+    return null;
+  }
+
+  form(): string {
+    const [{ shadows }] = this.#checkers;
+    const disks = [...this.#members.values()].flatMap((member) => shadows.ofMember(member));
+    return formOf([
+      this.#checkers.map(({ memory }) => memory),
+      // The other fields of a shadow state concern damaged disks.
+      new Set(
+        disks.map((disk) => [
+          [disk.identity, disk.issued, disk.persisted, disk.pending, disk.snapshot],
+          [disk.persistedHardState, disk.persistedVotes],
+        ]),
+      ),
+      this.#commitIndex,
+      this.#reads,
+    ]);
+  }
+
+  #observe(fact: Fact): Failure | null {
+    if (fact.kind === 'read-requested') {
+      this.#reads.set(fact.read, this.#commitIndex);
+      return null;
+    }
+    if (fact.kind === 'read-granted') return this.#checkRead(fact.read, fact.index);
+    const observation = fact.kind === 'replica' ? fact.observation : null;
+    if (observation?.kind === 'opened')
+      this.#members.set(observation.identity.incarnation, observation.identity);
+    if (observation?.kind === 'step')
+      this.#commitIndex = Math.max(this.#commitIndex, observation.state.commitIndex);
+    const violation = this.#set.observe(fact);
+    if (violation === null) return null;
+    // The checkers say when an earlier event happened, but an explored execution has no common clock.
+    return {
+      checker: violation.checker,
+      message: violation.message.replace(/ (?:since|at) 0 ms/, ' before'),
+    };
+  }
+
+  /** A read is linearizable if its index covers every write that could have completed before it began. */
+  #checkRead(read: string, index: Index): Failure | null {
+    const committed = this.#reads.get(read) ?? 0;
+    this.#reads.delete(read);
+    if (index >= committed) return null;
+    const message = `read ${read} was granted at index ${index}, but entry ${committed} was committed before it was requested`;
+    return { checker: 'read-index', message };
+  }
+}
+
+/**
+ * Copies the fields of a core's state that the checkers read. Steps that agree on them share one verdict, so
+ * reading any other field throws instead of making that verdict wrong.
+ */
+export function stepOf(state: RaftState): RaftState {
+  const step = Object.create(otherFields);
+  step.self = state.self;
+  step.role = state.role;
+  step.hardState = state.hardState;
+  step.commitIndex = state.commitIndex;
+  step.appliedIndex = state.appliedIndex;
+  step.configurations = [...state.configurations];
+  step.unissued = state.unissued && { ...state.unissued };
+  return step;
+}
+
+const otherFields = new Proxy(
+  {},
+  {
+    get(_, field) {
+      if (field === 'toJSON' || typeof field === 'symbol') return undefined;
+      throw new Error(`a checker reads the field ${field} of the core's state, so stepOf must copy it`);
+    },
+  },
+);
+
+/** Serializes a checker's memory. The order of maps and sets is ignored. */
+function formOf(value: unknown): string {
+  if (typeof value !== 'object' || value === null) return String(value);
+  if (value instanceof Map || value instanceof Set)
+    return `{${Array.from<unknown, string>(value, formOf).sort().join()}}`;
+  if (value instanceof LogTerms)
+    return formOf([value.floorIndex, value.floorTerm, value.lastIndex, value.runs]);
+  if ('voters' in value) return configurationForm(value as Configuration);
+  let form = '[';
+  for (const item of Array.isArray(value) ? value : Object.values(value)) form += `${formOf(item)},`;
+  return `${form}]`;
+}
+
+/** Configurations are immutable, and make up most of the checkers' memory. */
+const configurationForms = new WeakMap<Configuration, string>();
+
+function configurationForm(configuration: Configuration): string {
+  const form = configurationForms.get(configuration) ?? String(configurationDigest(configuration));
+  configurationForms.set(configuration, form);
+  return form;
+}
