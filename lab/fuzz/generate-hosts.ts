@@ -27,16 +27,25 @@ export function withHosts(parent: SimulatedRandom, document: ScenarioDocument): 
   const ofGroups = Array.from({ length: pick(random, [0, 1, 2, 3, 5]) }, () =>
     generateGroupSteps(random, document, groups),
   );
+  const rot = cluster.replicas >= 3 && random.chance(250) ? generateRot(random, document) : [];
   return {
     ...document,
-    cluster: { ...cluster, groups, ...generateHostSettings(random, cluster) },
+    cluster: {
+      ...cluster,
+      groups,
+      ...generateHostSettings(random, cluster),
+      ...(rot.length > 0 ? { scrub: '1s' } : {}),
+    },
     workload: { ...workload, 'operations-per-second': rate },
-    timeline: [...ofGroups.flat(), ...others],
+    timeline: [...rot, ...ofGroups.flat(), ...others],
   };
 }
 
-function generateHostSettings(random: SimulatedRandom, { sessions }: Settings): Settings {
+function generateHostSettings(random: SimulatedRandom, { sessions, snapshots }: Settings): Settings {
   return {
+    // Groups have little load, and without frequent snapshots a removed one would have no files to leave.
+    ...(random.chance(600) ? { snapshots: { ...Object(snapshots), entries: random.integer(3, 9) } } : {}),
+    ...(random.chance(150) ? { 'deletes-logs': false } : {}),
     ...(random.chance(200) ? { shards: 2 } : {}),
     ...(random.chance(300) ? { segment: '64KiB' } : {}),
     // With a short timeout, sessions expire while their group is quiescent.
@@ -44,7 +53,24 @@ function generateHostSettings(random: SimulatedRandom, { sessions }: Settings): 
   };
 }
 
-/** Generates a fault of one group. Sometimes the group then fails to open when that fault ends. */
+/**
+ * Generates bit rot on one host, which hits some of its groups or its registry. A scrub finds damaged blocks,
+ * and a restart reads the other files.
+ */
+function generateRot(random: SimulatedRandom, { duration }: ScenarioDocument): StepDocument[] {
+  const at = random.integer(0, duration * 1_000 - 2_000);
+  const on = pick(random, ['n1', 'n2', 'n3']);
+  const rot = pick(random, ['blocks', 'blocks', 'hard-state', 'floor', 'floor', 'snapshots']);
+  return [
+    { at, fault: { disk: { on, rot, places: pick<unknown>(random, [1, 3, 'all']) } } },
+    { at: at + random.integer(1, 1_500), for: random.integer(1, 500), fault: { crash: on } },
+  ];
+}
+
+/**
+ * Generates a fault of one group. Sometimes the group then fails to open when that fault ends, or a crash
+ * interrupts its closing or removal.
+ */
 function generateGroupSteps(
   random: SimulatedRandom,
   { cluster: { replicas }, duration }: ScenarioDocument,
@@ -70,7 +96,13 @@ function generateGroupSteps(
   ];
   const step = generateStep(random, { replicas, duration, families });
   const leftMs = duration * 1_000 - step.at;
-  if (!random.chance(250)) return [step];
+  const sequel = pick(random, ['failed open', 'crash', null, null]);
+  if (sequel === null) return [step];
+  if (sequel === 'crash') {
+    const at = step.at + random.integer(0, Math.min(leftMs, 30));
+    const crash = { on: pick(random, anywhere), power: random.chance(500) };
+    return [step, { at, for: Math.min(duration * 1_000 - at, random.integer(1, 300)), fault: { crash } }];
+  }
   const forMs = Math.min(leftMs, (step.for ?? 0) + random.integer(100, 2_000));
   return [step, { at: step.at, for: forMs, fault: { group: failSnapshots.generate(random, replicas) } }];
 }

@@ -34,6 +34,8 @@ export interface ClusterSpec {
   readonly spares: number;
   /** The number of Raft groups. Each machine runs one replica of each group. Default: 1. */
   readonly groups?: number;
+  /** Whether the storage has the optional `deleteLog` method. Default: true. */
+  readonly deletesLogs?: boolean;
   readonly backend: 'files' | 'level';
   readonly codec: 'none' | 'gzip' | 'zstd';
   readonly shards: number;

@@ -17,6 +17,11 @@ export const clusterSettings = {
     .describe(
       'The number of Raft groups. With more than one, each process is a `RaftHost` with a replica of every group. Selectors such as `leader` refer to the first group. Every second group gets the full `workload`; the others get a request only every few seconds.',
     ),
+  'deletes-logs': flag()
+    .default(true)
+    .describe(
+      "Whether the storage has the optional `deleteLog` method. Without it, a host empties a removed group's log instead.",
+    ),
   backend: keyword(['files', 'level']).default('files').describe('The storage backend for the log.'),
   codec: keyword(['none', 'gzip', 'zstd']).default('none').describe('The compression codec for log blocks.'),
   shards: integer(1, 64)
@@ -200,11 +205,20 @@ export const sections = {
         segment,
         scrub: scrubIntervalMs,
         reserve,
+        'deletes-logs': deletesLogs,
         ...rest
       } = cluster;
       const clockDriftPerMille = clockDrift ?? null;
       const storage = { segmentBytes: segment, scrubIntervalMs, reserveBytes: reserve };
-      return { ...rest, ...storage, electionTimeout, heartbeatMs, applyLatency, clockDriftPerMille };
+      return {
+        ...rest,
+        ...storage,
+        ...(deletesLogs ? {} : { deletesLogs }),
+        electionTimeout,
+        heartbeatMs,
+        applyLatency,
+        clockDriftPerMille,
+      };
     })
     .prefault({})
     .describe('The replicas and their configuration.'),

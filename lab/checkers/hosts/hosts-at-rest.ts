@@ -61,18 +61,18 @@ export function findExcess(
 /**
  * Describes files that a host should have deleted, or returns null if there are none.
  *
- * @param hadStorageFault - Whether a fault may have quarantined a log of the group, or failed a deletion. Such
- *   a deletion is repeated only when the storage is next opened.
+ * @param mayKeepFiles - Whether the storage cannot delete logs, or a fault may have quarantined a log of the
+ *   group or failed a deletion. A failed deletion is repeated only when the storage is next opened.
  */
 export function findLeftovers(
   id: NodeId,
   { paths, removedLogs }: HostUsage,
-  hadStorageFault: (group: GroupId) => boolean,
+  mayKeepFiles: (group: GroupId) => boolean,
 ): string | null {
   const logs = new Map<GroupId, string>();
   for (const log of new Set(paths.flatMap((path) => logOfPath(path) ?? []))) {
     const group = groupOfLog(log);
-    if (hadStorageFault(group)) continue;
+    if (mayKeepFiles(group)) continue;
     if (removedLogs.has(log)) return `${id} still has the snapshot folder of the removed log '${log}'`;
     if (logs.has(group)) return `${id} has snapshot folders of both '${logs.get(group)}' and '${log}'`;
     logs.set(group, log);

@@ -129,14 +129,15 @@ export class HostChecks {
   }
 
   #findExcess(): string | null {
+    const { scenario, cluster } = this.#options;
     const groups = [...this.#groups.keys()];
-    const { tcp, machines } = this.#options.cluster;
-    const connections = tcp === undefined ? 0 : 2 * (machines.size - 1);
-    for (const machine of machines.values()) {
+    const connections = cluster.tcp === undefined ? 0 : 2 * (cluster.machines.size - 1);
+    for (const machine of cluster.machines.values()) {
       const { id, hostUsage } = machine;
-      const hadFault = (group: GroupId): boolean => machine.hadStorageFault(group);
+      const mayKeepFiles = (group: GroupId): boolean =>
+        scenario.cluster.deletesLogs === false || machine.hadStorageFault(group);
       const message =
-        findExcess(id, groups, hostUsage, connections) ?? findLeftovers(id, hostUsage, hadFault);
+        findExcess(id, groups, hostUsage, connections) ?? findLeftovers(id, hostUsage, mayKeepFiles);
       if (message !== null) return message;
     }
     return null;

@@ -38,6 +38,7 @@ import { simulatedTransport } from './network/transport.ts';
 import { firstGroup, Program, type ProgramGroup } from './program.ts';
 import { startupOptions } from './startup-options.ts';
 import { StateMachineFaults } from './state-machine-faults.ts';
+import { withoutDeleteLog } from './without-delete-log.ts';
 
 export interface MachineOptions<Command, Result, Query, Answer> extends MachineHooks {
   readonly simulation: Simulation;
@@ -191,7 +192,7 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
 
   get hostUsage(): HostUsage {
     return {
-      groups: [...(this.#program?.host?.nodes.keys() ?? [])],
+      groups: [...(this.#program?.host?.nodes.values() ?? [])].map(({ group }) => group),
       timers: this.#process === null ? 0 : this.clock.timersOf(this.#process),
       paths: this.groups.paths,
       removedLogs: this.groups.removedLogs,
@@ -443,20 +444,21 @@ export class SimulatedMachine<Command, Result, Query, Answer> implements Machine
     const { simulation, network, id, cluster } = this.#options;
     const random = simulation.random.stream(process.name);
     const clock = this.clock.forProcess(process);
+    const storage = fileStorage({
+      directory: DIRECTORY,
+      ...storageSettings(cluster),
+      platform: {
+        clock,
+        random: random.stream('storage'),
+        disk: this.groups.diskFor(process),
+        work: simulatedWork(process, random.stream('work')),
+        openDatabase: this.#databases.forProcess(process),
+      },
+    });
     return {
       id,
       platform: { clock, random: random.stream('node') },
-      storage: fileStorage({
-        directory: DIRECTORY,
-        ...storageSettings(cluster),
-        platform: {
-          clock,
-          random: random.stream('storage'),
-          disk: this.groups.diskFor(process),
-          work: simulatedWork(process, random.stream('work')),
-          openDatabase: this.#databases.forProcess(process),
-        },
-      }),
+      storage: cluster.deletesLogs === false ? withoutDeleteLog(storage) : storage,
       transport:
         this.#options.tcp?.transport(process, clock, this.name, this.address) ??
         simulatedTransport(network, process, this.name, this.address),

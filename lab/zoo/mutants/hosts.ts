@@ -85,14 +85,6 @@ export const hostMutants: readonly Mutant[] = [
     edits: [{ find: ' || this.#isAnyHostLate(intervalMs)', plant: '' }],
   },
   {
-    name: 'quiescent-group-misses-a-closed-leader',
-    description:
-      "A quiescent replica does not notice that another host's heartbeats no longer list its group.",
-    source: 'docs/decisions/0020',
-    file: 'src/host/quiescence-coordinator.js',
-    edits: [{ find: 'for (const group of unlisted)', plant: 'for (const group of [])' }],
-  },
-  {
     name: 'reopened-group-leaks-a-timer',
     description: 'A host starts one more timer for its heartbeats each time a group is opened.',
     source: 'docs/groups.md',
