@@ -6,6 +6,7 @@ import { hasExternalClients } from '../workload/external-clients.ts';
 import type { History } from '../workload/history.ts';
 import type { KvCommand } from '../workload/kv.ts';
 import type { Checker } from './checker.ts';
+import { MetadataKept } from './history/metadata-kept.ts';
 import { MonotonicReads } from './history/monotonic-reads.ts';
 import { LogBounded } from './liveness/log-bounded.ts';
 import { MemoryBounded } from './liveness/memory-bounded.ts';
@@ -26,7 +27,7 @@ export function clusterCheckers(
   digestOf: (machine: NodeId) => StateDigest | null,
 ): Checker[] {
   const { clockDriftPerMille } = cluster;
-  const hasSessions = workload.sessions || hasExternalClients(workload);
+  const hasSessions = workload.sessions || hasExternalClients(workload) || workload.calls !== undefined;
   const isDriftWithinBound = clockDriftPerMille !== null && staysWithinDrift(timeline, clockDriftPerMille);
   // Protocol version 1001 cannot tell a replica what the client has seen, so local reads may go backwards.
   const hasOldClients = (network.tcp?.oldClientsPerMille ?? 0) > 0;
@@ -41,6 +42,7 @@ export function clusterCheckers(
       digestOf,
     }).filter((checker) => !(hasOldClients && checker instanceof MonotonicReads)),
     new DeposedLeaders(),
+    ...(workload.calls === undefined ? [] : [new MetadataKept()]),
     ...(isDriftWithinBound ? [new LeaseExclusive()] : []),
   ];
 }

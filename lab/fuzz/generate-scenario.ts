@@ -2,7 +2,9 @@ import type { SimulatedRandom } from '../world/simulated/engine/random.ts';
 import type { ScenarioDocument, Settings, StepDocument } from './candidate.ts';
 import { type Family, families, pick, themes, timingFaults } from './families.ts';
 import { driftPercent, restrictToFaultModel } from './fault-model.ts';
+import { withCalls } from './generate-calls.ts';
 import { withHosts } from './generate-hosts.ts';
+import { withSmallLimits } from './generate-limits.ts';
 import { generateStep, generateSteps, type StepLimits } from './generate-steps.ts';
 
 /**
@@ -45,7 +47,7 @@ export function generateScenario(random: SimulatedRandom): ScenarioDocument {
     timeline,
     expect: {},
   };
-  return restrictToFaultModel(withHosts(random, document));
+  return restrictToFaultModel(withSmallLimits(random, withCalls(random, withHosts(random, document))));
 }
 
 /**

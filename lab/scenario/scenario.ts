@@ -62,7 +62,13 @@ export interface ClusterSpec {
   readonly snapshots: SnapshotSpec;
   readonly sessions: SessionSpec;
   readonly limits: LimitSpec;
+  /** Further limits and timeouts, by the API that takes them and their name in that API. */
+  readonly options?:
+    | { readonly [Api in OptionsApi]?: Readonly<Record<string, number | undefined>> | undefined }
+    | undefined;
 }
+
+export type OptionsApi = 'node' | 'raft' | 'snapshots' | 'storage' | 'client' | 'reconnect';
 
 /** A replica's limits on client sessions. */
 export interface SessionSpec {
@@ -157,6 +163,31 @@ export interface WorkloadSpec {
   readonly localReads?: boolean;
   /** The periods in which clients only read. Null or undefined means that there are none. */
   readonly quiet?: QuietSpec | null;
+  /** The additional calls that cover the rest of the public API. Default: none. */
+  readonly calls?: CallsSpec | undefined;
+}
+
+/** The kinds of call in `workload.calls`. See docs/api-calls.md. */
+export const callKinds = [
+  'pipeline',
+  'session',
+  'visit',
+  'local-read',
+  'wait',
+  'snapshot',
+  'backup',
+  'step-down',
+  'transfer',
+  'abort-change',
+  'update',
+  'probe',
+] as const;
+
+export type CallKind = (typeof callKinds)[number];
+
+export interface CallsSpec {
+  readonly perSecond: number;
+  readonly kinds: readonly CallKind[];
 }
 
 /** Periods without writes. `atMs` is measured from the election of the first leader. */

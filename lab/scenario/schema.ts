@@ -1,5 +1,7 @@
 import { z } from 'zod';
+import { calls } from './call-settings.ts';
 import { step } from './fault-settings.ts';
+import { options } from './option-settings.ts';
 import { duration, durationRange, flag, integer, keyword, percentage, section, size } from './settings.ts';
 import { tcp } from './tcp-settings.ts';
 
@@ -130,6 +132,7 @@ export const clusterSettings = {
     }))
     .prefault({})
     .describe("The limits on a replica's memory use."),
+  options,
 };
 
 export const networkSettings = {
@@ -299,6 +302,7 @@ export const sections = {
         'Each client writes in a session, and retries a write after `timeout` until it gets a response.',
       ),
     overload: workloadSettings.overload,
+    calls,
   })
     .transform(
       ({

@@ -1,4 +1,5 @@
 import { dialTiming } from '../../src/client/options.ts';
+import type { RequestOptions } from '../../src/common/requests/request.ts';
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { WorkloadSpec } from '../scenario/scenario.ts';
 import type { KvResult } from './history.ts';
@@ -9,10 +10,10 @@ import type { KvCommand, KvQuery } from './kv.ts';
  * gets a response or times out.
  */
 export interface ExternalClient {
-  propose(command: KvCommand, options: { readonly timeoutMs: number }): Promise<KvResult>;
+  propose(command: KvCommand, options: RequestOptions): Promise<KvResult>;
   read(
     query: KvQuery,
-    options: { readonly timeoutMs: number; readonly consistency?: 'local' | undefined },
+    options: RequestOptions & { readonly consistency?: 'local' | undefined },
   ): Promise<KvResult>;
   close(): Promise<void>;
 }

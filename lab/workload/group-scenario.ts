@@ -18,13 +18,16 @@ export function groupName(group: number): GroupId {
 /**
  * Returns the scenario for one of several Raft groups, numbered from 0. Odd-numbered groups get a single
  * client with one operation every few seconds, so they quiesce (stop their heartbeats) between operations and
- * have to wake up during faults.
+ * have to wake up during faults. A group that has faults of its own gets no `calls`, because their checks
+ * cannot follow a group that is recreated.
  */
 export function scenarioOfGroup(given: Scenario, group: number): Scenario {
   const isTarget = given.timeline.some(
     ({ fault }) => fault.kind === 'group' && fault.group === groupName(group),
   );
-  const scenario = isTarget ? withoutBoundsOnOutages(given) : given;
+  const scenario = isTarget
+    ? { ...withoutBoundsOnOutages(given), workload: { ...given.workload, calls: undefined } }
+    : given;
   if (group % 2 === 0) return scenario;
   const { cluster, workload, expect } = scenario;
   const intervalMs = Math.max(
@@ -33,7 +36,13 @@ export function scenarioOfGroup(given: Scenario, group: number): Scenario {
   );
   return {
     ...scenario,
-    workload: { ...workload, clients: 1, operationsPerSecond: 1_000 / intervalMs, overload: null },
+    workload: {
+      ...workload,
+      clients: 1,
+      operationsPerSecond: 1_000 / intervalMs,
+      overload: null,
+      calls: workload.calls && { ...workload.calls, perSecond: 1_000 / intervalMs },
+    },
     // Turn off the checks that need steady load: a client that is mostly idle cannot measure how long the
     // group was unavailable.
     expect: { ...expect, unavailableAtMostMs: null, settlesWithinMs: null, overloadRefused: false },
@@ -76,7 +85,8 @@ export function isBaselineCalm({ cluster, network, disk, workload }: Scenario): 
  * all faults until then are those of other groups.
  */
 export function undisturbedForMs(scenario: Scenario, group: GroupId): number {
-  if (!isBaselineCalm(scenario)) return 0;
+  const deposes = scenario.workload.calls?.kinds.some((kind) => kind === 'step-down' || kind === 'transfer');
+  if (!isBaselineCalm(scenario) || deposes === true) return 0;
   const first = scenario.timeline.find(({ fault }) => fault.kind !== 'group' || fault.group === group);
   return first?.atMs ?? scenario.durationMs;
 }

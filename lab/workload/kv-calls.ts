@@ -1,6 +1,7 @@
 import type { Random } from '../../src/platform/random.ts';
 import type { QuietSpec, WorkloadSpec } from '../scenario/scenario.ts';
 import type { KvCall, KvResult } from './history.ts';
+import type { KvCommand } from './kv.ts';
 
 /**
  * Generates random reads, writes and compare-and-sets for the clients of the key-value workload. Each value
@@ -37,7 +38,7 @@ export class KvCalls {
     return { kind: 'cas', key, expected: this.#lastSeen.get(key) ?? null, value: this.#lastValue };
   }
 
-  nextWrite(): KvCall {
+  nextWrite(): KvCommand {
     return this.#write(this.#key());
   }
 
@@ -53,7 +54,7 @@ export class KvCalls {
     return `k${this.#random.integer(1, this.#spec.keys + 1)}`;
   }
 
-  #write(key: string): KvCall {
+  #write(key: string): KvCommand {
     this.#lastValue += 1;
     return { kind: 'write', key, value: this.#lastValue };
   }

@@ -181,9 +181,23 @@ export class KvClients {
     return this.history.operations.filter(({ client }) => this.#overloadClients.has(client));
   }
 
-  #startOneShot(purpose: OneShotPurpose, replica: number, call: KvCall): void {
+  /** Returns a client number that has not been used, for a temporary client. */
+  newClientNumber(): number {
     this.#lastOneShot.number += 1;
-    const { number } = this.#lastOneShot;
+    return this.#lastOneShot.number;
+  }
+
+  /** Generates the workload's next operation. No two operations write the same value. */
+  nextCall(): KvCall {
+    return this.#calls.next(this.#options.clock.now() - this.#startedAt);
+  }
+
+  nextWrite(): KvCommand {
+    return this.#calls.nextWrite();
+  }
+
+  #startOneShot(purpose: OneShotPurpose, replica: number, call: KvCall): void {
+    const number = this.newClientNumber();
     if (purpose === 'overload') this.#overloadClients.add(number);
     const dueAt = this.#options.clock.now();
     const oneShot = newClient({ number, replica, dueAt, external: null, purpose });
@@ -198,7 +212,7 @@ export class KvClients {
   #generateOverload(overload: OverloadSpec, fromMs: number, dueAt: number): void {
     if (this.#state !== 'running') return;
     const { clock, random } = this.#options;
-    this.#startOneShot('overload', this.#lastOneShot.replica, this.#nextCall());
+    this.#startOneShot('overload', this.#lastOneShot.replica, this.nextCall());
     const meanUs = Math.ceil(1_000_000 / overload.operationsPerSecond);
     const next = dueAt + sampleIntervalMs(meanUs, random);
     if (next >= fromMs + overload.forMs) return;
@@ -220,13 +234,9 @@ export class KvClients {
   /** With `localReads`, half of the reads of an external client have `local` consistency. */
   #nextCallOf({ external }: Client): KvCall {
     const { random, spec } = this.#options;
-    const call = this.#nextCall();
+    const call = this.nextCall();
     const mayBeLocal = call.kind === 'read' && external !== null && spec.localReads === true;
     return mayBeLocal && random.integer(0, 2) === 0 ? { ...call, isLocal: true } : call;
-  }
-
-  #nextCall(): KvCall {
-    return this.#calls.next(this.#options.clock.now() - this.#startedAt);
   }
 
   #begin(client: Client, call: KvCall): void {

@@ -1,3 +1,4 @@
+import { CommandRefused } from '../../src/common/errors.ts';
 import type { ApplyMeta, StateMachine } from '../../src/node/state-machine.ts';
 import type { Index } from '../../src/raft/log/entry.ts';
 import { ContentDigest, digestValue, mixNumber, mixString, startDigest } from './digest.ts';
@@ -12,6 +13,15 @@ export type KvCommand = Exclude<KvCall, { kind: 'read' }>;
 /** A read of one key from the key-value map. */
 export type KvQuery = Extract<KvCall, { kind: 'read' }>;
 
+/** The state machine refuses every command for this key. */
+export const READ_ONLY_KEY = 'read-only';
+/** The value of a key while a command for it is half applied. No command writes this value. */
+const HALF_APPLIED = -1;
+
+export function isRefused({ key }: KvCommand): boolean {
+  return key === READ_ONLY_KEY;
+}
+
 /**
  * The lab's replicated map from strings to numbers. It keeps two running digests: one chained over every
  * command since entry 1, and one of the map's contents. If two replicas at the same applied index differ in
@@ -24,6 +34,7 @@ export class KvStateMachine implements StateMachine<KvCommand, KvResult, KvQuery
   readonly #digest = startDigest();
   #content = new ContentDigest();
   #appliedIndex: Index = 0;
+  #halfAppliedKey: string | null = null;
 
   /** The index of the last applied command. Entries that are not commands never reach the state machine. */
   get appliedIndex(): Index {
@@ -45,14 +56,26 @@ export class KvStateMachine implements StateMachine<KvCommand, KvResult, KvQuery
   }
 
   /**
+   * Starts a command that `apply` finishes later, like a state machine that awaits in the middle of a change.
+   * Until then, queries and snapshots show a value that no command wrote.
+   */
+  beginApply({ key }: KvCommand): void {
+    this.#halfAppliedKey = key;
+  }
+
+  /**
+   * @throws CommandRefused for `READ_ONLY_KEY`, with the command's value as its details. The digest still
+   *   records that the command arrived.
    * @throws TypeError if the command is not a `KvCommand`, which means that its bytes were corrupted or
    *   another codec was used.
    */
   apply(command: KvCommand, meta: ApplyMeta): KvResult {
     requireCommand(command, meta);
+    this.#halfAppliedKey = null;
     this.#appliedIndex = meta.index;
     mixNumber(this.#digest, meta.index);
     mixString(this.#digest, command.key);
+    if (isRefused(command)) throw new CommandRefused(`${command.key} cannot be written`, command.value);
     if (command.kind === 'cas' && this.#get(command.key) !== command.expected) {
       mixNumber(this.#digest, -1);
       return { kind: 'cas', swapped: false, index: meta.index };
@@ -67,7 +90,7 @@ export class KvStateMachine implements StateMachine<KvCommand, KvResult, KvQuery
   }
 
   query(query: KvQuery): KvResult {
-    return { kind: 'read', value: this.#get(query.key) };
+    return { kind: 'read', value: query.key === this.#halfAppliedKey ? HALF_APPLIED : this.#get(query.key) };
   }
 
   /**
@@ -76,7 +99,9 @@ export class KvStateMachine implements StateMachine<KvCommand, KvResult, KvQuery
    */
   snapshot(): Iterable<Uint8Array> {
     const { high, low } = this.#digest;
-    return encodeKvSnapshot({ appliedIndex: this.#appliedIndex, high, low, values: [...this.#values] });
+    const values = new Map(this.#values);
+    if (this.#halfAppliedKey !== null) values.set(this.#halfAppliedKey, HALF_APPLIED);
+    return encodeKvSnapshot({ appliedIndex: this.#appliedIndex, high, low, values: [...values] });
   }
 
   /**

@@ -88,7 +88,8 @@ export class AvailabilityMonitor {
     const recovery = recoveryAfter(this.#operations, sinceMs);
     const [lost] = this.#unservedClientsSince(sinceMs);
     const { recoveryWithinMs } = this.#group.scenario.expect;
-    if (recovery !== null && recovery.durationMs <= recoveryWithinMs && lost === undefined) return null;
+    if (recovery !== null && recovery.durationMs <= recoveryWithinMs && lost === undefined)
+      return this.#group.calls?.whyNotServed ?? null;
     const who = lost === undefined ? 'no operation' : `no operation of external client ${lost}`;
     return `${who} called after the last fault (${sinceMs} ms) was acknowledged`;
   }
@@ -98,8 +99,10 @@ export class AvailabilityMonitor {
    * member.
    */
   whyNotConverged(): string | null {
-    const { replicas } = this.#group;
-    return allAgree(replicas) ? null : `the members did not converge: ${describeMembers(replicas)}`;
+    const { replicas, calls } = this.#group;
+    return allAgree(replicas)
+      ? (calls?.whyNotIdle ?? null)
+      : `the members did not converge: ${describeMembers(replicas)}`;
   }
 
   /**
@@ -114,7 +117,9 @@ export class AvailabilityMonitor {
   /**
    * Runs the availability checks that need the complete history of client operations, at the end of the run.
    */
-  runFinalChecks(faultTimes: FaultTimes): void {
+  runFinalChecks(injected: FaultTimes): void {
+    const changedAtMs = [...injected.changedAtMs, ...(this.#group.calls?.disruptedAtMs ?? [])];
+    const faultTimes = { ...injected, changedAtMs };
     const violation =
       this.#findUnavailable(faultTimes) ??
       this.#findUnserved(faultTimes) ??

@@ -1,3 +1,4 @@
+import { callProperties } from '../checkers/call-properties.ts';
 import { LeadershipBounds } from '../checkers/liveness/leadership-bounds.ts';
 import { overloadRefused } from '../checkers/liveness/overload-refused.ts';
 import { serviceChecker } from '../checkers/liveness/service-obligations.ts';
@@ -19,6 +20,7 @@ export function expectationsOf({
   expect,
   network,
   timeline,
+  workload,
 }: Scenario): { name: string; property: string }[] {
   const has = (kind: Fault['kind']): boolean => timeline.some(({ fault }) => fault.kind === kind);
   // Maps each property's name to its description, or to false if this scenario does not check it.
@@ -27,6 +29,7 @@ export function expectationsOf({
     [serviceChecker]: 'While a quorum is healthy and connected, clients are served, even during faults.',
     [vacuousRunChecker]: 'Clients are served, and every fault has a target to affect.',
     'recovery-within': `Within ${expect.recoveryWithinMs} ms after the last fault clients are served, and all replicas agree.`,
+    ...(workload.calls === undefined ? {} : callProperties),
     [Cluster.closes]:
       has('close') && 'A replica that is asked to close does so in time, and its process exits.',
     [Cluster.membership]:

@@ -1,7 +1,7 @@
 import { type ClientOptions, connect } from '../../src/client/index.ts';
 import type { GroupId, NodeId } from '../../src/raft/identity.ts';
 import { idsUpTo } from '../scenario/checks/membership-checks.ts';
-import type { Scenario } from '../scenario/scenario.ts';
+import type { ClusterSpec, Scenario } from '../scenario/scenario.ts';
 import type { ExternalClient } from '../workload/external-clients.ts';
 import type { KvResult } from '../workload/history.ts';
 import type { KvCommand, KvQuery } from '../workload/kv.ts';
@@ -20,8 +20,14 @@ export function externalClient(
 ): ExternalClient {
   return connect<KvCommand, KvResult, KvQuery, KvResult>({
     members: idsUpTo(cluster.replicas).map((id) => ({ id, address: addressOf(id) })),
+    ...clientLimits(cluster),
     readConsistency: workload.reads,
     group,
     platform,
   });
+}
+
+/** Converts a scenario's cluster settings to the limits and timeouts of a client. */
+export function clientLimits({ options }: ClusterSpec): Partial<Options> {
+  return { ...options?.client, reconnect: options?.reconnect };
 }

@@ -1,5 +1,5 @@
 import type { RaftNodeOptions } from '../../src/node/options.ts';
-import { snapshotPolicy } from '../../src/node/snapshots/snapshot-policy.ts';
+import { type SnapshotPolicyOptions, snapshotPolicy } from '../../src/node/snapshots/snapshot-policy.ts';
 import type { FileStorageOptions } from '../../src/storage/index.ts';
 import type { ClusterSpec } from '../scenario/scenario.ts';
 
@@ -8,18 +8,21 @@ export function nodeSettings({
   snapshots,
   sessions,
   limits,
+  options,
   ...cluster
 }: ClusterSpec): Pick<
   RaftNodeOptions<unknown, unknown, unknown, unknown>,
   'pendingRequestsMax' | 'snapshots' | 'sessionsMax' | 'sessionTimeoutMs' | 'sessionResultBytesMax' | 'raft'
 > {
   return {
+    ...options?.node,
     pendingRequestsMax: limits.pendingRequests,
-    snapshots: snapshotPolicy({ entries: snapshots.entries, keepEntries: snapshots.keepEntries }),
+    snapshots: snapshotPolicy(snapshotSettings({ snapshots, options })),
     sessionsMax: sessions.max,
     sessionTimeoutMs: sessions.timeoutMs,
     sessionResultBytesMax: sessions.resultBytesMax,
     raft: {
+      ...options?.raft,
       electionTimeoutMinMs: cluster.electionTimeout.fromMs,
       electionTimeoutMaxMs: cluster.electionTimeout.toMs,
       heartbeatIntervalMs: cluster.heartbeatMs,
@@ -37,6 +40,13 @@ export function nodeSettings({
   };
 }
 
+export function snapshotSettings({
+  snapshots,
+  options,
+}: Pick<ClusterSpec, 'snapshots' | 'options'>): SnapshotPolicyOptions {
+  return { ...options?.snapshots, entries: snapshots.entries, keepEntries: snapshots.keepEntries };
+}
+
 /** Converts a scenario's cluster settings to file storage options. */
 export function storageSettings({
   backend,
@@ -45,6 +55,7 @@ export function storageSettings({
   segmentBytes,
   scrubIntervalMs,
   reserveBytes,
+  options,
 }: ClusterSpec): Omit<FileStorageOptions, 'directory' | 'platform'> {
-  return { backend, codec, shards, segmentBytes, scrubIntervalMs, reserveBytes };
+  return { ...options?.storage, backend, codec, shards, segmentBytes, scrubIntervalMs, reserveBytes };
 }

@@ -9,7 +9,7 @@ import {
 import type { NodeId } from '../../src/raft/identity.ts';
 import type { Index } from '../../src/raft/log/entry.ts';
 import { type Configuration, members } from '../../src/raft/membership/configuration.ts';
-import { describeChange, newcomersOf } from '../faults/membership.ts';
+import { describeChange, namedIn, newcomersOf } from '../faults/membership.ts';
 import type { ResolvedChange } from '../faults/world.ts';
 
 /**
@@ -150,7 +150,9 @@ export class Operator {
     response.then(
       (configuration) => {
         if (this.#attempt !== attempt) return;
-        const problem = problemInAnswer(change, configuration, cluster.localConfiguration(leader));
+        const problem =
+          problemInAnswer(change, configuration, cluster.localConfiguration(leader)) ??
+          unrequestedChange(change, settled, configuration);
         this.#mayBeApplied = true;
         if (problem === null) retry(`${leader} reported success`, 0);
         else reportWrongAnswer(`${leader} reported success with ${problem}`);
@@ -230,6 +232,30 @@ function problemInAnswer(
     return `configuration ${answer.id}, although its current configuration is ${id}`;
   }
   return null;
+}
+
+/**
+ * Describes a server whose role changed although the membership change did not name it, or returns null.
+ *
+ * @param before - The configuration when the change was requested, or null if another change was in progress.
+ */
+function unrequestedChange(
+  change: ResolvedChange,
+  before: Configuration | null,
+  after: Configuration,
+): string | null {
+  if (before === null) return null;
+  const named = namedIn({ ...change, update: [] });
+  const roleIn = ({ voters, learners }: Configuration, id: NodeId): string => {
+    if (voters.some((one) => one.id === id)) return 'a voter';
+    return learners.some((one) => one.id === id) ? 'a learner' : 'no member';
+  };
+  const changed = [...members(before), ...members(after)].find(
+    ({ id }) => !named.includes(id) && roleIn(before, id) !== roleIn(after, id),
+  );
+  if (changed === undefined) return null;
+  const { id } = changed;
+  return `configuration ${after.id}, in which ${id} is ${roleIn(after, id)}, although it was ${roleIn(before, id)} before`;
 }
 
 /** Returns the log index of a configuration, whose id is the `index.term` of its entry. */

@@ -101,6 +101,7 @@ export class ScenarioRun<AnyStage extends Stage> {
       scenario,
       replicas: cluster,
       clients: stage.clients,
+      calls: stage.calls,
       found: (violation) => stage.found(violation),
     };
     this.#groups = [first, ...stage.otherGroups];
@@ -148,6 +149,7 @@ export class ScenarioRun<AnyStage extends Stage> {
     const base = this.#nowMs;
     this.#loadBeganAt = base;
     for (const { clients } of this.#groups) clients.start();
+    for (const { calls } of this.#groups) calls?.start();
     this.#timeline.start(timeline);
     const endsEarly = (): boolean => this.#options.endEarly?.aborted === true;
     await this.#runUntil(base + durationMs, endsEarly);
@@ -157,6 +159,7 @@ export class ScenarioRun<AnyStage extends Stage> {
     this.#loadEndedAt = this.#nowMs;
     this.#timeline.healAll();
     const healedAt = this.#timeline.lastHealedAtMs ?? base;
+    for (const { calls } of this.#groups) calls?.onHealed();
     this.#probeOtherGroups(within);
     if (!(await this.#waitForAllGroups((one) => one.whyNotRecovered(healedAt), within, healedAt))) return;
     let drained = false;

@@ -29,6 +29,7 @@ export interface StageHooks {
 export interface Stage {
   readonly cluster: Pick<Cluster<Machine>, keyof Cluster<Machine>>;
   readonly clients: KvClients;
+  readonly calls?: ExtraCalls | undefined;
   /**
    * The additional Raft groups on the same machines. This excludes the default group, to which `cluster` and
    * `clients` belong.
@@ -78,5 +79,19 @@ export interface GroupUnderTest {
   readonly scenario: Scenario;
   readonly replicas: ObservedReplicas;
   readonly clients: KvClients;
+  readonly calls?: ExtraCalls | undefined;
   found(violation: Violation): void;
+}
+
+/** The calls of `workload.calls` on one group. */
+export interface ExtraCalls {
+  start(): void;
+  /** Stops starting calls, and asks every member to serve a read and a proposal. */
+  onHealed(): void;
+  /** The times at which a call deliberately disturbed the leader. */
+  readonly disruptedAtMs: readonly number[];
+  /** Describes a member that has not served its own callers since the faults ended, or is null. */
+  readonly whyNotServed: string | null;
+  /** Describes a call that has not ended, or is null. */
+  readonly whyNotIdle: string | null;
 }

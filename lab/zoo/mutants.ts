@@ -1,4 +1,5 @@
 import type { Mutant } from './mutant.ts';
+import { callMutants } from './mutants/calls.ts';
 import { clientMutants } from './mutants/clients.ts';
 import { connectionMutants } from './mutants/connections.ts';
 import { electionMutants } from './mutants/election.ts';
@@ -17,6 +18,7 @@ import { transportMutants } from './mutants/transport.ts';
  * All deliberate bugs (mutants) for mutation testing, sorted by name. `kontiki zoo` tests them in this order.
  */
 export const mutants: readonly Mutant[] = [
+  ...callMutants,
   ...clientMutants,
   ...connectionMutants,
   ...electionMutants,

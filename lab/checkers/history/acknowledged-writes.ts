@@ -9,7 +9,8 @@ import { type Checker, endsProcess, type WorldObservation } from '../checker.ts'
 /**
  * Checks that no acknowledged write is lost. At the end of the run, the running replicas must have applied
  * the entry of every write and compare-and-set that was acknowledged to a client, and no command may have
- * been applied at two indexes. Commands are identified by their values, which are unique in the workload. A
+ * been applied at two indexes. Each result must come from its own command's entry, and a command that was
+ * reported as having no effect must not have been applied. Commands are identified by their values, which are unique in the workload. A
  * state machine that was restored from a snapshot counts as having applied every entry up to the snapshot's
  * index.
  *
@@ -59,11 +60,18 @@ export class AcknowledgedWrites implements Checker {
     if (this.#applied.size === 0) return null;
     for (const operation of this.#history.operations) {
       const { call, outcome } = operation;
-      if (call.kind === 'read' || outcome?.kind !== 'ok') continue;
+      if (call.kind === 'read' || outcome === null) continue;
+      const index = this.#indexOf.get(call.value);
+      if (outcome.kind === 'failed' && index !== undefined)
+        return `${describeOperation(operation)} was reported as having no effect, but was applied as entry ${index}`;
+      if (outcome.kind !== 'ok') continue;
       const lost = this.#explainLoss(call.value);
       if (lost !== null) {
         return `${describeOperation(operation)} was acknowledged at ${outcome.atMs} ms and is lost: ${lost}`;
       }
+      const reported = outcome.result.kind === 'read' ? undefined : outcome.result.index;
+      if (reported !== undefined && reported !== index)
+        return `${describeOperation(operation)} got the result of entry ${reported}, but was applied as entry ${index}`;
     }
     return null;
   }

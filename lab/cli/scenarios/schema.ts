@@ -127,6 +127,7 @@ function exampleOf(schema: Schema): string {
   if (schema.const !== undefined) return code(schema.const);
   if (schema.enum !== undefined) return schema.enum.map(code).join(', ');
   if (schema.anyOf !== undefined) return schema.anyOf.map(exampleOf).join(' or ');
+  if (schema.items?.enum !== undefined) return `a list of ${exampleOf(schema.items)}`;
   if (schema.type === 'array') return '`[n1, n3]`';
   if (schema.type === 'object') return '`{n1: n4}`';
   if (schema.type === 'boolean') return '`true`';

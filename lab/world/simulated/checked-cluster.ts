@@ -9,7 +9,7 @@ import { groupName, scenarioOfGroup } from '../../workload/group-scenario.ts';
 import type { KvClients } from '../../workload/kv-clients.ts';
 import type { ServingCluster } from '../client-target.ts';
 import { connectionsBounded, eventsAtMost, framesIntact } from '../expectations.ts';
-import type { ObservedReplicas, Stage } from '../stage.ts';
+import type { ExtraCalls, ObservedReplicas, Stage } from '../stage.ts';
 import { CheckedGroup, type KvCluster } from './checked-group.ts';
 import { SimulatedCluster } from './cluster.ts';
 import { Simulation, SimulationFailed } from './engine/simulation.ts';
@@ -108,6 +108,10 @@ export class CheckedCluster implements Stage {
 
   get clients(): KvClients {
     return this.#first.clients;
+  }
+
+  get calls(): ExtraCalls | undefined {
+    return this.#first.calls;
   }
 
   get timelineRandom(): Random {
@@ -251,6 +255,7 @@ export class CheckedCluster implements Stage {
     this.#first.trace.observe(observation);
     if (this.#violation !== null) return;
     this.#observer?.(observation);
+    this.#first.calls?.observe(observation);
     const violation = this.#first.checkers.observe(observation);
     if (violation !== null) this.found(violation);
     if (observation.kind === 'replica') this.#checkForStop(observation.replica, observation.observation);

@@ -12,6 +12,7 @@ import { clientTarget, type ServingCluster } from '../client-target.ts';
 import { externalClient } from '../external-client.ts';
 import { StepTrace } from '../results/step-trace.ts';
 import type { GroupUnderTest, ObservedReplicas } from '../stage.ts';
+import { ApiCalls } from './calls/api-calls.ts';
 import type { SimulatedCluster } from './cluster.ts';
 import { SimulatedClock } from './engine/clock.ts';
 import { SimulatedProcess } from './engine/process.ts';
@@ -47,6 +48,7 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
   readonly scenario: Scenario;
   readonly replicas: Replicas;
   readonly clients: KvClients;
+  readonly calls: ApiCalls | undefined;
   readonly checkers: CheckerSet;
   readonly trace = new StepTrace(TRACE_LINES);
   readonly #options: CheckedGroupOptions<Replicas>;
@@ -61,17 +63,32 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
     this.replicas = replicas;
     const clients = this.#withGroupPrefix('clients');
     const process = new SimulatedProcess(simulation, clients);
+    // Start the clients' clock at the simulation's virtual time, because operation times are compared with
+    // fault times.
+    const clock = new SimulatedClock({ simulation, name: clients, originUs: simulation.nowUs }).forProcess(
+      process,
+    );
     this.clients = new KvClients({
-      // Start the clients' clock at the simulation's virtual time, because operation times are
-      // compared with fault times.
-      clock: new SimulatedClock({ simulation, name: clients, originUs: simulation.nowUs }).forProcess(
-        process,
-      ),
+      clock,
       random: simulation.random.stream(clients),
       spec: scenario.workload,
       target: clientTarget(replicas, scenario.workload.reads),
       connect: (client) => this.#connect(client),
     });
+    const { calls } = scenario.workload;
+    this.calls =
+      calls &&
+      new ApiCalls(calls, {
+        scenario,
+        clock,
+        replicas,
+        random: simulation.random.stream(this.#withGroupPrefix('calls')),
+        clients: this.clients,
+        deliver: (machine, make) => cluster.machine(machine).call(make, name),
+        addressOf: (machine) => cluster.machine(machine).address,
+        connect: (client) => this.#connect(client),
+        found: (violation) => this.found(violation),
+      });
     this.checkers = new CheckerSet([
       ...clusterCheckers(
         scenario,

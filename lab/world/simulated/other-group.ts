@@ -57,6 +57,10 @@ export class OtherGroup implements GroupUnderTest {
     return this.#current.clients;
   }
 
+  get calls(): GroupUnderTest['calls'] {
+    return this.#current.calls;
+  }
+
   found(violation: Violation): void {
     this.#current.found(violation);
   }
@@ -67,6 +71,7 @@ export class OtherGroup implements GroupUnderTest {
     if (event.kind === 'replica') replicas.observe(event.replica, event.observation);
     else if (endsProcess(event)) replicas.ended(event.replica);
     trace.observe(event);
+    this.#current.calls?.observe(event);
     const violation = checkers.observe(event);
     if (violation !== null) this.found(violation);
   }

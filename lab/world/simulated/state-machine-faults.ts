@@ -1,4 +1,5 @@
 import type { StateMachine } from '../../../src/node/state-machine.ts';
+import { type KvCommand, KvStateMachine } from '../../workload/kv.ts';
 import { addUntilHealed, Holds } from '../holds.ts';
 import type { RangeUs, SimulatedRandom } from './engine/random.ts';
 
@@ -64,7 +65,9 @@ export class StateMachineFaults {
     return {
       apply: (command, meta) => {
         const wait = this.#beforeApply(process);
-        return wait === null ? inner.apply(command, meta) : wait.then(() => inner.apply(command, meta));
+        if (wait === null) return inner.apply(command, meta);
+        if (inner instanceof KvStateMachine) inner.beginApply(command as KvCommand);
+        return wait.then(() => inner.apply(command, meta));
       },
       query: (query) => inner.query(query),
       ...(inner.snapshot === undefined ? {} : { snapshot: () => inner.snapshot?.() ?? [] }),

@@ -1,0 +1,10 @@
+/** The properties that are checked for the calls of `workload.calls`, by name. */
+export const callProperties = {
+  'requests-end':
+    'Every call ends by its timeout or when it is aborted, with a result or a documented error.',
+  'outcome-is-true': 'The result or error of a call agrees with what the replicas did.',
+  'only-what-was-asked': 'A call changes what it was asked to change, and nothing else.',
+  'serves-own-callers': 'A healthy member that can reach a stable leader serves the calls made on it.',
+} as const;
+
+export type CallProperty = keyof typeof callProperties;
