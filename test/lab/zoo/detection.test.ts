@@ -93,8 +93,8 @@ const scenarioCases: readonly ScenarioCase[] = [
     mutant: 'group-never-wakes',
     scenario: scenarios.idleGroupLosesLeader,
     seeds: 1,
-    checker: 'recovery-within',
-    message: /^g4: no operation .* was acknowledged within/,
+    checker: 'quiescent-follower-wakes',
+    message: /is still quiescent \d+ ms after it lost its leader, n1$/,
   },
   {
     mutant: 'half-of-a-joint',

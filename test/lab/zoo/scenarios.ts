@@ -100,14 +100,14 @@ timeline:
   - {at: 10s, for: 2s, crash: n3}
 `;
 
-/** The host n1 crashes while it leads g4, which gets a request only every few seconds and is quiescent. */
+/** The host n1 crashes while the groups that it leads have no load and are quiescent. */
 export const idleGroupLosesLeader = `
 name: planted
 duration: 26s
 cluster: {groups: 4}
-workload: {operations-per-second: 10}
+workload: {operations-per-second: 10, quiet: {at: 500ms, for: 5s}}
 timeline:
-  - {at: 4s, for: 20s, crash: n1}
+  - {at: 5s, for: 20s, crash: n1}
 `;
 
 /** The leader stays down for so long that the other replicas must elect a new one. */
