@@ -65,6 +65,14 @@ export const callMutants: readonly Mutant[] = [
     edits: [{ find: "stepDownAndYield(context, 'it was asked to step down');", plant: '' }],
   },
   {
+    name: 'transfer-names-a-later-leader',
+    description: 'A leadership transfer resolves with the latest leader instead of its target.',
+    source: 'found by fuzzing Kontiki',
+    testOnly: true,
+    file: 'src/node/requests/leadership-requests.js',
+    edits: [{ find: 'request.succeed(elected)', plant: 'request.succeed(leader)' }],
+  },
+  {
     name: 'update-clears-metadata',
     description: "An update of a member's address also clears its metadata.",
     source: 'a common mistake',

@@ -10,7 +10,7 @@ import { type GiveUp, type RequestLimits, refusalOf, sameRequest } from '../../c
 import type { Clock } from '../../platform/clock.ts';
 import type { RaftEvent } from '../../raft/event.ts';
 import type { NodeId, RequestId } from '../../raft/identity.ts';
-import { leaderOf } from '../leader.ts';
+import { addressOf, leaderOf } from '../leader.ts';
 import type { ReplicaHandle } from '../replica-handle.ts';
 
 interface PendingTransfer {
@@ -138,10 +138,13 @@ export class LeadershipRequests {
   }
 
   #onLeader(id: NodeId): void {
-    const leader = this.#replica.leader ?? { id, address: '' };
+    // Events are reported at the end of a turn, when the replica may already know a later leader, or none.
+    const state = this.#replica.lastState;
+    const elected = (state && addressOf(state, (member) => member.id === id)) ?? { id, address: '' };
+    const leader = this.#replica.leader ?? elected;
     for (const { steppedDown, to, request } of [...this.#transfers]) {
       if (!steppedDown) continue;
-      if (id === to) request.succeed(leader);
+      if (id === to) request.succeed(elected);
       else
         request.fail(new TransferFailed('another-leads', `${id} was elected instead of ${to}`, { leader }));
     }

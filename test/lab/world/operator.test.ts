@@ -83,6 +83,14 @@ describe('the simulated operator that requests membership changes', () => {
     expect([world.asked, world.late, world.wrong, world.overAtMs()]).toEqual([['n1'], [], [], 0]);
   });
 
+  it('reports an answer that also changes a member that the request did not name', async () => {
+    const world = await operate([
+      async () => ({ ...(await world.applyChange()), voters: four.voters.slice(1) }),
+    ]);
+    await world.run();
+    expect(world.wrong).toEqual([expect.stringMatching(/n1 is no member, although it was a voter before/)]);
+  });
+
   it('retries after a temporary refusal, and when the leader cannot be reached', async () => {
     const world = await operate([refused('change-in-progress'), () => null, async () => world.applyChange()]);
     await world.run();

@@ -1,4 +1,4 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, it, onTestFinished } from 'vitest';
@@ -39,6 +39,16 @@ const twice = /(took effect|was applied) twice/;
 const powerLoss = /fault: +power loss/;
 
 const scenarioCases: readonly ScenarioCase[] = [
+  {
+    mutant: 'transfer-names-a-later-leader',
+    scenario: readFileSync(
+      new URL('../../../scenarios/found/transfer-names-a-later-leader.yaml', import.meta.url),
+      'utf8',
+    ),
+    seeds: 40,
+    checker: 'outcome-is-true',
+    message: /^transferLeadership\(n\d\) on n\d resolved with/,
+  },
   {
     mutant: 'acknowledge-from-memory',
     scenario: scenarios.noFaults,
