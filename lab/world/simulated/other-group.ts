@@ -12,6 +12,8 @@ import { CheckedGroup, type CheckedGroupOptions } from './checked-group.ts';
 import type { GroupFaults } from './group-faults.ts';
 import { HostedGroup } from './hosted-group.ts';
 
+const POLL_INTERVAL_MS = 10;
+
 type Replicas = HostedGroup<KvCommand, KvResult, KvQuery, KvResult>;
 
 /** The additional `checkers` follow the group through all its generations. */
@@ -94,17 +96,39 @@ export class OtherGroup implements GroupUnderTest {
   #recreate(): () => void {
     const heal = this.#recreation.take();
     if (this.#reopen !== null) return heal;
-    const { cluster, simulation } = this.#options;
+    const { cluster } = this.#options;
     void this.clients.stop().then(this.#recreation.take());
     for (const id of cluster.machineIds) {
       const release = this.#recreation.take();
-      // A replica that receives a message of the old cluster while it bootstraps must assume that this cluster
-      // still exists (docs/decisions/0015), so the operator waits until none can be in flight.
-      const delayUs = messageDelayMaxMs(this.scenario) * 1000;
-      this.#remove(id, () => simulation.schedule(delayUs, `${this.name} has left ${id}`, release));
+      this.#remove(id, () => this.#afterLastMessage(release));
     }
     this.#reopen = healAll(cluster.machineIds.map((id) => this.#faultsOn(id).keepClosed()));
     return heal;
+  }
+
+  /**
+   * Calls `callback` once no message that has already been sent can still arrive. A replica that receives a
+   * message of the old cluster while it bootstraps must assume that this cluster exists (docs/decisions/0015).
+   */
+  #afterLastMessage(callback: () => void, waitedMs = 0): void {
+    const { simulation, name } = this.#options;
+    if (waitedMs >= messageDelayMaxMs(this.scenario)) {
+      callback();
+      return;
+    }
+    simulation.schedule(POLL_INTERVAL_MS * 1000, `the messages of ${name} drain`, () =>
+      this.#afterLastMessage(callback, this.#mayHoldMessages ? 0 : waitedMs + POLL_INTERVAL_MS),
+    );
+  }
+
+  /** A TCP connection keeps its data for as long as its link is faulty or one of its processes is paused. */
+  get #mayHoldMessages(): boolean {
+    const { tcp, network, machineIds, machines } = this.#options.cluster;
+    if (tcp === undefined) return false;
+    return (
+      [...machines.values()].some(({ running }) => !running) ||
+      machineIds.some((from) => machineIds.some((to) => network.hasFault({ from, to })))
+    );
   }
 
   #remove(id: NodeId, onRemoved: () => void): void {

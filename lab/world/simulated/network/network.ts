@@ -182,6 +182,12 @@ export class SimulatedNetwork {
     return this.#link(link).cuts > 0;
   }
 
+  /** Whether a fault cuts or degrades the link. */
+  hasFault(link: Link): boolean {
+    const { cuts, flaps, overrides } = this.#link(link);
+    return cuts > 0 || flaps > 0 || overrides.length > 0;
+  }
+
   /** Whether the link delivers nearly all messages, within the given latency. */
   isHealthy(link: Link, latencyMaxUs: number): boolean {
     const { cuts, flaps, stalls, quality } = this.#link(link);
