@@ -6,6 +6,7 @@ import { withCalls } from './generate-calls.ts';
 import { withHosts } from './generate-hosts.ts';
 import { withSmallLimits } from './generate-limits.ts';
 import { generateStep, generateSteps, type StepLimits } from './generate-steps.ts';
+import { withTcp } from './generate-tcp.ts';
 
 /**
  * Generates a random scenario. Each scenario uses only a random subset of the kinds of fault (swarm testing),
@@ -47,7 +48,8 @@ export function generateScenario(random: SimulatedRandom): ScenarioDocument {
     timeline,
     expect: {},
   };
-  return restrictToFaultModel(withSmallLimits(random, withCalls(random, withHosts(random, document))));
+  const extended = withSmallLimits(random, withCalls(random, withHosts(random, document)));
+  return restrictToFaultModel(withTcp(random, extended));
 }
 
 /**

@@ -6,14 +6,10 @@ import { pick } from './families.ts';
 const TCP_PER_MILLE = 150;
 
 /** Makes a share of the generated scenarios run the production TCP transport over simulated byte streams. */
-export function withTcp(
-  parent: SimulatedRandom,
-  document: ScenarioDocument,
-  perMille = TCP_PER_MILLE,
-): ScenarioDocument {
+export function withTcp(parent: SimulatedRandom, document: ScenarioDocument): ScenarioDocument {
   // The stream depends on the scenario, because callers may generate many scenarios from one parent stream.
   const random = parent.stream(`tcp of ${JSON.stringify(document)}`);
-  if (!random.chance(perMille)) return document;
+  if (!random.chance(TCP_PER_MILLE)) return document;
   const { network, workload } = document;
   const hasStalledClient = random.chance(250);
   const tcp = {

@@ -7,8 +7,10 @@ import type { Scenario } from '../scenario/scenario.ts';
  */
 const OPERATION_INTERVAL_TIMEOUTS = 6;
 const OPERATION_INTERVAL_MIN_MS = 1_500;
-/** The time allowed for the queue of a link with limited bandwidth to drain, or for TCP to retransmit. */
+/** The time allowed for the queue of a link with limited bandwidth to drain. */
 const QUEUE_DELAY_MS = 3_000;
+/** The time allowed for TCP to retransmit. The simulator's longest retransmission timeout is 3.2 s. */
+const RETRANSMISSION_MS = 4_000;
 
 /** Returns the name of one of the Raft groups after the first. Groups are numbered from 0. */
 export function groupName(group: number): GroupId {
@@ -58,9 +60,12 @@ function withoutBoundsOnOutages(scenario: Scenario): Scenario {
 /** Returns the longest time for which a message can be in flight during the scenario. */
 export function messageDelayMaxMs({ network, timeline }: Scenario): number {
   const links = [network, ...timeline.flatMap(({ fault }) => (fault.kind === 'network' ? [fault] : []))];
-  const isLimited =
-    network.tcp !== undefined || links.some(({ bytesPerSecond }) => (bytesPerSecond ?? null) !== null);
-  return Math.max(...links.map(({ latency }) => latency?.toMs ?? 0)) + (isLimited ? QUEUE_DELAY_MS : 0);
+  const isLimited = links.some(({ bytesPerSecond }) => (bytesPerSecond ?? null) !== null);
+  return (
+    Math.max(...links.map(({ latency }) => latency?.toMs ?? 0)) +
+    (isLimited ? QUEUE_DELAY_MS : 0) +
+    (network.tcp === undefined ? 0 : RETRANSMISSION_MS)
+  );
 }
 
 /**

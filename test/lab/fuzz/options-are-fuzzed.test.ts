@@ -2,7 +2,6 @@ import { readFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { readDocument } from '../../../lab/fuzz/candidate.ts';
 import { generateScenario } from '../../../lab/fuzz/generate-scenario.ts';
-import { withTcp } from '../../../lab/fuzz/generate-tcp.ts';
 import type { Scenario } from '../../../lab/scenario/scenario.ts';
 import { clientLimits } from '../../../lab/world/external-client.ts';
 import { nodeSettings, snapshotSettings, storageSettings } from '../../../lab/world/node-settings.ts';
@@ -61,7 +60,7 @@ function numericOptions(source: string, name: string): string[] {
 
 const scenarios = Array.from({ length: 300 }, (_, seed) => {
   const random = SimulatedRandom.fromSeed(seed);
-  return readDocument(withTcp(random, generateScenario(random)));
+  return readDocument(generateScenario(random));
 }).filter((scenario) => scenario !== null);
 
 describe('the limits and timeouts of the library', () => {
