@@ -41,6 +41,8 @@ export class PersistedSurvives extends ShadowStateChecker implements Checker {
   readonly #mayWipe = new Set<NodeId>();
   readonly #rolledBack = new Set<NodeId>();
   readonly #rot = new Map<NodeId, RotState>();
+  /** The floor of each machine's log when it last skipped holes that a snapshot covers. */
+  readonly #skippedTo = new Map<NodeId, number>();
   readonly #incarnations = new Set<string>();
 
   observe(world: WorldObservation): string | null {
@@ -58,6 +60,7 @@ export class PersistedSurvives extends ShadowStateChecker implements Checker {
       message = this.#checkOpened(replica, world.observation);
       this.#incarnations.add(identity.incarnation);
       this.#mayWipe.delete(replica);
+      if (recovered.covered !== undefined) this.#skippedTo.set(replica, recovered.floor.index);
       this.#rolledBack.delete(replica);
       if (recovered.damage === null) this.#recordIntactOpen(replica);
     } else if (world.kind === 'replica' && world.observation.kind === 'received') {
@@ -95,6 +98,7 @@ export class PersistedSurvives extends ShadowStateChecker implements Checker {
       }
       const snapshots = {
         mayBeLost: this.#rot.get(replica)?.affectsSnapshots === true,
+        skippedTo: this.#skippedTo.get(replica),
         fillHole: covered !== undefined && isSnapshotAt(recovered.floor.index, shadow, appliedIndex),
       };
       const log =
@@ -126,6 +130,11 @@ interface SnapshotEffects {
    * snapshot instead of after its recorded compaction point.
    */
   readonly fillHole: boolean;
+  /**
+   * The floor with which an earlier open skipped such entries. That floor is not stored, so the log begins at
+   * its recorded compaction point again if further damage takes the snapshot's last entry.
+   */
+  readonly skippedTo: number | undefined;
 }
 
 /**
@@ -234,8 +243,9 @@ function checkDamaged(
   let claimed: string | null = null;
   const reportsMissing = recovered.hardState.missing !== undefined;
   for (const { expected, persisted } of shadow.possible(recovered.floor)) {
+    const mayLackSnapshot = snapshots.mayBeLost || expected.floorIndex === snapshots.skippedTo;
     const claims = asRecovered(expected, recovered.floor, snapshots).map((log) =>
-      findFalseClaim(recovered, log, past),
+      findFalseClaim(recovered, log, { ...past, mayLackSnapshot }),
     );
     if (claims.includes(null)) return null;
     if (reportsMissing && findFalseClaim(recovered, persisted, past) === null) return null;

@@ -251,6 +251,20 @@ describe('the checker that persisted data survives a restart (persisted-survives
     });
   });
 
+  test('accepts a return to the stored floor only if the last open skipped holes instead of compacting', () => {
+    const floor = floorAt(4, 2);
+    const reopening = (raise: (stream: Stream) => Stream): string | null =>
+      check((stream) => {
+        const rotted = written(stream).snapshotStored('n2', snapshotAt(4, 2)).rotted('n2');
+        return raise(rotted)
+          .crashed('n2')
+          .opened('n2', { ...lostTail, log: [] });
+      });
+    const skipping = { ...voted, log: [2, 3], floor, covered: [{ from: 3, to: 3 }] };
+    expect(reopening((stream) => stream.crashed('n2').opened('n2', skipping))).toBe(null);
+    expect(reopening((stream) => stream.wroteDurably('n2', { entries: [], floor }))).toMatch(/after entry 0/);
+  });
+
   test('accepts a log that begins after a snapshot if that snapshot covers its lost entries', () => {
     const intact: Recovered = { ...voted, log: [2, 3], floor: floorAt(4, 2) };
     const covered = { ...intact, covered: [{ from: 3, to: 3 }] };
