@@ -12,8 +12,10 @@ import {
 } from '../../checkers/hosts/hosts-at-rest.ts';
 import { Quiescence } from '../../checkers/hosts/quiescence.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
+import { hasExternalClients } from '../../workload/external-clients.ts';
 import { isBaselineCalm, messageDelayMaxMs, undisturbedForMs } from '../../workload/group-scenario.ts';
 import type { KvCluster } from './checked-group.ts';
+import { BACKOFF_MS_MAX } from './network/stream.ts';
 
 export interface HostChecksOptions {
   readonly scenario: Scenario;
@@ -62,6 +64,13 @@ export class HostChecks {
 
   /** Keeps the cluster running without faults or load, and checks that its hosts come to rest. */
   async checkAtRest(runUntil: RunUntil): Promise<void> {
+    const { scenario, cluster } = this.#options;
+    // A request that a fault held up is still retransmitted after its client has given up, and wakes its group.
+    const losesData = scenario.timeline.some(
+      ({ fault }) => fault.kind === 'partition' || fault.kind === 'network',
+    );
+    if (losesData && hasExternalClients(scenario.workload) && this.#mustStayQuiescent)
+      await runUntil(cluster.nowMs + BACKOFF_MS_MAX + messageDelayMaxMs(scenario), () => false);
     const wakes = new WakesAtRest();
     let excused: number;
     do {

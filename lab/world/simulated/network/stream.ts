@@ -66,3 +66,5 @@ interface Segment {
  */
 const INITIAL_BACKOFF_US = 200_000;
 const DOUBLINGS_MAX = 5;
+/** The longest wait between two attempts to deliver a segment. */
+export const BACKOFF_MS_MAX: number = (INITIAL_BACKOFF_US * 2 ** DOUBLINGS_MAX) / 1000;
