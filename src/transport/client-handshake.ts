@@ -80,9 +80,7 @@ export function encodeClientWelcome({ id, clusterId, messageBytesMax, version }:
  *
  * @throws MalformedFrame if `body` is neither.
  */
-export function decodeClientAnswer(
-  body: Uint8Array,
-):
+export function decodeClientAnswer(body: Uint8Array):
   | ClientWelcome
   | {
       readonly refused: string;

@@ -1,11 +1,6 @@
 import type { KontikiError } from '../../common/errors.ts';
 import type { Caller } from '../../common/requests/caller.ts';
-import {
-  type GiveUp,
- 
-  type Interruption,
-  type RequestOwner,
-} from '../../common/requests/request.ts';
+import type { GiveUp, Interruption, RequestOwner } from '../../common/requests/request.ts';
 import { refusalError, type SessionOutcome } from '../../common/sessions/session-outcome.ts';
 import type { Instruments } from '../observing/instruments.ts';
 import type { QueuedProposal } from './queued-proposal.ts';
