@@ -25,7 +25,7 @@ import { type Action, type ReplicaView, replicasOf, type Scope } from './scope.t
 
 export type Input = Action | Envelope;
 
-/** What a replica did in one step. */
+/** The result of one step of a replica. */
 export interface Outcome {
   readonly effects: Effect[];
   readonly sent: Envelope[];
@@ -46,7 +46,7 @@ const BATCHES_MAX = 1_000;
  */
 export class Replica implements Machine<Input, Outcome> {
   readonly id: NodeId;
-  /** What the replica did when it first started. */
+  /** The result of the replica's first start. */
   readonly started: Outcome;
   /** The error that stopped the replica, or null. */
   error: string | null = null;

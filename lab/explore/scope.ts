@@ -32,7 +32,7 @@ export interface Scope {
 /** A condition on the replicas, by id. Every scope has at least the replicas n1, n2 and n3. */
 export type Milestone = (replicas: Readonly<Record<'n1' | 'n2' | 'n3', ReplicaView>>) => boolean;
 
-/** What a milestone can see of one replica. */
+/** The part of a replica's state that a milestone can test. */
 export interface ReplicaView extends RaftState {
   readonly readsGranted: number;
 }

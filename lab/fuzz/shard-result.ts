@@ -3,7 +3,7 @@ import type { Violation } from '../checkers/checker.ts';
 import { type Candidate, readDocument, type ScenarioDocument } from './candidate.ts';
 import type { FailureRate } from './counterexample-file.ts';
 
-/** What one shard of a campaign did and found. `kontiki fuzz --json` writes it, and `kontiki merge` reads it. */
+/** The results of one shard of a campaign. `kontiki fuzz --json` writes them, and `kontiki merge` reads them. */
 export interface ShardResult {
   /** The `buildDigest` of the code that ran. */
   readonly build: string;

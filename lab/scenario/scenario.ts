@@ -338,7 +338,7 @@ export type PartitionShape =
   /** Each replica reaches only its two neighbours in a ring. */
   | { readonly shape: 'ring'; readonly on: Selector };
 
-/** What a `group` fault does to one of the groups of a host. */
+/** The action that a `group` fault takes on one of the groups of a host. */
 export type GroupAction = 'close' | 'remove' | 'recreate' | 'fail-snapshots';
 
 export type StateMachineFaultSpec =

@@ -123,7 +123,7 @@ it.each([
   }),
 );
 
-it("a host's client waits for a group to open, but not for one that refuses clients or was created anew", async () => {
+it("a host's client waits for a group to open, but not for one that refuses clients or was recreated", async () => {
   const transport = tcpTransport({ listen: '127.0.0.1:0', reconnect: { fromMs: 1, toMs: 5 } });
   const host = await RaftHost.open({ id: 'a', storage: memoryStorage(), transport });
   onTestFinished(() => host.close());

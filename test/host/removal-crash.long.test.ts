@@ -10,7 +10,7 @@ const STRIDE = runs(1) > 1 ? 1 : 14;
 /** `named` has a log that is named after it, and `job` has a generated log name. */
 const REMOVED = ['named', 'job'];
 
-/** What the storage has acknowledged. */
+/** The state that the storage has acknowledged. */
 interface Acknowledged {
   readonly incarnations: Map<string, string>;
   readonly removed: Set<string>;

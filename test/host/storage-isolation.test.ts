@@ -57,32 +57,32 @@ async function besideHealthyGroup(
 }
 
 async function compacted(groups: StoredGroups): Promise<StoredGroup> {
-  const struck = await groups.create('struck');
-  await struck.append('struck');
-  await struck.compact();
-  return struck;
+  const faulty = await groups.create('faulty');
+  await faulty.append('faulty');
+  await faulty.compact();
+  return faulty;
 }
 
 /** Writes three entries, of which the second is a configuration that contains the text `MARKED`. */
 async function withConfiguration(groups: StoredGroups): Promise<StoredGroup> {
-  const struck = await groups.create('struck', 'FIRST');
+  const faulty = await groups.create('faulty', 'FIRST');
   const configuration = {
     ...emptyConfiguration,
     id: '1.2',
     voters: [{ id: 'MARKED', incarnation: '00000000000000aa', address: 'a' }],
   };
-  await struck.log.write({
+  await faulty.log.write({
     writeId,
     entries: [{ kind: 'configuration', index: 2, term: 1, clusterId: '00000000000000aa', configuration }],
   });
-  await struck.log.write({
+  await faulty.log.write({
     writeId,
     entries: [{ kind: 'command', index: 3, term: 1, payload: Buffer.from('LAST') }],
   });
-  return struck;
+  return faulty;
 }
 
-/** Returns a machine on which an earlier process has written the group `struck`. */
+/** Returns a machine on which an earlier process has written the group `faulty`. */
 async function machineWith(write: (groups: StoredGroups) => Promise<unknown>): Promise<Machine> {
   const machine = new Machine({ seed: 1, backend: 'files' });
   await machine.runProcess(
@@ -100,61 +100,61 @@ describe('the other groups of a host keep their storage when one group', () => {
   it('cannot read its snapshot', async () =>
     besideHealthyGroup(
       async ({ groups, breakDisk }) => {
-        const mend = breakDisk('open', 'snapshots-struck');
-        await expect(groups.open('struck')).rejects.toThrow(StorageFailed);
+        const mend = breakDisk('open', 'snapshots-faulty');
+        await expect(groups.open('faulty')).rejects.toThrow(StorageFailed);
         mend();
-        expect(await (await groups.open('struck')).texts()).toEqual(['struck']);
+        expect(await (await groups.open('faulty')).texts()).toEqual(['faulty']);
       },
       await machineWith(compacted),
     ));
 
   it('cannot read its floor file when the host starts', async () =>
     besideHealthyGroup(
-      ({ groups }) => expect(groups.open('struck')).rejects.toMatchObject({ reason: 'not-writable' }),
+      ({ groups }) => expect(groups.open('faulty')).rejects.toMatchObject({ reason: 'not-writable' }),
       await machineWith(compacted),
-      new Map([['open', 'floor-struck']]),
+      new Map([['open', 'floor-faulty']]),
     ));
 
   it('cannot delete an obsolete snapshot', () =>
     besideHealthyGroup(async ({ groups, breakDisk }) => {
-      const struck = await compacted(groups);
-      await struck.append('struck');
-      breakDisk('remove', 'snapshots-struck');
-      await struck.compact();
-      expect((await struck.instance.failed).message).toMatch(/could not be deleted/);
+      const faulty = await compacted(groups);
+      await faulty.append('faulty');
+      breakDisk('remove', 'snapshots-faulty');
+      await faulty.compact();
+      expect((await faulty.instance.failed).message).toMatch(/could not be deleted/);
     }));
 
-  it.each(['snapshots-struck', 'floor-struck'])('is removed but %s cannot be deleted', (part) =>
+  it.each(['snapshots-faulty', 'floor-faulty'])('is removed but %s cannot be deleted', (part) =>
     besideHealthyGroup(async ({ groups, breakDisk, settle }) => {
-      const struck = await compacted(groups);
+      const faulty = await compacted(groups);
       breakDisk('remove', part);
-      const removal = groups.remove('struck', struck);
+      const removal = groups.remove('faulty', faulty);
       // The floor file is deleted later, in the background.
-      await (part === 'floor-struck' ? removal : expect(removal).rejects.toThrow(/EIO/));
+      await (part === 'floor-faulty' ? removal : expect(removal).rejects.toThrow(/EIO/));
       const other = await groups.create('other');
       for (let i = 0; i < 3; i += 1) await other.append('other', 4096);
       await settle();
       // The log stays listed, so that the deletion is repeated after a restart.
-      expect(await groups.logs()).toContain('struck');
+      expect(await groups.logs()).toContain('faulty');
     }),
   );
 
   it('submits an invalid write', () =>
     besideHealthyGroup(async ({ groups }) => {
-      const struck = await groups.create('struck');
-      await expect(struck.log.write({ writeId, cutFrom: 9, entries: [] })).rejects.toThrow(StorageFailed);
-      await expect(struck.append('struck')).rejects.toThrow(StorageFailed);
-      await struck.instance.close();
-      expect(await (await groups.open('struck')).texts()).toEqual(['struck']);
+      const faulty = await groups.create('faulty');
+      await expect(faulty.log.write({ writeId, cutFrom: 9, entries: [] })).rejects.toThrow(StorageFailed);
+      await expect(faulty.append('faulty')).rejects.toThrow(StorageFailed);
+      await faulty.instance.close();
+      expect(await (await groups.open('faulty')).texts()).toEqual(['faulty']);
     }));
 
   it('submits an invalid write to a memory storage', () =>
     new Machine({ seed: 1, backend: 'files' }).runProcess(
       async (_storage, _disk, platform) => {
         const groups = StoredGroups.on(memoryStorage(), platform);
-        const [healthy, struck] = [await groups.create('healthy'), await groups.create('struck')];
-        await expect(struck.log.write({ writeId, cutFrom: 9, entries: [] })).rejects.toThrow(StorageFailed);
-        await expect(struck.append('struck')).rejects.toThrow(StorageFailed);
+        const [healthy, faulty] = [await groups.create('healthy'), await groups.create('faulty')];
+        await expect(faulty.log.write({ writeId, cutFrom: 9, entries: [] })).rejects.toThrow(StorageFailed);
+        await expect(faulty.append('faulty')).rejects.toThrow(StorageFailed);
         await healthy.append('healthy');
       },
       { power: true },
@@ -164,7 +164,7 @@ describe('the other groups of a host keep their storage when one group', () => {
     besideHealthyGroup(
       async ({ groups, machine }) => {
         machine.flipBitInFile('MARKED');
-        const { log } = await groups.open('struck');
+        const { log } = await groups.open('faulty');
         expect(log.recovered.damage?.holes).toMatchObject([{ from: 2, to: 2 }]);
         await expect(
           log.repair([{ kind: 'command', index: 2, term: 7, payload: Buffer.alloc(1) }]),
@@ -177,7 +177,7 @@ describe('the other groups of a host keep their storage when one group', () => {
     besideHealthyGroup(async ({ groups, machine }) => {
       await (await withConfiguration(groups)).instance.close();
       machine.flipBitInFile('MARKED');
-      expect((await groups.open('struck')).log.recovered.damage?.holes).toMatchObject([{ from: 2, to: 2 }]);
+      expect((await groups.open('faulty')).log.recovered.damage?.holes).toMatchObject([{ from: 2, to: 2 }]);
     }));
 
   it('has lost its tail, which every reopening reports, and then loses another block', async () => {
@@ -186,21 +186,21 @@ describe('the other groups of a host keep their storage when one group', () => {
     await besideHealthyGroup(async ({ groups, machine }) => {
       for (const lastIndex of [2, 2, 1]) {
         if (lastIndex === 1) machine.flipBitInFile('MARKED');
-        const struck = await groups.open('struck');
-        expect(struck.log.recovered).toMatchObject({ lastIndex, damage: { end: null } });
-        await struck.instance.close();
+        const faulty = await groups.open('faulty');
+        expect(faulty.log.recovered).toMatchObject({ lastIndex, damage: { end: null } });
+        await faulty.instance.close();
       }
-      const struck = await groups.open('struck');
-      await struck.log.write({
+      const faulty = await groups.open('faulty');
+      await faulty.log.write({
         writeId,
         hardState: { term: 1, votedFor: null, missing: { term: 1, index: null } },
         entries: [],
       });
-      await struck.append('AGAIN');
+      await faulty.append('AGAIN');
     }, lostTail);
     await besideHealthyGroup(async ({ groups }) => {
-      const struck = await groups.open('struck');
-      expect([struck.log.recovered.damage, await struck.texts()]).toEqual([null, ['FIRST', 'AGAIN']]);
+      const faulty = await groups.open('faulty');
+      expect([faulty.log.recovered.damage, await faulty.texts()]).toEqual([null, ['FIRST', 'AGAIN']]);
     }, lostTail);
   });
 });

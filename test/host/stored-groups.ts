@@ -92,7 +92,7 @@ export class StoredGroup {
 
 export const writeId = { boot: 1, sequence: 1 };
 
-/** What the tests use of one version of Kontiki, on the directory of a simulated `Machine`. */
+/** The parts that the tests use of one version of Kontiki, on the directory of a simulated `Machine`. */
 export interface Version {
   storage(platform: StoragePlatform, backend: BackendName): Storage;
   groups(storage: Storage, platform: Platform): StoredGroups;

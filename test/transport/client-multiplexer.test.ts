@@ -34,7 +34,7 @@ describe('the bytes of client protocol version 1002', () => {
 /** Joins two multiplexers with three channels. The test decides when a frame crosses. */
 function connection(senderSide: 'client' | 'replica') {
   let frames = 0;
-  /** What the receiver's channels got, in order: `<channel>:<message length or reason for closing>`. */
+  /** The events of the receiver's channels, in order: `<channel>:<message length or reason for closing>`. */
   const events: string[] = [];
   const messages: Uint8Array[] = [];
   const multiplexer = (side: 'client' | 'replica', other: () => Multiplexer): Multiplexer =>

@@ -15,7 +15,7 @@ export const hostsAtRest = {
     'Without faults or load, every group becomes quiescent and stays so, and the files and timers of a host return to their bounds (docs/groups.md).',
 } as const;
 
-/** What one host holds on to. */
+/** The resources that one host holds. */
 export interface HostUsage {
   /** The groups that `host.nodes` lists. */
   readonly groups: readonly GroupId[];

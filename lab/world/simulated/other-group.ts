@@ -30,7 +30,7 @@ export class OtherGroup implements GroupUnderTest {
   readonly #options: OtherGroupOptions;
   #current: CheckedGroup<Replicas>;
   #generation = 0;
-  /** What the next generation is waiting for: the end of the faults, the removals and the old clients. */
+  /** The conditions that the next generation waits for: the end of the faults, the removals and the old clients. */
   readonly #recreation = new Holds(() => this.#beginGeneration());
   /** Lets the hosts open the group again. Null unless the group is being recreated. */
   #reopen: (() => void) | null = null;

@@ -3,7 +3,7 @@ import type { BootstrapMember, JoinOutcome } from '../../raft/message.ts';
 import type { BootstrapWaiting, DifferingList } from './bootstrap-coordinator.ts';
 import type { Obstacle, ObstacleReason, PeerReports } from './peer-reports.ts';
 
-/** What a replica that no cluster has admitted knows about its situation. */
+/** The situation of a replica that no cluster has admitted, as far as that replica knows it. */
 export interface Situation {
   readonly id: NodeId;
   readonly address: string | null;

@@ -10,7 +10,7 @@ import type { Envelope, JoinOutcome } from '../../raft/message.ts';
 import type { Transport } from '../../transport/contract.ts';
 import { type Notice, type NoticeReason, noticeIn } from './notices.ts';
 
-/** What keeps a peer from taking part in a bootstrap, or from admitting this replica. */
+/** The reason why a peer does not take part in a bootstrap, or does not admit this replica. */
 export interface Obstacle {
   readonly id: NodeId;
   readonly reason: ObstacleReason;

@@ -101,7 +101,7 @@ class PooledChannel implements DialledChannel {
     const open = (): void => {
       this.#channel = pool.outdated.has(request.key) ? this.#openSole(false) : this.#openShared();
     };
-    // This placeholder stands in for the channel while the TLS handshake waits for its turn.
+    // This placeholder represents the channel while the TLS handshake waits for its turn.
     this.#channel = {
       send: () => {},
       queuedBytes: 0,

@@ -38,7 +38,7 @@ export class Credentials {
     this.#statuses = this.#statusesWith(parseCertificates(cert));
   }
 
-  /** The own certificate, its chain and the authorities, each listed once. */
+  /** This endpoint's certificate, its chain and the authorities, each listed once. */
   get statuses(): readonly CertificateStatus[] {
     return this.#statuses;
   }

@@ -73,7 +73,7 @@ export class CertificateWatch {
     });
   }
 
-  /** Applies the checks of both ends of a connection between members to the own certificate. */
+  /** Applies the checks of both ends of a connection between members to this endpoint's certificate. */
   #judge(credentials: Credentials, { dialled, accepted }: SelfConnection): string | null {
     const nowMs = this.#context.settings.clock.wall();
     credentials.noteChain(peerChain(dialled));

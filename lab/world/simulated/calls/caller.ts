@@ -36,7 +36,7 @@ export type Ending<T> = { readonly value: T } | { readonly error: unknown };
 
 export type ErrorClass = abstract new (...args: never[]) => Error;
 
-/** What the documentation promises about one call. */
+/** The documented guarantees of one call. */
 export interface Contract {
   /** The call as it appears in a violation, for example `snapshot()`. */
   readonly name: string;

@@ -41,7 +41,7 @@ export interface ScanOptions {
  * deleted together.
  */
 export interface PinnedFile {
-  /** What deleting the file gains: its size, and an allowance for each deleted log that waits for it to go. */
+  /** The gain from deleting the file: its size, plus an allowance for each deleted log with blocks in it. */
   readonly bytes: number;
   /**
    * For each Raft group that may still need this log file, the highest number among the group's blocks in the

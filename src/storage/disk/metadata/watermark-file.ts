@@ -39,7 +39,7 @@ interface Slots {
   isCommittedWritten: boolean;
   /** Which of the group's two slots received the latest watermark, 0 or 1. The next write uses the other. */
   lastWritten: number;
-  /** What the group's queued write is for, or null if no write is queued. */
+  /** The purpose of the group's queued write, or null if no write is queued. */
   queued: 'watermark' | 'committed' | null;
   /**
    * The durability watermark (highest durable block) that is expected to be set next, encoded in advance

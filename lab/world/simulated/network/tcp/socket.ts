@@ -248,7 +248,7 @@ export class SimulatedSocket extends EventEmitter {
     this.emit('drain');
   }
 
-  /** Sends the bytes in one segment or, by chance, in several. */
+  /** Sends the bytes in one segment or, at random, in several. */
   #send(bytes: Uint8Array): void {
     const { owner } = this;
     owner?.process.simulation.recordBytes(bytes);
