@@ -108,18 +108,15 @@ export class GroupStorage implements Storage {
     return isFree && !needsOwnName ? plain : this.#newIncarnation(instance, { clusterId: null });
   }
 
-  async #newIncarnation(
-    { registry, storage }: SharedInstance,
-    { before, ...fields }: NewIncarnation,
-  ): Promise<LogRecord> {
+  async #newIncarnation(instance: SharedInstance, { before, ...fields }: NewIncarnation): Promise<LogRecord> {
     const group = this.#group;
     const incarnation = incarnationIn(
-      storage.identity.incarnation,
+      instance.storage.identity.incarnation,
       Buffer.from(this.#random.bytes(8)).toString('hex'),
     );
     const log = newLogName(group, this.#random);
     const record: LogRecord = { group, log, use: 'live', incarnation, ...fields };
-    await registry.append(before === undefined ? [record] : [before, record]);
+    await (before === undefined ? instance.registry.append([record]) : instance.retire([before, record]));
     return record;
   }
 

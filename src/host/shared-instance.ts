@@ -68,4 +68,21 @@ export class SharedInstance {
     this.registry.stop();
     for (const listener of this.failureListeners) listener(failure);
   }
+
+  /**
+   * Appends records that take a log out of use.
+   *
+   * After the first such record, a group without a record gets a new incarnation when it is opened (see
+   * `GroupStorage`). A replica that has not joined a cluster yet has no record, but a bootstrap may already list
+   * it with the storage's incarnation. Its record is therefore written now, so that it keeps that identity.
+   */
+  retire(records: readonly LogRecord[]): Promise<void> {
+    const { registry, storage } = this;
+    const isFirst = !registry.hasRetired && storage.deleteLog !== undefined;
+    const unrecorded = (isFirst ? [...this.opened] : [])
+      .filter((log) => log !== DEFAULT_GROUP && !registry.isTaken(log) && !registry.mayBeUnregistered(log))
+      .filter((log) => !records.some((record) => record.log === log))
+      .map((log): LogRecord => ({ group: log, log, use: 'live', incarnation: null, clusterId: null }));
+    return registry.append([...unrecorded, ...records]);
+  }
 }

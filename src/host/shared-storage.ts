@@ -133,7 +133,7 @@ export class SharedStorage {
     // A log that the storage can delete becomes `cleared` at once, which saves `clearLog` a write.
     const use = instance.storage.deleteLog === undefined ? 'gone' : 'cleared';
     const retired = records.map((record): LogRecord => ({ ...record, use }));
-    await instance.registry.append(retired);
+    await instance.retire(retired);
     this.identityChanged(instance);
     await this.clear(instance, retired);
   }

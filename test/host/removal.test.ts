@@ -44,6 +44,19 @@ describe.each(['files', 'level'] as const)('a host with the %s backend', (backen
     }, power);
   });
 
+  it('keeps the incarnation of a group that has not joined a cluster when another group is first removed', async () => {
+    const machine = new Machine({ seed: 1, backend });
+    const incarnations: string[] = [];
+    for (const removed of [['job'], []]) {
+      await machine.runProcess(async (storage, _disk, platform) => {
+        const groups = StoredGroups.on(storage, platform);
+        incarnations.push((await groups.open('joining')).instance.identity.incarnation);
+        await churn(groups, removed);
+      }, power);
+    }
+    expect(incarnations).toEqual([expect.any(String), incarnations[0]]);
+  });
+
   it('cleans up the removed groups that release 0c3e1e1 has piled up, which can still open the directory', async (context) => {
     const release = await secondRelease();
     if (release === null) return context.skip(noHistory);
