@@ -100,9 +100,9 @@ describe('the other groups of a host keep their storage when one group', () => {
   it('cannot read its snapshot', async () =>
     besideHealthyGroup(
       async ({ groups, breakDisk }) => {
-        const mend = breakDisk('open', 'snapshots-faulty');
+        const repairDisk = breakDisk('open', 'snapshots-faulty');
         await expect(groups.open('faulty')).rejects.toThrow(StorageFailed);
-        mend();
+        repairDisk();
         expect(await (await groups.open('faulty')).texts()).toEqual(['faulty']);
       },
       await machineWith(compacted),
