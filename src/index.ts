@@ -72,7 +72,14 @@ export {
   type SnapshotPolicyOptions,
   snapshotPolicy,
 } from './node/snapshots/snapshot-policy.ts';
-export type { ApplyMeta, StateMachine } from './node/state-machine.ts';
+export {
+  type ApplyMeta,
+  hooks,
+  type Migration,
+  type StateMachine,
+  type StateMachineHooks,
+  type VersionRange,
+} from './node/state-machine.ts';
 export type { DamageStatus } from './node/storage/log-repair.ts';
 export type { RepairFailure } from './node/storage/repairer.ts';
 export type { MissingEntries } from './raft/effect.ts';

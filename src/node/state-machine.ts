@@ -7,6 +7,45 @@ export interface ApplyMeta {
 }
 
 /**
+ * The key under which a state machine offers its optional hooks: `stateMachine[hooks] = { digest }`. It is a
+ * symbol, so Kontiki never mistakes one of the state machine's own methods for a hook.
+ */
+export const hooks: unique symbol = Symbol.for('kontiki.hooks');
+
+/** The optional hooks of a state machine. Kontiki calls each one between two commands, never during one. */
+export interface StateMachineHooks {
+  /**
+   * Returns a digest of the logical state. Equal states must have equal digests on every replica, even if
+   * their snapshots differ. Must not change the state.
+   */
+  digest?(): string | Uint8Array | Promise<string | Uint8Array>;
+  /**
+   * The versions of the state machine's behavior that this code implements, as an inclusive range of positive
+   * integers. A state machine that declares none has only version 1.
+   */
+  readonly versions?: VersionRange;
+  /**
+   * Converts the state when the cluster activates a new version. Like `apply`, it runs at the same log index
+   * on every replica and must be deterministic. Any error stops the replica.
+   */
+  migrate?(migration: Migration): void | Promise<void>;
+}
+
+/** An inclusive range of versions. */
+export interface VersionRange {
+  readonly min: number;
+  readonly max: number;
+}
+
+/** A change of the state machine's active version, and the log position of the entry that makes it. */
+export interface Migration {
+  readonly from: number;
+  readonly to: number;
+  readonly index: Index;
+  readonly term: Term;
+}
+
+/**
  * The application state that Kontiki replicates. `apply` must be deterministic: the same commands in the same
  * order must produce the same state and results on every replica. After a restart, a fresh state machine is
  * restored from the latest snapshot and the later commands are applied again. Without a snapshot, the entire
@@ -49,4 +88,6 @@ export interface StateMachine<Command, Result, Query, Answer> {
    * `StateMachineFailed`.
    */
   restore?(chunks: AsyncIterable<Uint8Array>): void | Promise<void>;
+  /** The optional hooks. See `StateMachineHooks`. */
+  readonly [hooks]?: StateMachineHooks;
 }
