@@ -5,6 +5,7 @@ import { BootClock } from './boot-clock.ts';
 import { ClusterStartup, type ClusterStartupSettings } from './cluster/cluster-startup.ts';
 import { EffectRunner, type EffectRunnerParts } from './effect-runner.ts';
 import { Forwarding } from './forwarding/forwarding.ts';
+import { Negotiation } from './negotiation/negotiation.ts';
 import type { Instruments } from './observing/instruments.ts';
 import type { ProposalQueue } from './requests/proposal-queue.ts';
 import type { SessionStamps } from './sessions/session-stamps.ts';
@@ -24,11 +25,12 @@ export interface RunningBootParts extends EffectRunnerParts {
 
 /**
  * The components that live for one boot (one opening of the storage): cluster bootstrap or join, log repair,
- * proposal forwarding, and the runner of the core's storage and state machine effects.
+ * feature negotiation, proposal forwarding, and the runner of the core's storage and state machine effects.
  */
 export class RunningBoot {
   readonly boot: Boot;
   readonly state: RaftState;
+  readonly negotiation: Negotiation;
   readonly startup: ClusterStartup;
   readonly repair: LogRepair;
   readonly forwarding: Forwarding;
@@ -41,13 +43,14 @@ export class RunningBoot {
     this.state = boot.core.state;
     this.#clock = new BootClock(parts.settings.clock);
     const settings = { ...parts.settings, clock: this.#clock };
+    this.negotiation = new Negotiation(this.state, actions.send);
     this.startup = new ClusterStartup(boot, settings, actions);
     this.repair = new LogRepair(boot, settings, this.startup, instruments, actions);
     this.forwarding = new Forwarding(
       boot,
       this.#clock,
       queue.outgoing,
-      { instruments, stamps: parts.sessions.stamps },
+      { instruments, stamps: parts.sessions.stamps, negotiation: this.negotiation },
       actions,
     );
     this.effects = new EffectRunner(boot, settings, parts, actions);
@@ -69,6 +72,7 @@ export class RunningBoot {
       // for it.
       envelope.message.kind === 'HostWord' ||
       this.startup.receive(envelope) ||
+      this.negotiation.receive(envelope) ||
       this.forwarding.receive(envelope) ||
       this.repair.receive(envelope)
     );

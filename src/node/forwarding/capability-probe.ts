@@ -1,7 +1,9 @@
 import type { RepairAnswer, RepairRequest } from '../../raft/message.ts';
+import { NO_BOOT } from '../negotiation/extension-message.ts';
 
 /**
- * The log index used to probe whether the leader accepts forwarded proposals.
+ * The log index used to probe whether the leader accepts forwarded proposals. The probe is needed only
+ * between this release and those that lack feature negotiation (`Negotiation`).
  *
  * An older release would drop the connection on receiving a forwarded proposal. So the probe is a message
  * that every release understands: a repair request for an index that no log can reach. An older release
@@ -13,11 +15,6 @@ import type { RepairAnswer, RepairRequest } from '../../raft/message.ts';
  * connection (`TcpOutbound.supportsForwarding`) until the other replicas notice the restart.
  */
 const PROBE_INDEX = Number.MAX_SAFE_INTEGER;
-/**
- * The boot number in the request id of a probe for forwarding support. Probes are sent as repair requests,
- * and no replica ever has this boot number, so they cannot be confused with real ones.
- */
-const NO_BOOT = 0;
 
 export function forwardingProbe(term: number): RepairRequest {
   return {

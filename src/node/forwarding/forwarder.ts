@@ -6,10 +6,14 @@ import type { Term } from '../../raft/log/entry.ts';
 import type { Message, ProposalsRefused, ProposeAnswer, RepairAnswer } from '../../raft/message.ts';
 import type { RaftState } from '../../raft/state.ts';
 import { leaderOf } from '../leader.ts';
+import type { Negotiation } from '../negotiation/negotiation.ts';
 import type { OutgoingProposals } from '../requests/outgoing-proposals.ts';
 import { overloadedAt } from '../requests/proposal-refusal.ts';
 import type { QueuedProposal } from '../requests/queued-proposal.ts';
 import { forwardingProbe, parseProbeAnswer } from './capability-probe.ts';
+
+/** The name under which a replica reports that it accepts forwarded proposals. */
+const FORWARDING = 'forwarding';
 
 /** A forwarding request that the leader has not answered yet. */
 interface InFlightRequest {
@@ -54,26 +58,42 @@ export class Forwarder {
   readonly #state: RaftState;
   readonly #clock: Clock;
   readonly #outgoing: OutgoingProposals;
+  readonly #negotiation: Negotiation;
   readonly #actions: ForwarderActions;
   #inFlight: InFlightRequest | null = null;
   #lastSequence = 0;
   /**
    * The known state of the leader of `term`. `takes` says whether its release accepts forwarded proposals,
-   * and is null until it has answered the probe that asks this.
+   * and is null until it has answered. `wasAsked` is true once it has been sent a feature query.
    */
-  #leader: { readonly term: Term; readonly takes: boolean | null; readonly isDeposed: boolean } =
-    unprobedLeader(0);
+  #leader: {
+    readonly term: Term;
+    readonly takes: boolean | null;
+    readonly wasAsked: boolean;
+    readonly isDeposed: boolean;
+  } = unprobedLeader(0);
   /**
    * The retry timer. It is set while the forwarder waits for an answer from the leader, or pauses before
    * resending.
    */
   #timer: TimerHandle | null = null;
 
-  constructor(state: RaftState, clock: Clock, outgoing: OutgoingProposals, actions: ForwarderActions) {
+  constructor(
+    state: RaftState,
+    clock: Clock,
+    outgoing: OutgoingProposals,
+    negotiation: Negotiation,
+    actions: ForwarderActions,
+  ) {
     this.#state = state;
     this.#clock = clock;
     this.#outgoing = outgoing;
+    this.#negotiation = negotiation;
     this.#actions = actions;
+    negotiation.offer(FORWARDING);
+    negotiation.onReport(({ from, features }) =>
+      this.#onLeaderSupport(from, state.hardState.term, features.has(FORWARDING)),
+    );
   }
 
   /**
@@ -131,14 +151,17 @@ export class Forwarder {
   onRepairAnswer(from: ReplicaId, answer: RepairAnswer): boolean {
     const probeResult = parseProbeAnswer(answer);
     if (probeResult === null) return false;
-    const { hardState, leader } = this.#state;
-    const isOfLeader = leader !== null && sameMember(leader, from) && probeResult.term === hardState.term;
-    if (isOfLeader && this.#leader.term === probeResult.term && this.#leader.takes === null) {
-      this.#leader = { ...this.#leader, takes: probeResult.takes };
-      if (this.#inFlight === null) this.#disarm();
-      this.#actions.wake();
-    }
+    this.#onLeaderSupport(from, probeResult.term, probeResult.takes);
     return true;
+  }
+
+  #onLeaderSupport(from: ReplicaId, term: Term, takes: boolean): void {
+    const { hardState, leader } = this.#state;
+    const isOfLeader = leader !== null && sameMember(leader, from) && term === hardState.term;
+    if (!isOfLeader || this.#leader.term !== term || this.#leader.takes !== null) return;
+    this.#leader = { ...this.#leader, takes };
+    if (this.#inFlight === null) this.#disarm();
+    this.#actions.wake();
   }
 
   /**
@@ -169,9 +192,13 @@ export class Forwarder {
       this.#outgoing.refuse(new NotLeader(leaderOf(this.#state)));
       return;
     }
-    if (this.#leader.takes === null) {
-      this.#actions.send(to, forwardingProbe(hardState.term));
+    if (this.#leader.takes === null && !this.#negotiation.supports(to, FORWARDING)) {
+      this.#negotiation.ask(to);
+      // A leader that has ignored a query may be an earlier release, which answers only the probe.
+      if (this.#leader.wasAsked) this.#actions.send(to, forwardingProbe(hardState.term));
+      this.#leader = { ...this.#leader, wasAsked: true };
     } else {
+      if (this.#leader.takes === null) this.#leader = { ...this.#leader, takes: true };
       const proposals = this.#outgoing.next();
       if (proposals.length === 0) return;
       this.#lastSequence += 1;
@@ -231,4 +258,4 @@ export class Forwarder {
   }
 }
 
-const unprobedLeader = (term: Term) => ({ term, takes: null, isDeposed: false });
+const unprobedLeader = (term: Term) => ({ term, takes: null, wasAsked: false, isDeposed: false });

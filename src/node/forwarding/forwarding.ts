@@ -4,6 +4,7 @@ import type { ReplicaId } from '../../raft/identity.ts';
 import type { Envelope, Message } from '../../raft/message.ts';
 import type { Raft } from '../../raft/raft.ts';
 import type { Boot, BootActions } from '../boot.ts';
+import type { Negotiation } from '../negotiation/negotiation.ts';
 import type { Instruments } from '../observing/instruments.ts';
 import type { OutgoingProposals } from '../requests/outgoing-proposals.ts';
 import type { SessionStamps } from '../sessions/session-stamps.ts';
@@ -14,6 +15,7 @@ import { Forwarder } from './forwarder.ts';
 interface ForwardingParts {
   readonly instruments: Pick<Instruments, 'appended'>;
   readonly stamps: Pick<SessionStamps, 'catchUp'>;
+  readonly negotiation: Negotiation;
 }
 
 /**
@@ -30,14 +32,14 @@ export class Forwarding {
     boot: Boot,
     clock: Clock,
     outgoing: OutgoingProposals,
-    { instruments, stamps }: ForwardingParts,
+    { instruments, stamps, negotiation }: ForwardingParts,
     actions: BootActions,
   ) {
     const { state } = boot.core;
     const send = (to: ReplicaId, message: Message): void => this.#send(to, message);
     this.#boot = boot;
     this.#actions = actions;
-    this.#forwarder = new Forwarder(state, clock, outgoing, { send, wake: actions.wake });
+    this.#forwarder = new Forwarder(state, clock, outgoing, negotiation, { send, wake: actions.wake });
     this.#forwarded = new ForwardedProposals(state, {
       send,
       propose: (proposals, forwardedBy) => {
@@ -66,8 +68,8 @@ export class Forwarding {
   }
 
   /**
-   * Handles an incoming message that belongs to proposal forwarding, including the probe for whether a leader
-   * supports it.
+   * Handles an incoming message that belongs to proposal forwarding, including the probe that is exchanged
+   * with earlier releases.
    *
    * @returns true if the envelope was consumed.
    */
