@@ -60,6 +60,12 @@ export default defineConfig({
     execArgv: [...engineFlags],
     // Node loads the mutated copies of the build directly. Transforming each copy would take much longer.
     server: { deps: { external: [/\/\.kontiki\/mutant-/] } },
+    // `npm run coverage` runs the tests on the sources, because vitest does not measure the external build.
+    coverage: {
+      include: ['src/**/*.ts'],
+      reporter: ['text-summary', 'html', 'lcovonly'],
+      reportOnFailure: true,
+    },
     projects: [
       {
         extends: true,
