@@ -14,6 +14,8 @@ export interface CandidateOutcome {
   /** The violation that the run found, or null if it passed. An inconclusive run counts as passed. */
   readonly violation: Violation | null;
   readonly virtualMs: number;
+  /** A hash of all events of the run. It is missing if the run was terminated. */
+  readonly digest?: string;
   /** The kind of each injected fault. */
   readonly injected: readonly string[];
 }
@@ -46,6 +48,7 @@ export async function runCandidate({ scenario, seed }: CandidateRequest): Promis
     signatures: signatures.seen,
     violation: violation?.undecided === true ? null : violation,
     virtualMs,
+    digest: result.digest,
     injected: injections.map(({ what }) => /^[^:]*/.exec(what)?.[0] ?? what),
   };
 }

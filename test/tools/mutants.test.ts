@@ -1,36 +1,51 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { runInNewContext } from 'node:vm';
 import { describe, expect, test } from 'vitest';
 import { nodeEnvironment } from '../../lab/cli/node-environment.ts';
 import type { CandidateRequest } from '../../lab/fuzz/run-candidate.ts';
 import { packageFolder } from '../../lab/package.ts';
 import { visitSyntax } from '../../tools/built-files.ts';
-import { fuzzBaseline } from '../../tools/fuzz-mutants/fuzz-stage.ts';
-import { applyMutant, type GeneratedMutant, mutantsOf, sampleOf } from '../../tools/fuzz-mutants/generate.ts';
-import { formatSummary, Results } from '../../tools/fuzz-mutants/results.ts';
-import { batchesFor, killByTests, readTestFiles } from '../../tools/fuzz-mutants/test-stage.ts';
+import { killByFuzzing } from '../../tools/fuzz-mutants/fuzz-stage.ts';
+import { type GeneratedMutant, mutantsOf, sampleOf } from '../../tools/fuzz-mutants/generate.ts';
+import { formatSummary, Results, type Verdict } from '../../tools/fuzz-mutants/results.ts';
+import { ENABLED_VARIABLE, type Switch, withSwitches } from '../../tools/fuzz-mutants/switches.ts';
+import { killByTests, readTestFiles, relatedFiles } from '../../tools/fuzz-mutants/test-stage.ts';
 import { Workspace } from '../../tools/fuzz-mutants/workspace.ts';
 import { temporaryFolder } from '../lab/cli/test-machine.ts';
 
 const path = 'src/raft/log/log.ts';
 const mutantsIn = (code: string): GeneratedMutant[] => mutantsOf({ path, code, lineAt: () => 1 });
 const threeCode = 'function f() { a(); b(); c(); }';
-const [first, second, third] = mutantsIn(threeCode) as [GeneratedMutant, GeneratedMutant, GeneratedMutant];
+const three = mutantsIn(threeCode);
+const [first, second, third] = three as [GeneratedMutant, GeneratedMutant, GeneratedMutant];
 
 describe('generated mutants', () => {
+  /** Runs the body of a function with one of its mutants, or with none. */
+  function execute(body: string, enabled?: GeneratedMutant) {
+    const code = `if (1 < 2) (function () { let n = 0; ${body} })();`;
+    const mutants = mutantsIn(code);
+    const globals = { process: { env: { [ENABLED_VARIABLE]: enabled?.id } }, mutantSwitches: new Map() };
+    const result: unknown = runInNewContext(withSwitches(code, mutants), globals);
+    const reached = [...globals.mutantSwitches.values()].map(({ isReached }: Switch) => isReached);
+    return { mutants, result, reached };
+  }
+
   test.each([
-    ['if (a || b) return 1;', ['if (!(a || b)) return 1;']],
-    ["return 'é😀' + (a ? 1 : 2);", ["return 'é😀' + (!(a) ? 1 : 2);"]],
-    ['return (a) /* a > b */ <= (b);', ['return (a) /* a > b */ < (b);']],
-    ['while (a > 0) {}', ['while (!(a > 0)) {}', 'while (a >= 0) {}']],
-    ['while (true) break;', ['while (true) ;']],
-    ['for (;;) { a(); return; }', ['for (;;) { ; return; }', 'for (;;) { a(); ; }']],
-    ['switch (a) { case b: throw c; }', ['switch (a) { case b: ; }']],
-    ['const a = b >> 1; return class extends a { constructor() { super(); } };', []],
-  ])('%s', (body, expected) => {
-    const inFunction = (text: string): string => `if (a < b) topLevel(); function f() { ${text} }`;
-    const code = inFunction(body);
-    expect(mutantsIn(code).map((one) => applyMutant(code, one))).toEqual(expected.map(inFunction));
+    ["return 'é😀' + (n || 3 ? 1 : 2);", 'é😀1', ['é😀2']],
+    ['return (n) /* a > b */ <= (0);', true, [false]],
+    ['if (n >= 0) n = 1; else n = 2; return n;', 1, [2, 2, 0, 1]],
+    ['n < 0 ? (n = 5) : (n = 6); return n;', 6, [0, 5, 5]],
+    ['switch (n) { case 0: break; default: return 7; } return 8;', 8, [7]],
+    ['try { throw 1; } catch { return; } return 2;', undefined, [2, 2]],
+    ['return new (class extends Array { constructor() { super(8 >> 1); } })().length;', 4, []],
+  ])('%s', (body, original, mutated) => {
+    const { mutants, result } = execute(body);
+    expect([result, mutants.map((one) => execute(body, one).result)]).toEqual([original, mutated]);
+  });
+
+  test('are reached only where they would change what the code does', () => {
+    expect(execute('return [n < 1, n < 0, n && n > 0];').reached).toEqual([false, true, false]);
   });
 
   const code = readFileSync(join(packageFolder, 'dist/src/raft/replication/heartbeats.js'), 'utf8');
@@ -39,7 +54,7 @@ describe('generated mutants', () => {
   test('of real code are valid JavaScript, and have unique ids', () => {
     expect(all.length).toBeGreaterThan(30);
     expect(new Set(all.map(({ id }) => id)).size).toBe(all.length);
-    for (const one of all) visitSyntax(applyMutant(code, one), () => {});
+    visitSyntax(withSwitches(code, all), () => {});
   });
 
   test('are sampled by the seed alone, and a larger sample extends a smaller one', () => {
@@ -47,71 +62,87 @@ describe('generated mutants', () => {
     expect(sampleOf(all, 5, 2)).not.toEqual(sampleOf(all, 5, 1));
   });
 
-  test('are planted in a copy of the repository, and removed again after a failure', async () => {
+  test('are planted in a copy of the repository', () => {
     const repository = temporaryFolder();
     const built = (root: string): string => join(root, 'dist/src/raft/log/log.js');
     mkdirSync(join(built(repository), '..'), { recursive: true });
     writeFileSync(built(repository), threeCode);
-    const workspace = new Workspace(repository);
-    const texts = () => [repository, workspace.folder].map((root) => readFileSync(built(root), 'utf8'));
-    await expect(workspace.withMutant(second, () => Promise.reject(texts()))).rejects.toEqual([
-      threeCode,
-      'function f() { a(); ; c(); }',
-    ]);
-    expect(texts()).toEqual([threeCode, threeCode]);
+    const { folder } = new Workspace(repository, [second]);
+    expect(readFileSync(built(repository), 'utf8')).toBe(threeCode);
+    expect(readFileSync(built(folder), 'utf8')).toBe(withSwitches(threeCode, [second]));
   });
 });
 
-test('a mutant is fuzzed only with the runs that reach it and that pass without it', async () => {
-  const ran: CandidateRequest[] = [];
-  // The imports reach the first mutant, runs 2 and 3 reach the second, and run 3 fails by itself.
-  const reachedAfter = [[first], [], [second], [second]];
-  const violation = { checker: 'durability', message: 'lost', atMs: 0 };
-  const { reaching, violations } = await fuzzBaseline([first, second, third], {
-    pool: {
-      async runAll(requests) {
-        ran.push(...requests);
-        return [
-          { signatures: [], violation: ran.length === 3 ? violation : null, virtualMs: 0, injected: [] },
-        ];
-      },
-      async takeCoverage() {
-        const ranges = (reachedAfter[ran.length] ?? []).map(({ start, end }) => ({
-          startOffset: start,
-          endOffset: end,
-          count: 1,
-        }));
-        return [new Map([[path, [{ functionName: 'f', isBlockCoverage: true, ranges }]]])];
-      },
-    },
-    seed: 1,
-    runs: 3,
-    signal: new AbortController().signal,
+function recordingStage() {
+  const verdicts = new Map<GeneratedMutant, Verdict>();
+  const ignored: string[] = [];
+  const stage = {
+    jobs: 1,
+    onVerdict: (mutant: GeneratedMutant, verdict: Verdict) => verdicts.set(mutant, verdict),
     onProgress: () => {},
+    onIgnored: (what: string) => ignored.push(what),
+  };
+  return { stage, ignored, details: () => three.map((mutant) => verdicts.get(mutant)?.detail) };
+}
+
+describe('testing mutants with the fuzzer', () => {
+  /** Fuzzes with 12 runs, numbered from 1. Only the odd ones reach the third mutant. */
+  async function fuzz(fails: (run: number, enabled: readonly GeneratedMutant[]) => boolean) {
+    const { stage, details, ignored } = recordingStage();
+    const requests = new Set<CandidateRequest>();
+    await killByFuzzing(three, {
+      ...stage,
+      seed: 1,
+      runs: 12,
+      async run(request, enabled) {
+        const run = [...requests.add(request)].indexOf(request) + 1;
+        const violation = fails(run, enabled) ? { checker: 'durability', message: 'lost', atMs: 0 } : null;
+        const reached = three.slice(0, 2 + (run % 2)).map(({ id }) => id);
+        return { outcome: { signatures: [], violation, virtualMs: 0, injected: [] }, reached };
+      },
+    });
+    return { details: details(), ignored };
+  }
+
+  test('kills are found both alone and in a group, and only in runs that reach the mutant', async () => {
+    const fatalRuns = new Map([
+      [first, 2],
+      [second, 11],
+      [third, 4],
+    ]);
+    expect((await fuzz((run, enabled) => enabled.some((one) => fatalRuns.get(one) === run))).details).toEqual(
+      [
+        'durability, in run 2 of the 12 that reach it',
+        'durability, in run 11 of the 12 that reach it',
+        '6 of 12 fuzzer runs reached it',
+      ],
+    );
   });
-  expect([...reaching.values()].map((runs) => runs.map((one) => ran.indexOf(one) + 1))).toEqual([
-    [1, 2],
-    [2],
-    [],
-  ]);
-  expect(violations).toEqual(['durability: lost']);
+
+  test('a run that needs two mutants to fail, or none, kills nothing', async () => {
+    expect(await fuzz((run, enabled) => run === 2 || enabled.length > 1)).toEqual({
+      details: [11, 11, 6].map((runs) => `${runs} of 12 fuzzer runs reached it`),
+      ignored: ['durability: lost'],
+    });
+  });
+
+  test('a mutant is not blamed for the damage that an earlier one left in the thread', async () => {
+    let isDamaged = false;
+    const { details } = await fuzz((_, enabled) => (isDamaged ||= enabled.includes(first)));
+    expect(details[1]).toBe('12 of 12 fuzzer runs reached it');
+  });
 });
 
-describe('testing a mutant with test files', () => {
-  test('the most related files come first', () => {
+describe('testing mutants with test files', () => {
+  test('the related files import the source, or are named after it or its folder', () => {
     const files = new Map([
-      ['test/host/imports.test.ts', "import '../../src/raft/log/log.ts';"],
-      ['test/node/log.test.ts', ''],
-      ['test/raft/log/log-limits.test.ts', ''],
-      ['test/raft/log/other.test.ts', ''],
+      ['test/node/receive.test.ts', ''],
+      ['test/raft/imports.test.ts', "import '../../src/raft/log/receive.ts';"],
+      ['test/raft/log-limits.test.ts', ''],
+      ['test/raft/receive.test.ts', ''],
       ['test/raft/traces.test.ts', ''],
     ]);
-    expect(batchesFor(path, files)).toEqual([
-      ['test/host/imports.test.ts', 'test/raft/log/log-limits.test.ts'],
-      ['test/raft/log/other.test.ts'],
-      ['test/raft/traces.test.ts'],
-      ['test/node/log.test.ts'],
-    ]);
+    expect(relatedFiles('src/raft/log/receive.ts', files)).toEqual([...files.keys()].slice(1, 4));
   });
 
   test('the tests that compare the text of the build or run the fuzzer are left out', () => {
@@ -122,45 +153,39 @@ describe('testing a mutant with test files', () => {
   });
 
   /** Each file behaves as its name says. */
-  async function killer(...batches: string[][]) {
-    let isMutated = false;
-    const started: string[] = [];
-    const unreliable = new Set<string>();
-    const file = await killByTests(first, batches, {
-      unreliable,
-      workspace: {
-        withMutant(_, work) {
-          isMutated = true;
-          return work().finally(() => {
-            isMutated = false;
-          });
-        },
-      },
-      async runTests(files) {
-        for (const file of files) {
-          const isFlake = file === 'flaky' && !started.includes(file);
-          started.push(file);
-          if (file === 'broken' || isFlake || (file === 'kills' && isMutated)) return { file };
-          if (file === 'hangs' && isMutated) return { file: undefined };
-        }
-        return null;
+  async function runFiles(files: string[], onlyRelated = false) {
+    const { stage, details, ignored } = recordingStage();
+    let flakes = 1;
+    const fails = (file: string, enabled: readonly GeneratedMutant[]): boolean =>
+      file.includes('broken') ||
+      (file.includes('flaky') && flakes-- > 0) ||
+      (file.includes('needs-two') && enabled.length > 1) ||
+      three.some((mutant, at) => file.includes(`${at + 1}`) && enabled.includes(mutant));
+    await killByTests(three, {
+      ...stage,
+      onlyRelated,
+      files: new Map(files.map((file) => [file, ''])),
+      async runTests(batch, enabled) {
+        const file = batch.find((one) => fails(one, enabled));
+        if (file === undefined) return { passed: batch, failed: undefined };
+        return { passed: batch.slice(0, batch.indexOf(file)), failed: { file, name: 'a test' } };
       },
     });
-    return { file, started, unreliable: [...unreliable] };
+    return { details: details(), ignored };
   }
 
-  test('testing stops at the first kill', async () => {
-    const { file, started } = await killer(['passes'], [], ['kills'], ['later']);
-    expect([file, started.includes('later')]).toEqual(['kills', false]);
+  test('one file can kill several mutants of a group', async () => {
+    const files = ['test/node/kills-1-3', 'test/raft/log-kills-2'];
+    const [unrelated, related] = files.map((file) => `${file}: a test`);
+    expect((await runFiles(files)).details).toEqual([unrelated, related, unrelated]);
+    expect((await runFiles(files, true)).details).toEqual([undefined, related, undefined]);
   });
 
-  test('broken and flaky files kill nothing, and do not hide a file that does', async () => {
-    expect(await killer(['broken', 'flaky', 'passes'])).toMatchObject({ file: null, unreliable: ['broken'] });
-    expect((await killer(['broken', 'flaky', 'kills'])).file).toBe('kills');
-  });
-
-  test('a file that hangs with the mutant kills it', async () => {
-    expect((await killer(['a', 'b', 'c', 'hangs', 'd'])).file).toBe('hangs');
+  test('files that are broken, flaky or need two mutants kill nothing, and hide no file that does', async () => {
+    expect(await runFiles(['test/raft/log-flaky', 'test/broken', 'test/needs-two', 'test/kills-3'])).toEqual({
+      details: [undefined, undefined, 'test/kills-3: a test'],
+      ignored: ['test/broken'],
+    });
   });
 });
 

@@ -9,24 +9,28 @@ function projectWith(tests: Record<string, string>): string {
   const folder = temporaryFolder();
   symlinkSync(join(packageFolder, 'node_modules'), join(folder, 'node_modules'), 'junction');
   for (const [file, body] of Object.entries(tests)) {
-    const imports = "import fs from 'node:fs'; import { test } from 'vitest';";
-    writeFileSync(join(folder, file), `${imports} test('a test', () => { ${body} });`);
+    const imports = "import fs from 'node:fs'; import { describe, test } from 'vitest';";
+    writeFileSync(
+      join(folder, file),
+      `${imports} describe('a (suite)', () => test('a test', () => { ${body} }));`,
+    );
   }
   return folder;
 }
 
-test('the mutation campaign learns from Vitest which file failed', async () => {
+test('the mutation campaign learns from Vitest which test failed, and can repeat it alone', async () => {
   const folder = projectWith({ 'good.test.mjs': '', 'bad.test.mjs': 'throw new Error("no");' });
-  const runTests = vitestIn(folder, 1, new AbortController().signal);
-  expect(await runTests(['good.test.mjs'])).toBeNull();
-  expect(await runTests(['good.test.mjs', 'bad.test.mjs'])).toEqual({ file: 'bad.test.mjs' });
+  const runTests = vitestIn(folder, new AbortController().signal);
+  const failed = { file: 'bad.test.mjs', name: 'a (suite) a test' };
+  expect(await runTests(['good.test.mjs'], [])).toEqual({ passed: ['good.test.mjs'], failed: undefined });
+  expect(await runTests(['bad.test.mjs'], [], failed.name)).toMatchObject({ passed: [], failed });
 });
 
 test('Ctrl-C kills a test worker that is in an endless loop', async () => {
   const body = "fs.writeFileSync('new', String(process.pid)); fs.renameSync('new', 'pid'); while (true);";
   const folder = projectWith({ 'loop.test.mjs': body });
   const interrupt = new AbortController();
-  const running = vitestIn(folder, 1, interrupt.signal)(['loop.test.mjs']);
+  const running = vitestIn(folder, interrupt.signal)(['loop.test.mjs'], []);
   await vi.waitUntil(() => existsSync(join(folder, 'pid')), 120_000).finally(() => interrupt.abort());
   await expect(running).rejects.toMatchObject({ name: 'AbortError' });
   const pid = Number(readFileSync(join(folder, 'pid'), 'utf8'));

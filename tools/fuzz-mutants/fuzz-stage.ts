@@ -2,87 +2,125 @@ import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { messageOf } from '../../lab/cli/environment.ts';
 import { runCampaign } from '../../lab/fuzz/campaign.ts';
-import type { CandidateOutcome, CandidateRequest, runCandidate } from '../../lab/fuzz/run-candidate.ts';
-import { poolOf, RUN_LIMITS } from '../../lab/fuzz/worker-pool.ts';
-import { WorkerThreads } from '../../lab/worker-threads.ts';
-import type { CoveredPool } from '../fuzz-coverage/covered-pool.ts';
-import { reachedOffsets } from '../fuzz-coverage/statements.ts';
+import type { CandidateOutcome, CandidateRequest } from '../../lab/fuzz/run-candidate.ts';
+import { RUN_LIMITS, watchdogChecker } from '../../lab/fuzz/worker-pool.ts';
+import { ThreadLimitExceeded, WorkerThreads } from '../../lab/worker-threads.ts';
 import type { GeneratedMutant } from './generate.ts';
+import { findCulprit, inParallel, type Stage } from './search.ts';
+import type { MutatedRun, runMutated } from './worker.ts';
 
-export interface Baseline {
-  /**
-   * The runs that execute each mutant's code, in the order of the campaign. Runs are deterministic, so the
-   * others would pass with the mutant exactly as they did without it.
-   */
-  readonly reaching: ReadonlyMap<GeneratedMutant, readonly CandidateRequest[]>;
-  /** The kinds of violation of the unmodified code. The runs that had one cannot kill a mutant. */
-  readonly violations: readonly string[];
-}
-
-export interface BaselineOptions {
-  /** A pool of one thread, which has not run anything yet. */
-  readonly pool: Pick<CoveredPool, 'runAll' | 'takeCoverage'>;
+export interface FuzzStage extends Stage {
   readonly seed: number;
   readonly runs: number;
-  readonly signal: AbortSignal;
-  readonly onProgress: (runs: number) => void;
+  readonly run: (request: CandidateRequest, enabled: readonly GeneratedMutant[]) => Promise<MutatedRun>;
 }
 
-/** Fuzzes the unmodified code, and records which runs reach which of the mutants. */
-export async function fuzzBaseline(
-  mutants: readonly GeneratedMutant[],
-  options: BaselineOptions,
-): Promise<Baseline> {
-  const { pool, seed, runs, signal, onProgress } = options;
-  const takeReached = async (): Promise<GeneratedMutant[]> => {
-    const [coverage] = await pool.takeCoverage();
-    return mutants.filter(({ path, start }) => reachedOffsets(coverage?.get(path) ?? [], [start])[0]);
-  };
-  // Code that runs while the modules are imported can affect every run.
-  const reachedByImports = await takeReached();
-  const reaching = new Map<GeneratedMutant, CandidateRequest[]>(mutants.map((mutant) => [mutant, []]));
-  const runAll = async (requests: readonly CandidateRequest[]): Promise<CandidateOutcome[]> => {
-    const outcomes: CandidateOutcome[] = [];
-    for (const request of requests) {
-      if (signal.aborted) break;
-      outcomes.push(...(await pool.runAll([request])));
-      const reached = new Set([...reachedByImports, ...(await takeReached())]);
-      if (outcomes.at(-1)?.violation === null) for (const one of reached) reaching.get(one)?.push(request);
+/** A run that passes without a mutant. */
+interface BaselineRun extends MutatedRun {
+  readonly request: CandidateRequest;
+}
+
+/** Each mutant is tried alone in this many of the runs that reach it, before it joins a group. */
+const SOLO_RUNS = 6;
+/** About fifty times the cost of an average run. */
+const CPU_MS_MAX = 10_000;
+
+/**
+ * Gives each mutant a verdict: killed by the fuzzer, or survived. Runs are deterministic, so a mutant is tried
+ * only in the runs that reach it. A kill is always a run that fails with that mutant alone.
+ */
+export async function killByFuzzing(mutants: readonly GeneratedMutant[], stage: FuzzStage): Promise<void> {
+  const { jobs, run, onProgress } = stage;
+  const baseline = await fuzzBaseline(stage);
+  const runsById = new Map(mutants.map(({ id }) => [id, baseline.filter((one) => one.reached.includes(id))]));
+  const reaching = ({ id }: GeneratedMutant): BaselineRun[] => runsById.get(id) ?? [];
+  const alive = new Set(mutants);
+  const tryRun = async (one: BaselineRun, group: readonly GeneratedMutant[]): Promise<CandidateOutcome> => {
+    const { outcome } = await run(one.request, group);
+    const [mutant] = group;
+    if (outcome.violation === null || mutant === undefined || group.length > 1) return outcome;
+    // An earlier mutant can have damaged the module state of the thread.
+    if ((await run(one.request, [])).outcome.violation === null && alive.delete(mutant)) {
+      const runs = reaching(mutant);
+      const detail = `${outcome.violation.checker}, in run ${runs.indexOf(one) + 1} of the ${runs.length} that reach it`;
+      stage.onVerdict(mutant, { killedBy: 'fuzzer', detail });
     }
-    return outcomes;
+    return outcome;
+  };
+
+  // A mutant that changes the order of events in most runs would keep the failures of its group from repeating
+  // during the bisection. Such mutants form a group of their own.
+  const disruptive = new Set<GeneratedMutant>();
+  await inParallel(mutants, jobs, async (mutant, at) => {
+    onProgress(`fuzzing mutant ${at + 1} of ${mutants.length} alone`);
+    let changed = 0;
+    for (const one of reaching(mutant).slice(0, SOLO_RUNS))
+      if (alive.has(mutant) && (await tryRun(one, [mutant])).digest !== one.outcome.digest) changed += 1;
+    if (changed >= SOLO_RUNS / 2 && reaching(mutant).length > baseline.length / 10) disruptive.add(mutant);
+  });
+
+  await inParallel(baseline, jobs, async (one, at) => {
+    onProgress(`fuzzing ${alive.size} mutants in groups: run ${at + 1} of ${baseline.length}`);
+    const fails = async (group: readonly GeneratedMutant[]): Promise<boolean> =>
+      group.length > 0 && (await tryRun(one, group)).violation !== null;
+    const due = [...alive].filter((mutant) => reaching(mutant).indexOf(one) >= SOLO_RUNS);
+    for (const isDisruptive of [false, true]) {
+      const group = due.filter((mutant) => alive.has(mutant) && disruptive.has(mutant) === isDisruptive);
+      if (await fails(group)) await findCulprit(group, fails);
+    }
+  });
+  for (const mutant of alive) {
+    const detail = `${reaching(mutant).length} of ${stage.runs} fuzzer runs reached it`;
+    stage.onVerdict(mutant, { killedBy: null, detail });
+  }
+}
+
+async function fuzzBaseline(stage: FuzzStage): Promise<BaselineRun[]> {
+  const baseline: BaselineRun[] = [];
+  const runAll = async (requests: readonly CandidateRequest[]): Promise<CandidateOutcome[]> => {
+    const round: BaselineRun[] = [];
+    await inParallel(requests, stage.jobs, async (request, at) => {
+      round[at] = { request, ...(await stage.run(request, [])) };
+    });
+    baseline.push(...round.filter(({ outcome }) => outcome.violation === null));
+    return round.map(({ outcome }) => outcome);
   };
   const { findings } = await runCampaign({
     pool: { runAll },
-    seed,
-    runsMax: runs,
-    shouldStop: () => signal.aborted,
-    onRound: (progress) => onProgress(progress.runs),
+    seed: stage.seed,
+    runsMax: stage.runs,
+    shouldStop: () => false,
+    onRound: ({ runs }) => stage.onProgress(`fuzzing the unmodified code: ${runs} of ${stage.runs} runs`),
   });
-  return { reaching, violations: [...findings.keys()] };
+  for (const kind of findings.keys()) stage.onIgnored(kind);
+  return baseline;
 }
 
-/**
- * Runs scenarios on the mutated build in `folder` until one fails. Returns a description of that failure, or
- * null if all passed or the signal was aborted.
- */
-export async function killByFuzzing(
+/** Returns threads that run scenarios on the build in `folder`. `run` throws once the signal is aborted. */
+export function threadsIn(
   folder: string,
-  requests: readonly CandidateRequest[],
   jobs: number,
   signal: AbortSignal,
-): Promise<string | null> {
-  const script = pathToFileURL(join(folder, 'dist/lab/fuzz/worker.js'));
-  const pool = poolOf(new WorkerThreads<typeof runCandidate>(script, jobs, RUN_LIMITS), jobs, signal);
-  try {
-    const outcomes = await pool.runAll(requests, ({ violation }) => violation !== null);
-    const at = outcomes.findIndex(({ violation }) => violation !== null);
-    return at < 0
-      ? null
-      : `${outcomes[at]?.violation?.checker}, in run ${at + 1} of the ${requests.length} that reach it`;
-  } catch (error) {
-    // The same runs passed without the mutant, and `kontiki fuzz` would fail on this error too.
-    return `a crash of the run: ${messageOf(error).split('\n')[0]}`;
-  } finally {
-    await pool.close();
-  }
+): Pick<FuzzStage, 'run'> & { close(): Promise<void> } {
+  const script = pathToFileURL(join(folder, 'dist/tools/fuzz-mutants/worker.js'));
+  const threads = new WorkerThreads<typeof runMutated>(script, jobs, { ...RUN_LIMITS, cpuMsMax: CPU_MS_MAX });
+  return {
+    async run(request, enabled) {
+      signal.throwIfAborted();
+      try {
+        return await threads.run({ request, enabled: enabled.map(({ id }) => id) });
+      } catch (error) {
+        const isLimit = error instanceof ThreadLimitExceeded;
+        if (!isLimit && enabled.length === 0) throw error;
+        // `kontiki fuzz` also fails when a run throws.
+        const violation = {
+          checker: isLimit ? watchdogChecker : 'a crash',
+          message: messageOf(error),
+          atMs: 0,
+        };
+        return { outcome: { signatures: [], violation, virtualMs: 0, injected: [] }, reached: [] };
+      }
+    },
+    close: () => threads.close(),
+  };
 }

@@ -2,7 +2,7 @@ import { createHash } from 'node:crypto';
 import type { ESTree } from 'rolldown/utils';
 import { type BuiltFile, isFunction, visitSyntax } from '../built-files.ts';
 
-/** One mechanical change to the compiled code: `replacement` takes the place of the text from `start` to `end`. */
+/** One mechanical change to the expression or statement from `start` to `end` of the compiled code. */
 export interface GeneratedMutant {
   /** Identifies the mutant within one build, and can be used as a file name. */
   readonly id: string;
@@ -12,7 +12,8 @@ export interface GeneratedMutant {
   readonly line: number;
   readonly start: number;
   readonly end: number;
-  readonly replacement: string;
+  /** The comparison that a `shift` mutant changes, and its offset. */
+  readonly comparison?: { readonly text: string; readonly start: number };
   /** The changed code, on one line. */
   readonly description: string;
 }
@@ -24,13 +25,17 @@ const DESCRIPTION_LENGTH_MAX = 100;
 export function mutantsOf({ path, code, lineAt }: BuiltFile): GeneratedMutant[] {
   const mutants: GeneratedMutant[] = [];
   const textOf = ({ start, end }: ESTree.Span): string => code.slice(start, end);
-  const add = (operator: GeneratedMutant['operator'], node: ESTree.Span, replacement: string): void => {
-    const { start, end } = node;
-    const shown = (operator === 'drop' ? textOf(node) : replacement).replace(/\s+/g, ' ');
+  const add = (
+    operator: GeneratedMutant['operator'],
+    { start, end }: ESTree.Span,
+    text: string,
+    more?: Pick<GeneratedMutant, 'comparison'>,
+  ): void => {
+    const shown = text.replace(/\s+/g, ' ');
     const description =
       shown.length > DESCRIPTION_LENGTH_MAX ? `${shown.slice(0, DESCRIPTION_LENGTH_MAX)}…` : shown;
     const id = `${path.replaceAll('/', '_')}-${start}-${end}-${operator}`;
-    mutants.push({ id, operator, path, line: lineAt(start), start, end, replacement, description });
+    mutants.push({ id, operator, path, line: lineAt(start), start, end, description, ...more });
   };
   visitSyntax(code, (node, ancestors) => {
     if (!ancestors.some(isFunction)) return;
@@ -40,14 +45,17 @@ export function mutantsOf({ path, code, lineAt }: BuiltFile): GeneratedMutant[] 
       // Parentheses and comments can lie between the operands too.
       const between = code
         .slice(node.left.end, node.right.start)
-        .replace(/\/\*[\s\S]*?\*\/|\/\/.*|[<>]=?/g, (token) => SHIFTED[token] ?? token);
-      add(
-        'shift',
-        node,
-        code.slice(node.start, node.left.end) + between + code.slice(node.right.start, node.end),
-      );
+        .replace(/\/\*[\s\S]*?\*\/|\/\/.*/g, (comment) => ' '.repeat(comment.length));
+      const start = node.left.end + between.indexOf(node.operator);
+      const [left, right] = [
+        code.slice(node.start, start),
+        code.slice(start + node.operator.length, node.end),
+      ];
+      add('shift', node, left + SHIFTED[node.operator] + right, {
+        comparison: { text: node.operator, start },
+      });
     }
-    if (isDroppable(node)) add('drop', node, ';');
+    if (isDroppable(node)) add('drop', node, textOf(node));
   });
   return mutants;
 }
@@ -57,10 +65,6 @@ function isDroppable(node: ESTree.Node): boolean {
   if (node.type === 'ReturnStatement') return node.argument === null;
   if (node.type !== 'ExpressionStatement') return /^(Break|Continue|Throw)Statement$/.test(node.type);
   return node.expression.type !== 'CallExpression' || node.expression.callee.type !== 'Super';
-}
-
-export function applyMutant(code: string, { start, end, replacement }: GeneratedMutant): string {
-  return code.slice(0, start) + replacement + code.slice(end);
 }
 
 /** Draws a uniform sample. For one seed, a smaller sample is the beginning of a larger one. */

@@ -9,14 +9,14 @@ const schema = z.object({
   /** The build and options that the verdict depends on. */
   settings: z.string(),
   killedBy: z.enum(['fuzzer', 'tests']).nullable(),
-  /** The checker or test file that killed the mutant, and how many of the fuzzer's runs reach it. */
+  /** The checker or test file that killed the mutant, or else how many of the fuzzer's runs reach it. */
   detail: z.string(),
 });
 export type Verdict = Omit<z.infer<typeof schema>, 'settings'>;
 
 /**
- * The verdicts of a campaign, with one file for each mutant. A campaign resumes by skipping the mutants that
- * have a file, and shards are merged by copying their files into one folder.
+ * The verdicts of a campaign, with one file for each mutant. A campaign that resumes fuzzes only the mutants
+ * that have no file, and runs the tests only on those that have survived so far.
  */
 export class Results {
   readonly #folder: string;

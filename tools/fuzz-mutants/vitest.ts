@@ -1,25 +1,40 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { join } from 'node:path';
+import { packageFolder } from '../../lab/package.ts';
+import type { GeneratedMutant } from './generate.ts';
+import type { TestEvent } from './reporter.ts';
+import { ENABLED_VARIABLE } from './switches.ts';
 
-/**
- * Runs test files until the first failure. Returns null if all passed. The `file` of a failure is unknown if
- * Vitest hung or crashed.
- */
-export type RunTests = (files: readonly string[]) => Promise<{ readonly file: string | undefined } | null>;
+/** The name is missing if the file failed outside a test, or if Vitest hung or crashed. */
+export type FailedTest = Omit<TestEvent, 'state'>;
 
-/** Vitest cannot time out a synchronous loop. This is longer than the timeout of a test in vitest.config.ts. */
-const SILENCE_MS_MAX = 240_000;
+/** Runs test files, or only the test with the given name, until the first failure. */
+export type RunTests = (
+  files: readonly string[],
+  enabled: readonly GeneratedMutant[],
+  name?: string,
+) => Promise<{ readonly passed: readonly string[]; readonly failed: FailedTest | undefined }>;
+
+/** Many mutants make a test wait forever, so this is shorter than the timeout in vitest.config.ts. */
+const TEST_MS_MAX = 30_000;
+/** Vitest cannot time out a synchronous loop. */
+const SILENCE_MS_MAX = 2 * TEST_MS_MAX;
 
 /** Returns a function that runs Vitest on the build in `folder`, and throws once the signal is aborted. */
-export function vitestIn(folder: string, jobs: number, signal: AbortSignal): RunTests {
-  return async (files) => {
+export function vitestIn(folder: string, signal: AbortSignal): RunTests {
+  const reporter = join(packageFolder, 'dist/tools/fuzz-mutants/reporter.js');
+  return async (files, enabled, name) => {
     signal.throwIfAborted();
-    const options = ['--bail=1', `--maxWorkers=${jobs}`, '--reporter=verbose', '--no-cache'];
+    const options = ['--bail=1', '--maxWorkers=1', `--testTimeout=${TEST_MS_MAX}`, `--reporter=${reporter}`];
+    options.push('--no-cache', '--dangerouslyIgnoreUnhandledErrors');
+    if (name !== undefined)
+      options.push(`--testNamePattern=^${name.replace(/[\\^$.*+?()[\]{}|]/g, '\\$&')}$`);
     // Vitest gets a process group of its own, so that its workers and their children can be killed with it.
     const child = spawn(process.execPath, ['node_modules/vitest/vitest.mjs', 'run', ...options, ...files], {
       cwd: folder,
-      env: { ...process.env, KONTIKI_BUILT: '1', NO_COLOR: '1', FORCE_COLOR: undefined },
-      stdio: ['ignore', 'pipe', 'pipe'],
+      env: { ...process.env, KONTIKI_BUILT: '1', [ENABLED_VARIABLE]: enabled.map(({ id }) => id).join() },
+      stdio: ['ignore', 'pipe', 'ignore'],
       detached: true,
     });
     const killGroup = (): void => {
@@ -32,12 +47,10 @@ export function vitestIn(folder: string, jobs: number, signal: AbortSignal): Run
     };
     const silence = setTimeout(killGroup, SILENCE_MS_MAX);
     let output = '';
-    for (const stream of [child.stdout, child.stderr]) {
-      stream.setEncoding('utf8').on('data', (text: string) => {
-        output += text;
-        silence.refresh();
-      });
-    }
+    child.stdout.setEncoding('utf8').on('data', (text: string) => {
+      output += text;
+      silence.refresh();
+    });
     signal.addEventListener('abort', killGroup);
     child.once('exit', killGroup);
     const [code] = await once(child, 'close').finally(() => {
@@ -45,8 +58,10 @@ export function vitestIn(folder: string, jobs: number, signal: AbortSignal): Run
       signal.removeEventListener('abort', killGroup);
     });
     signal.throwIfAborted();
-    if (code === 0) return null;
-    const failures = output.match(/^ FAIL .*|^This error originated in .*/gm) ?? [];
-    return { file: files.find((file) => failures.some((line) => line.includes(file))) };
+    const events = (output.match(/^\{"state":.*\}$/gm) ?? []).map((line): TestEvent => JSON.parse(line));
+    const passed = events.filter((one) => one.state === 'passed' && !('name' in one)).map(({ file }) => file);
+    if (code === 0) return { passed, failed: undefined };
+    const file = events.at(-1)?.file ?? files[0] ?? '';
+    return { passed, failed: events.find(({ state }) => state === 'failed') ?? { file } };
   };
 }

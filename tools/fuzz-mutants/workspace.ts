@@ -1,13 +1,17 @@
 import { cpSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { scratchFolder } from '../../lab/cli/scratch-folder.ts';
-import { applyMutant, type GeneratedMutant } from './generate.ts';
+import type { GeneratedMutant } from './generate.ts';
+import { withSwitches } from './switches.ts';
 
-/** A copy of the built repository in which mutants are planted, so that the original can be edited meanwhile. */
+/**
+ * A copy of the built repository that contains the given mutants, each behind a switch. The original can be
+ * edited meanwhile.
+ */
 export class Workspace {
   readonly folder: string;
 
-  constructor(repository: string) {
+  constructor(repository: string, mutants: readonly GeneratedMutant[]) {
     this.folder = scratchFolder(join(repository, '.kontiki'), 'workspace-', 'a copy of the repository');
     try {
       for (const name of readdirSync(repository)) {
@@ -16,21 +20,14 @@ export class Workspace {
         if (name === 'node_modules' || name === '.git') symlinkSync(from, to, 'junction');
         else if (name !== '.kontiki') cpSync(from, to, { recursive: true });
       }
+      for (const path of new Set(mutants.map((mutant) => mutant.path))) {
+        const file = join(this.folder, 'dist', path.replace(/\.ts$/, '.js'));
+        const own = mutants.filter((mutant) => mutant.path === path);
+        writeFileSync(file, withSwitches(readFileSync(file, 'utf8'), own));
+      }
     } catch (error) {
       this.remove();
       throw error;
-    }
-  }
-
-  /** Runs `work` while the mutant is planted in the copy's build. */
-  async withMutant<T>(mutant: GeneratedMutant, work: () => Promise<T>): Promise<T> {
-    const file = join(this.folder, 'dist', mutant.path.replace(/\.ts$/, '.js'));
-    const original = readFileSync(file, 'utf8');
-    try {
-      writeFileSync(file, applyMutant(original, mutant));
-      return await work();
-    } finally {
-      writeFileSync(file, original);
     }
   }
 
