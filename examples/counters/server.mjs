@@ -15,12 +15,20 @@ if (self === undefined) {
 }
 
 // Set the HOST environment variable to listen on a different host than the one in members.mjs, as in a
-// container.
+// container. An IPv6 host has brackets in an address, such as [::1]:8001, but none in the result.
 const listenAt = (address) => {
-  const [host, port] = address.split(':');
-  return { host: process.env.HOST ?? host, port: Number(port) };
+  const colon = address.lastIndexOf(':');
+  const host = process.env.HOST || address.slice(0, colon);
+  return { host: host.replace(/^\[(.*)\]$/, '$1'), port: Number(address.slice(colon + 1)) };
 };
-const raft = listenAt(self.address);
+const formatAddress = ({ host, port }) => (host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`);
+
+// Handle signals before opening the node, because the first process of a container ignores those that it does
+// not handle. Opening can take long, and is as safe to interrupt as any other step. Use `on` rather than `once`,
+// because Ctrl-C may be pressed twice.
+let stop = () => process.exit(0);
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => stop());
+
 const node = await RaftNode.open({
   id: self.id,
   // The group name keeps this cluster separate from other projects, even if they use the same addresses. The
@@ -30,13 +38,14 @@ const node = await RaftNode.open({
   // it.
   bootstrap: { members: members.map(({ id, address }) => ({ id, address })) },
   storage: fileStorage({ directory: `data/${self.id}` }),
-  transport: tcpTransport({ listen: `${raft.host}:${raft.port}` }),
+  transport: tcpTransport({ listen: formatAddress(listenAt(self.address)) }),
   address: self.address,
   metadata: { http: self.http },
   stateMachine: new Counters(),
   // A follower forwards commands to the leader, so clients can write to any server.
   forwardProposals: true,
 }).catch((error) => exitWithError(`${self.id} cannot start: ${error.message}`));
+stop = () => node.close();
 
 node.on('leader-changed', ({ leader, term }) => {
   if (leader === self.id) console.log(`${self.id} is the leader in term ${term}`);
@@ -47,7 +56,7 @@ logWhileLeaderless(node);
 // GET /apples reads the counter "apples", and POST /apples?by=5 adds 5 to it. Every server handles both.
 const server = createServer(async (request, response) => {
   if (!request.url.startsWith('/')) return response.writeHead(400).end('expected a path, such as /apples\n');
-  const { pathname, searchParams } = new URL(`http://${self.http}${request.url}`);
+  const { pathname, searchParams } = new URL(`http://localhost${request.url}`);
   const name = pathname.slice(1);
   try {
     if (await handleAdminRequest(node, request, response)) return;
@@ -76,14 +85,14 @@ server.on('error', ({ message }) => {
 });
 server.listen(listenAt(self.http));
 
-// Use `on` rather than `once`, because Ctrl-C may be pressed twice.
-for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => node.close());
 // The node stops when it is closed, is removed from the cluster, or hits a fatal error. After a fatal error
 // the process exits with code 1, so that a supervisor restarts it.
 node.once('stopped', ({ error }) => {
   if (error !== null) console.error(`${self.id} has stopped: ${error.message}`);
   if (error !== null && !(error instanceof Removed)) process.exitCode = 1;
   server.close();
+  // Allow a second for the last responses. A client that stays connected must not keep the process alive.
+  setTimeout(() => server.closeAllConnections(), 1_000).unref();
 });
 
 function exitWithError(message) {

@@ -9,7 +9,7 @@ import { pino } from 'pino';
 import { kvServer } from './http.ts';
 import { HttpAddresses, type KvNode, publishHttpAddresses } from './http-addresses.ts';
 import { type KvMember, type KvSeed, parseAddress, parseMembers, parseSeeds } from './member-list.ts';
-import { handleShutdown } from './shutdown.ts';
+import { exitOnSignalsDuringStartup, handleShutdown } from './shutdown.ts';
 import { Store } from './store.ts';
 
 interface Options {
@@ -66,6 +66,7 @@ const program = new CommandLine('kv-server')
   .action((options: Options) => serve(options));
 
 async function serve(options: Options): Promise<void> {
+  exitOnSignalsDuringStartup();
   const self = resolveSelf(options);
   const logger = pino({ level: options.logLevel });
   const store = new Store();
@@ -93,7 +94,9 @@ async function serve(options: Options): Promise<void> {
   handleShutdown(node, server, logger);
 
   const colon = self.http.lastIndexOf(':');
-  server.listen(Number(self.http.slice(colon + 1)), self.http.slice(0, colon));
+  // An IPv6 host has brackets in an address, which `listen` does not accept.
+  const host = self.http.slice(0, colon).replace(/^\[(.*)\]$/, '$1');
+  server.listen(Number(self.http.slice(colon + 1)), host);
   try {
     await once(server, 'listening');
   } catch (error) {

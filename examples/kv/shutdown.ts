@@ -12,6 +12,17 @@ const GRACE_MS = 1_000;
  */
 const REFUSED_FOR_MS = 10_000;
 
+const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
+const exitAtOnce = (): void => process.exit(0);
+
+/**
+ * Exits on SIGINT or SIGTERM until `handleShutdown` takes over. The first process of a container ignores signals
+ * that it does not handle, and opening a replica can take long. It is as safe to interrupt as any other step.
+ */
+export function exitOnSignalsDuringStartup(): void {
+  for (const signal of SIGNALS) process.on(signal, exitAtOnce);
+}
+
 /**
  * Shuts the process down on SIGINT or SIGTERM, or when the replica stops by itself.
  *
@@ -50,7 +61,7 @@ export function handleShutdown(node: KvNode, server: Server, logger: Logger): vo
     void close(1);
   });
   // Handle repeated signals, because Ctrl-C reaches this process from both the terminal and cluster.js.
-  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => void close(0));
+  for (const signal of SIGNALS) process.on(signal, () => void close(0)).off(signal, exitAtOnce);
 }
 
 /**
