@@ -1,4 +1,4 @@
-import { resolve } from 'node:path';
+import { posix, resolve } from 'node:path';
 import type { Disk } from '../platform/disk.ts';
 import type { Random } from '../platform/random.ts';
 import type { ClusterId, GroupId, NodeId } from '../raft/identity.ts';
@@ -67,7 +67,7 @@ export async function adoptGroup(options: AdoptOptions): Promise<AdoptedGroup> {
   const { replace = false, signal, platform = nodeStoragePlatform() } = options;
   // Normalize paths such as `dir/` and `.`. The scratch directory is named by appending a suffix to the
   // source path, and must end up next to the source, not inside it.
-  const [made, into] = [resolve(options.made), resolve(options.into)];
+  const [made, into] = [normalize(options.made), normalize(options.into)];
   const before = await adoptedBefore(platform, made, into);
   if (before !== null) return before;
   const [member, hostIdentity] = [await knownIdentity(platform, made), await knownIdentity(platform, into)];
@@ -91,6 +91,11 @@ export async function adoptGroup(options: AdoptOptions): Promise<AdoptedGroup> {
     await removeSource(platform.disk, made);
     return adopted;
   });
+}
+
+/** Makes a path absolute. One that starts at the root gets no Windows drive, which a simulated disk lacks. */
+function normalize(path: string): string {
+  return /^\/[^/][^\\]*$/.test(path) ? posix.resolve(path) : resolve(path);
 }
 
 /**

@@ -30,4 +30,7 @@ export function isDamagedDatabase(error: unknown): boolean {
  * The platform interface for LevelDB. It creates the database object for a directory, without waiting for it
  * to open.
  */
-export type OpenDatabase = (directory: string) => Database;
+export type OpenDatabase = ((directory: string) => Database) & {
+  /** Loads the implementation. If this method exists, it must have resolved before a database is created. */
+  readonly load?: () => Promise<void>;
+};

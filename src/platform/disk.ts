@@ -3,8 +3,12 @@
  * File contents are durable after `sync`, and directory entries are durable after `syncDirectory` on their
  * directory.
  *
- * Paths are absolute or relative, with `/` as the separator. Methods reject with an error like
- * `NodeJS.ErrnoException`, whose `code` is the usual one (`ENOENT`, `EIO`, `ENOSPC`, `EEXIST`, ...).
+ * Paths are absolute or relative. A path in the system's notation may be extended with `/` as the separator.
+ * Methods reject with an error like `NodeJS.ErrnoException`, whose `code` is the usual one (`ENOENT`, `EIO`,
+ * `ENOSPC`, `EEXIST`, ...).
+ *
+ * On Windows, removing or replacing a file waits until the file is closed, and a directory with an open file
+ * cannot be renamed.
  */
 export interface Disk {
   /**

@@ -1,11 +1,15 @@
-import { Level } from 'level';
 import type { Database, OpenDatabase } from './database.ts';
+import { loadLevel } from './level-module.ts';
 import { MappedTables } from './mapped-tables.ts';
 
 interface Range {
   readonly gte?: Uint8Array;
   readonly lt?: Uint8Array;
 }
+
+type DatabaseClass = new (directory: string, options: object) => Database;
+
+let Loaded: DatabaseClass | null = null;
 
 /** The methods that `level` provides for subclasses but omits from its type declarations. */
 type ExtensibleLevel = new (
@@ -20,37 +24,42 @@ type ExtensibleLevel = new (
 };
 
 /**
- * A LevelDB that reads each table before accessing its memory mapping, so that an unreadable table causes an
- * error instead of a crash.
+ * Returns a LevelDB class that reads each table before accessing its memory mapping, so that an unreadable table
+ * causes an error instead of a crash.
  */
-class PrereadingLevel extends (Level as unknown as ExtensibleLevel) {
-  readonly #tables: MappedTables;
+function prereading(Level: ExtensibleLevel): DatabaseClass {
+  return class PrereadingLevel extends Level {
+    readonly #tables: MappedTables;
 
-  constructor(directory: string, options: object) {
-    super(directory, options);
-    this.#tables = new MappedTables(directory, () => this.getProperty('leveldb.sstables'));
-  }
+    constructor(directory: string, options: object) {
+      super(directory, options);
+      this.#tables = new MappedTables(directory, () => this.getProperty('leveldb.sstables'));
+    }
 
-  override async _open(options: object): Promise<void> {
-    await this.#tables.readAll();
-    return super._open(options);
-  }
+    override async _open(options: object): Promise<void> {
+      await this.#tables.readAll();
+      return super._open(options);
+    }
 
-  override async _get(key: Uint8Array, options: object): Promise<Uint8Array | undefined> {
-    await this.#tables.read(key, key);
-    return super._get(key, options);
-  }
+    override async _get(key: Uint8Array, options: object): Promise<Uint8Array | undefined> {
+      await this.#tables.read(key, key);
+      return super._get(key, options);
+    }
 
-  override async _getMany(keys: readonly Uint8Array[], options: object): Promise<(Uint8Array | undefined)[]> {
-    for (const key of keys) await this.#tables.read(key, key);
-    return super._getMany(keys, options);
-  }
+    override async _getMany(
+      keys: readonly Uint8Array[],
+      options: object,
+    ): Promise<(Uint8Array | undefined)[]> {
+      for (const key of keys) await this.#tables.read(key, key);
+      return super._getMany(keys, options);
+    }
 
-  override async _clear(options: Range): Promise<void> {
-    const { gte, lt } = options;
-    if (gte !== undefined && lt !== undefined) await this.#tables.read(gte, lt);
-    return super._clear(options);
-  }
+    override async _clear(options: Range): Promise<void> {
+      const { gte, lt } = options;
+      if (gte !== undefined && lt !== undefined) await this.#tables.read(gte, lt);
+      return super._clear(options);
+    }
+  };
 }
 
 /**
@@ -59,11 +68,25 @@ class PrereadingLevel extends (Level as unknown as ExtensibleLevel) {
  * LevelDB's default of 4 MiB; above 16 MiB, write stalls and reopening take longer.
  */
 export function nodeOpenDatabase(): OpenDatabase {
-  return (directory) =>
-    new PrereadingLevel(directory, {
+  let hasWarned = false;
+  const open = (directory: string): Database => {
+    if (Loaded === null) throw new Error('LevelDB is not loaded yet: await `load` first');
+    return new Loaded(directory, {
       keyEncoding: 'view',
       valueEncoding: 'view',
       compression: false,
       writeBufferSize: 4 * 1024 * 1024,
     });
+  };
+  async function load(): Promise<void> {
+    Loaded ??= prereading((await loadLevel()) as unknown as ExtensibleLevel);
+    if (process.platform !== 'darwin' || hasWarned) return;
+    hasWarned = true;
+    process.emitWarning(
+      "backend 'level' is not durable on macOS: LevelDB does not flush the drive's cache there, so a power " +
+        "failure can lose acknowledged entries. Use the default backend, 'files'.",
+      { type: 'KontikiWarning', code: 'KONTIKI_LEVEL_NOT_DURABLE' },
+    );
+  }
+  return Object.assign(open, { load });
 }

@@ -1,10 +1,11 @@
 import { randomInt } from 'node:crypto';
 import * as fs from 'node:fs';
-import { dirname, resolve } from 'node:path';
+import { dirname, resolve, toNamespacedPath } from 'node:path';
 import { promisify } from 'node:util';
 import type { Disk, DiskFile } from './disk.ts';
 import { spaceOf } from './free-space.ts';
 import { lock } from './node-lock.ts';
+import { isUnflushableDirectory, windowsDisk } from './windows-disk.ts';
 
 const open = promisify(fs.open);
 const close = promisify(fs.close);
@@ -14,6 +15,8 @@ const ftruncate = promisify(fs.ftruncate);
 const fsync = promisify(fs.fsync);
 
 const { O_CREAT, O_EXCL, O_RDONLY, O_RDWR } = fs.constants;
+
+const isWindows = process.platform === 'win32';
 
 /** The maximum size of one read or write call. Node refuses calls of 2 GiB or more. */
 const IO_BYTES_MAX = 1024 * 1024 * 1024;
@@ -28,6 +31,10 @@ const randomZerosAheadBytes = (): number => randomInt(640, 1025) * 1024;
 
 /** Returns a `Disk` that uses the local file system. */
 export function nodeDisk(): Disk {
+  return isWindows ? windowsDisk(systemDisk()) : systemDisk();
+}
+
+function systemDisk(): Disk {
   return {
     zerosAheadBytes: randomZerosAheadBytes(),
     async open(path, { create = false, exclusive = false, readOnly = false } = {}) {
@@ -48,8 +55,9 @@ export function nodeDisk(): Disk {
       const first = await fs.promises.mkdir(directory, { recursive: true });
       // Each new directory is an entry in its parent, and is durable only after that parent is synced.
       if (first === undefined) return;
-      const topmost = resolve(first);
-      for (let made = resolve(directory); made.length >= topmost.length; made = dirname(made)) {
+      // On Windows, some Node versions return the path with the prefix `\\?\`.
+      const lengthOf = (path: string): number => toNamespacedPath(resolve(path)).length;
+      for (let made = resolve(directory); lengthOf(made) >= lengthOf(first); made = dirname(made)) {
         await syncDirectory(dirname(made));
       }
     },
@@ -63,11 +71,12 @@ export function nodeDisk(): Disk {
 }
 
 async function syncDirectory(directory: string): Promise<void> {
-  const fd = await open(directory, O_RDONLY);
   try {
-    await fsync(fd);
-  } finally {
-    await close(fd);
+    // Windows flushes only a handle with write access, which POSIX does not allow for a directory.
+    const fd = await open(directory, isWindows ? O_RDWR : O_RDONLY);
+    await fsync(fd).finally(() => close(fd));
+  } catch (error) {
+    if (!isWindows || !isUnflushableDirectory(error)) throw error;
   }
 }
 

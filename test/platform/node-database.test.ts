@@ -7,6 +7,7 @@ import type { Database } from '../../src/platform/database.ts';
 import { nodeOpenDatabase } from '../../src/platform/node-database.ts';
 
 const openDatabase = nodeOpenDatabase();
+await openDatabase.load?.();
 let directory: string;
 const opened: Database[] = [];
 

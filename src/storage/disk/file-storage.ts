@@ -1,4 +1,4 @@
-import { resolve } from 'node:path';
+import { dirname, resolve } from 'node:path';
 import type { DirectoryLock } from '../../platform/disk.ts';
 import { nodeVersionsWithZstd } from '../../platform/work.ts';
 import type { NodeId } from '../../raft/identity.ts';
@@ -6,6 +6,7 @@ import { formatValue, isOptions, platformKey, unknownOptions } from '../../raft/
 import type { Storage, StorageOpenRequest } from '../contract.ts';
 import { StorageRefused } from '../errors.ts';
 import { refuseBadName } from '../names.ts';
+import { loadBackend } from './backends/make-backend.ts';
 import { FileStorageInstance } from './file-storage-instance.ts';
 import type { FileStorageSettings } from './file-storage-settings.ts';
 import { type CodecName, codecs } from './format/block-header.ts';
@@ -16,7 +17,6 @@ import {
   type IdentityRecord,
   readIdentity,
 } from './metadata/identity-file.ts';
-import { parentOf } from './parent-of.ts';
 import { finishQuarantine, quarantineStorage } from './recovery/quarantine.ts';
 import { wipeStorage } from './recovery/wipe.ts';
 import { asRefusal, lostIdentityError } from './refusals.ts';
@@ -135,9 +135,10 @@ export async function openDirectory(
   const settings = request.isShared === true ? { ...given, isShared: request.isShared } : given;
   const { directory, platform } = settings;
   refuseBadName('id', request.id);
+  await loadBackend(settings);
   try {
     await platform.disk.makeDirectory(directory);
-    await platform.disk.syncDirectory(parentOf(directory));
+    await platform.disk.syncDirectory(dirname(directory));
     const lock = await platform.disk.lock(directory);
     try {
       const found = await readIdentity(platform.disk, directory);

@@ -1,4 +1,4 @@
-import { resolve } from 'node:path';
+import { isAbsolute, relative, sep } from 'node:path';
 import type { DirectoryLock } from '../../platform/disk.ts';
 import { codeOf, messageOf } from '../../platform/thrown-value.ts';
 import type { ClusterId } from '../../raft/identity.ts';
@@ -110,8 +110,8 @@ export async function recoverCluster(options: RecoverOptions): Promise<Recovery>
  * copying it would copy the output into itself endlessly.
  */
 function refuseWithin(out: string, directory: string): void {
-  const inner = `${resolve(out)}/`;
-  if (!inner.startsWith(`${resolve(directory)}/`)) return;
+  const path = relative(directory, out);
+  if (isAbsolute(path) || path.split(sep)[0] === '..') return;
   throw new RecoveryRefused(
     'wrong-options',
     `out: ${out} is inside ${directory}, which must not be modified. Choose a folder outside it.`,

@@ -1,6 +1,6 @@
+import { dirname, sep } from 'node:path';
 import type { Disk } from '../../platform/disk.ts';
 import { codeOf } from '../../platform/thrown-value.ts';
-import { parentOf } from '../disk/parent-of.ts';
 import { RecoveryRefused } from '../errors.ts';
 import { namesIn, removeFolder } from './folder-tree.ts';
 
@@ -40,7 +40,7 @@ export async function buildStaged<T>(
 ): Promise<T> {
   const out = withoutSlash(target);
   const staging = `${out}${STAGING_SUFFIX}`;
-  await refuseWithoutFolder(disk, parentOf(out));
+  await refuseWithoutFolder(disk, dirname(out));
   await refuseUnlessEmpty(disk, out, 'Choose a folder that does not exist yet.');
   await refuseUnlessEmpty(
     disk,
@@ -63,13 +63,13 @@ export async function buildStaged<T>(
 /** Deletes a folder and syncs its parent, so that power loss cannot bring it back. */
 async function removeDurably(disk: Disk, folder: string): Promise<void> {
   await removeFolder(disk, folder);
-  await disk.syncDirectory(parentOf(folder));
+  await disk.syncDirectory(dirname(folder));
 }
 
 async function publish(disk: Disk, result: string, out: string): Promise<void> {
   await rename(disk, result, out);
   try {
-    await disk.syncDirectory(parentOf(out));
+    await disk.syncDirectory(dirname(out));
   } catch (error) {
     // The folder sync failed, so the rename may not survive power loss. Remove the output folder rather than
     // let it be relied on.
@@ -116,5 +116,5 @@ async function refuseUnlessEmpty(disk: Disk, folder: string, advice: string): Pr
 }
 
 function withoutSlash(path: string): string {
-  return path.replace(/(?<=.)\/+$/, '');
+  return path.replace(sep === '/' ? /(?<=.)\/+$/ : /(?<=[^:])[\\/]+$/, '');
 }

@@ -4,7 +4,7 @@ import { codeOf, messageOf } from '../../platform/thrown-value.ts';
 import type { GroupId } from '../../raft/identity.ts';
 import type { Entry } from '../../raft/log/entry.ts';
 import type { Backend, Scan } from '../disk/backends/backend.ts';
-import { makeBackend } from '../disk/backends/make-backend.ts';
+import { loadBackend, makeBackend } from '../disk/backends/make-backend.ts';
 import { unreadableShard } from '../disk/backends/unreadable.ts';
 import { SEGMENT_BYTES } from '../disk/file-storage.ts';
 import { entriesOf, type StoredBlock } from '../disk/log/stored-block.ts';
@@ -129,6 +129,7 @@ export class StoppedDirectory {
 
   async read(): Promise<void> {
     const { directory, disk, seed } = this;
+    await loadBackend({ backend: this.identity.backend, platform: this.#options.platform });
     const hardStates = await HardStateFiles.open(disk, directory, seed);
     const { clock } = this.#options.platform;
     const marks = await WatermarkFile.open(disk, `${directory}/mark`, seed, { clock, onFailed: () => {} });

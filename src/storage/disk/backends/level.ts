@@ -1,3 +1,4 @@
+import { basename, dirname } from 'node:path';
 import type { AbstractBatchOptions } from 'abstract-level';
 import { bufferOf } from '../../../platform/buffer-of.ts';
 import type { Database, OpenDatabase } from '../../../platform/database.ts';
@@ -5,7 +6,6 @@ import type { Disk } from '../../../platform/disk.ts';
 import type { GroupId } from '../../../raft/identity.ts';
 import { bodyIsIntact, type SealedBlock } from '../format/block.ts';
 import { type BlockHeader, parseHeader } from '../format/block-header.ts';
-import { parentOf } from '../parent-of.ts';
 import { describeUnreadableDatabase } from '../recovery/scan-shard.ts';
 import type { StoragePlatform } from '../storage-platform.ts';
 import type { Backend, BlockLocation, Scan, ScannedBlock } from './backend.ts';
@@ -66,7 +66,7 @@ export class LevelBackend implements Backend {
   async scan(): Promise<Scan> {
     const opened = await retryOnIoError(() => this.#database.open());
     if ('error' in opened) {
-      const name = this.#directory.slice(parentOf(this.#directory).length + 1);
+      const name = basename(this.#directory);
       return unreadableShard(describeUnreadableDatabase(name, opened.error.message));
     }
     const blocks: ScannedBlock[] = [];
@@ -165,7 +165,7 @@ export class LevelBackend implements Backend {
     await this.#database.close();
     await this.#disk.rename(this.#directory, folder);
     await this.#disk.makeDirectory(this.#directory);
-    await this.#disk.syncDirectory(parentOf(this.#directory));
+    await this.#disk.syncDirectory(dirname(this.#directory));
     this.#database = this.#openDatabase(this.#directory);
     await this.#database.open();
   }

@@ -1,3 +1,4 @@
+import { dirname } from 'node:path';
 import { sha256 } from '../../../platform/digest.ts';
 import { type Disk, type DiskFile, nullWhenMissing } from '../../../platform/disk.ts';
 import { messageOf } from '../../../platform/thrown-value.ts';
@@ -234,10 +235,9 @@ export class SnapshotFiles implements SnapshotStorage {
 
   async #makeFolder(): Promise<void> {
     if (this.#folderIsDurable) return;
-    const parent = this.#directory.slice(0, this.#directory.lastIndexOf('/'));
     await this.#step('creating the folder', async () => {
       await this.#disk.makeDirectory(this.#directory);
-      await this.#disk.syncDirectory(parent);
+      await this.#disk.syncDirectory(dirname(this.#directory));
     });
     this.#folderIsDurable = true;
   }
