@@ -1,3 +1,4 @@
+import dns from 'node:dns';
 import { isIPv6, type Server } from 'node:net';
 
 export interface Address {
@@ -26,6 +27,21 @@ export function parseAddress(text: string): Address {
 
 export function formatAddress({ host, port }: Address): string {
   return isIPv6(host) ? `[${host}]:${port}` : `${host}:${port}`;
+}
+
+/**
+ * Resolves the host of an address to listen on. Like the real Toxiproxy, this prefers IPv4, whereas Node takes the
+ * system's first address, which for `localhost` is `::1` on macOS and Windows.
+ */
+export function resolveListenAddress({ host, port }: Address): Promise<Address> {
+  return new Promise((resolve, reject) => {
+    if (host === '') resolve({ host, port });
+    else {
+      dns.lookup(host, { order: 'ipv4first' }, (error, address) =>
+        error ? reject(error) : resolve({ host: address, port }),
+      );
+    }
+  });
 }
 
 /** Returns the address that `server` is bound to. */

@@ -1,5 +1,12 @@
 import { connect, createServer, type Server, type Socket } from 'node:net';
-import { type Address, addressOf, formatAddress, listenFailure, parseAddress } from './address.ts';
+import {
+  type Address,
+  addressOf,
+  formatAddress,
+  listenFailure,
+  parseAddress,
+  resolveListenAddress,
+} from './address.ts';
 import { Connection, type Direction, type NamedToxic } from './connection.ts';
 
 export interface ProxySettings {
@@ -57,6 +64,20 @@ export class TcpProxy {
     return this.#toxics.find((toxic) => toxic.name === name);
   }
 
+  /** Whether `listen` is the proxy's address, or resolves to it. */
+  async listensAt(listen: string): Promise<boolean> {
+    if (listen === this.#settings.listen) return true;
+    try {
+      const resolve = async (text: string): Promise<string> => {
+        const { host, port } = await resolveListenAddress(parseAddress(text));
+        return formatAddress({ host: host === '::' || host === '0.0.0.0' ? '' : host, port });
+      };
+      return (await resolve(listen)) === (await resolve(this.#settings.listen));
+    } catch {
+      return false;
+    }
+  }
+
   /**
    * Applies new settings. Connections stay open if the settings are unchanged.
    *
@@ -64,12 +85,11 @@ export class TcpProxy {
    */
   async change(to: ProxySettings): Promise<void> {
     const before = this.#settings;
-    const isMoved = before.enabled && !isSameAddress(to.listen, before.listen);
-    const restarts = isMoved || to.upstream !== before.upstream || to.enabled !== before.enabled;
-    if (!restarts) return;
+    const isMoved = !(await this.listensAt(to.listen));
+    if (!isMoved && to.upstream === before.upstream && to.enabled === before.enabled) return;
     if (!to.enabled) {
       this.stop();
-      this.#settings = { ...to, listen: isMoved || !before.enabled ? to.listen : before.listen };
+      this.#settings = { ...to, listen: isMoved ? to.listen : before.listen };
       return;
     }
     // Stop listening at the old address first, because the new one may be the same address under another name
@@ -123,8 +143,12 @@ export class TcpProxy {
       this.#accept(client),
     );
     await new Promise<void>((resolve, reject) => {
-      server.once('error', (error) => reject(listenFailure(address, error)));
-      server.listen({ port: address.port, ...(address.host === '' ? {} : { host: address.host }) }, resolve);
+      const fail = (error: Error): void => reject(listenFailure(address, error));
+      server.once('error', fail);
+      resolveListenAddress(address).then(
+        ({ host, port }) => server.listen(host === '' ? { port } : { host, port }, resolve),
+        fail,
+      );
     });
     this.#server = server;
     return formatAddress(addressOf(server));
@@ -177,17 +201,5 @@ export class TcpProxy {
       }
       client.resume();
     });
-  }
-}
-
-/** Whether two addresses are the same, treating `localhost`, `127.0.0.1` and `::1` as one host. */
-function isSameAddress(one: string, other: string): boolean {
-  if (one === other) return true;
-  try {
-    const [a, b] = [parseAddress(one), parseAddress(other)];
-    const isLocal = ({ host }: Address): boolean => ['localhost', '127.0.0.1', '::1'].includes(host);
-    return a.port === b.port && isLocal(a) && isLocal(b);
-  } catch {
-    return false;
   }
 }

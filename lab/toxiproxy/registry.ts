@@ -62,7 +62,8 @@ export class Registry {
     const wanted = body.map((one, at) => readProxy(one, ` at proxy ${at + 1}`));
     for (const one of wanted) {
       const existing = this.#proxies.get(one.name);
-      const isSame = existing?.settings.upstream === one.upstream && existing.settings.listen === one.listen;
+      const isSame =
+        existing?.settings.upstream === one.upstream && (await existing.listensAt(one.listen ?? ''));
       if (existing !== undefined && !isSame) await this.#replace(existing, one);
       created.push(existing ?? (await this.#startProxy(one)));
     }

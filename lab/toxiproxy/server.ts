@@ -1,5 +1,5 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
-import { addressOf, formatAddress } from './address.ts';
+import { addressOf, formatAddress, resolveListenAddress } from './address.ts';
 import { bodyOf, handle } from './api.ts';
 import { Registry } from './registry.ts';
 
@@ -50,9 +50,10 @@ export class Toxiproxy {
     // Only clients close idle connections. If the server did too, a client could send a request on a
     // connection that has just closed, and fail.
     const server = createServer({ keepAliveTimeout: 0 }, serializedHandler(registry, shutdown.signal));
+    const address = await resolveListenAddress({ host, port });
     await new Promise<void>((resolve, reject) => {
       server.once('error', reject);
-      server.listen({ host, port }, resolve);
+      server.listen(address, resolve);
     });
     return new Toxiproxy(server, registry, shutdown);
   }
