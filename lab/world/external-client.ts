@@ -16,10 +16,12 @@ export function externalClient(
   { cluster, workload }: Scenario,
   addressOf: (member: NodeId) => string,
   platform: Options['platform'],
-  group?: GroupId,
+  { group, knowsIds = true }: { readonly group?: GroupId | undefined; readonly knowsIds?: boolean } = {},
 ): ExternalClient {
   return connect<KvCommand, KvResult, KvQuery, KvResult>({
-    members: idsUpTo(cluster.replicas).map((id) => ({ id, address: addressOf(id) })),
+    members: idsUpTo(cluster.replicas).map((id) =>
+      knowsIds ? { id, address: addressOf(id) } : addressOf(id),
+    ),
     ...clientLimits(cluster),
     readConsistency: workload.reads,
     group,

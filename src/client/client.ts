@@ -15,7 +15,7 @@ import {
 import type { ClusterId, NodeId } from '../raft/identity.ts';
 import { Dispatcher } from './dispatcher.ts';
 import { ManagedSession } from './managed-session.ts';
-import { type ClientOptions, type ClientSettings, clientSettings } from './options.ts';
+import { type ClientOptions, type ClientSettings, type ConnectOptions, clientSettings } from './options.ts';
 import { ReadCall, type ReadCallContext } from './read-call.ts';
 
 /**
@@ -23,17 +23,25 @@ import { ReadCall, type ReadCallContext } from './read-call.ts';
  * connects in the background, and keeps reconnecting until it is closed.
  *
  * ```ts
- * await using client = connect({ members: [{ id: 'n1', address: '10.0.0.1:7001' }] });
+ * await using client = connect({ members: ['10.0.0.1:7001', '10.0.0.2:7001'] });
  * const result = await client.propose(command);
  * const answer = await client.read(query);
  * ```
  *
  * The nodes must be opened with `serveClients: true`.
  *
+ * @param options - The options, or only the members, as a list or separated by commas.
  * @throws InvalidOptions listing every validation problem in the options.
  */
 export function connect<Command, Result = unknown, Query = Anything, Answer = unknown>(
+  options: ConnectOptions<Command, Result, Query, Answer> | readonly string[] | string,
+): Client<Command, Result, Query, Answer>;
+/** Creates a client from options that give each member as `{ id, address }`. */
+export function connect<Command, Result = unknown, Query = Anything, Answer = unknown>(
   options: ClientOptions<Command, Result, Query, Answer>,
+): Client<Command, Result, Query, Answer>;
+export function connect<Command, Result, Query, Answer>(
+  options: ConnectOptions<Command, Result, Query, Answer> | readonly string[] | string,
 ): Client<Command, Result, Query, Answer> {
   return new Client(clientSettings(options));
 }

@@ -25,7 +25,12 @@ export interface ViewSettings extends LinkSettings {
 export class ClusterView {
   /** Set when the first request is sent. Until then, the client has no tie to the cluster that it chose. */
   isUsed = false;
-  readonly #seeds: readonly BootstrapMember[];
+  /** The members passed to `connect` whose ids are known. */
+  readonly #seeds: BootstrapMember[];
+  /** One link for each address that was passed without an id, until a replica has answered there. */
+  readonly #probes = new Set<ReplicaLink>();
+  /** The members that the replicas last reported, or null before the first report that names a leader. */
+  #members: readonly BootstrapMember[] | null = null;
   readonly #settings: ViewSettings;
   readonly #onChange: () => void;
   readonly #links = new Map<NodeId, ReplicaLink>();
@@ -38,14 +43,16 @@ export class ClusterView {
   #routeToLeader: ReplicaLink | null = null;
 
   /**
+   * @param seeds - The members to start from. An id is empty if only the address is known.
    * @param onChange - Called when a replica becomes reachable or unreachable, or reports a new leader or
    *   configuration.
    */
   constructor(seeds: readonly BootstrapMember[], settings: ViewSettings, onChange: () => void) {
-    this.#seeds = seeds;
+    this.#seeds = seeds.filter(({ id }) => id !== '');
     this.#settings = settings;
     this.#onChange = onChange;
-    this.#syncLinks(seeds);
+    this.#syncLinks();
+    for (const { id, address } of seeds) if (id === '') this.#probe(address);
   }
 
   /** The id of the cluster that the client uses, or null if it is not known yet. */
@@ -117,7 +124,7 @@ export class ClusterView {
    * connection to each member.
    */
   get whyNoLeader(): string {
-    const links = [...this.#links.values()];
+    const links = this.#memberLinks;
     const unreached = links.filter(({ topology }) => topology === null).map(({ why }) => why);
     const reached = links.filter(({ topology }) => topology !== null).map(({ id }) => id);
     const unreachableSuffix = this.leaderLink === null ? ', but cannot be reached' : '';
@@ -133,7 +140,7 @@ export class ClusterView {
    * links that were refused check whether they still are.
    */
   expectNews(): void {
-    for (const link of this.#links.values()) {
+    for (const link of this.#memberLinks) {
       link.expectNews();
       if (this.#obstacle !== null && link.refusal !== null) link.recheck();
     }
@@ -141,7 +148,12 @@ export class ClusterView {
 
   close(): void {
     this.#clearChoiceTimer();
-    for (const link of this.#links.values()) link.close();
+    for (const link of [...this.#links.values(), ...this.#probes]) link.close();
+  }
+
+  /** One link for each member. Until the members are known, each address without an id counts as one. */
+  get #memberLinks(): ReplicaLink[] {
+    return [...this.#links.values(), ...(this.#members === null ? this.#probes : [])];
   }
 
   /**
@@ -164,8 +176,14 @@ export class ClusterView {
     // Rejecting a replica closes its link, which calls this method again.
     for (const link of [...this.#links.values()]) this.#admitOrReject(link);
     const latest = this.#latest;
-    if (latest?.leader) this.#syncLinks([...latest.members, latest.leader]);
-    const refusals = [...this.#links.values()].map(({ refusal }) => refusal);
+    if (latest?.leader) {
+      this.#members = [...latest.members, latest.leader];
+      this.#syncLinks();
+      // While a member is unreachable, an address that has not answered yet may be the only way to reach it.
+      if ([...this.#links.values()].every(({ topology }) => topology !== null))
+        for (const probe of this.#probes) this.#endProbe(probe);
+    }
+    const refusals = this.#memberLinks.map(({ refusal }) => refusal);
     this.#obstacle = this.leader === null ? findObstacle(refusals) : null;
     this.#routeToLeader = this.#findRouteToLeader();
     const successor = this.#obstacle?.successor ?? null;
@@ -179,7 +197,7 @@ export class ClusterView {
    * be a stray one of another cluster, so the choice waits briefly for a majority of the members.
    */
   #chooseCluster(): ClusterIdentity | null {
-    const links = [...this.#links.values()];
+    const links = this.#memberLinks;
     const named = links.flatMap(({ identity, report }) =>
       identity === null ? [] : [{ identity, hasLeader: report?.leader !== null }],
     );
@@ -234,7 +252,8 @@ export class ClusterView {
    * one id twice, for a server before and after its disk was wiped; the link for that id then tries both
    * addresses.
    */
-  #syncLinks(members: readonly BootstrapMember[]): void {
+  #syncLinks(): void {
+    const members = this.#members ?? this.#seeds;
     const ids = new Set(members.map(({ id }) => id));
     for (const [id, link] of this.#links) {
       if (ids.has(id)) continue;
@@ -246,6 +265,26 @@ export class ClusterView {
       const link = this.#links.get(id) ?? this.#newLink(id);
       link.setAddresses([...new Set(candidates.map(({ address }) => address))]);
     }
+  }
+
+  /** Dials an address until a replica answers, and then uses the address as if it had been passed with that id. */
+  #probe(address: string): void {
+    const probe: ReplicaLink = new ReplicaLink('', this.#settings, {
+      ...this.#linkOwner,
+      onWelcome: (id) => {
+        this.#endProbe(probe);
+        this.#seeds.push({ id, address });
+        this.#syncLinks();
+        this.#onTopologyUpdate();
+      },
+    });
+    this.#probes.add(probe);
+    probe.setAddresses([address]);
+  }
+
+  #endProbe(probe: ReplicaLink): void {
+    this.#probes.delete(probe);
+    probe.close();
   }
 
   #newLink(id: NodeId): ReplicaLink {

@@ -25,4 +25,4 @@ export type { RequestOptions } from '../common/requests/request.ts';
 export type { ClientChannel, ClientWelcome, Dial, DialOwner } from '../transport/client-channel.ts';
 export type { TlsOptions } from '../transport/tcp/tls-options.ts';
 export { type Client, connect } from './client.ts';
-export type { ClientOptions } from './options.ts';
+export type { ClientOptions, ConnectOptions } from './options.ts';

@@ -82,8 +82,19 @@ export interface ClientOptions<Command, Result, Query, Answer> {
   readonly doors?: ClientOptions<Command, Result, Query, Answer>['platform'];
 }
 
+/** Like `ClientOptions`, but a member may also be a string: its `host:port`, or `id=host:port`. */
+export interface ConnectOptions<Command, Result, Query, Answer>
+  extends Omit<ClientOptions<Command, Result, Query, Answer>, 'members'> {
+  /**
+   * One or more members of the cluster. The client discovers the others from them. With `tls`, each needs its id,
+   * because the member's certificate is checked against it.
+   */
+  readonly members: readonly (BootstrapMember | string)[];
+}
+
 /** The validated client options, with defaults filled in. */
 export interface ClientSettings<Command, Result, Query, Answer> {
+  /** An id is empty if only the address was given. */
   readonly members: readonly BootstrapMember[];
   readonly group: GroupId;
   readonly codecs: {
@@ -109,18 +120,21 @@ export interface ClientSettings<Command, Result, Query, Answer> {
  * @throws InvalidOptions listing every validation problem.
  */
 export function clientSettings<Command, Result, Query, Answer>(
-  options: ClientOptions<Command, Result, Query, Answer>,
+  given: ConnectOptions<Command, Result, Query, Answer> | readonly string[] | string,
 ): ClientSettings<Command, Result, Query, Answer> {
+  const options: ConnectOptions<Command, Result, Query, Answer> =
+    typeof given === 'string' ? { members: given.split(',') } : isList(given) ? { members: given } : given;
   const problems = validateClientOptions(options);
   const certificates = isOptions(options) ? certificatesOf(options.tls, problems) : null;
-  if (problems.length === 0) problems.push(...validateNetwork(options));
+  const members = problems.length === 0 ? options.members.map(parseMember) : [];
+  if (problems.length === 0) problems.push(...validateNetwork(options, members));
   if (problems.length > 0) throw new InvalidOptions(problems);
   const platform = options[platformKey(options)];
   const clock = platform?.clock ?? systemClock;
   const timing = { clock, ...dialTiming };
-  const tls = certificates === null ? null : clientTls(certificates, options.members, clock);
+  const tls = certificates === null ? null : clientTls(certificates, members, clock);
   return {
-    members: options.members.map(({ id, address }) => ({ id, address })),
+    members,
     group: options.group ?? 'default',
     codecs: {
       command: remoteCodec('codec', options.codec),
@@ -174,15 +188,39 @@ export const dialTiming = {
   keepAliveMs: 2000,
 };
 
-function validateClientOptions(options: ClientOptions<unknown, unknown, unknown, unknown>): string[] {
+const isList = (value: unknown): value is readonly string[] => Array.isArray(value);
+
+function parseMember(member: BootstrapMember | string): BootstrapMember {
+  if (typeof member !== 'string') return { id: member.id, address: member.address };
+  const equals = member.indexOf('=');
+  return { id: member.slice(0, Math.max(0, equals)).trim(), address: member.slice(equals + 1).trim() };
+}
+
+function validateClientMembers({
+  members,
+  tls,
+}: ConnectOptions<unknown, unknown, unknown, unknown>): string[] {
+  if (!Array.isArray(members) || members.length === 0)
+    return ['members: expected a list of at least one "host:port" or { id, address }'];
+  const isBare = (at: number): boolean => typeof members[at] === 'string' && !members[at].includes('=');
+  const parsed = members.map((member) => (typeof member === 'string' ? parseMember(member) : member));
+  const { problems } = validateMembers('members', parsed, isBare);
+  const bare = parsed.findIndex((_, at) => isBare(at));
+  if (tls !== undefined && bare >= 0) {
+    problems.push(
+      `members[${bare}]: with \`tls\`, a member needs the id that its certificate names; write "ID=${parsed[bare].address}"`,
+    );
+  }
+  return problems;
+}
+
+function validateClientOptions(options: ConnectOptions<unknown, unknown, unknown, unknown>): string[] {
   if (!isOptions(options)) return [`expected an object of options, found ${formatValue(options)}`];
-  const { members, group, readConsistency, reconnect, whenClusterChanges } = options;
+  const { group, readConsistency, reconnect, whenClusterChanges } = options;
   const key = platformKey(options);
   const platform = options[key];
   const problems = unknownOptions(options, Object.keys(KNOWN_OPTIONS));
-  if (Array.isArray(members) && members.length > 0) {
-    problems.push(...validateMembers('members', members).problems);
-  } else problems.push('members: expected a list of at least one { id, address }');
+  problems.push(...validateClientMembers(options));
   if (group !== undefined && !isId(group)) problems.push(`group: ${formatValue(group)} is not a valid id`);
   problems.push(...validateCodecs(options));
   for (const name of ['requestTimeoutMs', 'pendingRequestsMax'] as const) {
@@ -215,10 +253,13 @@ function validateClientOptions(options: ClientOptions<unknown, unknown, unknown,
 }
 
 /** Checks that the client can dial at least one member, from which it learns the addresses of the others. */
-function validateNetwork(options: ClientOptions<unknown, unknown, unknown, unknown>): string[] {
+function validateNetwork(
+  options: ConnectOptions<unknown, unknown, unknown, unknown>,
+  members: readonly BootstrapMember[],
+): string[] {
   const key = platformKey(options);
   const dial = options[key]?.dial ?? null;
   if (dial !== null) return validateMethods(key, options[key], ['dial']);
-  const mistakes = options.members.map(({ address }) => tcpAddressMistake(address));
+  const mistakes = members.map(({ address }) => tcpAddressMistake(address));
   return mistakes.includes(null) ? [] : mistakes.map((mistake, at) => `members[${at}].address: ${mistake}`);
 }

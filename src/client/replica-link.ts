@@ -33,6 +33,8 @@ export interface LinkOwner {
   seenIndex: Index;
   /** Called when the replica reports its view of the leader and members, or the connection closes. */
   onTopologyUpdate(): void;
+  /** Called with the id of the replica that has accepted the connection. */
+  onWelcome?(id: NodeId): void;
 }
 
 /**
@@ -50,6 +52,7 @@ export interface ResponseHandler {
  * address of the replica.
  */
 export class ReplicaLink {
+  /** Empty for a link that only finds out which replica is at an address. */
   readonly id: NodeId;
   /** Set by the owner once it has accepted the connected replica as one of the client's cluster. */
   isAdmitted = false;
@@ -110,7 +113,7 @@ export class ReplicaLink {
   /** Describes why the replica is unreachable, for error messages. */
   get why(): string {
     const state = this.#report === null ? this.#disconnectReason : 'not known to belong to a cluster yet';
-    return `${this.id} at ${this.#history.addresses.join(' or ')}: ${state}`;
+    return `${this.id || 'the member'} at ${this.#history.addresses.join(' or ')}: ${state}`;
   }
 
   /** Sets the addresses to dial. An existing connection is kept. */
@@ -207,6 +210,7 @@ export class ReplicaLink {
       {
         opened: (welcome) => {
           this.#welcome = welcome;
+          this.#owner.onWelcome?.(welcome.id);
         },
         receive: (message) => this.#onMessage(message),
         refused: (reason) => {

@@ -16,6 +16,7 @@ export function validateCodecs(options: { readonly [Name in (typeof codecs)[numb
 export function validateMembers(
   name: string,
   members: readonly BootstrapMember[],
+  mayLackId: (position: number) => boolean = () => false,
 ): { readonly problems: string[]; readonly ids: ReadonlySet<unknown> } {
   const problems: string[] = [];
   const ids = new Set<unknown>();
@@ -25,8 +26,9 @@ export function validateMembers(
       problems.push(`${at}: expected { id, address }, found ${formatValue(member)}`);
       continue;
     }
-    if (!isId(member.id)) problems.push(`${at}.id: ${formatValue(member.id)} is not a valid id`);
-    else if (ids.has(member.id)) problems.push(`${at}.id: ${formatValue(member.id)} is listed twice`);
+    if (!isId(member.id)) {
+      if (!mayLackId(position)) problems.push(`${at}.id: ${formatValue(member.id)} is not a valid id`);
+    } else if (ids.has(member.id)) problems.push(`${at}.id: ${formatValue(member.id)} is listed twice`);
     ids.add(member.id);
     if (typeof member.address !== 'string' || member.address === '') {
       problems.push(

@@ -63,6 +63,7 @@ export type AcceptClient = (channel: ClientChannel) => ChannelOwner;
 
 /** The replica that a client connects to. */
 export interface DialledReplica {
+  /** The id that the replica must have. It is empty if the client knows only the address, and accepts any id. */
   readonly id: NodeId;
   readonly address: string;
 }

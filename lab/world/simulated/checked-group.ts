@@ -138,6 +138,8 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
     const { simulation, scenario, cluster } = this.#options;
     const { network, machineIds } = cluster;
     const name = this.#withGroupPrefix(`client ${client}`);
+    // Every third client is given only the members' addresses, and has to learn their ids.
+    const settings = { group: this.name, knowsIds: client % 3 !== 2 };
     if (cluster.tcp !== undefined) {
       // The clients of all groups that have this number run in one process, and share its connections.
       const { clock, dial } = cluster.tcp.client(`client ${client}`, {
@@ -148,7 +150,7 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
         scenario,
         tcpAddress,
         { clock, random: simulation.random.stream(name), dial },
-        this.name,
+        settings,
       );
     }
     const process = new SimulatedProcess(simulation, name);
@@ -162,6 +164,6 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
       random: random.stream('connections'),
       breaksPerMille: scenario.workload.lostAnswersPerMille,
     });
-    return externalClient(scenario, (member) => member, { clock, random, dial }, this.name);
+    return externalClient(scenario, (member) => member, { clock, random, dial }, settings);
   }
 }

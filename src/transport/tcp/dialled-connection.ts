@@ -131,7 +131,7 @@ abstract class DialledConnection {
       this.needsFirstVersion = answer.needsFirstVersion;
       if (answer.refusal !== null) this.onRefused(answer.refusal);
       this.socket.destroy(answer.refused);
-    } else if (answer.id !== this.#id) {
+    } else if (this.#id !== '' && answer.id !== this.#id) {
       this.onRefused('other-receiver');
       this.socket.destroy(`expected ${this.#id} at this address, but ${answer.id} answered`);
     } else {

@@ -165,7 +165,7 @@ class SimulatedConnection implements DialledChannel {
     if (!server) return `no replica is listening at ${address}`;
     const reached = server.reachedBy(this.#call.hello.group);
     if (typeof reached === 'string') return reached;
-    if (reached.welcome.id !== id)
+    if (id !== '' && reached.welcome.id !== id)
       return `expected ${id} at this address, but ${reached.welcome.id} answered`;
     // The operating system closes a dead process's connections, unless the machine has lost power.
     server.process.onKill((power) => {

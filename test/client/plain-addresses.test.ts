@@ -1,0 +1,84 @@
+import { expect, it, onTestFinished } from 'vitest';
+import { connect } from '../../src/client/index.ts';
+import type { Dial } from '../../src/transport/client-channel.ts';
+import { VirtualCluster } from '../node/virtual-cluster.ts';
+import { ServedCluster } from './served-cluster.ts';
+
+const ids = ['a', 'b', 'c'];
+
+async function openOverTcp(options = {}): Promise<string> {
+  const cluster = new ServedCluster();
+  onTestFinished(() => cluster.close());
+  await cluster.openAlone('a', {}, options);
+  return cluster.members[0].address;
+}
+
+it('connect takes addresses as a string, a list or an option', async () => {
+  const address = await openOverTcp();
+  const forms = [address, `${address}, a=${address}`, [address], { members: [`a=${address}`] }];
+  for (const [at, form] of forms.entries()) {
+    const client = connect(form);
+    expect(await client.propose(1).finally(() => client.close())).toBe(at + 1);
+  }
+});
+
+it('a refusal at a plain address fails the call with its reason', async () => {
+  const client = connect(await openOverTcp({ serveClients: false }));
+  await expect(client.read('total').finally(() => client.close())).rejects.toMatchObject({
+    reason: 'not-served',
+  });
+});
+
+it.each([
+  ['', /members\[0\].address/],
+  ['localhost', /is not an address: expected host:port/],
+  ['a=x:1,a=y:1', /listed twice/],
+  ['=x:1', /members\[0\].id/],
+  [{ members: [{ id: '', address: 'x:1' }] }, /members\[0\].id/],
+  [{ members: ['x:1'], tls: {} }, /needs the id that its certificate names; write "ID=x:1"/],
+])('connect refuses %j', (options, message) => {
+  expect(() => connect(options)).toThrow(message);
+});
+
+it('a client keeps using addresses that differ from the advertised ones, also one that answers late', () => {
+  const cluster = new VirtualCluster();
+  return cluster.play(async () => {
+    await cluster.bootstrap(ids, { serveClients: true });
+    const { leader, clientPlatform } = cluster;
+    const forwarded = new Set([`outside-${leader.id}`]);
+    const dial: Dial = ({ id, address }, hello, owner) =>
+      clientPlatform.dial(
+        { id, address: forwarded.has(address) ? address.slice(-1) : 'nowhere' },
+        hello,
+        owner,
+      );
+    const members = ids.map((id) => `outside-${id}`);
+    const client = connect({ members, platform: { ...clientPlatform, dial } });
+    expect(await client.propose(1)).toBe(1);
+    for (const address of members) forwarded.add(address);
+    await leader.close();
+    expect(await client.propose(1)).toBe(2);
+    await client.close();
+  });
+});
+
+it('a client stops dialling a dead address once it has reached every member', () => {
+  const cluster = new VirtualCluster();
+  return cluster.play(async () => {
+    await cluster.bootstrap(ids, { serveClients: true });
+    const { clientPlatform } = cluster;
+    const dialled: string[] = [];
+    const dial: Dial = (to, hello, owner) => {
+      dialled.push(to.address);
+      return clientPlatform.dial(to, hello, owner);
+    };
+    const client = connect({ members: ['gone', 'a'], platform: { ...clientPlatform, dial } });
+    expect(await client.propose(1)).toBe(1);
+    const pass = (ms: number) => new Promise<void>((resolve) => clientPlatform.clock.setTimer(ms, resolve));
+    await pass(1000);
+    dialled.length = 0;
+    await pass(10_000);
+    expect(dialled).toEqual([]);
+    await client.close();
+  });
+});
