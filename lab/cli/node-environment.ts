@@ -65,13 +65,16 @@ function readText(path: string, format: 'yaml' | 'json' = 'yaml'): string {
   try {
     bytes = readFileSync(path);
   } catch (error) {
-    throw new FileRefused(`${path}: ${describeReadError(error, format)}`, { cause: error });
+    throw new FileRefused(`${path}: ${describeReadError(error)}`, { cause: error });
   }
+  // Windows PowerShell writes redirected output as UTF-16 with a byte order mark.
+  const mark = ((bytes[0] ?? 0) << 8) | (bytes[1] ?? 0);
+  const encoding = mark === 0xfffe ? 'UTF-16LE' : mark === 0xfeff ? 'UTF-16BE' : 'UTF-8';
   try {
-    return new TextDecoder('utf-8', { fatal: true }).decode(bytes);
+    return new TextDecoder(encoding, { fatal: true }).decode(bytes);
   } catch (error) {
     throw new FileRefused(
-      `${path}: found invalid UTF-8, expected ${format === 'yaml' ? 'a scenario in YAML' : 'JSON'}`,
+      `${path}: found invalid ${encoding}, expected ${format === 'yaml' ? 'a scenario in YAML' : 'JSON'}`,
       {
         cause: error,
       },
@@ -79,13 +82,13 @@ function readText(path: string, format: 'yaml' | 'json' = 'yaml'): string {
   }
 }
 
-function describeReadError(error: unknown, extension: string): string {
+function describeReadError(error: unknown): string {
   switch (codeOf(error)) {
     case 'ENOENT':
     case 'ENOTDIR':
       return 'no such file';
     case 'EISDIR':
-      return `found a directory, expected a file; name the files in it, for example with *.${extension}`;
+      return 'found a directory, expected a file';
     case 'EACCES':
       return 'no permission to read the file';
     default:

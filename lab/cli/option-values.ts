@@ -25,9 +25,9 @@ export function integerOption(
   return Number.NaN;
 }
 
-/** Like `integerOption`, but parses a duration such as `1.5s` into milliseconds. */
-export function durationOption(option: string, text: string, problems: string[]): number {
-  const time = parseDuration(text);
+/** Like `integerOption`, but parses a duration such as `1.5s` into milliseconds. The default limit is one day. */
+export function durationOption(option: string, text: string, problems: string[], msMax?: number): number {
+  const time = parseDuration(text, msMax);
   if (time.ok) return time.value;
   problems.push(invalidOption(option, text, time.expected));
   return Number.NaN;

@@ -6,6 +6,8 @@ import type { Scenario, TimelineStep } from './scenario.ts';
 import { scenarioSchema } from './schema.ts';
 import { type Path, type Position, readYaml, type YamlDocument } from './yaml-document.ts';
 
+/** Parses a scenario from YAML text. Messages and reports call its file `scenario`. */
+export function parseScenario(text: string): Scenario;
 /**
  * Parses a scenario from YAML, fills in all defaults, and sorts the timeline by time.
  *
@@ -20,10 +22,22 @@ export function parseScenario(source: {
   readonly text: string;
   readonly file: string;
   readonly charactersMax?: number;
-}): Scenario {
-  const { document, problems } = readYaml(source.text, source.charactersMax);
-  if (document === null) throw new ScenarioError(source.file, problems);
-  return readScenario(document, problems, source.file);
+}): Scenario;
+export function parseScenario(
+  source: string | { readonly text: string; readonly file: string; readonly charactersMax?: number },
+): Scenario {
+  const {
+    text,
+    file = 'scenario',
+    charactersMax,
+  } = typeof source === 'string' ? { text: source } : { ...source };
+  if (typeof text !== 'string')
+    throw new TypeError(
+      "parseScenario: expected YAML as a string, or { text, file }; read a file with 'utf8'",
+    );
+  const { document, problems } = readYaml(text, charactersMax);
+  if (document === null) throw new ScenarioError(file, problems);
+  return readScenario(document, problems, file);
 }
 
 /**

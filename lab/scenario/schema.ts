@@ -187,15 +187,19 @@ export const workloadSettings = {
  */
 export const sections = {
   name: z
-    .string({ error: 'a name of lower-case letters, digits and dashes' })
-    .regex(/^[a-z0-9]+(-[a-z0-9]+)*$/, { error: 'a name of lower-case letters, digits and dashes' })
+    .string({ error: 'a name as text; put a number in quotes' })
+    .refine((name) => name.trim() !== '' && !/[\p{Cc}\p{Bidi_Control}\p{Zl}\p{Zp}]/u.test(name), {
+      error: 'a name on one line, without control characters',
+    })
     .max(64, { error: 'a name of at most 64 characters' })
     .optional()
     .describe('The name shown in reports. Default: the file name without its extension.'),
 
   description: z
     .string({ error: 'a string' })
+    .nullable()
     .default('')
+    .transform((description) => description ?? '')
     .describe('What the scenario demonstrates, in a sentence or two.'),
 
   cluster: section(clusterSettings)

@@ -65,7 +65,7 @@ export function flag() {
  */
 export function duration(options: { readonly positive: boolean; readonly least?: string }) {
   const { least = '0ms' } = options;
-  return text(durationExpected, (found) => {
+  return quantity(durationExpected, durationPattern, (found) => {
     const result = parseDuration(found);
     const bound = parseDuration(least);
     if (result.ok && bound.ok && result.value < bound.value)
@@ -73,19 +73,19 @@ export function duration(options: { readonly positive: boolean; readonly least?:
     return options.positive && result.ok && result.value === 0
       ? { ok: false, expected: 'a duration greater than 0ms' }
       : result;
-  }).meta({ pattern: durationPattern });
+  });
 }
 
 export function durationRange() {
-  return text(durationRangeExpected, parseDurationRange).meta({ pattern: durationRangePattern });
+  return quantity(durationRangeExpected, durationRangePattern, parseDurationRange);
 }
 
 export function offset() {
-  return text(offsetExpected, parseOffset).meta({ pattern: offsetPattern });
+  return quantity(offsetExpected, offsetPattern, parseOffset);
 }
 
 export function percentage() {
-  return text(percentageExpected, parsePercentage).meta({ pattern: percentagePattern });
+  return quantity(percentageExpected, percentagePattern, parsePercentage);
 }
 
 /**
@@ -94,13 +94,13 @@ export function percentage() {
  * @param least - The minimum size, in scenario syntax such as `64KiB`.
  */
 export function size(least = '0B') {
-  return text(sizeExpected, (found) => {
+  return quantity(sizeExpected, sizePattern, (found) => {
     const result = parseSize(found);
     const bound = parseSize(least);
     return result.ok && bound.ok && result.value < bound.value
       ? { ok: false, expected: `at least ${least}` }
       : result;
-  }).meta({ pattern: sizePattern });
+  });
 }
 
 /** The schema of a clock rate relative to true time. The parsed value is in thousandths. */
@@ -167,6 +167,13 @@ export const partitionTarget = z.union(
   ],
   { error: partitionExpected },
 );
+
+/** The schema of a number with a unit. Zero needs no unit, and YAML then reads it as a number. */
+function quantity<T>(expected: string, pattern: string, parse: (found: string) => Parsed<T>) {
+  return z
+    .preprocess((value) => (value === 0 ? '0' : value), text(expected, parse))
+    .meta({ type: ['string', 'integer'], pattern, minimum: 0, maximum: 0 });
+}
 
 function text<T>(expected: string, parse: (found: string) => Parsed<T>) {
   return z

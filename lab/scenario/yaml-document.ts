@@ -41,15 +41,18 @@ const CHARACTERS_MAX = 256 * 1024;
  * together.
  */
 export function readYaml(
-  text: string,
+  source: string,
   charactersMax = CHARACTERS_MAX,
 ): { document: YamlDocument | null; problems: ScenarioProblem[] } {
-  if (text.length > charactersMax) {
-    const found = `${text.length} characters`;
+  if (source.length > charactersMax) {
+    const found = `${source.length} characters`;
     return fatal([
       createProblem({ line: 1, column: 1 }, found, `a scenario of at most ${charactersMax} characters`),
     ]);
   }
+  // Text from old Macs ends its lines with CR alone, and text copied from web pages has non-breaking and other
+  // unusual spaces. The parser would take both for part of a value.
+  const text = source.replace(/\r(?!\n)/g, '\n').replace(/\p{Zs}/gu, ' ');
   const lines = new LineCounter();
   // Use the log level `error`, because with `silent` the YAML parser would not report a second document in
   // the file.

@@ -73,7 +73,7 @@ export const zoo = {
       help: 'number of fuzzing campaigns per mutant, each with its own seed',
       default: '5',
     },
-    '--time <seconds>': { help: 'time limit of each campaign', default: '60s' },
+    '--time <duration>': { help: 'time limit of each campaign', default: '60s' },
     '--seed <n>': { help: 'seed of the first campaign', default: '1' },
     '--jobs <n>': { help: 'number of mutants to test in parallel', default: '1' },
     '--no-guided': 'generate every scenario from scratch, as in `kontiki fuzz`',

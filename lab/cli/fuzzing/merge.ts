@@ -7,6 +7,7 @@ import { formatCounted, formatMoment } from '../../report/quantities.ts';
 import type { ArgumentsOf } from '../command.ts';
 import { type CliEnvironment, FileRefused, refuse } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
+import { expandFiles } from '../file-patterns.ts';
 import type { merge } from './commands.ts';
 import { formatInjected, prepareOutput, printViolation, saveCounterexample } from './fuzz-output.ts';
 
@@ -25,9 +26,10 @@ interface MergedCounterexample extends Counterexample {
  */
 export function mergeCommand(args: ArgumentsOf<typeof merge>, env: CliEnvironment): ExitCode {
   const problems: string[] = [];
-  const shards = args.results.flatMap((file) => readShard(file, env, problems) ?? []);
+  const files = args.results.flatMap((argument) => expandFiles(argument, ['.json'], problems));
+  const shards = files.flatMap((file) => readShard(file, env, problems) ?? []);
   problems.push(...conflictsOf(shards));
-  if (args.results.some((file) => args.junit !== undefined && resolve(file) === resolve(args.junit)))
+  if (files.some((file) => args.junit !== undefined && resolve(file) === resolve(args.junit)))
     problems.push(
       `--junit ${args.junit}: this file is one of the results and would be overwritten; choose another file`,
     );

@@ -4,6 +4,7 @@ import { findGrowth, formatResources } from '../../report/resources.ts';
 import { style } from '../../report/style.ts';
 import { formatVerdict } from '../../report/terminal.ts';
 import { parseScenario } from '../../scenario/parse.ts';
+import { parseDuration } from '../../scenario/values/durations.ts';
 import { soakDocument } from '../../soak/soak-document.ts';
 import { runOnProcesses } from '../../world/processes/run-scenario.ts';
 import { SimulatedRandom } from '../../world/simulated/engine/random.ts';
@@ -15,9 +16,6 @@ import { ProgressLine } from '../progress-line.ts';
 import type { soak } from './commands.ts';
 
 const SECONDS_MIN = 20;
-/** One day, the longest duration that a scenario allows. */
-const SECONDS_MAX = 24 * 3600;
-const UNITS: Readonly<Record<string, number>> = { s: 1, m: 60, h: 3600 };
 
 /**
  * `kontiki soak`: injects random faults into a cluster of real processes for the requested time or until
@@ -27,10 +25,10 @@ export async function soakCommand(
   { time, seed }: ArgumentsOf<typeof soak>,
   env: CliEnvironment,
 ): Promise<ExitCode> {
-  const [, count = '', unit = ''] = /^(\d{1,5})([smh])$/.exec(time) ?? [];
-  const seconds = Number(count) * (UNITS[unit] ?? 0);
+  const duration = parseDuration(time);
+  const seconds = duration.ok ? Math.ceil(duration.value / 1000) : 0;
   const problems: string[] = [];
-  if (seconds < SECONDS_MIN || seconds > SECONDS_MAX)
+  if (seconds < SECONDS_MIN)
     problems.push(invalidOption('--time', time, `${SECONDS_MIN}s to 24h, such as 10m`));
   if (!/^\d{1,9}$/.test(seed)) problems.push(invalidOption('--seed', seed, 'a non-negative integer'));
   if (problems.length > 0) return refuse(env, 'soak', problems);

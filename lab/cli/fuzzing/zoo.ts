@@ -13,7 +13,7 @@ import { plant } from '../../zoo/plant.ts';
 import type { ArgumentsOf } from '../command.ts';
 import { type CliEnvironment, interruptible, refuse } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
-import { invalidOption } from '../option-values.ts';
+import { durationOption, invalidOption } from '../option-values.ts';
 import { ProgressLine } from '../progress-line.ts';
 import { scratchFolder } from '../scratch-folder.ts';
 import type { zoo } from './commands.ts';
@@ -37,7 +37,14 @@ export async function zooCommand(args: ArgumentsOf<typeof zoo>, env: CliEnvironm
     return Number(text);
   };
   const campaigns = parseInteger('--campaigns', args.campaigns);
-  const timeMs = parseInteger('--time', args.time.replace(/s$/, '')) * 1_000;
+  // A number without a unit means seconds in this command.
+  const timeMs = durationOption(
+    '--time',
+    args.time.replace(/^\d+$/, '$&s'),
+    problems,
+    Number.POSITIVE_INFINITY,
+  );
+  if (timeMs === 0) problems.push(invalidOption('--time', args.time, 'a positive duration such as 60s'));
   const seed = parseInteger('--seed', args.seed);
   const jobs = parseInteger('--jobs', args.jobs);
   const known = mutants.map(({ name }) => name);

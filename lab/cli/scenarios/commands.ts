@@ -5,7 +5,7 @@ export const run = {
   description: 'Run scenarios: inject faults into a cluster and check safety and expectations.',
   usage: '<scenarios...> [options]',
   parameters: {
-    '[scenarios...]': 'YAML files, or names from `kontiki list`',
+    '[scenarios...]': 'YAML files, folders, patterns such as "*.yaml", or names from `kontiki list`',
     '--seed <n>': 'first seed (default: 1); the same seed gives the same run',
     '--runs <n>': 'number of consecutive seeds to run (default: 1)',
     '--jobs <n>': 'number of parallel runs (default: one per core); does not affect the results',
@@ -79,9 +79,9 @@ export const parity = {
   description: 'Run scenarios in the simulator and on real processes, and compare the results.',
   usage: '<scenarios...> [options]',
   parameters: {
-    '[scenarios...]': 'YAML files, or names from `kontiki list`',
+    '[scenarios...]': 'YAML files, folders, patterns such as "*.yaml", or names from `kontiki list`',
     '--seed <n>': 'seed for both runs (default: 1)',
-    '--longest <minutes>': { help: 'skip scenarios that last longer than this', default: '2m' },
+    '--longest <duration>': { help: 'skip scenarios that last longer than this', default: '2m' },
     '--toxiproxy <url>': 'API URL of a running Toxiproxy to use',
   },
   help: `

@@ -22,8 +22,9 @@ function readScenarioText(fileOrName: string, env: CliEnvironment): string {
   try {
     return env.readText(fileOrName);
   } catch (error) {
-    if (!(error instanceof FileRefused) || !/^[a-z\d-]+$/i.test(fileOrName)) throw error;
-    if (shippedScenarios().includes(fileOrName)) return env.readText(shippedScenarioFile(fileOrName));
-    throw new FileRefused(`${error.message}; ${shippedScenarioHint(fileOrName)}`, { cause: error });
+    const name = fileOrName.trim().toLowerCase().replace(/\s+/g, '-');
+    if (!(error instanceof FileRefused) || !/^[a-z\d-]+$/.test(name)) throw error;
+    if (shippedScenarios().includes(name)) return env.readText(shippedScenarioFile(name));
+    throw new FileRefused(`${error.message}; ${shippedScenarioHint(name)}`, { cause: error });
   }
 }

@@ -5,7 +5,7 @@ import type { Scenario } from '../../scenario/scenario.ts';
 import type { ArgumentsOf } from '../command.ts';
 import { type CliEnvironment, interruptible, refuse } from '../environment.ts';
 import { type ExitCode, exitCode } from '../exit-code.ts';
-import { invalidOption } from '../option-values.ts';
+import { durationOption } from '../option-values.ts';
 import { ProgressLine } from '../progress-line.ts';
 import type { parity } from './commands.ts';
 import { readRunRequest } from './run-request.ts';
@@ -20,12 +20,10 @@ export async function parityCommand(
   const problems: string[] = [];
   const request = readRunRequest({ scenarios: names, seed }, env, problems);
   const world = await chooseWorld({ world: 'processes', toxiproxy }, simulated, problems);
-  const [, minutes] = /^(\d{1,4})m$/.exec(longest) ?? [];
-  if (minutes === undefined)
-    problems.push(invalidOption('--longest', longest, 'a number of minutes such as 2m'));
+  const longestMs = durationOption('--longest', longest, problems, Number.POSITIVE_INFINITY);
   if (request === null || world === null || problems.length > 0) return refuse(env, 'parity', problems);
   const { scenarios, seeds } = request;
-  const isShort = ({ durationMs }: Scenario): boolean => durationMs <= Number(minutes) * 60_000;
+  const isShort = ({ durationMs }: Scenario): boolean => durationMs <= longestMs;
   const short = scenarios.filter(isShort);
   const pairs = await interruptible(env, (signal) =>
     runBoth(short, { seed: seeds[0] ?? 1, signal }, { simulated, processes: world.runner }, env),

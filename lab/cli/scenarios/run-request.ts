@@ -1,11 +1,14 @@
+import { resolve } from 'node:path';
 import { spellingHint } from '../../scenario/did-you-mean.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import type { ArgumentsOf } from '../command.ts';
 import type { CliEnvironment } from '../environment.ts';
+import { expandFiles } from '../file-patterns.ts';
 import { integerOption, JOBS_MAX, SEED_MAX } from '../option-values.ts';
 import { run } from './commands.ts';
 import { loadScenario } from './load-scenario.ts';
 import { prepareResultFile, type ResultFile } from './result-file.ts';
+import { shippedScenarios } from './shipped-scenarios.ts';
 
 /** The command-line arguments of `kontiki run`, before validation. */
 export type RunArguments = ArgumentsOf<typeof run>;
@@ -66,14 +69,22 @@ export function readRunRequest(
   }
 
   const scenarios: Scenario[] = [];
+  const inputs = new Set<string>();
   for (const [position, argument] of positionals.entries()) {
     if (isOption(argument)) {
       problems.push(unknownOption(argument));
       continue;
     }
     const loadProblems: string[] = [];
-    const scenario = loadScenario(argument, env, loadProblems);
-    if (scenario !== null) scenarios.push(scenario);
+    // A folder that happens to have the name of a built-in scenario does not hide that scenario.
+    const names = shippedScenarios().includes(argument)
+      ? [argument]
+      : expandFiles(argument, ['.yaml', '.yml'], loadProblems);
+    for (const name of names) {
+      inputs.add(resolve(name));
+      const scenario = loadScenario(name, env, loadProblems);
+      if (scenario !== null) scenarios.push(scenario);
+    }
     // Skip the value of an unknown option. In the mistyped `--sed 7`, `--sed` has already been reported, and
     // `7` must not also be reported as a missing scenario file.
     const before = positionals[position - 1];
@@ -96,7 +107,7 @@ export function readRunRequest(
   const files: ResultFile[] = [];
   for (const [option, path] of outputs) {
     if (path === undefined) continue;
-    const file = positionals.includes(path)
+    const file = inputs.has(resolve(path))
       ? `${option} ${path}: this file is one of the scenarios to run and would be overwritten; choose another file`
       : prepareResultFile(option, path, env);
     if (typeof file === 'string') problems.push(file);

@@ -15,7 +15,7 @@ export function schemaCommand({ markdown }: ArgumentsOf<typeof schema>, env: Cli
 interface Schema {
   readonly description?: string;
   readonly deprecated?: boolean;
-  readonly type?: string;
+  readonly type?: string | readonly string[];
   readonly default?: unknown;
   readonly enum?: readonly string[];
   readonly const?: string;
@@ -126,19 +126,23 @@ function code(value: unknown): string {
 function exampleOf(schema: Schema): string {
   if (schema.const !== undefined) return code(schema.const);
   if (schema.enum !== undefined) return schema.enum.map(code).join(', ');
-  if (schema.anyOf !== undefined) return schema.anyOf.map(exampleOf).join(' or ');
+  if (schema.anyOf !== undefined)
+    return schema.anyOf
+      .filter(({ type }) => type !== 'null')
+      .map(exampleOf)
+      .join(' or ');
   if (schema.items?.enum !== undefined) return `a list of ${exampleOf(schema.items)}`;
   if (schema.type === 'array') return '`[n1, n3]`';
   if (schema.type === 'object') return '`{n1: n4}`';
   if (schema.type === 'boolean') return '`true`';
   if (schema.type === 'integer') return numbersOf(schema);
   if (schema.type === 'number') return '`1.1`';
-  if (schema.type !== 'string') return '`leader`, `[n1, n3]`';
+  if (schema.type === undefined) return '`leader`, `[n1, n3]`';
   const pattern = schema.pattern ?? '';
   if (pattern.includes('bridge')) return '`leader`, `bridge`';
   if (pattern.startsWith('^n[1-9]')) return '`n4`';
   if (pattern.includes('%')) return '`5%`';
-  if (pattern.includes('KiB')) return '`64KiB`';
+  if (pattern.includes('[bB]')) return '`64KiB`';
   if (pattern.includes('\\.\\.')) return '`10ms..50ms`';
   if (pattern.includes('ms')) return '`5s`';
   return 'text';

@@ -33,7 +33,7 @@ export async function reportViolations(
     const recorded = await recorder.recordingOf(result, scenarios, signal);
     progressLine.clear();
     if (recorded === null) break;
-    const name = `${result.scenario.replace(/[^\w-]+/g, '-')}-seed-${result.seed}.html`;
+    const name = `${result.scenario.replace(/[^\p{L}\p{N}_-]+/gu, '-')}-seed-${result.seed}.html`;
     try {
       paths.push(env.writeNewFile(FOLDER, name, formatPage([result], recorded)));
     } catch (error) {

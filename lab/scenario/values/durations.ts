@@ -1,33 +1,49 @@
 import type { DurationRange } from '../scenario.ts';
 import { expected, type Parsed, parsed } from './parsed.ts';
+import { numberPattern, scaleExactly } from './quantities.ts';
 
 export const durationExpected = 'a duration with its unit, such as 150ms, 1.5s, 30s or 2m';
 export const durationRangeExpected = 'a duration such as 5ms, or a range such as 150ms..300ms';
 export const offsetExpected = 'a positive or negative duration, such as 600ms or -600ms';
 
-/** Patterns for the JSON Schema, so that editors can validate durations without this parser. */
-export const durationPattern = `^${duration()}$`;
-export const durationRangePattern = `^${duration()}( *\\.\\. *${duration()})?$`;
-export const offsetPattern = `^[+-]?${duration()}$`;
+/** The spellings of each unit and its length in milliseconds, in the order in which they can be combined. */
+const UNITS = [
+  ['d|days?', 86_400_000],
+  ['h|hrs?|hours?', 3_600_000],
+  ['m|mins?|minutes?', 60_000],
+  ['s|secs?|seconds?', 1000],
+  ['ms|msecs?|millis|milliseconds?', 1],
+] as const;
+const PARTS = new RegExp(
+  `^${UNITS.map(([names]) => `(?:(${numberPattern})\\s*(?:${names})\\s*)?`).join('')}$`,
+  'i',
+);
+
+/** Patterns for the JSON Schema, so that editors can check the form of a duration without this parser. */
+const duration = `(?:0|(?:${numberPattern}\\s*[dhmsDHMS][a-zA-Z]*\\s*)+)`;
+export const durationPattern = `^${duration}$`;
+export const durationRangePattern = `^${duration}(?: *\\.\\. *${duration})?$`;
+export const offsetPattern = `^[+-]?${duration}$`;
 
 /** The longest duration that a scenario allows: one day. */
 const DURATION_MAX_MS = 24 * 60 * 60 * 1000;
 
 /**
- * Parses a duration such as `150ms`, `1.5s` or `2m` into an integer number of milliseconds, from 0 up to one
- * day.
+ * Parses a duration such as `150ms`, `.5s`, `30 sec` or `1m30s` into an integer number of milliseconds, from 0 up
+ * to `msMax`. Only `0` needs no unit.
  */
-export function parseDuration(text: string): Parsed<number> {
-  const match = /^(\d{1,12})(?:\.(\d{1,6}))?(ms|s|m)$/.exec(text.trim());
-  if (!match) return expected(missingUnit(text) ?? durationExpected);
-  const [, integerPart = '', fraction = '', unit = ''] = match;
-  const unitMs = unit === 'ms' ? 1 : unit === 's' ? 1000 : 60_000;
-  // Compute with integers, so that 1.005s is exactly 1005 ms, with no floating-point error.
-  const scale = 10 ** fraction.length;
-  const scaled = Number(fraction) * unitMs;
-  if (scaled % scale !== 0) return expected('a multiple of 1ms, the finest resolution of a scenario');
-  const ms = Number(integerPart) * unitMs + scaled / scale;
-  return ms <= DURATION_MAX_MS ? parsed(ms) : expected('a duration of at most 1440m (one day)');
+export function parseDuration(text: string, msMax = DURATION_MAX_MS): Parsed<number> {
+  const trimmed = text.trim();
+  if (trimmed === '0') return parsed(0);
+  const match = trimmed === '' ? null : PARTS.exec(trimmed);
+  if (match === null) return expected(commonMistake(trimmed) ?? durationExpected);
+  let totalMs = 0;
+  for (const [at, [, unitMs]] of UNITS.entries()) {
+    const ms = scaleExactly(match[at + 1] ?? '0', unitMs);
+    if (ms === null) return expected('a multiple of 1ms, the finest resolution of a scenario');
+    totalMs += ms;
+  }
+  return totalMs <= msMax ? parsed(totalMs) : expected(`a duration of at most ${msMax / 3_600_000}h`);
 }
 
 /**
@@ -37,7 +53,8 @@ export function parseDuration(text: string): Parsed<number> {
 export function parseDurationRange(text: string): Parsed<DurationRange> {
   const ends = text.split('..');
   const [first = '', second = first] = ends;
-  if (ends.length > 2) return expected(durationRangeExpected);
+  // `1s...5s` could end at 5s or at 0.5s.
+  if (ends.length > 2 || text.includes('...')) return expected(durationRangeExpected);
   const from = parseDuration(first);
   const to = parseDuration(second);
   if (!from.ok || !to.ok) {
@@ -71,11 +88,7 @@ export function formatDuration(ms: number): string {
   return ms % 60_000 === 0 ? `${ms / 60_000}m` : `${ms / 1000}s`;
 }
 
-function missingUnit(text: string): string | null {
-  const number = /^\d+(\.\d+)?$/.exec(text.trim())?.[0];
-  return number === undefined ? null : `a unit after the number: ${number}ms, ${number}s or ${number}m`;
-}
-
-function duration(): string {
-  return '\\d+(\\.\\d+)?(ms|s|m)';
+function commonMistake(text: string): string | null {
+  if (/^\d+(\.\d+)?$/.test(text)) return `a unit after the number: ${text}ms, ${text}s or ${text}m`;
+  return /^\d+,\d+\s*[a-z]+$/i.test(text) ? 'a number without a comma, such as 1.5s or 1500ms' : null;
 }

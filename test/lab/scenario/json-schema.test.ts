@@ -102,7 +102,7 @@ describe('the JSON Schema of scenario files', () => {
       timeline({ pause: 'n1' }),
       timeline({ at: '5s', membership: { add: 'leader' } }),
       timeline({ at: '5s', membership: { replace: { n1: 'leader' } } }),
-      { duration: '1m', expect: { 'disk-at-most': '1 MB' } },
+      { duration: '1m', expect: { 'disk-at-most': '1 M' } },
       timeline({ at: '5s', pause: 'n1', unknown: 1 }),
     ];
     const scenarios = new URL('../../../scenarios/', import.meta.url);

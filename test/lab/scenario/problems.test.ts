@@ -446,9 +446,14 @@ describe('a validation problem is reported with its position, what was found and
       '2:17: workload.mix: found a mapping with read, expected at least one weight above 0',
     ],
     [
-      'a name with a space',
-      'duration: 5s\nname: my case',
-      '2:7: name: found "my case", expected a name of lower-case letters, digits and dashes',
+      'a name with a terminal escape',
+      'duration: 5s\nname: "my\\e[2Jcase"',
+      '2:7: name: found "my\\u001b[2Jcase", expected a name on one line, without control characters',
+    ],
+    [
+      'a range whose end is ambiguous',
+      'duration: 5s\nnetwork: {latency: 1ms...5s}',
+      '2:20: network.latency: found "1ms...5s", expected a duration such as 5ms, or a range such as 150ms..300ms',
     ],
   ])('%s', (_, text, message) => {
     expect(problemsIn(text)).toEqual([message]);

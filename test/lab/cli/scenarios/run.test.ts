@@ -220,16 +220,52 @@ describe('kontiki run', () => {
   });
 });
 
+describe('the scenarios of kontiki run', () => {
+  const namesRun = async (words: string[]): Promise<string[]> => {
+    const { runner, ran } = runnerWith();
+    expect(await runCommand(runArguments(words), testMachine(), runner)).toBe(0);
+    return ran;
+  };
+
+  it('can be a folder, a pattern, a file that looks like a pattern, or a name with spaces', async () => {
+    const { folder } = files();
+    mkdirSync(join(folder, 'more'));
+    writeFileSync(join(folder, 'more', '[o]ne.yml'), '\ufeffduration: 5s\r\n', 'utf16le');
+    writeFileSync(join(folder, 'notes.txt'), 'not a scenario');
+    expect(await namesRun([folder])).toEqual(['one#1', 'two#1']);
+    expect(await namesRun([join(folder, 't*.yaml')])).toEqual(['two#1']);
+    expect(await namesRun([join(folder, '**', '*.y*ml')])).toEqual(['[o]ne#1', 'one#1', 'two#1']);
+    expect(await namesRun([join(folder, 'more', '[o]ne.yml')])).toEqual(['[o]ne#1']);
+    expect(await namesRun(['Partition leader'])).toEqual(['partition-leader#1']);
+  });
+
+  it('are not overwritten by the results when a folder names them', async () => {
+    const { folder, one } = files();
+    const env = testMachine();
+    expect(await runCommand(runArguments([folder], { json: one }), env, runnerWith().runner)).toBe(2);
+    expect(stderrOf(env)).toContain('would be overwritten');
+  });
+});
+
 describe('kontiki run with invalid input', () => {
   it('reports all problems in files and options at once, and runs nothing', async () => {
     const { folder, one } = files();
     const wrong = join(folder, 'wrong.yaml');
     writeFileSync(wrong, 'duration: 5\nnam: x\n');
     const binary = join(folder, 'binary.yaml');
-    writeFileSync(binary, new Uint8Array([0xff, 0xfe, 0x00]));
+    writeFileSync(binary, new Uint8Array([0xff, 0x00]));
     const env = testMachine();
     const { runner, ran } = runnerWith();
-    const words = ['--sede', '3', one, wrong, join(folder, 'none.yaml'), folder, binary];
+    const words = [
+      '--sede',
+      '3',
+      one,
+      wrong,
+      join(folder, 'none.yaml'),
+      temporaryFolder(),
+      join(folder, '*.yml'),
+      binary,
+    ];
     const options = { seed: 'x', runs: '0', json: join(folder, 'none', 'x.json') };
     expect(await runCommand(runArguments(words, options), env, runner)).toBe(2);
     expect(stderrOf(env).replaceAll(folder, 'DIR').split('\n')).toEqual([
@@ -239,7 +275,8 @@ describe('kontiki run with invalid input', () => {
       'DIR/wrong.yaml:1:11: duration: found 5, expected a unit after the number: 5ms, 5s or 5m',
       'DIR/wrong.yaml:2:1: found the unknown key "nam", expected one of name, description, cluster, network, disk, workload, duration, timeline, expect; did you mean name?',
       'DIR/none.yaml: no such file',
-      'DIR: found a directory, expected a file; name the files in it, for example with *.yaml',
+      expect.stringMatching(/: found a folder without .yaml or .yml files$/),
+      'DIR/*.yml: no file matches',
       'DIR/binary.yaml: found invalid UTF-8, expected a scenario in YAML',
       '--json DIR/none/x.json: the directory DIR/none does not exist; create it first',
       'Nothing was run. See `kontiki run --help` for usage.',

@@ -34,7 +34,10 @@ it.each([
     'run baseline --world processes --jobs 2',
     '--jobs: found 2, expected 1: parallel runs on real processes would slow each other down',
   ],
-  ['parity baseline --longest soon', '--longest: found "soon", expected a number of minutes such as 2m'],
+  [
+    'parity baseline --longest soon',
+    '--longest: found "soon", expected a duration with its unit, such as 150ms, 1.5s, 30s or 2m',
+  ],
   ['soak --time 3s', '--time: found "3s", expected 20s to 24h, such as 10m'],
   ['soak --time 25h', '--time: found "25h", expected 20s to 24h, such as 10m'],
   ['soak --seed x', '--seed: found "x", expected a non-negative integer'],

@@ -23,6 +23,15 @@ describe('a duration', () => {
     ['1.0ms', 1],
     [' 5s ', 5000],
     ['1440m', 86_400_000],
+    ['0', 0],
+    ['30 s', 30_000],
+    ['30sec', 30_000],
+    ['1min', 60_000],
+    ['1m30s', 90_000],
+    ['1 hour 2 Minutes 5ms', 3_720_005],
+    ['1h', 3_600_000],
+    ['500MS', 500],
+    ['.5s', 500],
   ])('%s is %d ms', (text, ms) => {
     expect(parseDuration(text)).toEqual({ ok: true, value: ms });
     expect(text.trim()).toMatch(new RegExp(durationPattern));
@@ -33,9 +42,10 @@ describe('a duration', () => {
     ['1.5', 'a unit after the number: 1.5ms, 1.5s or 1.5m'],
     ['0.5ms', 'a multiple of 1ms, the finest resolution of a scenario'],
     ['1.0005s', 'a multiple of 1ms, the finest resolution of a scenario'],
-    ['1441m', 'a duration of at most 1440m (one day)'],
-    ['999999999999m', 'a duration of at most 1440m (one day)'],
-    ...['', 's', '5 s', '-5s', '5h', '5S', '1e3ms', '.5s', '5.s', '5s5s', '1,5s', 'Infinitys', '٣s'].map(
+    ['1,5s', 'a number without a comma, such as 1.5s or 1500ms'],
+    ['1441m', 'a duration of at most 24h'],
+    ['999999999999m', 'a duration of at most 24h'],
+    ...['', 's', '-5s', '1e3ms', '5.s', '5s5s', '30s1m', '1m30', '5 months', 'Infinitys', '٣s'].map(
       (text) => [text, 'a duration with its unit, such as 150ms, 1.5s, 30s or 2m'],
     ),
   ])('%j is refused', (text, expected) => {
