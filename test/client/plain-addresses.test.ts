@@ -10,7 +10,7 @@ async function openOverTcp(options = {}): Promise<string> {
   const cluster = new ServedCluster();
   onTestFinished(() => cluster.close());
   await cluster.openAlone('a', {}, options);
-  return cluster.members[0].address;
+  return cluster.members.map(({ address }) => address).join();
 }
 
 it('connect takes addresses as a string, a list or an option', async () => {
@@ -37,7 +37,7 @@ it.each([
   [{ members: [{ id: '', address: 'x:1' }] }, /members\[0\].id/],
   [{ members: ['x:1'], tls: {} }, /needs the id that its certificate names; write "ID=x:1"/],
 ])('connect refuses %j', (options, message) => {
-  expect(() => connect(options)).toThrow(message);
+  expect(() => connect(options as never)).toThrow(message);
 });
 
 it('a client keeps using addresses that differ from the advertised ones, also one that answers late', () => {

@@ -26,7 +26,11 @@ it.each([
 
 it('the API and the proxies listen on IPv4 where localhost resolves to ::1 first', async () => {
   const { lookup } = dns;
-  const spy = vi.spyOn(dns, 'lookup').mockImplementation(((host, options, done = options) => {
+  const spy = vi.spyOn(dns, 'lookup').mockImplementation(((
+    host: string,
+    options: dns.LookupOneOptions,
+    done: (...result: unknown[]) => void,
+  ) => {
     if (host === 'localhost' && options.order !== 'ipv4first') done(null, '::1', 6);
     else lookup(host, options, done);
   }) as never);
