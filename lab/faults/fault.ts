@@ -51,6 +51,9 @@ export function injectFault(
       return injectStateMachineFault(fault, on, world);
     case 'group':
       return injectGroupFault(fault, on, world);
+    case 'drill':
+      world.beginDrill?.(fault, on);
+      return { what: `drill ${fault.action}: ${on.join(', ')}`, heal: () => {} };
     case 'hand-over':
       for (const id of on) world.transferLeadership(id);
       return { what: `hand-over: to ${on.join(', ')}`, heal: () => {} };

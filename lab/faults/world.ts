@@ -1,6 +1,6 @@
 import type { GroupId, NodeId } from '../../src/raft/identity.ts';
 import type { Metadata } from '../../src/raft/membership/configuration.ts';
-import type { DiskOperation, DurationRange, GroupAction, RotTarget } from '../scenario/scenario.ts';
+import type { DiskOperation, Drill, DurationRange, GroupAction, RotTarget } from '../scenario/scenario.ts';
 
 /** The effect of a network fault on a link. A null field leaves that property unchanged. */
 export interface LinkDegradation {
@@ -72,6 +72,8 @@ export interface World {
   changeMembership(change: ResolvedChange, onDone: () => void): void;
   /** Injects a fault into one group of these hosts, until the returned function is called. */
   disruptGroup?(group: GroupId, action: GroupAction, on: readonly NodeId[]): () => void;
+  /** Takes the data for a recovery drill from these machines. */
+  beginDrill?(drill: Drill, on: readonly NodeId[]): void;
 }
 
 /**

@@ -1,5 +1,6 @@
 import { z } from 'zod';
 import { disk } from './disk-settings.ts';
+import { drill } from './drill-settings.ts';
 import { group } from './group-settings.ts';
 import type { Fault, PartitionShape, Selector, TriggerName } from './scenario.ts';
 import {
@@ -250,6 +251,7 @@ export const faultKeys = [
   'transfer-leadership',
   'membership',
   'group',
+  'drill',
 ] as const;
 
 /** `faultKeys`, plus `hand-over`, the deprecated name of `transfer-leadership`. */
@@ -308,6 +310,7 @@ export const step = section({
     .meta({ deprecated: true, description: 'Deprecated: use `transfer-leadership`.' }),
   membership: membership.optional(),
   group: group.optional(),
+  drill: drill.optional(),
 })
   .refine(
     (item) => acceptedFaultKeys.filter((key) => item[key] !== undefined).length === 1,

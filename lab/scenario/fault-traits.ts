@@ -1,4 +1,4 @@
-import type { Fault, RotTarget } from './scenario.ts';
+import type { Fault, RotTarget, Scenario } from './scenario.ts';
 
 /**
  * Returns the reason why a fault takes no `for` duration, for an error message. Returns null if the fault
@@ -6,6 +6,7 @@ import type { Fault, RotTarget } from './scenario.ts';
  */
 export function whyEndsByItself(fault: Fault): string | null {
   if (fault.kind === 'membership') return 'a membership change ends when it completes';
+  if (fault.kind === 'drill') return 'a drill takes its data at once';
   if (fault.kind === 'hand-over') return 'a leadership transfer ends by itself';
   if (fault.kind === 'state-machine' && fault.how === 'throws')
     return 'this fault ends by itself after the number of commands in `throw`';
@@ -14,6 +15,10 @@ export function whyEndsByItself(fault: Fault): string | null {
   return fault.how === 'fails'
     ? 'this disk fault ends by itself after the number of operations in `times`'
     : null;
+}
+
+export function hasDrills({ timeline }: Scenario): boolean {
+  return timeline.some(({ fault }) => fault.kind === 'drill');
 }
 
 /** Whether the fault reduces the free space on a disk. */

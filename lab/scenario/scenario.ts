@@ -317,6 +317,8 @@ export type Fault =
   | ({ readonly kind: 'state-machine'; readonly on: Selector } & StateMachineFaultSpec)
   /** A fault of one group's replicas on the selected hosts. */
   | { readonly kind: 'group'; readonly on: Selector; readonly group: string; readonly action: GroupAction }
+  /** Takes data from the selected replicas, on which the offline tools run at the end. */
+  | ({ readonly kind: 'drill'; readonly on: Selector } & Drill)
   /** Asks the leader to transfer leadership to the selected replica. */
   | { readonly kind: 'hand-over'; readonly on: Selector }
   /** Requests a membership change. Changes run one at a time. */
@@ -337,6 +339,16 @@ export type PartitionShape =
   | { readonly shape: 'bridge'; readonly on: Selector }
   /** Each replica reaches only its two neighbours in a ring. */
   | { readonly shape: 'ring'; readonly on: Selector };
+
+/** A recovery drill: what an operator does with copied data directories or with a backup. */
+export interface Drill {
+  readonly action: 'verify' | 'recover' | 'restore';
+  /** Null for the first group. */
+  readonly group: string | null;
+  readonly interrupted: boolean;
+  /** The `whenClusterChanges` option of a client that outlives the old cluster, or null for no such client. */
+  readonly client: 'fail' | 'follow' | null;
+}
 
 /** The action that a `group` fault takes on one of the groups of a host. */
 export type GroupAction = 'close' | 'remove' | 'recreate' | 'fail-snapshots';

@@ -29,7 +29,7 @@ export const clusterSettings = {
   shards: integer(1, 64)
     .default(1)
     .describe('The number of storage shards over which the groups are spread.'),
-  segment: size('64KiB')
+  segment: size('512B')
     .prefault('64MiB')
     .describe('The size of a log segment file in the `files` backend. Only entire segments are deleted.'),
   scrub: duration({ positive: false })

@@ -1,12 +1,12 @@
 import { type ClientOptions, connect } from '../../src/client/index.ts';
-import type { GroupId, NodeId } from '../../src/raft/identity.ts';
+import type { NodeId } from '../../src/raft/identity.ts';
 import { idsUpTo } from '../scenario/checks/membership-checks.ts';
 import type { ClusterSpec, Scenario } from '../scenario/scenario.ts';
 import type { ExternalClient } from '../workload/external-clients.ts';
 import type { KvResult } from '../workload/history.ts';
 import type { KvCommand, KvQuery } from '../workload/kv.ts';
 
-type Options = ClientOptions<KvCommand, KvResult, KvQuery, KvResult>;
+export type ExternalClientOptions = ClientOptions<KvCommand, KvResult, KvQuery, KvResult>;
 
 /**
  * Creates a production client (`kontiki/client`) that initially knows only the members that bootstrap the
@@ -15,8 +15,8 @@ type Options = ClientOptions<KvCommand, KvResult, KvQuery, KvResult>;
 export function externalClient(
   { cluster, workload }: Scenario,
   addressOf: (member: NodeId) => string,
-  platform: Options['platform'],
-  { group, knowsIds = true }: { readonly group?: GroupId | undefined; readonly knowsIds?: boolean } = {},
+  platform: ExternalClientOptions['platform'],
+  { knowsIds = true, ...overrides }: Partial<ExternalClientOptions> & { readonly knowsIds?: boolean } = {},
 ): ExternalClient {
   return connect<KvCommand, KvResult, KvQuery, KvResult>({
     members: idsUpTo(cluster.replicas).map((id) =>
@@ -24,12 +24,12 @@ export function externalClient(
     ),
     ...clientLimits(cluster),
     readConsistency: workload.reads,
-    group,
     platform,
+    ...overrides,
   });
 }
 
 /** Converts a scenario's cluster settings to the limits and timeouts of a client. */
-export function clientLimits({ options }: ClusterSpec): Partial<Options> {
+export function clientLimits({ options }: ClusterSpec): Partial<ExternalClientOptions> {
   return { ...options?.client, reconnect: options?.reconnect };
 }

@@ -222,6 +222,7 @@ export class ScenarioRun<AnyStage extends Stage> {
     const vacuous = this.#findVacuousRun();
     await stage.checkConnections?.();
     if (vacuous !== null) stage.found(vacuous);
+    await stage.finishDrills?.();
   }
 
   /**

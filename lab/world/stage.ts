@@ -64,6 +64,8 @@ export interface Stage {
   checkHostsAtRest?(): Promise<void>;
   /** Runs on after the final checks, to check the frames and connections of the TCP transport. */
   checkConnections?(): Promise<void>;
+  /** Runs the offline tools on the data that the scenario's drills took. This may replace the cluster. */
+  finishDrills?(): Promise<void>;
   readonly results: readonly CheckerResult[];
 }
 

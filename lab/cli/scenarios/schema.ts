@@ -46,6 +46,7 @@ const faultExamples: Readonly<Record<(typeof faultKeys)[number], string>> = {
   'transfer-leadership': 'one follower',
   membership: '{add: n4, remove: leader}',
   group: '{name: g2, do: close, on: n1}',
+  drill: '{on: 2 random, do: recover, client: follow}',
 };
 
 /** Renders the Markdown reference of all scenario settings from the schema that validates scenario files. */

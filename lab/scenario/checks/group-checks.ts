@@ -9,9 +9,9 @@ export function checkGroups({ groups, spares, timeline, expect }: PartialScenari
   if (groups === null) return [];
   const found: Contradiction[] = [];
   for (const { faultPath, step } of timeline) {
-    if (step.fault.kind !== 'group' || Number(step.fault.group.slice(1)) <= groups) continue;
+    if (!('group' in step.fault) || Number(step.fault.group?.slice(1) ?? 1) <= groups) continue;
     found.push({
-      path: [...faultPath, 'name'],
+      path: [...faultPath, step.fault.kind === 'drill' ? 'group' : 'name'],
       expected: `a group that exists: \`cluster.groups\` is ${groups}`,
     });
   }

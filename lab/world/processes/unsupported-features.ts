@@ -16,6 +16,7 @@ export function notExpressed({ cluster, network, timeline, workload }: Scenario)
     'several groups per process: each process runs only the first group': (cluster.groups ?? 1) > 1,
     'the settings under `network.tcp`: real processes use TCP with its defaults': network.tcp !== undefined,
     'the calls of `workload.calls`: they are not made': workload.calls !== undefined,
+    'recovery drills: they are skipped': faults.some(({ kind }) => kind === 'drill'),
     'lost messages: TCP retransmits them': links.some(({ lossPerMille }) => (lossPerMille ?? 0) > 0),
     'duplicated messages: TCP discards the duplicates': links.some(
       ({ duplicatePerMille }) => (duplicatePerMille ?? 0) > 0,

@@ -12,8 +12,10 @@ import { connectionsBounded, eventsAtMost, framesIntact } from '../expectations.
 import type { ExtraCalls, ObservedReplicas, Stage } from '../stage.ts';
 import { CheckedGroup, type KvCluster } from './checked-group.ts';
 import { SimulatedCluster } from './cluster.ts';
+import { Drills } from './drills/drills.ts';
 import { Simulation, SimulationFailed } from './engine/simulation.ts';
 import { HostChecks } from './host-checks.ts';
+import { LateContact } from './late-contact.ts';
 import { findExcessConnections } from './network/tcp/connection-bounds.ts';
 import { startStalledClients } from './network/tcp/stalled-client.ts';
 import { OtherGroup } from './other-group.ts';
@@ -41,6 +43,8 @@ export class CheckedCluster implements Stage {
   readonly #first: CheckedGroup<KvCluster>;
   /** Null if each process runs a single group. */
   readonly #hosts: HostChecks | null;
+  readonly #drills: Drills;
+  readonly #lateContact: LateContact;
   readonly #observer: ((observation: WorldObservation) => void) | null;
   readonly #endsAtMs: number;
   readonly #eventsMax: number;
@@ -72,9 +76,26 @@ export class CheckedCluster implements Stage {
           this.#observeOtherGroup(this.#otherGroup(at), machine, observation),
       })),
       observe: (observation) => this.#observe(observation),
+      beginDrill: (drill, on) => this.#drills.begin(drill, on),
       found: (violation) => this.found(violation),
     });
     const { cluster } = this;
+    this.#drills = new Drills({
+      scenario,
+      cluster,
+      random: simulation.random.stream('drills'),
+      group: (name) => this.#group(name),
+      runUntil: (atMs, when) => this.#run(atMs, when, () => {}),
+      isOver: () => this.#isOver,
+    });
+    this.#lateContact = new LateContact({
+      hasCommitted: () => cluster.hasCommitted,
+      schedule: (...when) => this.schedule(...when),
+      restart: (replica) => {
+        cluster.crash(replica, { power: false });
+        cluster.restart(replica);
+      },
+    });
     if (cluster.tcp !== undefined) startStalledClients(cluster.tcp, scenario, cluster.machineIds);
     const found = (violation: Violation, group: GroupId): void => this.#recordViolation(violation, group);
     const shared = { simulation, cluster, found };
@@ -152,12 +173,12 @@ export class CheckedCluster implements Stage {
   }
 
   get results(): readonly CheckerResult[] {
-    const [first, ...others] = this.#groups.map(({ checkers }) => checkers.results());
+    const [first, ...others] = this.#groups.map(({ scenarioCheckers }) => scenarioCheckers.results());
     const hasPassed = (name: string): boolean =>
       others.every((results) => results.every((one) => one.name !== name || one.passed));
     const all = [...(first ?? []), ...(this.#hosts === null ? [] : [{ ...hostsAtRest, passed: true }])];
-    // Some checks of hosts report their violations directly, not through a group's checkers.
-    const reported = this.#hosts === null ? undefined : this.#violation?.checker;
+    // The drills and some checks of hosts report their violations directly, not through a group's checkers.
+    const reported = this.#violation?.checker;
     return all.map((one) => ({ ...one, passed: one.passed && hasPassed(one.name) && one.name !== reported }));
   }
 
@@ -182,11 +203,22 @@ export class CheckedCluster implements Stage {
    * `when` is evaluated, and `onSlice` called, only once per 50 ms of virtual time. An error inside the
    * simulation counts as a violation.
    */
-  async runUntil(atMs: number, when: () => boolean, onSlice: () => void = () => {}): Promise<void> {
+  runUntil(atMs: number, when: () => boolean, onSlice: () => void = () => {}): Promise<void> {
+    return this.#run(atMs, when, () => {
+      this.#sampleHosts();
+      onSlice();
+    });
+  }
+
+  get #isOver(): boolean {
+    return this.#violation !== null || this.nowMs >= this.#endsAtMs;
+  }
+
+  async #run(atMs: number, when: () => boolean, onSlice: () => void): Promise<void> {
     // Round up when converting to microseconds, or virtual time could stop just short of `atMs` and never
     // reach it.
     const atUs = Math.ceil(atMs * 1000);
-    const isOver = (): boolean => this.#violation !== null || this.nowMs >= this.#endsAtMs;
+    const isOver = (): boolean => this.#isOver;
     while (!isOver() && this.simulation.nowUs < atUs && !when()) {
       const sliceEndUs = Math.min(atUs, this.simulation.nowUs + SLICE_US);
       try {
@@ -199,7 +231,6 @@ export class CheckedCluster implements Stage {
         if (!(error instanceof SimulationFailed)) throw error;
         this.found({ checker: 'no-failure', message: error.message, atMs: error.atUs / 1000 });
       }
-      this.#sampleHosts();
       onSlice();
     }
   }
@@ -215,6 +246,10 @@ export class CheckedCluster implements Stage {
 
   async checkHostsAtRest(): Promise<void> {
     if (this.#violation === null) await this.#hosts?.checkAtRest((atMs, when) => this.runUntil(atMs, when));
+  }
+
+  async finishDrills(): Promise<void> {
+    if (!this.#isOver) await this.#drills.finish();
   }
 
   #sampleHosts(): void {
@@ -255,6 +290,7 @@ export class CheckedCluster implements Stage {
     this.#first.trace.observe(observation);
     if (this.#violation !== null) return;
     this.#observer?.(observation);
+    this.#lateContact.observe(observation);
     this.#first.calls?.observe(observation);
     const violation = this.#first.checkers.observe(observation);
     if (violation !== null) this.found(violation);

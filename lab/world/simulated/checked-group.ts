@@ -1,15 +1,17 @@
 import type { GroupId, NodeId } from '../../../src/raft/identity.ts';
 import type { Checker, Violation } from '../../checkers/checker.ts';
 import { CheckerSet } from '../../checkers/checker-set.ts';
+import { FormerCluster } from '../../checkers/durability/rebuild.ts';
 import { RestartReplay } from '../../checkers/durability/restart-replay.ts';
 import { clusterCheckers, replicaCheckers } from '../../checkers/scenario-checkers.ts';
+import { hasDrills } from '../../scenario/fault-traits.ts';
 import type { Scenario } from '../../scenario/scenario.ts';
 import { type ExternalClient, machineOfClient } from '../../workload/external-clients.ts';
 import type { KvResult } from '../../workload/history.ts';
 import { type KvCommand, type KvQuery, KvStateMachine } from '../../workload/kv.ts';
 import { KvClients } from '../../workload/kv-clients.ts';
 import { clientTarget, type ServingCluster } from '../client-target.ts';
-import { externalClient } from '../external-client.ts';
+import { type ExternalClientOptions, externalClient } from '../external-client.ts';
 import { StepTrace } from '../results/step-trace.ts';
 import type { GroupUnderTest, ObservedReplicas } from '../stage.ts';
 import { ApiCalls } from './calls/api-calls.ts';
@@ -49,7 +51,12 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
   readonly replicas: Replicas;
   readonly clients: KvClients;
   readonly calls: ApiCalls | undefined;
-  readonly checkers: CheckerSet;
+  /** The record that recovery drills are checked against. Null if the scenario has none. */
+  readonly former: FormerCluster | null;
+  /** The checkers that receive the group's events. */
+  checkers: CheckerSet;
+  /** The checkers of the scenario, which `checkers` holds until a drill replaces the cluster. */
+  readonly scenarioCheckers: CheckerSet;
   readonly trace = new StepTrace(TRACE_LINES);
   readonly #options: CheckedGroupOptions<Replicas>;
   /** The most recently created state machine on each machine. */
@@ -73,7 +80,7 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
       random: simulation.random.stream(clients),
       spec: scenario.workload,
       target: clientTarget(replicas, scenario.workload.reads),
-      connect: (client) => this.#connect(client),
+      connect: (client) => this.connect(client),
     });
     const { calls } = scenario.workload;
     this.calls =
@@ -86,15 +93,12 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
         clients: this.clients,
         deliver: (machine, make) => cluster.machine(machine).call(make, name),
         addressOf: (machine) => cluster.machine(machine).address,
-        connect: (client) => this.#connect(client),
+        connect: (client) => this.connect(client),
         found: (violation) => this.found(violation),
       });
-    this.checkers = new CheckerSet([
-      ...clusterCheckers(
-        scenario,
-        this.clients.history,
-        (machine) => this.#stateMachines.get(machine) ?? null,
-      ),
+    this.former = hasDrills(scenario) ? new FormerCluster((machine) => this.stateMachineOf(machine)) : null;
+    this.scenarioCheckers = new CheckerSet([
+      ...clusterCheckers(scenario, this.clients.history, (machine) => this.stateMachineOf(machine)),
       ...replicaCheckers(scenario, {
         pendingRequests: (machine) =>
           cluster.machine(machine).nodeOf(name)?.metrics().raft_requests_pending ?? 0,
@@ -109,8 +113,18 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
           return node.status().appliedIndex;
         }, name),
       ),
+      ...(this.former === null ? [] : [this.former]),
       ...checkers,
     ]);
+    this.checkers = this.scenarioCheckers;
+  }
+
+  replaceCheckers(checkers: readonly Checker[]): void {
+    this.checkers = new CheckerSet(checkers);
+  }
+
+  stateMachineOf(machine: NodeId): KvStateMachine | null {
+    return this.#stateMachines.get(machine) ?? null;
   }
 
   /** Creates the state machine for a replica that is starting on this machine. */
@@ -134,12 +148,12 @@ export class CheckedGroup<Replicas extends ObservedReplicas & ServingCluster> im
   }
 
   /** Creates an external client with its own simulated process, clock and random stream. */
-  #connect(client: number): ExternalClient {
+  connect(client: number, overrides: Partial<ExternalClientOptions> = {}): ExternalClient {
     const { simulation, scenario, cluster } = this.#options;
     const { network, machineIds } = cluster;
     const name = this.#withGroupPrefix(`client ${client}`);
     // Every third client is given only the members' addresses, and has to learn their ids.
-    const settings = { group: this.name, knowsIds: client % 3 !== 2 };
+    const settings = { group: this.name, knowsIds: client % 3 !== 2, ...overrides };
     if (cluster.tcp !== undefined) {
       // The clients of all groups that have this number run in one process, and share its connections.
       const { clock, dial } = cluster.tcp.client(`client ${client}`, {

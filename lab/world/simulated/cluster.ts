@@ -7,7 +7,8 @@ import { StorageRefused } from '../../../src/storage/errors.ts';
 import { decodeEnvelope, encodeEnvelope } from '../../../src/transport/wire.ts';
 import type { Violation, WorldObservation } from '../../checkers/checker.ts';
 import type { LinkDegradation } from '../../faults/world.ts';
-import type { GroupAction, RotTarget, Scenario } from '../../scenario/scenario.ts';
+import { hasDrills } from '../../scenario/fault-traits.ts';
+import type { Drill, GroupAction, RotTarget, Scenario } from '../../scenario/scenario.ts';
 import { hasExternalClients } from '../../workload/external-clients.ts';
 import { Cluster, type Links } from '../cluster.ts';
 import type { MachineHooks, StartupFlags } from '../machine.ts';
@@ -26,6 +27,8 @@ export interface SimulatedClusterOptions<Command, Result, Query, Answer> {
   /** Additional Raft groups on the same machines. Default: none. */
   readonly groups?: readonly GroupOfCluster<Command, Result, Query, Answer>[];
   readonly observe: (observation: WorldObservation) => void;
+  /** Called when a recovery drill takes its data. Default: drills are skipped. */
+  readonly beginDrill?: (drill: Drill, on: readonly NodeId[]) => void;
   /**
    * Called when the cluster detects a violation: a membership change or a replica's `close()` took too long,
    * or a replica responded incorrectly to a membership change request.
@@ -57,6 +60,7 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
   readonly network: SimulatedNetwork;
   /** Undefined unless the scenario selects the production TCP transport. */
   readonly tcp: TcpNetwork | undefined;
+  readonly beginDrill: (drill: Drill, on: readonly NodeId[]) => void;
   readonly #observe: (observation: WorldObservation) => void;
   readonly #build: Build<Command, Result, Query, Answer>;
   readonly #duplicates = new Map<NodeId, SimulatedMachine<Command, Result, Query, Answer>>();
@@ -81,7 +85,7 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
         stateMachine,
         codec,
         groups,
-        servesClients: tcp !== undefined || hasExternalClients(scenario.workload),
+        servesClients: tcp !== undefined || hasExternalClients(scenario.workload) || hasDrills(scenario),
         ...identity,
         ...hooks,
       });
@@ -100,6 +104,7 @@ export class SimulatedCluster<Command, Result, Query, Answer> extends Cluster<
     });
     this.network = network;
     this.tcp = tcp;
+    this.beginDrill = options.beginDrill ?? (() => {});
     this.#simulation = simulation;
     this.#groups = groups ?? [];
     this.#observe = observe;

@@ -89,7 +89,7 @@ export interface DiskCopy {
  */
 const ENDS_BOOT: ReadonlySet<Observation['kind']> = new Set(['write-failed', 'opened', 'stopped']);
 
-const DIRECTORY = '/data';
+export const DIRECTORY = '/data';
 /** The path prefix of the directories to which the storage moves damaged data (quarantine). */
 const QUARANTINE_PREFIX = `${DIRECTORY}/damaged-`;
 /**

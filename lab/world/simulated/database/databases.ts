@@ -82,12 +82,15 @@ export class SimulatedDatabases {
    */
   replace(copy: DatabasesCopy): void {
     this.wipe();
-    for (const [directory, entries] of copy) {
-      const content = new DatabaseContent();
-      const batch = entries.map(({ key, value }) => ({ key: tableKey(key), value: value.slice() }));
-      if (batch.length > 0) content.write(batch, true);
-      this.#databases.set(directory, content);
-    }
+    for (const [directory, entries] of copy) this.load(directory, entries);
+  }
+
+  /** Replaces one database, which must be closed, with these entries, durably. */
+  load(directory: string, entries: readonly DatabaseEntry[]): void {
+    const content = new DatabaseContent();
+    const batch = entries.map(({ key, value }) => ({ key: tableKey(key), value: value.slice() }));
+    if (batch.length > 0) content.write(batch, true);
+    this.#databases.set(directory, content);
   }
 
   /** The total bytes of all keys and values. */

@@ -1,0 +1,37 @@
+import { messageOf } from '../../../../src/platform/thrown-value.ts';
+import type { ExternalClient } from '../../../workload/external-clients.ts';
+
+const KEY = 'drill';
+/** No command of the workload has a negative value. */
+const FORMER_VALUE = -10;
+const NEW_VALUE = -20;
+
+/** Gives a client a session with the cluster that is about to be replaced. */
+export async function useFormerCluster(client: ExternalClient, timeoutMs: number): Promise<void> {
+  await client.propose({ kind: 'write', key: KEY, value: FORMER_VALUE }, { timeoutMs });
+}
+
+/** Throws unless the cluster accepts a write, and has none that was made after its data was copied. */
+export async function useNewCluster(client: ExternalClient, timeoutMs: number): Promise<void> {
+  const command = { kind: 'cas', key: KEY, expected: null, value: NEW_VALUE } as const;
+  // A command can fail when its session is evicted or expires, so the read decides.
+  for (let attempt = 1; ; attempt += 1) {
+    const failure = await client.propose(command, { timeoutMs }).then(() => 'none', messageOf);
+    const read = await client.read({ kind: 'read', key: KEY }, { timeoutMs });
+    if (read.kind === 'read' && read.value === NEW_VALUE) return;
+    if (attempt === 3 || failure === 'none')
+      throw new Error(`a client of the new cluster read ${JSON.stringify(read)} (write failure: ${failure})`);
+  }
+}
+
+/** Throws unless a client that must not follow the new cluster is told why its call fails (docs/clients.md). */
+export async function expectClusterChanged(client: ExternalClient, timeoutMs: number): Promise<void> {
+  const error: unknown = await client
+    .propose({ kind: 'write', key: KEY, value: NEW_VALUE - 1 }, { timeoutMs })
+    .then(
+      () => new Error('its command was applied'),
+      (thrown: unknown) => thrown,
+    );
+  if (Reflect.get(Object(error), 'reason') !== 'cluster-changed')
+    throw new Error(`a client of the former cluster did not fail with cluster-changed: ${messageOf(error)}`);
+}
